@@ -14,19 +14,21 @@ export type SetSpec = {
   /** What an element consists of, in a word of the backend, such as `port`. */
   readonly shape: string;
   readonly ranged: boolean;
+  /** Where the set is for one protocol, and its elements do not name that. */
+  readonly protocol?: number;
 };
 
 /** Where a rule goes: into an element, given by its text, or into a box of a ranged set. */
 export type SetMember =
   | { readonly set: SetSpec; readonly key: string }
-  | { readonly set: SetSpec; readonly box: Omit<Box, 'expiresMs'>; readonly protocol: number };
+  | { readonly set: SetSpec; readonly box: Omit<Box, 'expiresMs'> };
 
 export type Layout = {
   /** The longest time that an element can be given; undefined where every policy ends sooner. */
   readonly lastsMsMax?: number;
   readonly membersOf: (rule: FirewallRule) => readonly SetMember[];
   /** The text of a piece of a ranged set. */
-  readonly pieceText: (set: SetSpec, piece: Box, protocol: number) => string;
+  readonly pieceText: (set: SetSpec, piece: Box) => string;
 };
 
 export type Element = { readonly key: string; readonly expiresMs: number };
@@ -40,15 +42,14 @@ export type SetChange = {
 /** Elements of a set with their expiry, Unix ms. */
 export type Contents = Map<string, number>;
 
-type BoxesByProtocol = Map<number, Box[]>;
 type Table = {
   readonly set: SetSpec;
   /** Of a set that is not ranged: by element the policies that want it, and until when. */
   readonly wanted: Map<string, Map<string, number>>;
-  /** Of a ranged set: the boxes of each policy, by protocol. */
-  readonly boxes: Map<string, BoxesByProtocol>;
+  /** Of a ranged set: the boxes of each policy. */
+  readonly boxes: Map<string, Box[]>;
   /** The pieces of the last decomposition, by their text. */
-  pieces: Map<string, { readonly box: Box; readonly protocol: number }>;
+  pieces: Map<string, Box>;
   written: Contents;
   /** Elements that end before the policies that want them, because the firewall takes no longer time. */
   readonly cutShort: Set<string>;
@@ -149,10 +150,9 @@ const want = (table: Table, member: SetMember, id: string, expiresMs: number): v
     table.touched.add(member.key);
     return;
   }
-  const byProtocol = table.boxes.get(id) ?? new Map<number, Box[]>();
-  const boxes = byProtocol.get(member.protocol) ?? [];
+  const boxes = table.boxes.get(id) ?? [];
   boxes.push({ ...member.box, expiresMs });
-  table.boxes.set(id, byProtocol.set(member.protocol, boxes));
+  table.boxes.set(id, boxes);
   table.isStale = true;
 };
 
@@ -169,20 +169,8 @@ const unwant = (table: Table, member: SetMember, id: string): void => {
 };
 
 /** The pieces of a ranged set by their text. */
-const decompose = (table: Table, layout: Layout): Table['pieces'] => {
-  const byProtocol: BoxesByProtocol = new Map();
-  for (const own of table.boxes.values()) {
-    for (const [protocol, boxes] of own)
-      byProtocol.set(protocol, [...(byProtocol.get(protocol) ?? []), ...boxes]);
-  }
-  const pieces: Table['pieces'] = new Map();
-  for (const [protocol, boxes] of byProtocol) {
-    for (const box of disjoint(boxes)) {
-      pieces.set(layout.pieceText(table.set, box, protocol), { box, protocol });
-    }
-  }
-  return pieces;
-};
+const decompose = ({ set, boxes }: Table, layout: Layout): Table['pieces'] =>
+  new Map(disjoint([...boxes.values()].flat()).map((box) => [layout.pieceText(set, box), box]));
 
 /**
  * When the firewall should end an element that is wanted until `wantedMs` and now ends at `hasMs`. An element that is wanted
@@ -220,7 +208,7 @@ const changeOf = (table: Table, layout: Layout, atMs: number): SetChange => {
   if (table.isStale) {
     table.pieces = decompose(table, layout);
     for (const key of [...table.written.keys()]) if (!table.pieces.has(key)) settle(key, 0);
-    for (const [key, { box }] of table.pieces) settle(key, box.expiresMs);
+    for (const [key, box] of table.pieces) settle(key, box.expiresMs);
     table.isStale = false;
   }
   return { set: table.set, gone, fresh };
@@ -270,11 +258,11 @@ const isLost = (
   const lost = missing.get(member.set.name);
   if (lost === undefined) return false;
   if ('key' in member) return lost.has(member.key);
-  const { box, protocol } = member;
+  const { box } = member;
   return [...lost].some((key) => {
     const piece = tables.get(member.set.name)!.pieces.get(key);
-    if (piece === undefined || piece.protocol !== protocol) return false;
-    const { low, high, from, to } = piece.box;
+    if (piece === undefined) return false;
+    const { low, high, from, to } = piece;
     return low <= box.high && high >= box.low && from <= box.to && to >= box.from;
   });
 };

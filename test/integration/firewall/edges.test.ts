@@ -86,6 +86,24 @@ const CASES: readonly Case[] = [
     probes: [udp('in', 5, 0), tcp('in', 5, 'open'), udp('in', 8, SENT)],
   },
   {
+    title: 'a port of a limited network has one allowance for both of its protocols',
+    wish: (family) => ({
+      ...{ action: 'rate_limit', criteria },
+      target: { cidrs: [network(family, 2)], direction, ports: [PORT] },
+    }),
+    probes: [udp('in', 6, PASSES), tcp('in', 6, 'timeout'), tcp('in', 7, 'open')],
+  },
+  ...[0, 128].map(
+    (first): Case => ({
+      title: `a network may be dropped for each of the protocols ${first} to ${first + 127}`,
+      wish: (family) => {
+        const protocols = Array.from({ length: 128 }, (_, k) => `${first + k}`);
+        return { target: { cidrs: [network(family, 2)], direction, protocols } };
+      },
+      probes: [udp('in', 5, first === 0 ? 0 : SENT), udp('in', 8, SENT)],
+    }),
+  ),
+  {
     title: 'a network of two hosts has two',
     wish: (family) => ({ target: { cidrs: [network(family, 1)], direction } }),
     probes: [udp('in', 3, SENT), udp('in', 4, 0), udp('in', 5, 0), udp('in', 6, SENT)],

@@ -1,9 +1,13 @@
 /**
  * Which nftables set an address, network or port goes into: hosts and single ports into hash sets, networks and port
  * ranges into interval sets.
+ *
+ * Each protocol has interval sets of its own. Where the protocol is a part of their elements, nft 1.0.6 asks the kernel to swap
+ * the bytes of that one byte, and newer kernels refuse the rule.
  */
-import { addressText, effectName, type Family, type FirewallRule } from '../firewall-rules.ts';
+import { addressText, type Family, type FirewallRule } from '../firewall-rules.ts';
 import type { Layout, SetMember, SetSpec } from '../set-elements.ts';
+import { kindOf } from './table.ts';
 
 type Shape = 'host' | 'net' | 'proto' | 'protos' | 'port' | 'ports';
 
@@ -17,16 +21,13 @@ const shapeOf = ({ low, high, protocol, ports }: FirewallRule): Shape => {
 };
 
 const setOf = (claim: FirewallRule): SetSpec => {
-  const { family, direction, effect } = claim;
+  const { family, direction, effect, protocol } = claim;
   const shape = shapeOf(claim);
-  return {
-    name: `${direction}${family}_${effectName(effect)}_${shape}`,
-    family,
-    direction,
-    effect,
-    shape,
-    ranged: shape === 'net' || shape === 'protos' || shape === 'ports',
-  };
+  const ranged = shape === 'net' || shape === 'protos' || shape === 'ports';
+  const kind = { family, direction, effect, shape, ranged };
+  return ranged && protocol !== undefined
+    ? { ...kind, name: `${kindOf(kind)}${protocol}`, protocol }
+    : { ...kind, name: kindOf(kind) };
 };
 
 const rangeText = (family: Family, low: bigint, high: bigint): string =>
@@ -38,7 +39,7 @@ const place = (claim: FirewallRule): readonly SetMember[] => {
   const set = setOf(claim);
   const { family, low, high, protocol, ports } = claim;
   const { from, to } = ports ?? { from: 0, to: PORT_MAX };
-  if (set.ranged) return [{ set, box: { low, high, from, to }, protocol: protocol ?? 0 }];
+  if (set.ranged) return [{ set, box: { low, high, from, to } }];
   const address = addressText(family, low);
   if (protocol === undefined) return [{ set, key: address }];
   const key =
@@ -48,10 +49,9 @@ const place = (claim: FirewallRule): readonly SetMember[] => {
 
 export const nftLayout: Layout = {
   membersOf: place,
-  pieceText: ({ family, shape }, { low, high, from, to }, protocol) => {
+  pieceText: ({ family, shape }, { low, high, from, to }) => {
     const addresses = rangeText(family, low, high);
-    if (shape === 'net') return addresses;
-    if (shape === 'protos') return `${addresses} . ${protocol}`;
-    return `${addresses} . ${protocol} . ${from === to ? from : `${from}-${to}`}`;
+    if (shape !== 'ports') return addresses;
+    return `${addresses} . ${from === to ? from : `${from}-${to}`}`;
   },
 };

@@ -7,7 +7,7 @@
 import { rateOf } from '../firewall-rules.ts';
 import type { SetSpec } from '../set-elements.ts';
 import { clientsOf, strangersOf } from './clients.ts';
-import { addressField, addressType, matchOf, OURS } from './table.ts';
+import { addressField, addressType, kindOf, matchOf, OURS } from './table.ts';
 
 /** Addresses that one limit tells apart. Those beyond it pass. */
 const METER_ELEMENTS_MAX = 8192;
@@ -40,7 +40,9 @@ const unaskedAnswers = (chain: string, end: string): string => {
 };
 
 export const limitRules = (set: SetSpec): readonly string[] => {
-  const { direction, effect, family, name } = set;
+  const { direction, effect, family } = set;
+  // A policy that names several protocols has one allowance for all of them.
+  const name = kindOf(set);
   const stage = effect.dryRun ? 'watch' : 'limit';
   const end = effect.dryRun ? 'counter name dry_run return' : 'goto do_limit';
   const strangers = (side: 'saddr' | 'daddr'): string =>

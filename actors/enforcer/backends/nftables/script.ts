@@ -7,7 +7,7 @@ import type { Contents, SetChange, SetSpec } from '../set-elements.ts';
 import { COUNTING_HITS, clientSets, LEARNING, NOTING_TALKERS, rememberClients } from './clients.ts';
 import { limitRules } from './limits.ts';
 import { PROXY_CHAIN, proxyChains, proxyRules } from './syn-proxy.ts';
-import { addElements, addressType, matchOf, OURS } from './table.ts';
+import { addElements, matchOf, OURS, typeOf } from './table.ts';
 
 /** Before the filters of others; none of our accepts overrules a drop of theirs. */
 const PRIORITY = 'filter - 10';
@@ -24,13 +24,6 @@ const STAGES = [...BLOCKING, ...LIMITING] as const;
 const stageOf = ({ dryRun, action }: SetSpec['effect']): (typeof STAGES)[number] => {
   if (action === 'rate_limit') return dryRun ? 'watch' : 'limit';
   return dryRun ? 'dry' : action;
-};
-
-const typeOf = ({ family, shape }: SetSpec): string => {
-  const address = addressType(family);
-  if (shape === 'host' || shape === 'net') return address;
-  if (shape === 'proto' || shape === 'protos') return `${address} . inet_proto`;
-  return `${address} . inet_proto . inet_service`;
 };
 
 const declare = (set: SetSpec): string =>
@@ -152,7 +145,8 @@ export const tableScript = (
       [...clients].map(([key, expiresMs]) => ({ key, expiresMs })),
       atMs,
     ),
-    ...specs.flatMap((set) => [declare(set), ...rulesOf(set)]),
+    // Limits of one kind share their chains, which are written once.
+    ...new Set(specs.flatMap((set) => [declare(set), ...rulesOf(set)])),
     ...(proxyOptions === undefined ? [] : proxyRules(specs, failsafe, proxyOptions)),
     ...NOTING_TALKERS.map((rule) => `add rule ${OURS} in_limit ${rule}`),
     ...sets

@@ -1,5 +1,5 @@
 /** The names of our nftables table, and texts that several of its scripts share. Pure. */
-import type { Family } from '../firewall-rules.ts';
+import { effectName, type Family } from '../firewall-rules.ts';
 import type { Element, SetSpec } from '../set-elements.ts';
 
 export const FAMILY = 'inet';
@@ -14,12 +14,28 @@ export const addressType = (family: Family): string => (family === 4 ? 'ipv4_add
 export const addressField = (family: Family, side: 'saddr' | 'daddr'): string =>
   `${family === 4 ? 'ip' : 'ip6'} ${side}`;
 
-/** Matches packets whose source or destination is in the set, with protocol and port where its elements have them. */
-export const matchOf = ({ family, name, shape }: SetSpec, side: 'saddr' | 'daddr'): string => {
-  const fields = [addressField(family, side)];
-  if (shape.startsWith('p')) fields.push('meta l4proto');
-  if (shape.startsWith('port')) fields.push('th dport');
-  return `${fields.join(' . ')} @${name}`;
+/** What sets have in common that differ by their protocol only. */
+export const kindOf = (set: Pick<SetSpec, 'direction' | 'family' | 'effect' | 'shape'>): string =>
+  `${set.direction}${set.family}_${effectName(set.effect)}_${set.shape}`;
+
+type Field = { readonly type: string; readonly ofPacket: string };
+
+/** What the elements of a set have beside an address. */
+const detailsOf = ({ shape }: SetSpec): readonly Field[] => {
+  const protocol = { type: 'inet_proto', ofPacket: 'meta l4proto' };
+  const port = { type: 'inet_service', ofPacket: 'th dport' };
+  return { proto: [protocol], port: [protocol, port], ports: [port] }[shape] ?? [];
+};
+
+export const typeOf = (set: SetSpec): string =>
+  [addressType(set.family), ...detailsOf(set).map(({ type }) => type)].join(' . ');
+
+/** Matches packets whose source or destination is in the set, with protocol and port where it has them. */
+export const matchOf = (set: SetSpec, side: 'saddr' | 'daddr'): string => {
+  const { family, name, protocol } = set;
+  const fields = [addressField(family, side), ...detailsOf(set).map(({ ofPacket }) => ofPacket)];
+  const match = `${fields.join(' . ')} @${name}`;
+  return protocol === undefined ? match : `meta l4proto ${protocol} ${match}`;
 };
 
 const timeoutText = (ms: number): string =>
