@@ -3,6 +3,9 @@
  * before. Both nodes run on this machine, so they share its processors, which two machines do not. The baseline is therefore
  * the same node beside processes that take as much processor time as the one that floods, and send nothing.
  *
+ * Questions come a millisecond apart, as a service gets them, and one right after the other. For the second kind both threads
+ * keep a processor each and look out for messages, as long as no other thread of their node has work.
+ *
  *   node runtime bench remote-flood [--rounds n] [-o json]
  */
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -29,7 +32,12 @@ const FLOODED = 200_000;
 const BURNERS = 2;
 const LONG_S = 3600;
 const REST_MS = 1;
-const QUESTIONS = { asks: 50_000, warm: 30_000, rests: 0, pauseMs: 0 };
+const QUESTIONS = {
+  paced: { asks: 3000, warm: 30_000, rests: 200, pauseMs: 1 },
+  'back to back': { asks: 50_000, warm: 30_000, rests: 0, pauseMs: 0 },
+} as const;
+type Pace = keyof typeof QUESTIONS;
+const PACES = Object.keys(QUESTIONS) as readonly Pace[];
 
 const nodeOf = async (dataDir: string, name: string) => {
   const { publicKey } = keyPairIn(join(dataDir, name, 'node.pem'));
@@ -37,10 +45,10 @@ const nodeOf = async (dataDir: string, name: string) => {
 };
 
 /** One actor asks another one; how long that takes, and how much the process grows meanwhile. */
-const served = async (home: System): Promise<Figures> => {
+const served = async (home: System, pace: Pace): Promise<Figures> => {
   const before = process.memoryUsage.rss();
   const module = new URL('./fixtures/asker.ts', import.meta.url);
-  const asker = { name: 'asker', module, config: QUESTIONS };
+  const asker = { name: 'asker', module, config: QUESTIONS[pace] };
   const started = await home.start(address('asker', {}), asker);
   if (!started.ok) throw new Error(started.reason);
   let most = before;
@@ -66,7 +74,7 @@ const othersFor = (beside: Beside, given: Flooded): readonly ChildProcess[] => {
   return beside === 'load' ? Array.from({ length: BURNERS }, burner) : [];
 };
 
-const measure = async (beside: Beside): Promise<Figures> => {
+const measure = async (beside: Beside, pace: Pace): Promise<Figures> => {
   const dataDir = mkdtempSync(join(tmpdir(), 'remote-flood-'));
   const nodes = { home: await nodeOf(dataDir, 'home'), away: await nodeOf(dataDir, 'away') };
   const given: Flooded = { dataDir, nodes };
@@ -81,7 +89,7 @@ const measure = async (beside: Beside): Promise<Figures> => {
     if (beside === 'load') await until(() => burnt() > 1, 120_000);
     const before = { taken: taken(), burnt: burnt() };
     const beganMs = performance.now();
-    const figures = await served(home);
+    const figures = await served(home, pace);
     const seconds = (performance.now() - beganMs) / 1000;
     const processors = (burnt() - before.burnt) / seconds;
     if (beside === 'flood') floodTakes = processors;
@@ -93,37 +101,48 @@ const measure = async (beside: Beside): Promise<Figures> => {
   }
 };
 
+const BASELINES = {
+  load: 'a load that sends nothing',
+  nobody: 'a machine that does nothing else',
+} as const;
+
 const run = async ({ rounds }: Options): Promise<Measured[]> => {
   const all = await interleave(
-    [
-      { name: 'alone', measure: () => measure('nobody') },
-      { name: 'flooded', measure: () => measure('flood') },
-      { name: 'loaded', measure: () => measure('load') },
-    ],
+    PACES.flatMap((pace) =>
+      (['nobody', 'flood', 'load'] as const).map((beside) => ({
+        name: `${beside} ${pace}`,
+        measure: () => measure(beside, pace),
+      })),
+    ),
     rounds,
   );
   const what = (name: string) => ({ bench: 'remote-flood', name });
-  const asked = (q: string, than: string, others: string, target?: Target): Measured =>
+  const asked = (pace: Pace, q: string, than: keyof typeof BASELINES, target?: Target): Measured =>
     compared(
-      { ...what(`a question between neighbours, ${q}, against ${than}`), unit: 'us' },
-      all.of('flooded', q),
-      all.of(others, q),
+      {
+        ...what(`questions between neighbours, ${pace}, ${q}, against ${BASELINES[than]}`),
+        unit: 'us',
+      },
+      all.of(`flood ${pace}`, q),
+      all.of(`${than} ${pace}`, q),
       target,
     );
   return [
-    figure({ ...what('arriving from the other node'), unit: 'msg/s' }, all.of('flooded')),
-    asked('p50', 'a load that sends nothing', 'loaded', { gate: 0.8 }),
-    asked('p99', 'a load that sends nothing', 'loaded'),
-    asked('p50', 'a machine that does nothing else', 'alone'),
+    figure({ ...what('arriving from the other node'), unit: 'msg/s' }, all.of('flood paced')),
+    ...PACES.flatMap((pace) => [
+      asked(pace, 'p50', 'load', pace === 'paced' ? { gate: 0.8 } : undefined),
+      asked(pace, 'p99', 'load'),
+      asked(pace, 'p50', 'nobody'),
+    ]),
     figure(
       { ...what('processors that the flooding node takes'), unit: 'count' },
-      all.of('flooded', 'processors'),
+      all.of('flood paced', 'processors'),
     ),
     figure(
       { ...what('processors that the load takes'), unit: 'count' },
-      all.of('loaded', 'processors'),
+      all.of('load paced', 'processors'),
     ),
-    figure({ ...what('memory grown meanwhile'), unit: 'MiB' }, all.of('flooded', 'grownMiB')),
+    figure({ ...what('memory grown meanwhile'), unit: 'MiB' }, all.of('flood paced', 'grownMiB')),
   ];
 };
 

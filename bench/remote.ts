@@ -52,11 +52,11 @@ const costed = async (figures: Promise<Figures>, messages: number): Promise<Figu
   return { ...rest, us: (cpu * 1e6) / messages };
 };
 
-const told = (perStep: number): Party => ({
-  name: perStep > 1 ? `${perStep} a step` : 'one a step',
+const told = (name: string, perStep: number, thread: Given['thread']): Party => ({
+  name,
   measure: () => {
     const config = { job: 'tell small', messages: TOLD, perStep, warm: WARM };
-    return costed(ours({ sender: 'source', thread: 'own', config }), TOLD);
+    return costed(ours({ sender: 'source', thread, config }), TOLD);
   },
 });
 
@@ -78,8 +78,13 @@ const run = async ({ rounds, note }: Options): Promise<Measured[]> => {
     if (found[name] === undefined) note(`remote: no ${name} here (erlang-base, nats-server)`);
     return found[name] !== undefined;
   });
+  const tellers = [
+    told('32 a step', 32, 'own'),
+    told('one a step', 1, 'own'),
+    told('32 a step beside the network', 32, '.nodes'),
+  ];
   const parties: Party[] = [
-    ...[told(32), told(1)],
+    ...tellers,
     asked('asked', 'own'),
     asked('asked beside the network', '.nodes'),
     { name: 'echo', measure: () => echoed(ASKS) },
@@ -88,7 +93,7 @@ const run = async ({ rounds, note }: Options): Promise<Measured[]> => {
   try {
     const all = await interleave(parties, rounds);
     const what = (name: string, unit: 'msg/s' | 'us') => ({ bench: 'remote', name, unit });
-    const rates = ['32 a step', 'one a step'].flatMap((name) =>
+    const rates = tellers.flatMap(({ name }) =>
       names.map((other) =>
         compared(what(`64 B, ${name}, against ${other}`, 'msg/s'), all.of(name), all.of(other), {
           gate: 2,
@@ -105,7 +110,7 @@ const run = async ({ rounds, note }: Options): Promise<Measured[]> => {
         ),
       ),
     );
-    const costs = ['32 a step', 'one a step', ...names].map((name) =>
+    const costs = [...tellers.map(({ name }) => name), ...names].map((name) =>
       figure(what(`processor time a message, ${name}`, 'us'), all.of(name, 'us')),
     );
     const least = figure(what('echo by a socket of Node, p50', 'us'), all.of('echo', 'p50'));

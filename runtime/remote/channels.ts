@@ -12,7 +12,7 @@ import { connect as connectTls, createServer, type Server } from 'node:tls';
 import { keyPairFromSeed } from '#native/crypto.ts';
 import { type Network, type NetworkSettings, openNetwork, type Peer } from '../p2p/network.ts';
 import { type Callers, DOOR_BYTES, type Door, type Key, knock, openDoor } from './door.ts';
-import { framed, framedIn, framesFrom, giveBack, KEPT_BYTES } from './frames.ts';
+import { framed, framedIn, framesFrom, giveBack, KEPT_BYTES, SMALL_BYTES } from './frames.ts';
 
 const MEETING = '/cybermesh/nodes/1';
 /**
@@ -28,8 +28,6 @@ const HANDSHAKE_MS = 10_000;
 const TLS = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
 /** Memory for frames on their way into the socket, each of KEPT_BYTES. What is more is not kept. */
 const KEPT_MAX = 2;
-/** Smaller ones take less time to allocate. */
-const SMALL_BYTES = 4096;
 const MEETING_BOUNDS = { frameBytesMax: 1024, queueFramesMax: 64, queueBytesMax: 1 << 16 };
 
 export type ChannelSettings = NetworkSettings & {

@@ -2,6 +2,8 @@
 const LENGTH_BYTES = 4;
 /** Memory of this size is kept for the next frames, that of larger ones is given back. */
 export const KEPT_BYTES = 1 << 19;
+/** Memory for less than this takes less time to allocate than to keep or to give back. */
+export const SMALL_BYTES = 4096;
 
 export const framed = (frame: Uint8Array): Buffer =>
   framedIn(Buffer.allocUnsafe(LENGTH_BYTES + frame.length), frame);
@@ -17,10 +19,12 @@ export const framedIn = (memory: Buffer, frame: Uint8Array): Buffer => {
 
 /**
  * Gives back the memory of what a socket has read, once nobody looks at it any more. V8 counts it, and would mark the whole heap
- * of the thread for each few megabytes that come in. Parts of memory that others use are left alone.
+ * of the thread for each few megabytes that come in. Parts of memory that others use are left alone, and so are
+ * small ones: they come to little, and somebody may be waiting for this thread.
  */
 export const giveBack = ({ buffer, byteLength }: Buffer): void => {
-  if (buffer.byteLength === byteLength) (buffer as ArrayBuffer).transfer(0);
+  if (byteLength >= SMALL_BYTES && buffer.byteLength === byteLength)
+    (buffer as ArrayBuffer).transfer(0);
 };
 
 /** No Buffer: its `slice` would not copy. */

@@ -31,12 +31,20 @@ export class Attempts {
   private vain = 0;
   private skipped = 0;
 
-  try(attempt: () => boolean): boolean {
+  /** Whether to make one now. Whoever does so says later how it has `ended`. */
+  begins(): boolean {
     if (++this.skipped < 2 ** this.vain) return false;
     this.skipped = 0;
-    const isGood = attempt();
+    return true;
+  }
+
+  ended(isGood: boolean): boolean {
     this.vain = isGood ? 0 : Math.min(VAIN_MAX, this.vain + 1);
     return isGood;
+  }
+
+  try(attempt: () => boolean): boolean {
+    return this.begins() && this.ended(attempt());
   }
 }
 
@@ -52,7 +60,9 @@ export type Waiting = {
   judgeGap(handled: number, nowMs: number): void;
   /** There is no work; true when some has come. */
   spin(mailboxes: readonly Mailbox[], atMs: number): boolean;
-  /** The same for a thread that is armed. */
+  /** Something is expected from the event loop so soon that the thread goes round it without sleeping. */
+  polls?(nowMs: number): boolean;
+  /** As `spin`, for a thread that is armed. */
   doze(mailboxes: readonly Mailbox[]): boolean;
 };
 

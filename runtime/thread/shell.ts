@@ -45,6 +45,8 @@ export class Shell {
   private readonly dirty: Publishable[] = [];
   private running = false;
   private queued = false;
+  /** The event loop has been asked for its next turn. */
+  private turning = false;
   /** A wait is open that nobody has settled. */
   private waiting = false;
   private epoch = -1;
@@ -92,9 +94,21 @@ export class Shell {
 
   soon(): void {
     if (this.running || this.queued || this.stopped) return;
-    this.queued = true;
-    setImmediate(this.due);
+    this.nextTurn();
   }
+
+  /** Goes on in the next turn of the event loop. */
+  private nextTurn(): void {
+    this.queued = true;
+    if (this.turning) return;
+    this.turning = true;
+    setImmediate(this.turned);
+  }
+
+  private readonly turned = (): void => {
+    this.turning = false;
+    this.due();
+  };
 
   add(mailbox: Mailbox): void {
     this.mailboxes.push(mailbox);
@@ -179,11 +193,10 @@ export class Shell {
       if (n > 0) {
         budget -= n;
         if (budget > 0 && this.passMs - busySinceMs < TURN_MS) continue;
-        this.queued = true;
-        setImmediate(this.due);
-        return;
+        return this.nextTurn();
       }
       if (patience.spin(this.mailboxes, this.atMs)) continue;
+      if (patience.polls?.(this.passMs)) return this.nextTurn();
       for (const mailbox of this.mailboxes) mailbox.account.settle();
       wakers.arm(thread);
       if (!this.idle()) {

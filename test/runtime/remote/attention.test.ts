@@ -9,7 +9,7 @@ import { Shell } from '#runtime/thread/shell.ts';
 import { until } from '#test/kit/actors/system.ts';
 
 /** `answers` says whether somebody here wakes it, and `idle` whether there is no message when it looks. */
-const thread = (answers: boolean, idle = () => true, cores = 2) => {
+const thread = (answers: boolean, idle = () => true, cores = 2, runnable = 1) => {
   const done: string[] = [];
   const doze = (_: number, ms: number): boolean => {
     expect(ms).toBeLessThan(1); // frames wait meanwhile
@@ -28,7 +28,11 @@ const thread = (answers: boolean, idle = () => true, cores = 2) => {
     return false;
   };
   const patience = { judgeGap: () => {}, spin, doze: () => false };
-  const attention = new Attention({ doze }, { thread: 3, cores }, { outbox, patience, idle });
+  const attention = new Attention(
+    { doze, runnable: () => runnable },
+    { thread: 3, cores, spinUs: 50 },
+    { outbox, patience, idle },
+  );
   /** What it does when there is no more work after this much. */
   const rest = (handled: number, ...leaving: readonly ('asked' | 'told')[]): string => {
     done.length = 0;
@@ -89,6 +93,38 @@ test('a question leaves before it looks for more messages, unless many have come
   expect(pass(1)).toBe('writes');
   expect(pass(100)).toBe('');
   expect(rest(0)).toBe('writes');
+});
+
+/** It asks; whether it polls then. What comes while it does comes after `afterMs`. */
+const asks = ({ rest, attention }: ReturnType<typeof thread>, afterMs: number): boolean => {
+  const askedMs = performance.now();
+  rest(1, 'asked');
+  const polls = attention.polls(askedMs);
+  attention.judgeGap(1, afterMs === 0 ? askedMs : performance.now() + afterMs);
+  return polls;
+};
+
+test('it polls for the answer of a node that answers at once, and for a moment only', () => {
+  const one = thread(true);
+  for (let k = 0; k < 10; k++) expect(asks(one, 0)).toBe(true);
+  expect(one.attention.polls(0)).toBe(false); // the answer has come
+  one.rest(1, 'asked');
+  expect(one.attention.polls(0)).toBe(true);
+  expect(one.attention.polls(performance.now() + 1)).toBe(false);
+  one.rest(1, 'told');
+  expect(one.attention.polls(0)).toBe(false);
+});
+
+test('it hardly polls for a node that is far away', () => {
+  const one = thread(true);
+  const polled = Array.from({ length: 10_000 }, () => asks(one, 1)).filter(Boolean).length;
+  expect(polled).toBeGreaterThan(30);
+  expect(polled).toBeLessThan(60);
+});
+
+test('it does not poll where other threads need its core', () => {
+  expect(asks(thread(true, undefined, 1), 0)).toBe(false);
+  expect(asks(thread(true, undefined, 2, 3), 0)).toBe(false);
 });
 
 test('before it has reached another node it sleeps, so that neighbours may spin', async () => {
