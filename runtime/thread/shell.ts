@@ -11,6 +11,7 @@ import type { Wakers } from '#native/lanes/wakers.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Publishable } from '../mailbox/receipts.ts';
 import type { Account } from '../metrics/account.ts';
+import { onceNextTurn } from './next-turn.ts';
 import { Pace, TURN_MS } from './pace.ts';
 import { Patience, type PatienceOptions, type Waiting } from './patience.ts';
 
@@ -45,8 +46,7 @@ export class Shell {
   private readonly dirty: Publishable[] = [];
   private running = false;
   private queued = false;
-  /** The event loop has been asked for its next turn. */
-  private turning = false;
+  private readonly askForTurn = onceNextTurn(() => this.due());
   /** A wait is open that nobody has settled. */
   private waiting = false;
   private epoch = -1;
@@ -100,15 +100,8 @@ export class Shell {
   /** Goes on in the next turn of the event loop. */
   private nextTurn(): void {
     this.queued = true;
-    if (this.turning) return;
-    this.turning = true;
-    setImmediate(this.turned);
+    this.askForTurn();
   }
-
-  private readonly turned = (): void => {
-    this.turning = false;
-    this.due();
-  };
 
   add(mailbox: Mailbox): void {
     this.mailboxes.push(mailbox);

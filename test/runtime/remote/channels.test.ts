@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { keyPairFromSeed } from '#native/crypto.ts';
 import { STRANGERS_OF_ADDRESS_MAX } from '#runtime/p2p/one-port.ts';
 import { openChannels } from '#runtime/remote/channels.ts';
-import { framed, framesFrom } from '#runtime/remote/frames.ts';
+import { framed, framesFrom, SMALL_BYTES } from '#runtime/remote/frames.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
 import { random } from '#test/kit/simulator/random.ts';
@@ -106,9 +106,9 @@ test('frames arrive whole and in order, whichever node could dial the other', as
   }
 });
 
-test('the memory of what was read is free at once, and waits for no collection', async () => {
+test('the memory of a large frame is free at once, and waits for no collection', async () => {
   await until(() => {
-    opened[1]!.send('other', new Uint8Array(1000).fill(2));
+    opened[1]!.send('other', new Uint8Array(SMALL_BYTES).fill(2));
     return views.length > 0;
   });
   await setImmediate();
