@@ -76,7 +76,7 @@ const run = async ({ rounds, note }: Options): Promise<Measured[]> => {
   const settings = [...set, `node.dataDir=${dataDir}`].map((one) => `--set=${one}`);
   const node = launchCybermesh(['start', 'config/local.yaml', ...settings]);
   try {
-    await node.saw(/"msg":"the API listens"/);
+    await node.saw(/"msg":"every actor runs"/);
     await sleep(SETTLE_MS);
     const control = await connectControl(dataDir);
     const beside = watching(control, node.child.pid!);

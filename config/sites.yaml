@@ -97,8 +97,9 @@ supervise:
     - { name: v4, use: validator, with: { key: v4.pem, listen: /ip4/127.0.0.1/tcp/7004 } }
     - { name: north, use: site, at: north }
     - { name: south, use: site, at: south }
-    - { name: persistence, actor: persistence, start: background, config: { from: v1 } }
     - { name: feedback, actor: feedback, start: background }
     - { name: audit, actor: audit, thread: feedback, start: background, config: { key: v1.pem } }
     - { name: api, actor: api, start: background, config: $api }
     - { name: dashboard, actor: dashboard, start: background, thread: api }
+    # Last: its database takes longest, and threads that begin after an embedded one cannot use compiled code.
+    - { name: persistence, actor: persistence, start: background, config: { from: v1 } }

@@ -51,7 +51,7 @@ describe.skipIf(!canMount)(`a node on a full disk ${NEEDS_ROOT}`, () => {
 
   /** Fills the disk when everything runs, and while there is load. */
   const fillInTheMidst = async (run: Running, dataDir: string): Promise<void> => {
-    await run.saw(/the API listens/);
+    await run.saw(/every actor runs/);
     disk.fill();
     expect(topicLength(dataDir, TOPICS.anomalies)).toBeLessThan(calm.expected.length);
   };
