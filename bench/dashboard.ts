@@ -10,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
 import { openBrowser } from '#test/kit/api/browser.ts';
 import { openPageHost } from '#test/kit/api/page-host.ts';
+import { programOf } from '#test/kit/machine/programs.ts';
 import { ownPorts } from '#test/kit/node/local-node.ts';
 import { launchCybermesh, temporaryFolder } from '#test/kit/node/processes.ts';
 import { benchMain, type Options } from './kit/main.ts';
@@ -112,7 +113,7 @@ const looking = async (browser: Browser, node: Node): Promise<Figures> => {
 };
 
 const run = async ({ rounds }: Options): Promise<Measured[]> => {
-  const browser = await openBrowser();
+  const browser = await openBrowser(programOf('chromium'));
   const node = await openNode();
   try {
     const parties = [

@@ -7,9 +7,12 @@ import { programOf } from '../machine/programs.ts';
 /** False where it is not installed: `test.skipIf(!hasBrowser)('... (needs chromium)', ...)`. */
 export const hasBrowser = programOf('chromium') !== undefined;
 
-export const openBrowser = (): Promise<Browser> =>
+/** The same engine without the windows around it, where it is installed: a page takes a third of the processor time. */
+const LIGHTEST = programOf('chromium-headless-shell') ?? programOf('chromium');
+
+export const openBrowser = (executablePath = LIGHTEST!): Promise<Browser> =>
   // Root has no sandbox. The pages are our own.
-  chromium.launch({ executablePath: programOf('chromium')!, args: ['--no-sandbox'] });
+  chromium.launch({ executablePath, args: ['--no-sandbox'] });
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
 
