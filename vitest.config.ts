@@ -14,6 +14,22 @@ const SERVICES = [
   '{kafka-faults,kafka-flows,redis-faults,lifecycle-redis,shared-nonces}',
 ].map((names) => `test/integration/${names}.test.ts`);
 
+/** Tests that compute, wait for nothing and start hardly a thread: detection, consensus in the simulator, pure functions. */
+const COMPUTING = [
+  'actors/{ensemble,features,math,rules,telemetry}',
+  '{bench,lab,mutants,proto,simulation,supervisors}',
+].map((folders) => `test/${folders}/**/*.test.ts`);
+
+/**
+ * They make and drop large arrays, for each few of which V8 would mark the whole heap. The others do without these flags: where
+ * any differs, V8 refuses the compiled code of Node in every new thread.
+ */
+const ROOMY_HEAP = [
+  '--initial-old-space-size=512',
+  '--min-semi-space-size=32',
+  '--external-memory-accounted-in-global-limit',
+];
+
 /** Where temporary files go, and that they go. */
 const TEMPORARY = 'test/kit/test-run/temporary.ts';
 
@@ -23,8 +39,8 @@ const COMMON = {
   setupFiles: ['test/kit/test-run/setup.ts'],
   // Files import much the same: the processes that run them load each module once.
   isolate: false,
-  // Of four files two wait for something most of the time. One number for all: those of a group have to agree.
-  maxWorkers: 4,
+  // Node runs our files as they are: in those that vite has rewritten each use of an import is a look-up.
+  experimental: { viteModuleRunner: false, nodeLoader: false },
   // Against what never ends, and no claim: a test takes its time on a slow or busy machine.
   testTimeout: 900_000,
   hookTimeout: 900_000,
@@ -36,12 +52,24 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     projects: [
       {
+        // Each process compiles the same code for speed, so there are no more of them than can work.
+        test: {
+          ...COMMON,
+          name: 'computing',
+          include: COMPUTING,
+          execArgv: ROOMY_HEAP,
+          maxWorkers: 2,
+        },
+      },
+      {
         test: {
           ...COMMON,
           name: 'parts',
-          // Node runs our files as they are: in those that vite has rewritten each use of an import is a look-up.
-          experimental: { viteModuleRunner: false, nodeLoader: false },
           include: ['test/*.test.ts', 'test/!(integration)/**/*.test.ts', ...SERVICES],
+          exclude: COMPUTING,
+          sequence: { groupOrder: 1 },
+          // Of five files three wait for something most of the time.
+          maxWorkers: 5,
         },
       },
       {
@@ -51,7 +79,7 @@ export default defineConfig({
           name: 'nodes',
           include: ['test/integration/**/*.test.ts'],
           exclude: SERVICES,
-          sequence: { groupOrder: 1 },
+          sequence: { groupOrder: 2 },
           // Three whole systems at once keep each other waiting for longer than their deadlines on a slow machine.
           maxWorkers: 2,
         },

@@ -47,7 +47,7 @@ export type Kafka = {
   readonly thaw: () => void;
   /** Resolves when the broker that was started last has ended, for whatever reason. */
   readonly ended: () => Promise<void>;
-  /** Stops it and removes its folder. */
+  /** Kills it and removes its folder. */
   readonly remove: () => Promise<void>;
 };
 
@@ -123,11 +123,11 @@ export const provideKafka = async (
   const stop = async (): Promise<void> => {
     if (child !== undefined) await endBroker(child, 'SIGTERM');
   };
+  const kill = async (): Promise<void> => {
+    if (child !== undefined) await endBroker(child, 'SIGKILL');
+  };
   return {
-    ...{ version, ports, ca, otherCa, client, folder, start, stop },
-    kill: async () => {
-      if (child !== undefined) await endBroker(child, 'SIGKILL');
-    },
+    ...{ version, ports, ca, otherCa, client, folder, start, stop, kill },
     freeze: async () => {
       child?.kill('SIGSTOP');
       while (child?.pid !== undefined && !isStopped(child.pid)) await pause(1);
@@ -135,8 +135,7 @@ export const provideKafka = async (
     thaw: () => child?.kill('SIGCONT'),
     ended: () => (child === undefined ? Promise.resolve() : gone(child)),
     remove: async () => {
-      child?.kill('SIGCONT');
-      await stop();
+      await kill();
       rmSync(folder, { recursive: true, force: true });
     },
   };

@@ -1,11 +1,8 @@
 /** Rights on a test broker that counts them (`rights` of provideKafka), given and taken by its operator. */
-import {
-  AclOperationTypes,
-  AclPermissionTypes,
-  AclResourceTypes,
-  type Admin,
-  ResourcePatternTypes,
-} from 'kafkajs';
+import kafkajs, { type Admin } from 'kafkajs';
+
+// Node finds only some of the names that this CommonJS module exports.
+const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } = kafkajs;
 
 export type Right = {
   readonly on: 'topic' | 'group';
