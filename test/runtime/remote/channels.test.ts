@@ -68,7 +68,7 @@ const open = async (name: string, seed: Uint8Array, port: number, other: Uint8Ar
       ...{ frameBytesMax: 4 << 20, queueFramesMax: 0, queueBytesMax: 0, silenceMs: SILENCE_MS },
       onFrame: (_, frame) => {
         if (frame[0] === 1) frames.push(frame.slice());
-        if (frame[0] === 2) views.push(frame);
+        if (frame[0] === 2 && frame.length > 1) views.push(frame); // a beat is this one byte
         if (frame[0] === 66) throw new RangeError('not like this');
         return true;
       },

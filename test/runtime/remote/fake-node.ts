@@ -91,6 +91,7 @@ export const startNode = async (
     register.end(actor, 'down', 'crash');
     (thread as unknown as Ground).shell.soon();
     await turns(3);
+    if ((thread as unknown as Ground).shell.stopped) return; // the node was killed meanwhile
     register.open(actor);
     await thread.open(actor);
     register.begin(actor);
