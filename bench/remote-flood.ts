@@ -1,7 +1,7 @@
 /**
  * Claim: a flood from another machine takes no more memory than it was granted, and the actors of this one are served as
- * before. Both nodes run on this machine, so they share its processors, which two machines do not. The baseline is therefore
- * the same node beside processes that take as much processor time as the one that floods, and send nothing.
+ * before. Both nodes run on this machine, so they share its processors, which two machines do not. One baseline is therefore
+ * the same node beside processes that take as much processor time as the flood does on both nodes, and send nothing.
  *
  * Questions come a millisecond apart, as a service gets them, and one right after the other. For the second kind both threads
  * keep a processor each and look out for messages, as long as no other thread of their node has work.
@@ -28,7 +28,7 @@ import { compared, figure, type Measured, type Target } from './kit/rows.ts';
 const MIB = 2 ** 20;
 /** The flood is under way, and what it needs has been allocated. */
 const FLOODED = 200_000;
-/** The node that floods has as many threads with work. */
+/** The flood keeps about as many threads at work. */
 const BURNERS = 2;
 const LONG_S = 3600;
 const REST_MS = 1;
@@ -60,8 +60,8 @@ const served = async (home: System, pace: Pace): Promise<Figures> => {
 };
 
 type Beside = 'nobody' | 'flood' | 'load';
-/** Processors that the flooding node has taken in the last round. */
-let floodTakes = 0;
+/** Processors that this node and the others have taken in the last round. */
+const takes = { nobody: 0, flood: 0, load: 0 };
 
 const program = (file: string, ...args: readonly (string | number)[]): ChildProcess =>
   spawn(process.execPath, ['--no-warnings', fixtureFile(file), ...args.map(String)], {
@@ -70,7 +70,8 @@ const program = (file: string, ...args: readonly (string | number)[]): ChildProc
 
 const othersFor = (beside: Beside, given: Flooded): readonly ChildProcess[] => {
   if (beside === 'flood') return [program('flooded-node.ts', JSON.stringify(given))];
-  const burner = () => program('burner.ts', LONG_S, floodTakes / BURNERS, REST_MS);
+  const share = Math.max(0, takes.flood - takes.nobody) / BURNERS;
+  const burner = () => program('burner.ts', LONG_S, share, REST_MS);
   return beside === 'load' ? Array.from({ length: BURNERS }, burner) : [];
 };
 
@@ -82,17 +83,18 @@ const measure = async (beside: Beside, pace: Pace): Promise<Figures> => {
   const others = othersFor(beside, given);
   const taken = (): number =>
     home.tree().children!.find(({ name }) => name === 'funnel')!.messages ?? 0;
-  const burnt = (): number =>
-    others.reduce((sum, { pid }) => sum + cpuSeconds(`/proc/${pid}/stat`), 0);
+  const burnt = (all: readonly { readonly pid?: number | undefined }[]): number =>
+    all.reduce((sum, { pid }) => sum + cpuSeconds(`/proc/${pid}/stat`), 0);
+  const everybody = [process, ...others];
   try {
     if (beside === 'flood') await until(() => taken() > FLOODED, 120_000);
-    if (beside === 'load') await until(() => burnt() > 1, 120_000);
-    const before = { taken: taken(), burnt: burnt() };
+    if (beside === 'load') await until(() => burnt(others) > 1, 120_000);
+    const before = { taken: taken(), burnt: burnt(everybody) };
     const beganMs = performance.now();
     const figures = await served(home, pace);
     const seconds = (performance.now() - beganMs) / 1000;
-    const processors = (burnt() - before.burnt) / seconds;
-    if (beside === 'flood') floodTakes = processors;
+    const processors = (burnt(everybody) - before.burnt) / seconds;
+    takes[beside] = processors;
     return { ...figures, processors, rate: (taken() - before.taken) / seconds };
   } finally {
     await Promise.all(others.map(ended));
@@ -133,16 +135,21 @@ const run = async ({ rounds }: Options): Promise<Measured[]> => {
       asked(pace, 'p50', 'load', pace === 'paced' ? { gate: 0.8 } : undefined),
       asked(pace, 'p99', 'load'),
       asked(pace, 'p50', 'nobody'),
+      asked(pace, 'p99', 'nobody'),
     ]),
     figure(
-      { ...what('processors that the flooding node takes'), unit: 'count' },
+      { ...what('processors at work during the flood'), unit: 'count' },
       all.of('flood paced', 'processors'),
     ),
     figure(
-      { ...what('processors that the load takes'), unit: 'count' },
+      { ...what('processors at work beside the load'), unit: 'count' },
       all.of('load paced', 'processors'),
     ),
-    figure({ ...what('memory grown meanwhile'), unit: 'MiB' }, all.of('flood paced', 'grownMiB')),
+    compared(
+      { ...what('memory grown meanwhile, against no flood'), unit: 'MiB' },
+      all.of('flood paced', 'grownMiB'),
+      all.of('nobody paced', 'grownMiB'),
+    ),
   ];
 };
 
