@@ -30,7 +30,11 @@ const schema = z.strictObject({
 });
 
 /** What is wrong with the key of this node; it is made where there is none, so that the answer names the public one. */
-export const keyFault = ({ me, all, keyFile }: Nodes): string | undefined => {
+export const keyFault = ({
+  me,
+  all,
+  keyFile,
+}: Omit<Nodes, 'unreachableMs'>): string | undefined => {
   const key = Buffer.from(keyPairIn(keyFile).publicKey).toString('hex');
   const own = all.find(({ name }) => name === me);
   return own?.key === key ? undefined : `the key of this node is ${key} (${keyFile})`;
@@ -40,15 +44,20 @@ export const keyFault = ({ me, all, keyFile }: Nodes): string | undefined => {
 export const onNodes = (spec: SystemSpec, options: NodesOptions): SystemSpec => {
   const { name: me, dataDir } = spec.node;
   const keyFile = path.resolve(options.keyFile ?? path.join(dataDir, 'node.pem'));
-  const given = { nodes: options.nodes, unreachableMs: options.unreachableMs };
-  const { nodes, unreachableMs } = parsed(schema, given, 'nodes');
-  const all = Object.entries(nodes).map(([name, node]) => ({ name, ...node }));
-  if (nodes[me] === undefined) {
+  const all = Object.entries(options.nodes ?? {}).map(([name, node]) => ({ name, ...node }));
+  if (!all.some(({ name }) => name === me)) {
     const names = all.map(({ name }) => name).join(', ');
     throw new TypeError(`name: ${me} is none of the nodes, which are ${names}`);
   }
-  const places: Nodes = { me, keyFile, unreachableMs, all };
-  const fault = keyFault(places);
+  // Before the form of the keys: at the first start nobody knows them yet.
+  const fault = keyFault({ me, keyFile, all });
   if (fault !== undefined) throw new TypeError(`nodes.${me}.key: ${fault}`);
+  const given = { nodes: options.nodes, unreachableMs: options.unreachableMs };
+  const places: Nodes = {
+    me,
+    keyFile,
+    all,
+    unreachableMs: parsed(schema, given, 'nodes').unreachableMs,
+  };
   return { ...spec, nodes: places, root: spread(spec.root, places) };
 };
