@@ -35,6 +35,9 @@ export type Register = {
   end(actor: number, life: 'down' | 'gone', reason?: EndReason): void;
   /** Why the last incarnation that has ended did so. */
   endedBy(actor: number): EndReason;
+  /** The whole system stops, and this actor with it: it may be back when the system starts again. */
+  leave(actor: number): void;
+  isLeaving(actor: number): boolean;
   /**
    * The next incarnation begins to start. It counts as an incarnation even if it dies before it is
    * ready.
@@ -62,7 +65,7 @@ export type Register = {
 };
 
 /** Words for each actor, and what they hold. */
-const WORDS = 4;
+const WORDS = 5;
 /**
  * Incarnation and life in one word: nobody sees that an actor has ended for good, and still the number of the life before as
  * the one that ended.
@@ -75,6 +78,7 @@ const PERMISSION = 1;
 /** Of the last end. */
 const REASON = 2;
 const SENDERS = 3;
+const LEAVING = 4;
 export const registerBytes = (actors: number): number => (FIRST + WORDS * actors) * 4;
 
 export const openRegister = (memory: SharedArrayBuffer): Register => {
@@ -107,6 +111,8 @@ export const openRegister = (memory: SharedArrayBuffer): Register => {
       Atomics.add(words, EPOCH, 1);
     },
     endedBy: (actor) => REASONS[Atomics.load(words, place(actor) + REASON)] ?? 'shutdown',
+    leave: (actor) => void Atomics.store(words, place(actor) + LEAVING, 1),
+    isLeaving: (actor) => Atomics.load(words, place(actor) + LEAVING) === 1,
     open: (actor) => change(actor, OPENING),
     begin: (actor) => {
       change(actor, LIVES.indexOf('up'));

@@ -338,7 +338,9 @@ export class Line implements Way, Outbox {
   ended(actor: number, reason: EndReason | undefined): void {
     const isGone = this.stage.isGone(actor);
     const kind = REASONS.indexOf(reason ?? 'crash');
-    this.send(plainItem('ended', actor, { kind, n: isGone ? 1 : 0 }));
+    // A node that stops may start again: what others deliver has to wait for that, as after a crash of it.
+    const isForGood = isGone && !this.stage.isLeaving(actor);
+    this.send(plainItem('ended', actor, { kind, n: isForGood ? 1 : 0 }));
     const own = this.mailboxes.get(this.stage.programOf(this.name));
     if (!isGone) own?.watches.add([actor], { kind: '\0ended', actor } as Message);
   }

@@ -89,6 +89,11 @@ export class Stage {
     return this.ground.machine.register.life(actor) === 'gone';
   }
 
+  /** It ends because this node stops. */
+  isLeaving(actor: number): boolean {
+    return this.ground.machine.register.isLeaving(actor);
+  }
+
   /** What a stand-in says now, if nothing that it has to say goes before; false if something does. */
   says(mailbox: Mailbox, what: () => void): boolean {
     const { local, held, suspended, closed } = mailbox;

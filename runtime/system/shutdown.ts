@@ -111,6 +111,9 @@ export const shutDown = async (
 ): Promise<ShutdownReport> => {
   const course: Course = { order: [], late: new Set(), stuck: [] };
   const { order, late, stuck } = course;
+  for (const member of population.members) {
+    if (!population.isGone(member)) population.register.leave(member.place.index);
+  }
   let drainedMs = beganMs;
   for (const phase of phases) {
     drainedMs += phase.deadlineMs;

@@ -2,9 +2,16 @@
 import { pathToFileURL } from 'node:url';
 import { type SystemOptions, startSystem } from '#runtime/library.ts';
 
-export type Given = Pick<SystemOptions, 'nodes' | 'dataDir'> & { readonly file: string };
+export type Given = Pick<SystemOptions, 'nodes' | 'dataDir'> & {
+  readonly file: string;
+  /** Of the archive. */
+  readonly thread: '.nodes' | 'own';
+};
 
-export const optionsOf = (name: string, { nodes, dataDir, file }: Given): SystemOptions => ({
+export const optionsOf = (
+  name: string,
+  { nodes, dataDir, file, thread }: Given,
+): SystemOptions => ({
   ...{ name, nodes: nodes!, dataDir: `${dataDir}/${name}`, at: 'home', unreachableMs: 5000 },
   children: [
     { name: 'author', module: new URL('./author.ts', import.meta.url) },
@@ -14,7 +21,7 @@ export const optionsOf = (name: string, { nodes, dataDir, file }: Given): System
       children: [
         {
           ...{ name: 'archive', module: new URL('./archive.ts', import.meta.url) },
-          ...{ config: { file }, thread: '.nodes' },
+          ...{ config: { file }, thread },
         },
       ],
     },
@@ -23,6 +30,7 @@ export const optionsOf = (name: string, { nodes, dataDir, file }: Given): System
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
   const [, , name = '', given = ''] = process.argv;
-  await startSystem(optionsOf(name, JSON.parse(given) as Given));
+  const system = await startSystem(optionsOf(name, JSON.parse(given) as Given));
+  process.once('SIGTERM', () => void system.stop());
   process.stdout.write('ready\n');
 }

@@ -28,27 +28,37 @@ const nodeOf = async (name: string) => {
   const address = `/ip4/127.0.0.1/tcp/${await freePort()}`;
   return { address, key: Buffer.from(publicKey).toString('hex') };
 };
-const startAway = async (): Promise<void> => {
+const startAway = async (thread = given.thread): Promise<void> => {
   const args = [
     fileURLToPath(new URL('./node.ts', import.meta.url)),
     'away',
-    JSON.stringify(given),
+    JSON.stringify({ ...given, thread }),
   ];
   away = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   await once(away.stdout!, 'data');
 };
-const endAway = async (): Promise<void> => {
+const endAway = async (signal: NodeJS.Signals): Promise<void> => {
   const ended = once(away, 'exit');
-  away.kill('SIGKILL');
+  away.kill(signal);
   await ended;
 };
 const count = () => home.ask(archive, { kind: 'count', from: 'home' }, 60_000);
 const lines = () => (existsSync(file) ? readFileSync(file, 'utf8').trim().split('\n') : []);
 const endings = () =>
   seen.flatMap((event) => (event.kind === 'log' && event.path === 'author' ? event.text : []));
+/** The author does not survive a letter that fails. */
+const crashes = () =>
+  seen.flatMap((event) =>
+    event.kind === 'crash' && event.crash.path === 'author' ? event.crash.error : [],
+  );
 
 beforeAll(async () => {
-  given = { nodes: { home: await nodeOf('home'), away: await nodeOf('away') }, dataDir, file };
+  given = {
+    nodes: { home: await nodeOf('home'), away: await nodeOf('away') },
+    dataDir,
+    file,
+    thread: '.nodes',
+  };
   // Nobody waits for the other node.
   home = await startSystem(optionsOf('home', given), (event) => void seen.push(event));
   await startAway();
@@ -81,12 +91,21 @@ test('a question that nobody waits for any more is given up there, too', async (
   });
 });
 
+test('a node whose key is not filled in yet makes one, and names it', async () => {
+  const unknown = (port: number) => ({ address: `/ip4/127.0.0.1/tcp/${port}`, key: '<64 digits>' });
+  const nodes = { home: unknown(1), away: unknown(2) };
+  const options = optionsOf('home', { ...given, nodes, dataDir: join(dataDir, 'new') });
+  await expect(startSystem(options)).rejects.toThrow(
+    /^nodes\.home\.key: the key of this node is [0-9a-f]{64} /,
+  );
+});
+
 const seed = Number(process.env.KILL_SEEDS ?? 1);
-test(`letters survive deaths of the archive, of its node and of the connection (seed ${seed})`, async () => {
+test(`letters survive deaths of the archive, of its node and of the connection, and an orderly stop of its node (seed ${seed})`, async () => {
   const chance = random(seed);
   const confirmed = () => Number(home.facts().author?.confirmed ?? 0);
   let written = 0;
-  for (const way of ['actor', 'node', 'line', 'actor'] as const) {
+  for (const way of ['actor', 'node', 'line', 'stop', 'actor'] as const) {
     const letters = chance.int(100, 200);
     await home.tell(author, { kind: 'write', letters });
     const before = written + chance.int(1, letters - 30);
@@ -96,11 +115,13 @@ test(`letters survive deaths of the archive, of its node and of the connection (
     if (way === 'actor') await home.tell(archive, { kind: 'fall' });
     else if (way === 'line') await home.kill('nodes.away');
     else {
-      await endAway();
-      await startAway();
+      await endAway(way === 'stop' ? 'SIGTERM' : 'SIGKILL');
+      // On a thread of its own it ends before that of the network, which tells of its end.
+      await startAway('own');
     }
     await until(() => endings().length > ended);
-    await until(() => confirmed() === written);
+    await until(() => confirmed() === written || crashes().length > 0);
+    expect(crashes()).toEqual([]);
   }
   const letters = lines().filter((line) => line !== 'cancelled');
   const numbers = letters.map((line) => Number(line.split(' ')[0]));
