@@ -200,7 +200,7 @@ export type Effects<Self extends Message, Io extends IoCommands = Record<never, 
   /**
    * Delivers at least once: kept and sent again, in order, until the receiver has confirmed it or ended for good.
    * `n` is the sender's own count for this receiver: it grows, and stands for the same message in each of the sender's
-   * lives. What was confirmed is never handled again. At most 1,024 wait for each receiver; more fail with `too-many`.
+   * lives: a number that was confirmed before is `ok` at once, and its message is not handled. At most 1,024 wait for each receiver; more fail with `too-many`.
    * A full mailbox holds nobody back: deliveries wait in their own order, and what is told may overtake them.
    * One that crashes its receiver again and again is given up: it fails with the reason `poison`, and to try it once more it
    * needs a new number.

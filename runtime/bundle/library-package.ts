@@ -12,6 +12,17 @@ const NAME = 'cybermesh-runtime';
 /** What its code or its types need at run time; everything else is in the bundle. */
 const NEEDED = ['comlink', 'piscina', 'rxjs', 'zod'];
 
+const GUIDE = 'runtime-library.md';
+/** The guide and the pages that it links to, with their names in the package. */
+const PAGES = {
+  [GUIDE]: 'README.md',
+  ...Object.fromEntries(
+    ['runtime-programs', 'recovery', 'settings', 'error-codes', 'kafka', 'benchmarks'].map(
+      (page) => [`${page}.md`, `${page}.md`],
+    ),
+  ),
+};
+
 type Manifest = {
   readonly version: string;
   readonly license: string;
@@ -50,12 +61,13 @@ export const packLibrary = async (root: string, types: string): Promise<void> =>
       `${JSON.stringify(manifestOf(manifest), null, 2)}\n`,
     );
     cpSync(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
-    // The guide names the package that has everything.
-    const guide = readFileSync(path.join(root, 'docs/runtime-library.md'), 'utf8');
-    writeFileSync(
-      path.join(folder, 'README.md'),
-      guide.replaceAll("'cybermesh/runtime'", `'${NAME}'`),
-    );
+    for (const [page, name] of Object.entries(PAGES)) {
+      // Their programs import the package that has everything.
+      const text = readFileSync(path.join(root, 'docs', page), 'utf8')
+        .replaceAll("'cybermesh/runtime'", `'${NAME}'`)
+        .replaceAll(`](${GUIDE}`, `](${PAGES[GUIDE]}`);
+      writeFileSync(path.join(folder, name), text);
+    }
     // What it prints is no part of the answer that a caller of `npm pack --json` reads.
     const { status } = spawnSync('npm', ['pack', folder, '--silent', '--json=false'], {
       cwd: process.env.INIT_CWD ?? root,

@@ -180,6 +180,14 @@ test('the actor runtime by itself needs a few packages, and runs the same exampl
   expect({ code, stdout, stderr }).toEqual({ code: 0, stdout: 'Hello, world! (1)\n', stderr: '' });
 });
 
+test('the actor runtime by itself brings the pages that its guide links to', () => {
+  const own = path.join(consumer, 'node_modules', LIBRARY);
+  const links = readFileSync(path.join(own, 'README.md'), 'utf8').matchAll(/\]\(([\w-]+\.md)/g);
+  const pages = [...links].map(([, page]) => page!);
+  expect(pages).toContain('runtime-programs.md');
+  expect(readdirSync(own)).toEqual(expect.arrayContaining(pages));
+});
+
 test.each(['nodenext', 'bundler'])(
   'its types hold for a consumer with moduleResolution %s, and refuse a wrong message',
   async (resolution) => {

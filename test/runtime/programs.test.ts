@@ -33,6 +33,8 @@ test('the job queue answers each job when it is done, and ends', async () => {
   const ended = once(child, 'exit');
   expect([await line(), await line(), await line()]).toEqual(['done 1', 'done 2', 'done 3']);
   expect(await ended).toEqual([0, null]);
+  const done = readFileSync(path.join(folder.path, 'done.txt'), 'utf8').trim().split('\n');
+  expect(done.toSorted()).toEqual(['job 1: ONE', 'job 2: TWO', 'job 3: THREE']);
 });
 
 test('the import is killed when all lines are safe, and begins again with the line that is new', async () => {
