@@ -99,7 +99,6 @@ test('under a flood no more than the rate is shown, and what is left out is coun
     await live.read();
     return live.leftOut() > 0;
   });
-  const beganMs = Math.min(...live.lines.map(({ atMs }) => atMs));
   for (let k = 0; k < 20; k++) {
     driver.run({ do: 'tell', to: '', message: { kind: 'note' }, times: 500 });
   }
@@ -108,7 +107,8 @@ test('under a flood no more than the rate is shown, and what is left out is coun
     await live.read();
     return live.leftOut() + live.lines.length >= sent + 10_000;
   });
-  const seconds = (Math.max(...live.lines.map(({ atMs }) => atMs)) - beganMs) / 1000;
+  const times = live.lines.map(({ atMs }) => atMs);
+  const seconds = (Math.max(...times) - Math.min(...times)) / 1000;
   expect(live.lines.length).toBeLessThanOrEqual(5 * (Math.ceil(seconds) + 1));
 });
 
