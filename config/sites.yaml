@@ -101,5 +101,5 @@ supervise:
     - { name: audit, actor: audit, thread: feedback, start: background, config: { key: v1.pem } }
     - { name: api, actor: api, start: background, config: $api }
     - { name: dashboard, actor: dashboard, start: background, thread: api }
-    # Last: its database takes longest, and threads that begin after an embedded one cannot use compiled code.
+    # It comes last: its database takes longest to open, and an embedded one slows the start of every later thread.
     - { name: persistence, actor: persistence, start: background, config: { from: v1 } }
