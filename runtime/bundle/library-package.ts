@@ -12,16 +12,9 @@ const NAME = 'cybermesh-runtime';
 /** What its code or its types need at run time; everything else is in the bundle. */
 const NEEDED = ['comlink', 'piscina', 'rxjs', 'zod'];
 
-const GUIDE = 'runtime-library.md';
-/** The guide and the pages that it links to, with their names in the package. */
-const PAGES = {
-  [GUIDE]: 'README.md',
-  ...Object.fromEntries(
-    ['runtime-programs', 'recovery', 'settings', 'error-codes', 'kafka', 'benchmarks'].map(
-      (page) => [`${page}.md`, `${page}.md`],
-    ),
-  ),
-};
+/** Pages under `docs`: the guide, which is the README of the package, and those that it links to. */
+const GUIDE = 'runtime-library';
+const LINKED = ['runtime-programs', 'recovery', 'settings', 'error-codes', 'kafka', 'benchmarks'];
 
 type Manifest = {
   readonly version: string;
@@ -61,12 +54,12 @@ export const packLibrary = async (root: string, types: string): Promise<void> =>
       `${JSON.stringify(manifestOf(manifest), null, 2)}\n`,
     );
     cpSync(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
-    for (const [page, name] of Object.entries(PAGES)) {
+    for (const page of [GUIDE, ...LINKED]) {
       // Their programs import the package that has everything.
-      const text = readFileSync(path.join(root, 'docs', page), 'utf8')
+      const text = readFileSync(path.join(root, 'docs', `${page}.md`), 'utf8')
         .replaceAll("'cybermesh/runtime'", `'${NAME}'`)
-        .replaceAll(`](${GUIDE}`, `](${PAGES[GUIDE]}`);
-      writeFileSync(path.join(folder, name), text);
+        .replaceAll(`](${GUIDE}.md`, '](README.md');
+      writeFileSync(path.join(folder, page === GUIDE ? 'README.md' : `${page}.md`), text);
     }
     // What it prints is no part of the answer that a caller of `npm pack --json` reads.
     const { status } = spawnSync('npm', ['pack', folder, '--silent', '--json=false'], {
