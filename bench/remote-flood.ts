@@ -132,7 +132,7 @@ const run = async ({ rounds }: Options): Promise<Measured[]> => {
   return [
     figure({ ...what('arriving from the other node'), unit: 'msg/s' }, all.of('flood paced')),
     ...PACES.flatMap((pace) => [
-      asked(pace, 'p50', 'load', pace === 'paced' ? { gate: 0.8 } : undefined),
+      asked(pace, 'p50', 'load', { gate: 0.8 }),
       asked(pace, 'p99', 'load'),
       asked(pace, 'p50', 'nobody'),
       asked(pace, 'p99', 'nobody'),

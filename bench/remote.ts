@@ -1,7 +1,7 @@
 /**
  * Claim: messages of 64 bytes and questions between actors of two processes of one machine, through the whole API, against Erlang
- * distribution and NATS. Erlang's processes run on the threads that read its sockets, so the target for a question against it is one
- * for actors beside the network. With threads of their own, four threads take turns on this machine.
+ * distribution and NATS. Erlang's processes run on the threads that read its sockets, as actors beside the network do. With threads
+ * of their own, four threads take turns on this machine.
  *
  *   node runtime bench remote [--rounds n] [-o json]
  */
@@ -107,7 +107,7 @@ const run = async ({ rounds, note }: Options): Promise<Measured[]> => {
           what(`question, p50, ${name}, against ${other}`, 'us'),
           all.of(name, 'p50'),
           all.of(`${other} asked`, 'p50'),
-          name === 'asked' && other === 'Erlang' ? undefined : { gate: 1 },
+          { gate: 1 },
         ),
       ),
     );
