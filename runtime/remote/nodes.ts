@@ -53,11 +53,7 @@ export const onNodes = (spec: SystemSpec, options: NodesOptions): SystemSpec => 
   const fault = keyFault({ me, keyFile, all });
   if (fault !== undefined) throw new TypeError(`nodes.${me}.key: ${fault}`);
   const given = { nodes: options.nodes, unreachableMs: options.unreachableMs };
-  const places: Nodes = {
-    me,
-    keyFile,
-    all,
-    unreachableMs: parsed(schema, given, 'nodes').unreachableMs,
-  };
+  const { unreachableMs } = parsed(schema, given, 'nodes');
+  const places: Nodes = { me, keyFile, unreachableMs, all };
   return { ...spec, nodes: places, root: spread(spec.root, places) };
 };

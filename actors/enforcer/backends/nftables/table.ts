@@ -19,13 +19,16 @@ export const kindOf = (set: Pick<SetSpec, 'direction' | 'family' | 'effect' | 's
   `${set.direction}${set.family}_${effectName(set.effect)}_${set.shape}`;
 
 type Field = { readonly type: string; readonly ofPacket: string };
+const PROTOCOL: Field = { type: 'inet_proto', ofPacket: 'meta l4proto' };
+const PORT: Field = { type: 'inet_service', ofPacket: 'th dport' };
 
-/** What the elements of a set have beside an address. */
-const detailsOf = ({ shape }: SetSpec): readonly Field[] => {
-  const protocol = { type: 'inet_proto', ofPacket: 'meta l4proto' };
-  const port = { type: 'inet_service', ofPacket: 'th dport' };
-  return { proto: [protocol], port: [protocol, port], ports: [port] }[shape] ?? [];
+/** By the shape of a set, what its elements have beside an address. */
+const DETAILS: { readonly [shape: string]: readonly Field[] } = {
+  proto: [PROTOCOL],
+  port: [PROTOCOL, PORT],
+  ports: [PORT],
 };
+const detailsOf = ({ shape }: SetSpec): readonly Field[] => DETAILS[shape] ?? [];
 
 export const typeOf = (set: SetSpec): string =>
   [addressType(set.family), ...detailsOf(set).map(({ type }) => type)].join(' . ');
