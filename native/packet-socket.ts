@@ -3,7 +3,9 @@
  * CAP_NET_RAW. The socket never blocks, so a thread that reads it can always be stopped. An interface may go down, or
  * be removed and made anew, as that of a tunnel is with each connection: the socket waits for it.
  */
-import { closeSync, readFileSync, readSync } from 'node:fs';
+import { closeSync, readFileSync } from 'node:fs';
+import { constants } from 'node:os';
+import { getSystemErrorName } from 'node:util';
 import koffi from 'koffi';
 
 const AF_PACKET = 17;
@@ -76,6 +78,8 @@ const bindings = () => {
   return {
     socket: libc.func('int socket(int domain, int type, int protocol)'),
     bind: libc.func('int bind(int fd, const uint8_t *address, uint32_t length)'),
+    // A read of Node's throws when nothing waits, and takes six times as long then.
+    recv: libc.func('int64_t recv(int fd, _Out_ uint8_t *buffer, size_t length, int flags)'),
     getsockname: libc.func(
       'int getsockname(int fd, _Out_ uint8_t *address, _Inout_ uint32_t *length)',
     ),
@@ -184,21 +188,20 @@ export const openPacketSocket = (name: string, bufferBytes = 8 << 20): PacketSoc
   return {
     link,
     read: (buffer) => {
-      try {
-        const size = readSync(fd, buffer);
-        if (isDown) {
-          isDown = false;
-          event = 'back';
-        }
+      const size = libc.recv(fd, buffer, buffer.length, 0) as number;
+      if (size >= 0) {
+        if (isDown) event = 'back';
+        isDown = false;
         return size;
-      } catch (error) {
-        const { code } = error as NodeJS.ErrnoException;
-        if (code === 'EAGAIN') return 0;
-        if (code !== 'ENETDOWN') throw error;
-        if (!isDown) event = 'down';
-        isDown = true;
-        return 0;
       }
+      const errno = koffi.errno();
+      if (errno === constants.errno.EAGAIN) return 0;
+      if (errno !== constants.errno.ENETDOWN) {
+        throw new Error(`packets of ${name} cannot be read: ${getSystemErrorName(-errno)}`);
+      }
+      if (!isDown) event = 'down';
+      isDown = true;
+      return 0;
     },
     timeUs: () => {
       if ((libc.ioctl(fd, SIOCGSTAMPNS, stamp) as number) !== 0) return Date.now() * 1000;

@@ -61,7 +61,7 @@ export const liveReading = (
   const frame = { ...newFrame(), view: new DataView(buffer.buffer) };
   frame.link = socket.link;
   const watch = watching(socket, reader, source, report);
-  const aborted = new AbortController();
+  let isClosed = false;
   let counted = 0;
   /** Reads what waits, up to a full batch. */
   const drain = (): Step | undefined => {
@@ -78,7 +78,7 @@ export const liveReading = (
   };
   const next = async (): Promise<Step> => {
     let firstMs = 0;
-    while (!aborted.signal.aborted) {
+    while (!isClosed) {
       const step = drain();
       const nowMs = performance.now();
       watch(nowMs);
@@ -91,14 +91,14 @@ export const liveReading = (
         if (batch !== undefined) return packets(batch);
         firstMs = 0;
       }
-      await sleep(POLL_MS, undefined, { signal: aborted.signal }).catch(() => undefined);
+      await sleep(POLL_MS);
     }
     return { batch: { shape: 'packets', count: 0, packets: new Uint8Array(0) }, fileEnd: false };
   };
   return {
     next,
     close: () => {
-      aborted.abort();
+      isClosed = true;
       socket.close();
     },
   };
