@@ -17,6 +17,7 @@ import {
   utf8Bytes,
   utf8Lent,
 } from '#proto/bytes.ts';
+import { anyCharacter } from '#test/kit/any-character.ts';
 
 const seed = 20_260_404;
 const octets = fc.uint8Array({ maxLength: 40 });
@@ -76,7 +77,7 @@ test('what is lent is the same, however long, until the next is lent', () => {
     .tuple(fc.uint8Array({ minLength: 1, maxLength: 50 }), length)
     .map(([unit, size]) => new Uint8Array(Buffer.alloc(size, unit)));
   const words = fc
-    .tuple(fc.string({ minLength: 1, maxLength: 50, unit: 'binary' }), length)
+    .tuple(fc.string({ minLength: 1, maxLength: 50, unit: anyCharacter }), length)
     .map(([unit, size]) => unit.repeat(Math.ceil(size / unit.length)).slice(0, size));
   fc.assert(
     fc.property(fc.array(part, { maxLength: 4 }), words, (some, text) => {

@@ -1,6 +1,8 @@
 /** The test's end of the driver actor. */
+
 import { randomUUID } from 'node:crypto';
 import type { ActorSpec } from '#runtime/spec.ts';
+import { openChannel } from '#test/kit/actors/channel.ts';
 import { actor, until } from '#test/kit/actors/system.ts';
 import type { Order } from './fixtures/driver.ts';
 
@@ -23,12 +25,10 @@ export const openDriver = (
   given: Partial<ActorSpec> = {},
 ): Driver => {
   const channel = randomUUID();
-  const wire = new BroadcastChannel(channel);
   const said: Said[] = [];
-  wire.onmessage = (event) => {
-    const data = event.data as { said?: Said };
+  const wire = openChannel<{ said?: Said }>(channel, (data) => {
     if (data.said !== undefined) said.push(data.said);
-  };
+  });
   const { kind: _kind, name: _name, module: _module, ...rest } = given;
   return {
     spec: actor(name, fixture('driver'), { config: { channel, sends }, ...rest, actor: 'driver' }),

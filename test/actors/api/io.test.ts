@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
 import type { Answer } from '#actors/api/core.ts';
 import type { Request } from '#actors/api/requests/request.ts';
+import { anyCharacter } from '#test/kit/any-character.ts';
 import { type Given, type HttpHost, openHttp } from './http-host.ts';
 
 const SEED = 20_261_120;
@@ -333,7 +334,7 @@ test(`no path and no query brings the server down (seed ${SEED})`, async () => {
     ...['/api/v1/anomalies?', '/api/v1/state/x?height=', '/api/v1/validators/'],
   );
   const rest = fc.oneof(
-    fc.string({ unit: 'binary', maxLength: 40 }),
+    fc.string({ unit: anyCharacter, maxLength: 40 }),
     fc.string({ maxLength: 40 }).map(encodeURIComponent),
     fc.constantFrom(
       '%',

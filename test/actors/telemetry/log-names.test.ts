@@ -1,4 +1,5 @@
 /** What hosts ask name servers for, as logs tell it, reaches the engine that judges names. */
+
 import {
   appendFileSync,
   mkdtempSync,
@@ -18,6 +19,7 @@ import { isFlow, type LogFormat } from '#actors/telemetry/logs/format.ts';
 import { zeekFormat } from '#actors/telemetry/logs/zeek.ts';
 import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import { formatIp } from '#proto/ip.ts';
+import { anyCharacter } from '#test/kit/any-character.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
 import { openChain } from '../../../bench/detection/chain.ts';
@@ -221,7 +223,7 @@ test('dns.log is read beside conn.log, each line once over rotations and a resta
 test('whatever stands in a question, the formats answer', () => {
   const value = fc.oneof(
     fc.jsonValue(),
-    fc.string({ unit: 'binary', maxLength: 300 }),
+    fc.string({ unit: anyCharacter, maxLength: 300 }),
     fc.constantFrom('.', 'a..b', '__proto__', 'constructor', 'x.'.repeat(200), -1, 1e300),
   );
   const lines = WRITERS.map(([, kind, write]) => ({

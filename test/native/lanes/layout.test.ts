@@ -23,6 +23,7 @@ import { compile } from '#native/lanes/layout.ts';
 import { type Envelope, HEADER_WORDS, KIND_MASK, REPLY } from '#native/lanes/record.ts';
 import { createArena, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';
+import { anyCharacter } from '#test/kit/any-character.ts';
 
 const SEED = 20_261_220;
 
@@ -86,7 +87,7 @@ const kinds: readonly (readonly [Field<unknown>, fc.Arbitrary<unknown>])[] = [
   [bytes(80), fc.uint8Array({ minLength: 80, maxLength: 80 })],
   [blob, bytesOf(300)],
   [shared, bytesOf(300)],
-  [str, fc.string({ unit: 'binary', maxLength: 50 }).map((s) => s.toWellFormed())],
+  [str, fc.string({ unit: anyCharacter, maxLength: 50 }).map((s) => s.toWellFormed())],
   [atom, fc.string({ unit: 'grapheme', maxLength: 80 }).map((s) => s.toWellFormed())],
   [oneOf('a', 'b-c', 'd'), fc.constantFrom('a', 'b-c', 'd')],
   [list(f64), fc.array(fc.double(), { maxLength: 20 })],

@@ -1,10 +1,12 @@
 /** The test's end of its puppets. */
+
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
 import type { ActorSpec, ChildSpec, SystemSpec } from '#runtime/spec.ts';
+import { openChannel } from '#test/kit/actors/channel.ts';
 import { actor, type TestSystem, testSystem, until } from '#test/kit/actors/system.ts';
 import type { Hands } from './fixtures/puppet.ts';
 
@@ -56,13 +58,11 @@ export const theatre = async (
   given: Partial<Omit<SystemSpec, 'root'>> = {},
 ): Promise<Theatre> => {
   const channel = randomUUID();
-  const wire = new BroadcastChannel(channel);
   const dataDir = mkdtempSync(join(tmpdir(), 'cybermesh-'));
   const said: Said[] = [];
-  wire.onmessage = (event) => {
-    const data = event.data as { said?: Said };
+  const wire = openChannel<{ said?: Said }>(channel, (data) => {
     if (data.said !== undefined) said.push(data.said);
-  };
+  });
   const system = await testSystem(
     children.map((child) => connected(child, channel, dataDir)),
     { ...given, dataDir },

@@ -1,8 +1,10 @@
 /** Lists for spreadsheets, with text that somebody else has chosen. */
+
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { csvOf } from '#actors/api/http/csv.ts';
 import type { AnomalyList, View } from '#actors/api/views.ts';
+import { anyCharacter } from '#test/kit/any-character.ts';
 import { anomalyOf, hostOf, json } from '../core-host.ts';
 import { openHttp } from '../http-host.ts';
 
@@ -27,7 +29,10 @@ const cellsIn = (text: string): string[][] => {
 
 test('whatever text somebody chooses, it is one cell, and no formula', () => {
   const hostile = ['=HYPERLINK("http://x","y")', '+1', '-2+3', '@SUM(A1)', '\t=1', ' =1', '|cmd'];
-  const text = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom(...hostile, 'a"b,c\r\nd'));
+  const text = fc.oneof(
+    fc.string({ unit: anyCharacter }),
+    fc.constantFrom(...hostile, 'a"b,c\r\nd'),
+  );
   fc.assert(
     fc.property(text, (type) => {
       const [names, cells, ...more] = cellsIn(csvOf(listOf({ type }))!);
