@@ -17,7 +17,7 @@ test('reports of actors that fall in the midst of their work are replayed into t
   const instead = ACTORS.map((name) => ({ name, module: new URL(`${name}/actor.ts`, STUMBLING) }));
   const dataDir = path.join(made.path, 'data');
   const set = [...sourceSet('synthetic'), ...ONE_DETECTION_THREAD];
-  const node = await startLocal(dataDir, set, [], instead);
+  const node = await startLocal(dataDir, set, { instead, hasSql: false });
   try {
     // Four replicas, four executors, one agent.
     const folder = crashFolder(dataDir);

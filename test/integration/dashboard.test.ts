@@ -5,7 +5,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { barriersOn, hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
-import { ONE_DETECTION_THREAD } from '#test/kit/node/few-threads.ts';
+import { FEW_THREADS, ONE_DETECTION_THREAD } from '#test/kit/node/few-threads.ts';
 import { type LocalNode, startLocal } from '#test/kit/node/local-node.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
@@ -247,7 +247,7 @@ test.skipIf(!hasBrowser)(
     // And everything comes back by itself.
     await page.evaluate('window.isTheSame = true');
     const port = `api.config.port=${node.apiPort}`;
-    node = await startLocal(dataDir, [...ONE_DETECTION_THREAD, port]);
+    node = await startLocal(dataDir, [...FEW_THREADS, port], { hasSql: false });
     await page.getByText(/^live,/).waitFor();
     expect(await page.evaluate('window.isTheSame')).toBe(true);
   },

@@ -28,7 +28,10 @@ let node: LocalNode;
 
 beforeAll(async () => {
   const extra = [{ name: 'intruder', module: intruder }];
-  node = await startLocal(dataDir, [...sourceSet('none'), ...FEW_THREADS], extra);
+  node = await startLocal(dataDir, [...sourceSet('none'), ...FEW_THREADS], {
+    extra,
+    hasSql: false,
+  });
 });
 afterAll(async () => {
   await node?.system.stop();

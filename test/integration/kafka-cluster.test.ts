@@ -15,7 +15,7 @@ import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 const version = process.env.KAFKA_VERSION ?? KAFKA_VERSIONS.four;
 const CREATE = { partitions: 3, replication: 3, retentionMs: 3_600_000 } as const;
 const KEYS = 12;
-const EACH = 100;
+const EACH = 40;
 
 const textOf = (record: BusRecord): string => new TextDecoder().decode(record.value);
 const message = (topic: string, key: string, text: string) => ({

@@ -201,7 +201,10 @@ test.each(['nodenext', 'bundler'])(
       strict: true,
       noEmit: true,
       allowImportingTsExtensions: true,
+      // The declarations of the package are checked, and those that come with the compiler are not.
       skipLibCheck: false,
+      skipDefaultLibCheck: true,
+      checkers: 1,
     };
     const wrong = blocks[1]!.replace("name: 'world'", 'nickname: 1');
     expect(wrong).not.toBe(blocks[1]);

@@ -26,6 +26,9 @@ const FLOOD_MS = 240_000;
 /** Five hundred connections a second: a flood for every rule, and work for nobody's processor. */
 const REST_MS = 30;
 
+/** A flood that nobody will stop lasts several times as long as it takes to find one. */
+const UNANSWERED_MS = 5000;
+
 /** What a site cannot make anew in its data folder. */
 const KEYS = ['keys', 'node.pem'];
 
@@ -114,7 +117,10 @@ describe.skipIf(!isRoot || !hasPrograms('ip', 'nft'))(
       await until(() => output('north').slice(before).includes('center is unreachable'));
       const batches = await batchesRead('north');
       // Nobody judges what the north sees; the south finds its attacker, and can tell nobody.
-      const [unseen, found] = await Promise.all([attack('north', 10_000), attack('south', 10_000)]);
+      const [unseen, found] = await Promise.all([
+        attack('north', UNANSWERED_MS),
+        attack('south', UNANSWERED_MS),
+      ]);
       expect([unseen.isDropped, found.isDropped]).toEqual([false, false]);
       await until(async () => (await batchesRead('north')) > batches);
       await until(() => output('north').slice(before).includes('engines were late and abstain'));

@@ -35,7 +35,11 @@ export const barriersOn = async (
   what: 'everything' | 'colours' = 'everything',
 ): Promise<readonly string[]> => {
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(AXE);
-  const options = what === 'colours' ? { runOnly: OF_COLOURS } : {};
+  // Most of its time would go into describing the parts that are in order.
+  const options = {
+    resultTypes: ['violations'],
+    ...(what === 'colours' && { runOnly: OF_COLOURS }),
+  };
   const { violations } = await page.evaluate<Found>(`axe.run(${JSON.stringify(options)})`);
   return violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`);
 };

@@ -1,4 +1,5 @@
 /** The local topology as one system of threads, with a data folder and ports of its own. */
+
 import path from 'node:path';
 import { Subject } from 'rxjs';
 import { launchSystem, prepareActors } from '#runtime/cli/launch.ts';
@@ -11,6 +12,7 @@ import { freePort } from '../machine/ports.ts';
 import { giveDatabase } from './new-database.ts';
 import { ROOT } from './processes.ts';
 import { freePlaces, VALIDATORS } from './validators.ts';
+import { withoutSql } from './without-sql.ts';
 
 export type LocalNode = {
   readonly system: System;
@@ -74,15 +76,24 @@ const withInstead = <L extends Topology['root']['children'][number]>(
   return other === undefined ? line : { ...line, module: other.module };
 };
 
+const LOCAL = 'config/local.yaml';
+
+/** How a node differs from the file. */
+type Variation = {
+  readonly extra?: readonly Extra[];
+  readonly instead?: readonly Extra[];
+  readonly hasSql?: boolean;
+};
+
 export const startLocal = async (
   dataDir: string,
   set: readonly string[],
-  extra: readonly Extra[] = [],
-  instead: readonly Extra[] = [],
+  { extra = [], instead = [], hasSql = true }: Variation = {},
 ): Promise<LocalNode> => {
   const ports = await ownPorts();
-  await giveDatabase(dataDir);
-  const topology = await loadTopology(path.join(ROOT, 'config/local.yaml'), {
+  if (hasSql) await giveDatabase(dataDir);
+  const file = hasSql ? path.join(ROOT, LOCAL) : withoutSql(LOCAL, dataDir);
+  const topology = await loadTopology(file, {
     set: [...ports.set, NO_SPARE, `node.dataDir=${dataDir}`, ...set],
   });
   if (!topology.ok) throw new Error(JSON.stringify(topology.error));

@@ -2,6 +2,7 @@
  * The two sites and the center of config/sites.yaml as three processes, each in a network of its own. At each site there are
  * an attacker and a victim, and the node runs on the victim. The center is reached over a link that a test can cut.
  */
+
 import path from 'node:path';
 import { crypto, keyPairIn } from '#native/crypto.ts';
 import { writeWhole } from '#native/disk.ts';
@@ -13,6 +14,7 @@ import { FEW_THREADS_OF_SITES } from './few-threads.ts';
 import { NO_SPARE } from './local-node.ts';
 import { LAUNCHER, launch, NODE, type Running } from './processes.ts';
 import { VALIDATORS } from './validators.ts';
+import { withoutSql } from './without-sql.ts';
 
 export const SITES = ['north', 'south'] as const;
 export type SiteName = (typeof SITES)[number];
@@ -100,9 +102,10 @@ export const layOutSites = async (
     for (const one of [north, south, center]) one.remove();
   };
   const sets = [...settingsOf(folder, parameters), ...set].flatMap((one) => ['--set', one]);
+  const topology = withoutSql('config/sites.yaml', folder);
   const places = { center, north: north.victim, south: south.victim };
   const start = (name: NodeName): Running => {
-    const args = [LAUNCHER, 'start', 'config/sites.yaml', '--node', name, ...sets];
+    const args = [LAUNCHER, 'start', topology, '--node', name, ...sets];
     return launch('ip', ['netns', 'exec', places[name].name, NODE, ...args]);
   };
   const connect = (isUp: boolean): void => {

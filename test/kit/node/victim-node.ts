@@ -1,10 +1,13 @@
 /** A whole node beside the victim of a scene, or inside: its packets, four validators on a loopback, its firewall. */
 
 import type { Namespace, Scene } from '../machine/namespaces.ts';
-import { ONE_DETECTION_THREAD } from './few-threads.ts';
+import { FEW_THREADS } from './few-threads.ts';
 import { NO_SPARE } from './local-node.ts';
 import { LAUNCHER, launch, NODE, type Running } from './processes.ts';
 import { prepareValidators } from './validators.ts';
+import { withoutSql } from './without-sql.ts';
+
+const LOCAL = 'config/local.yaml';
 
 /** Resolves when it listens. `ttlS`: how long a policy is in force; `set`: further `--set` lines. */
 export const startInVictim = (
@@ -12,7 +15,7 @@ export const startInVictim = (
   dataDir: string,
   ttlS: number,
   set: readonly string[] = [],
-): Promise<Running> => startIn(victim, 'wire', dataDir, ttlS, set);
+): Promise<Running> => startIn(victim, 'wire', LOCAL, dataDir, ttlS, set);
 
 /** The same on the gateway, as a sensor of its own: it sees what goes to the victim and tells the victim's firewall. */
 export const startInSensor = (
@@ -20,14 +23,15 @@ export const startInSensor = (
   dataDir: string,
   ttlS: number,
 ): Promise<Running> =>
-  startIn(gateway!, 'inside', dataDir, ttlS, [
-    ...[NO_SPARE, ...ONE_DETECTION_THREAD],
+  startIn(gateway!, 'inside', withoutSql(LOCAL, dataDir), dataDir, ttlS, [
+    ...[NO_SPARE, ...FEW_THREADS],
     `enforcer.config.netns=${victim.name}`,
   ]);
 
 const startIn = async (
   where: Namespace,
   device: string,
+  topology: string,
   dataDir: string,
   ttlS: number,
   set: readonly string[],
@@ -44,7 +48,7 @@ const startIn = async (
     'enforcer.config.tickMs=200',
     ...set,
   ];
-  const args = [LAUNCHER, 'start', 'config/local.yaml', ...sets.flatMap((one) => ['--set', one])];
+  const args = [LAUNCHER, 'start', topology, ...sets.flatMap((one) => ['--set', one])];
   const inside = ['netns', 'exec', where.name, NODE, ...args];
   const node = launch('ip', inside);
   await node.saw(/"actor":"api".*"ready"|reading|listening/i);

@@ -7,6 +7,8 @@ export type WholeNode = {
   readonly dataDir: string;
   /** Arguments that say where its traffic comes from. */
   readonly source: readonly string[];
+  /** Default: config/local.yaml. */
+  readonly topology?: string;
 };
 
 /** What a start of a node publishes at most: anomalies a second. */
@@ -27,7 +29,7 @@ export const nodeStarter = async (node: WholeNode): Promise<Start> => {
     'detection.ensemble.config.deadlineMs=600000',
   ];
   const sets = [...set, ...settings].map((one) => `--set=${one}`);
-  const line = ['start', 'config/local.yaml', ...node.source, ...sets];
+  const line = ['start', node.topology ?? 'config/local.yaml', ...node.source, ...sets];
   return ({ perSecondMax }, more = []) => {
     const pace = `--set=detection.signer.config.perSecondMax=${perSecondMax}`;
     return launchCybermesh([...line, pace, ...more]);
