@@ -119,8 +119,8 @@ const cut = (out: Out): void => {
   clearOut(out);
 };
 
-const queueOf = (table: FlowTable, slot: number): Queue =>
-  table.slab[slot * ROW + S.phase]! >= PHASE.closedByFin ? 'ended' : 'open';
+const queueOf = (table: FlowTable, phase: number): Queue =>
+  phase >= PHASE.closedByFin ? table.ended : table.open;
 
 /** A host that shares files has often begun to talk before it showed that. */
 const mark = ({ table, introductions }: State, slot: number): void => {
@@ -133,7 +133,7 @@ const mark = ({ table, introductions }: State, slot: number): void => {
 const finish = (state: State, slot: number, otherwise: CloseReason): void => {
   const { table, out, introductions } = state;
   if (introductions.sharers.size > 0) mark(state, slot);
-  const phase = table.slab[slot * ROW + S.phase];
+  const phase = table.slab[slot * ROW + S.phase]!;
   let reason = otherwise;
   if (phase === PHASE.closedByFin) reason = 'fin';
   if (phase === PHASE.closedByRst) reason = 'rst';
@@ -141,18 +141,17 @@ const finish = (state: State, slot: number, otherwise: CloseReason): void => {
   if (introductions.clients.size > 0) hearEnd(introductions, out.view, out.count);
   out.count += 1;
   if (out.count === BATCH_MAX) cut(out);
-  remove(table, slot, queueOf(table, slot));
+  remove(table, slot, queueOf(table, phase));
 };
 
 const sweep = (state: State): void => {
   const { table, limits, clockUs } = state;
-  const lastUs = (slot: number): number => table.slab[slot * ROW + S.lastUs]!;
   for (let slot = table.ended.tail; slot !== -1; slot = table.ended.tail) {
-    if (clockUs - lastUs(slot) <= limits.lingerUs) break;
+    if (clockUs - table.slab[slot * ROW + S.lastUs]! <= limits.lingerUs) break;
     finish(state, slot, 'fin');
   }
   for (let slot = table.open.tail; slot !== -1; slot = table.open.tail) {
-    if (clockUs - lastUs(slot) <= limits.timeoutUs) break;
+    if (clockUs - table.slab[slot * ROW + S.lastUs]! <= limits.timeoutUs) break;
     finish(state, slot, 'idle');
   }
 };
@@ -180,8 +179,7 @@ const follow = (table: FlowTable, slot: number, bits: number): void => {
     if (phase < PHASE.closedByFin) next = PHASE.closedByRst;
   } else if (bits & TCP_FLAG.ack && phase === PHASE.bothFin) next = PHASE.closedByFin;
   slab[base + S.phase] = next;
-  const was: Queue = phase >= PHASE.closedByFin ? 'ended' : 'open';
-  touch(table, slot, was, next >= PHASE.closedByFin ? 'ended' : 'open');
+  touch(table, slot, queueOf(table, phase), queueOf(table, next));
 };
 
 /** A later packet of this flow belongs to the next one. */

@@ -12,8 +12,7 @@ const { offset: P, size: PACKET_BYTES } = PACKET;
 const KEY = 10;
 const NONE = -1;
 
-export type Queue = 'open' | 'ended';
-type Ends = { head: number; tail: number };
+export type Queue = { head: number; tail: number };
 
 export type FlowTable = {
   readonly flowsMax: number;
@@ -25,8 +24,8 @@ export type FlowTable = {
   chain: Int32Array;
   newer: Int32Array;
   older: Int32Array;
-  readonly open: Ends;
-  readonly ended: Ends;
+  readonly open: Queue;
+  readonly ended: Queue;
   free: number;
   used: number;
   /** The key of the packet at hand, set by `keyOf`, and whether its source is the second end. */
@@ -117,7 +116,7 @@ export const find = (table: FlowTable, bucket: number): number => {
   return NONE;
 };
 
-const unlink = (table: FlowTable, ends: Ends, slot: number): void => {
+const unlink = (table: FlowTable, ends: Queue, slot: number): void => {
   const newer = table.newer[slot]!;
   const older = table.older[slot]!;
   if (newer === NONE) ends.head = older;
@@ -126,7 +125,7 @@ const unlink = (table: FlowTable, ends: Ends, slot: number): void => {
   else table.newer[older] = newer;
 };
 
-const pushHead = (table: FlowTable, ends: Ends, slot: number): void => {
+const pushHead = (table: FlowTable, ends: Queue, slot: number): void => {
   table.newer[slot] = NONE;
   table.older[slot] = ends.head;
   if (ends.head !== NONE) table.newer[ends.head] = slot;
@@ -135,9 +134,9 @@ const pushHead = (table: FlowTable, ends: Ends, slot: number): void => {
 };
 
 export const touch = (table: FlowTable, slot: number, from: Queue, to: Queue): void => {
-  if (from === to && table[to].head === slot) return;
-  unlink(table, table[from], slot);
-  pushHead(table, table[to], slot);
+  if (from === to && to.head === slot) return;
+  unlink(table, from, slot);
+  pushHead(table, to, slot);
 };
 
 /** A zeroed slot for the key in table.key. The caller has made room: table.size < flowsMax. */
@@ -177,7 +176,7 @@ export const remove = (table: FlowTable, slot: number, from: Queue): void => {
     while (table.chain[at] !== slot) at = table.chain[at]!;
     table.chain[at] = table.chain[slot]!;
   }
-  unlink(table, table[from], slot);
+  unlink(table, from, slot);
   table.chain[slot] = table.free;
   table.free = slot;
   table.size -= 1;

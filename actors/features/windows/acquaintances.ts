@@ -4,7 +4,7 @@
  * can make an acquaintance.
  */
 import { isPrivateAt } from '#proto/private-networks.ts';
-import { pair } from './sketch.ts';
+import { pairOfEquals } from './sketch.ts';
 
 /** Pairs share a place with three others, of which the oldest gives way: one that was seen lately is never lost by chance. */
 const WAYS = 4;
@@ -51,15 +51,13 @@ export const forgetAcquaintances = ({ words }: Acquaintances): void => {
   words.fill(0);
 };
 
-const printOf = (a: number, b: number): number => pair(Math.min(a, b), Math.max(a, b));
-
 /** Both are hashes of addresses. */
 export const acquaint = ({ words }: Acquaintances, a: number, b: number, second: number): void => {
-  const print = printOf(a, b);
-  const from = (print % SETS) * SET_WORDS;
+  const print = pairOfEquals(a, b);
+  const from = (print & (SETS - 1)) * SET_WORDS;
   let place = from;
   for (let at = from; at < from + SET_WORDS; at += ENTRY_WORDS) {
-    if (words[at] === print) {
+    if ((words[at]! | 0) === print) {
       place = at;
       break;
     }
@@ -75,10 +73,10 @@ export const areAcquainted = (
   b: number,
   second: number,
 ): boolean => {
-  const print = printOf(a, b);
-  const from = (print % SETS) * SET_WORDS;
+  const print = pairOfEquals(a, b);
+  const from = (print & (SETS - 1)) * SET_WORDS;
   for (let at = from; at < from + SET_WORDS; at += ENTRY_WORDS) {
-    if (words[at] === print) return second - words[at + 1]! <= KEPT_S;
+    if ((words[at]! | 0) === print) return second - words[at + 1]! <= KEPT_S;
   }
   return false;
 };

@@ -5,7 +5,7 @@
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Connections, E, ENTRY_WORDS, STATE } from './conversation.ts';
 import { isIcmp, type Segment } from './segment.ts';
-import { pair } from './sketch.ts';
+import { isBelow, pair } from './sketch.ts';
 import { followTcp, SMALL_BYTES } from './tcp.ts';
 import { clearTurn, newTurn, type Turn } from './turn.ts';
 
@@ -18,7 +18,7 @@ const IDLE_MAX_S = 120;
 export const newConnections = (entries: number): Connections => {
   const sets = 2 ** Math.ceil(Math.log2(Math.max(entries, WAYS) / WAYS));
   const words = new Uint32Array(sets * WAYS * ENTRY_WORDS);
-  const prints = new Uint32Array(sets * WAYS);
+  const prints = new Int32Array(sets * WAYS);
   return { sets, prints, words, weights: new Float32Array(words.buffer), turn: newTurn() };
 };
 
@@ -26,9 +26,11 @@ export const clearConnections = ({ words }: Connections): void => {
   for (let at = 0; at < words.length; at += ENTRY_WORDS) words[at + E.state] = STATE.empty;
 };
 
-const OVER: ReadonlySet<number> = new Set([
-  ...[STATE.closed, STATE.refused, STATE.reset, STATE.left],
-]);
+const isOver = (state: number | undefined): boolean =>
+  state === STATE.closed ||
+  state === STATE.refused ||
+  state === STATE.reset ||
+  state === STATE.left;
 
 const SNMP = 161;
 /** Instead of the hash of a login: an answer that refuses one. */
@@ -147,8 +149,8 @@ export const follow = (table: Connections, p: Segment): Turn => {
   clearTurn(turn);
   const source = pair(p.sourceHash, p.sourcePort);
   const destination = pair(p.destinationHash, p.destinationPort);
-  const low = Math.min(source, destination);
-  const high = Math.max(source, destination);
+  const low = isBelow(source, destination) ? source : destination;
+  const high = source ^ destination ^ low;
   const set = pair(low, high) & (table.sets - 1);
   const print = pair(high ^ p.protocol, low);
   const found = find(table, set, print);
@@ -158,14 +160,13 @@ export const follow = (table: Connections, p: Segment): Turn => {
   const state = table.words[at + E.state];
   const idle = p.second - table.words[at + E.lastSecond]!;
   const opens = p.protocol === TCP && firstState(p.tcpFlags) === STATE.begun;
-  const isOver = OVER.has(state!);
-  if (!known || idle > IDLE_MAX_S || (opens && isOver)) {
+  if (!known || idle > IDLE_MAX_S || (opens && isOver(state))) {
     begin(table, at, print, p, source, destination);
     return turn;
   }
   table.words[at + E.lastSecond] = p.second;
   turn.idleSeconds = idle;
-  turn.fromInitiator = table.words[at + E.initiator] === source;
+  turn.fromInitiator = (table.words[at + E.initiator]! | 0) === source;
   if (p.protocol === TCP) {
     followTcp(table, at, p, source, destination);
     turn.initiatorBytes = table.words[at + E.bytes]!;

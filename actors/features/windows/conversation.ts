@@ -67,7 +67,7 @@ export const ENTRY_WORDS = 16;
 export type Connections = {
   readonly sets: number;
   /** Of each conversation, by which it is found: side by side, so that a search touches none but the right one. */
-  readonly prints: Uint32Array;
+  readonly prints: Int32Array;
   readonly words: Uint32Array;
   /** The same memory. */
   readonly weights: Float32Array;

@@ -64,6 +64,12 @@ const isHopProbe = (host: Host, ttl: number): boolean => {
   return true;
 };
 
+const isExcused = (windows: Windows, host: Host): boolean =>
+  isLease(windows) ||
+  isWished(windows) ||
+  isAnswerToAnother(windows) ||
+  isHopProbe(host, windows.segment.ttl);
+
 const endsOf = ({ segment }: Windows, turn: Turn, peerHash: number): number =>
   pair(turn.fromInitiator ? segment.sourceHash : segment.destinationHash, peerHash);
 
@@ -182,22 +188,16 @@ export const countFailure = (
   isCut: boolean,
 ): void => {
   const { second, protocol } = windows.segment;
-  const portHash = hashOfPort(protocol, port);
-  const isExcused = (): boolean =>
-    isLease(windows) ||
-    isWished(windows) ||
-    isAnswerToAnother(windows) ||
-    isHopProbe(host, windows.segment.ttl);
-  if (turn.attempt && isExcused()) return;
+  if (turn.attempt && isExcused(windows, host)) return;
   if (turn.attempt || turn.refused) {
     if (isCut || isServed(windows, turn, peerHash, port)) return;
     if (isCalledByName(windows, view, turn)) return;
-    if (peerHash % OF_USE_KEPT !== 0) {
+    if ((peerHash >>> 0) % OF_USE_KEPT !== 0) {
       if (protocol === TCP && isOfUse(windows, host.hash, port)) return;
       if (isAmongSharers(windows, view, turn, host.hash, port)) return;
     }
-    markFailure(host, peerHash, portHash, protocol === TCP, second);
+    markFailure(host, peerHash, hashOfPort(protocol, port), protocol === TCP, second);
   } else if (isSuccess(turn, protocol)) {
-    unmarkFailure(host, peerHash, portHash, protocol === TCP);
+    unmarkFailure(host, peerHash, hashOfPort(protocol, port), protocol === TCP);
   }
 };

@@ -115,7 +115,7 @@ export type Host = Counted & {
   readonly words: Uint32Array;
   readonly wordsAt: number;
   readonly address: Uint8Array;
-  /** Of the address, as 32 bits with a sign; see `hashAddress`. */
+  /** Of the address; see `hashAddress`. */
   hash: number;
   /** It has an address: others wait for the next one. */
   isTaken: boolean;
@@ -187,7 +187,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
 /** Makes a used host new for another address. */
 export const recycle = (host: Host, hash: number, view: DataView, offset: number): void => {
   const { words, wordsAt } = host;
-  host.hash = hash | 0;
+  host.hash = hash;
   host.isTaken = true;
   for (let i = 0; i < 16; i += 1) host.address[i] = view.getUint8(offset + i);
   words.fill(0, wordsAt + PEER_ADDRESSES, wordsAt + SKETCHES);

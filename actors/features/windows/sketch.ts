@@ -4,23 +4,33 @@
  * the functions are told where.
  */
 
-/** Mixes 32 bits (finaliser of MurmurHash3, public domain). */
+/**
+ * Mixes 32 bits (finaliser of MurmurHash3, public domain). Hashes have a sign: V8 hands such numbers on as they are, and allocates
+ * memory for each larger one.
+ */
 export const mix = (value: number): number => {
   let h = value | 0;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
-  return (h ^ (h >>> 16)) >>> 0;
+  return h ^ (h >>> 16);
 };
 
 /** Order matters: pair(a, b) differs from pair(b, a). */
 export const pair = (a: number, b: number): number =>
   mix(Math.imul(a, 0x9e3779b1) ^ (mix(b) + 0x7f4a7c15));
 
+/** Order of hashes, as of numbers without a sign. */
+export const isBelow = (a: number, b: number): boolean => a >>> 0 < b >>> 0;
+
+/** The same whichever comes first. */
+export const pairOfEquals = (a: number, b: number): number =>
+  isBelow(a, b) ? pair(a, b) : pair(b, a);
+
 /** Hash of the 16 bytes of an address, or of any 16 bytes at `offset`. */
 export const hashAddress = (view: DataView, offset: number): number => {
-  const low = pair(view.getUint32(offset + 8, true), view.getUint32(offset + 12, true));
-  const a = view.getUint32(offset, true);
-  const b = view.getUint32(offset + 4, true);
+  const low = pair(view.getInt32(offset + 8, true), view.getInt32(offset + 12, true));
+  const a = view.getInt32(offset, true);
+  const b = view.getInt32(offset + 4, true);
   return (a | b) === 0 ? low : pair(low, pair(a, b));
 };
 
@@ -94,6 +104,8 @@ export const mark = (
 
 /** Takes an item back (its attempt was answered). Whoever shares its slot goes with it. */
 export const unmark = (words: Uint32Array, items: Distinct, hash: number, from = 0): void => {
+  // Most hosts have not failed lately, and their slots are far away in memory.
+  if (words[from + items.head + 1] === 0) return;
   const counts = from + items.at;
   const place = counts + COUNTED_S + (hash & (items.slots - 1));
   recount(words, from + items.head, counts, words[place]!, -1);
@@ -221,7 +233,9 @@ const WEIGHTS = KEYS + HEAVY_KEYS;
 export const HEAVY_NUMBERS = WEIGHTS + HEAVY_KEYS;
 
 /** Adds one and returns the place of the key among the keys; -1 where it got none. */
-export const add = (numbers: Float64Array, at: number, key: number): number => {
+export const add = (numbers: Float64Array, at: number, bits: number): number => {
+  // A place without a key has a negative one.
+  const key = bits >>> 0;
   numbers[at] = numbers[at]! + 1;
   let least = 0;
   let leastWeight = numbers[at + WEIGHTS]!;

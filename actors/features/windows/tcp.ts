@@ -147,10 +147,10 @@ const TLS_WEB: ReadonlySet<number> = new Set([443, 8443]);
 
 /** Over TLS as well: after a pause somebody adds a word to what has had no answer yet. */
 const isDripping = (table: Connections, at: number, p: Segment): boolean =>
+  table.turn.idleSeconds >= SILENCE_MIN_S &&
   TLS_WEB.has(p.destinationPort) &&
   p.payloadBytes > 0 &&
   p.payloadBytes <= WORD_BYTES_MAX &&
-  table.turn.idleSeconds >= SILENCE_MIN_S &&
   table.words[at + E.state] === STATE.complete &&
   table.words[at + E.isStalled] === 0 &&
   table.words[at + E.speech] === SPEECH.secret &&

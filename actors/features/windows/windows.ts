@@ -154,6 +154,9 @@ const emitSpan = (
 const isWorthIt = ({ settings, second }: Windows, host: Host, fromSecond: number): boolean =>
   hasEither(host, fromSecond, second, settings.floorPackets, settings.floorFlows);
 
+const isSlowlyAtWork = (host: Host, coarseFrom: number, coarse: number): boolean =>
+  SLOW.some((counter) => sumOf(host, COARSE, coarseFrom, coarse, counter) >= 2);
+
 /** Most hosts have too little to tell, so little is read before that is known. */
 const emit = (windows: Windows, host: Host, early: boolean): void => {
   const { settings, second } = windows;
@@ -167,10 +170,9 @@ const emit = (windows: Windows, host: Host, early: boolean): void => {
   const coarse = Math.floor(second / COARSE_SECONDS);
   const coarseFrom = coarse - COARSE_BUCKETS + 1;
   const from = coarseFrom * COARSE_SECONDS;
-  const inMinute = (counter: number): number => sumOf(host, COARSE, coarseFrom, coarse, counter);
   const isDue =
-    inMinute(C.flows) >= settings.floorFlows ||
-    (host.slowSecond >= from && SLOW.some((counter) => inMinute(counter) >= 2)) ||
+    sumOf(host, COARSE, coarseFrom, coarse, C.flows) >= settings.floorFlows ||
+    (host.slowSecond >= from && isSlowlyAtWork(host, coarseFrom, coarse)) ||
     signsSince(host.signs, from) > 0;
   if (isDue) emitSpan(windows, host, COARSE, 60_000, from);
 };
