@@ -8,12 +8,11 @@
  * one meter, its statistics and no dissection of protocols; it counts no windows. Of several rounds the median counts.
  */
 import { execFileSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { BATCH_MAX, TCP_FLAG } from '#proto/flow-batch.ts';
+import { BATCH_MAX } from '#proto/flow-batch.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
-import { captureOf, type LabPacket, TCP, UDP } from '#test/lab/packet.ts';
 import { asNodesRun } from './kit/as-nodes-run.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
@@ -27,56 +26,8 @@ const { captureReader } = await asNodesRun<typeof import('#actors/telemetry/capt
   'actors/telemetry/capture/reader.ts',
 );
 
-const FLOWS_PER_SECOND = 500;
-const CLIENTS = 2_000;
-const SERVERS = 200;
 const CHUNK_BYTES = 1 << 18;
-const BEGAN_US = 1.7e15;
-
-const address = (network: number, host: number): Uint8Array =>
-  Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255, 10, network, host >> 8, host & 0xff);
-
-const { syn, ack, psh, fin } = TCP_FLAG;
-/** A connection as a client of a web server has it: who speaks, with which flags, how much. */
-const CONNECTION = [
-  [true, syn, 0],
-  [false, syn | ack, 0],
-  [true, ack, 0],
-  [true, psh | ack, 320],
-  [false, ack, 1_400],
-  [false, ack, 1_400],
-  [false, psh | ack, 700],
-  [true, ack, 0],
-  [true, fin | ack, 0],
-  [false, fin | ack, 0],
-  [true, ack, 0],
-] as const;
-const QUESTION = [
-  [true, 0, 34],
-  [false, 0, 90],
-] as const;
-
-/** Three connections for each question to a name server. */
-const flowOf = (number: number): LabPacket[] => {
-  const isTcp = number % 4 !== 0;
-  const client = address(1, number % CLIENTS);
-  const server = address(2, (number * 7) % SERVERS);
-  // A port is not used again, or a meter may take two flows for one.
-  const [fromPort, toPort] = [1_024 + Math.floor(number / CLIENTS), isTcp ? 443 : 53];
-  const beganUs = BEGAN_US + Math.floor((number * 1e6) / FLOWS_PER_SECOND);
-  const sequences = { there: 1_000, back: 9_000 };
-  return (isTcp ? CONNECTION : QUESTION).map(([isClient, flags, payload], k) => {
-    const [own, other] = isClient ? (['there', 'back'] as const) : (['back', 'there'] as const);
-    const [sequence, acknowledgement] = [sequences[own], sequences[other]];
-    sequences[own] += payload + ((flags & (syn | fin)) === 0 ? 0 : 1);
-    return {
-      ...{ timeUs: beganUs + k * 9_000, protocol: isTcp ? TCP : UDP, payload, flags },
-      ...{ from: isClient ? client : server, to: isClient ? server : client },
-      ...{ fromPort: isClient ? fromPort : toPort, toPort: isClient ? toPort : fromPort },
-      ...{ sequence, acknowledgement },
-    };
-  });
-};
+const WRITER = path.join(import.meta.dirname, 'fixtures', 'web-capture.ts');
 
 type Pass = {
   readonly packets: number;
@@ -87,8 +38,8 @@ type Pass = {
 
 const nothing = (): void => undefined;
 
-/** Parser, flow meter and windows, as telemetry and features run them in a node: from its bundle. */
-const ours = (bytes: Uint8Array): Pass => {
+/** File, parser, flow meter and windows, as telemetry and features run them in a node: from its bundle. */
+const ours = (capture: string): Pass => {
   let flows = 0;
   const fx = {
     tell: ({ name }: { readonly name: string }, message: { readonly flows?: number }) => {
@@ -107,6 +58,7 @@ const ours = (bytes: Uint8Array): Pass => {
   };
   const before = process.cpuUsage();
   const fromMs = performance.now();
+  const bytes = readFileSync(capture);
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
     for (const batch of reader.push(bytes.subarray(at, at + CHUNK_BYTES))) {
       put(batch.count, batch.bytes, false);
@@ -161,13 +113,12 @@ const main = (): void => {
   const [flows = 100_000, rounds = 3] = positionals.map(Number);
   const made = temporaryFolder('cybermesh-packets-');
   try {
-    const bytes = captureOf(Array.from({ length: flows }, (_, number) => flowOf(number)).flat());
     const capture = path.join(made.path, 'flows.pcap');
-    writeFileSync(capture, bytes);
+    execFileSync(process.execPath, [WRITER, String(flows), capture]);
     const nfstream = nfstreamOf(made.path);
     const passes: { ours: Pass[]; nfstream: Pass[] } = { ours: [], nfstream: [] };
     for (let round = 0; round < rounds; round += 1) {
-      passes.ours.push(ours(bytes));
+      passes.ours.push(ours(capture));
       if (nfstream !== undefined) passes.nfstream.push(nfstream(capture));
     }
     const results = Object.entries(passes)
