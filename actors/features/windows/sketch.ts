@@ -104,8 +104,6 @@ export const mark = (
 
 /** Takes an item back (its attempt was answered). Whoever shares its slot goes with it. */
 export const unmark = (words: Uint32Array, items: Distinct, hash: number, from = 0): void => {
-  // Most hosts have not failed lately, and their slots are far away in memory.
-  if (words[from + items.head + 1] === 0) return;
   const counts = from + items.at;
   const place = counts + COUNTED_S + (hash & (items.slots - 1));
   recount(words, from + items.head, counts, words[place]!, -1);
