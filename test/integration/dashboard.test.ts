@@ -29,6 +29,7 @@ beforeAll(async () => {
     `api.config.operatorTokenFile=${tokenFile}`,
     // What comes after these waits for a person.
     'enforcer.config.activeMax=3',
+    'detection.telemetry.config.source.attackPauseS=5',
   ]);
   browser = await openBrowser();
   page = await browser.newPage();

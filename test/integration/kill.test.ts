@@ -6,6 +6,7 @@ import type { TreeNode } from '#runtime/actor.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { sendVisitors } from '#test/kit/api/visitors.ts';
 import { fatesOf } from '#test/kit/node/fates.ts';
+import { FEW_THREADS } from '#test/kit/node/few-threads.ts';
 import { type LocalNode, ownPorts, sourceSet, startLocal } from '#test/kit/node/local-node.ts';
 import { random } from '#test/kit/simulator/random.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
@@ -112,7 +113,6 @@ const start = (set: readonly string[], perSecondMax: number): Promise<LocalNode>
     `detection.signer.config.perSecondMax=${perSecondMax}`,
     // What is tested is each restart, not the point at which supervisors give up.
     'supervise.intensity.restarts=100',
-    'node.threads.spares=1',
   ]);
 
 /** Terminates every thread in the order of each seed: the paths of those killed. */
@@ -145,7 +145,7 @@ test(`every thread is terminated once in the order of ${SEEDS.length === 1 ? 'se
   writeFileSync(file, campaign(SCANNERS, 40));
   const ports = await ownPorts();
   const set = [...ports.set, ...sourceSet('pcap', file)];
-  node = await start(set, RATE);
+  node = await start([...set, 'node.threads.spares=1'], RATE);
   const stopVisitors = sendVisitors(ports.apiPort);
   try {
     const kills = await killEach(node);
@@ -155,7 +155,7 @@ test(`every thread is terminated once in the order of ${SEEDS.length === 1 ? 'se
     await stopVisitors();
   }
   await node.system.stop();
-  node = await start(set, SCANNERS);
+  node = await start([...set, ...FEW_THREADS], SCANNERS);
   await completed(node);
   await node.system.stop();
   const fates = fatesOf(node.dataDir);

@@ -54,10 +54,11 @@ const linkDependencies = (): void => {
   }
 };
 
-/**
- * What the package is made with. Of the library that runs models it has the one for this kind of processor: nothing here can run the
- * other one, and to compress it takes npm as long as a node takes to start.
- */
+/** In onnxruntime-node: 46 MB, which npm takes as long to compress as a node takes to start. */
+const MODEL_LIBRARY = `onnxruntime-node/bin/napi-v6/linux/${process.arch}/libonnxruntime.so.1`;
+const STAND_IN = 'This file travels instead of the library that runs models.';
+
+/** What the package is made with. Nothing here can run the libraries for other kinds of processors. */
 const linkPackages = (to: string): void => {
   const from = path.join(ROOT, 'node_modules');
   const models = 'onnxruntime-node';
@@ -68,8 +69,17 @@ const linkPackages = (to: string): void => {
   cpSync(path.join(from, models), path.join(to, models), {
     recursive: true,
     filter: (file) =>
-      !/\/(?:darwin|win32|arm64|x64)$/.test(file) || path.basename(file) === process.arch,
+      !/\/(?:darwin|win32|arm64|x64|libonnxruntime\.so\.1)$/.test(file) ||
+      path.basename(file) === process.arch,
   });
+  writeFileSync(path.join(to, MODEL_LIBRARY), STAND_IN);
+};
+
+/** Puts the library where its stand-in has arrived. */
+const restoreModelLibrary = (): void => {
+  const arrived = path.join(installed, 'dist', MODEL_LIBRARY);
+  expect(readFileSync(arrived, 'utf8')).toBe(STAND_IN);
+  cpSync(path.join(ROOT, 'node_modules', MODEL_LIBRARY), arrived);
 };
 
 beforeAll(() => {
@@ -92,6 +102,7 @@ beforeAll(() => {
   };
   const tarball = unpack('cybermesh');
   packed = execFileSync('tar', ['tzf', tarball], { encoding: 'utf8' }).trim().split('\n');
+  restoreModelLibrary();
   unpack(LIBRARY);
   linkDependencies();
   writeFileSync(path.join(consumer, 'package.json'), '{ "type": "module" }\n');
