@@ -5,13 +5,14 @@ import type { ModelEntry } from './manifest.ts';
 /**
  * Why the model knows nothing of a flow that looks like those it was trained on. Every row of the training data has these
  * three properties, or all but one in a hundred; what lacks one was measured by another program, or seen in part.
- * Exporters say little more of a flow than its packets and bytes.
+ * Exporters say little more of a flow than its packets and bytes. No attack there is the middle of a conversation.
  */
 export const UNLIKE = [
   'measured otherwise',
   'seen from one side',
   'without acknowledgements',
   'told by an exporter',
+  'in the middle of a conversation',
 ] as const;
 export type Unlike = (typeof UNLIKE)[number];
 
@@ -44,12 +45,28 @@ const isForeign = (vector: Float32Array, packets: number): boolean => {
   return off > ROUNDING_SHARE * mean + ROUNDING_BYTES;
 };
 
+/** Of a web server: a status line and its headers. */
+const REFUSAL_BYTES_MIN = 100;
+
+/**
+ * A later part of a long connection, in which the server answers and goes on. The model takes its pauses for those of a request that
+ * never ends; but such a request gets one answer at most, a refusal with which the server hangs up.
+ */
+const isConversing = (vector: Float32Array): boolean => {
+  if (vector[F.syn_flag_cnt] !== 0 || vector[F.totlen_bwd_pkts] === 0) return false;
+  const hasEnded = vector[F.fin_flag_cnt]! + vector[F.rst_flag_cnt]! > 0;
+  return (
+    !hasEnded || vector[F.bwd_psh_flags]! > 1 || vector[F.totlen_bwd_pkts]! < REFUSAL_BYTES_MIN
+  );
+};
+
 const unlikeOf = (vector: Float32Array): Unlike | undefined => {
   const at = (index: number): number => vector[index] ?? 0;
   const forward = at(F.tot_fwd_pkts);
   const backward = at(F.tot_bwd_pkts);
   if (isForeign(vector, forward + backward)) return 'measured otherwise';
   if (forward === 0 || backward === 0) return 'seen from one side';
+  if (isConversing(vector)) return 'in the middle of a conversation';
   const begins = Math.min(1, at(F.syn_flag_cnt)) + Math.min(1, at(F.fin_flag_cnt));
   const bare = forward - at(F.fwd_act_data_pkts) - begins;
   return bare <= 0 || at(F.pkt_len_min) > 0 ? 'without acknowledgements' : undefined;

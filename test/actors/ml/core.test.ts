@@ -124,6 +124,16 @@ test('flows that were seen in part are unlike the training data, and not judged'
   expect(asked([{}, oneSided, withoutAcks, { odd: { pkt_len_min: 20 } }, {}])).toEqual([0, 4]);
 });
 
+test('of later parts of a connection only those are judged in which the server is silent, or hangs up with a refusal', () => {
+  const later = (odd: NonNullable<Flow['odd']>): Flow => ({ odd: { syn_flag_cnt: 0, ...odd } });
+  const answered = { totlen_fwd_pkts: 200, totlen_bwd_pkts: 100, bwd_psh_flags: 1 };
+  const [silent, goesOn] = [later({}), later(answered)];
+  const refused = later({ ...answered, fin_flag_cnt: 2 });
+  const served = later({ ...answered, bwd_psh_flags: 2, rst_flag_cnt: 1 });
+  const pinged = later({ totlen_fwd_pkts: 296, totlen_bwd_pkts: 4, fin_flag_cnt: 2 });
+  expect(asked([silent, goesOn, refused, served, pinged])).toEqual([0, 2]);
+});
+
 test('of a table that another program measured no flow is judged, and the log says so once', () => {
   // CICFlowMeter counts the first packet twice, so that its mean is over one packet more.
   const foreign = { odd: { pkt_len_mean: 300 / 9 } };
