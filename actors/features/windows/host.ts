@@ -133,6 +133,8 @@ export type Host = Counted & {
   /** Hop limits with which connections were completed, as bits, and the second since which. */
   ttls: number;
   ttlsSecond: number;
+  /** When it last passed on somebody else's web request from a private address; 0 = never. */
+  proxySecond: number;
   /** Of the newest traceroute: its hop, and the packets to it. */
   hopTtl: number;
   hopProbes: number;
@@ -175,6 +177,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     datagramLoginSecond: 0,
     ttls: 0,
     ttlsSecond: 0,
+    proxySecond: 0,
     hopTtl: 0,
     hopProbes: 0,
     reportsDue: 0,
@@ -202,7 +205,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   }
   clearCounters(host);
   host.agedSecond = host.lastSecond = host.slowSecond = 0;
-  host.ttls = host.ttlsSecond = 0;
+  host.ttls = host.ttlsSecond = host.proxySecond = 0;
   host.datagramLoginSecond = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = 0;
   host.refused.fill(0);
@@ -299,8 +302,15 @@ export const noteClient = (host: Host, ttl: number, second: number): void => {
   host.ttls |= ttl <= 64 ? 1 : ttl <= 128 ? 2 : 4;
 };
 
-export const clientKindsOf = ({ ttls }: Host): number =>
-  (ttls & 1) + ((ttls >> 1) & 1) + (ttls >> 2);
+/** It is a proxy or a balancer of the own network. A stranger who says that he passes requests on is not believed. */
+export const isProxy = ({ proxySecond }: Host, second: number): boolean =>
+  proxySecond > 0 && second - proxySecond <= TTLS_KEPT_S;
+
+/** How many machines are behind the address at least. */
+export const clientKindsOf = (host: Host, second: number): number => {
+  const { ttls } = host;
+  return Math.max((ttls & 1) + ((ttls >> 1) & 1) + (ttls >> 2), isProxy(host, second) ? 2 : 0);
+};
 
 export const weightOf = ({ numbers, at }: Host): number => numbers[at + WEIGHT]!;
 

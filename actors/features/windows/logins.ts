@@ -1,7 +1,7 @@
 /** Which finished sessions look as if nobody got in. */
 import { SPEECH } from '#proto/flow-batch.ts';
 import { C, plus } from './counters.ts';
-import { type Host, isNewRefusal } from './host.ts';
+import { type Host, isNewRefusal, isProxy } from './host.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
@@ -56,6 +56,9 @@ const FORGETFUL: ReadonlySet<number> = new Set([25, 110, 143, 587, 5672]);
 const isForgetful = ({ speech }: Turn, servicePort: number): boolean =>
   speech === SPEECH.webRequest || FORGETFUL.has(servicePort);
 
+/** Of a login that a proxy has passed on: its visitors together mistype as often as one machine guesses. */
+const PASSED_ON_WEIGHT = 0.1;
+
 /** Adds what the packet in hand tells of logins that were refused, for the side that began its conversation or the other one. */
 export const countLogins = (
   windows: Windows,
@@ -68,11 +71,13 @@ export const countLogins = (
   const isNewGuess = turn.guess !== 0 && isNewRefusal(host, turn.guess);
   const failed = failedLogins(windows, turn, servicePort);
   const guesses = isNewGuess ? 1 : failed > 0 ? sessionWeight(turn) : 0;
-  if (guesses > 0) plus(host, C.guesses, guesses);
+  const isPassedOn = turn.speech === SPEECH.webRequest && isProxy(host, windows.segment.second);
+  const weight = isPassedOn ? PASSED_ON_WEIGHT : 1;
+  if (guesses > 0) plus(host, C.guesses, weight * guesses);
   const isOld = turn.guess !== 0 && !isNewGuess && isForgetful(turn, servicePort);
   const logins = (isOld ? 0 : turn.refusedLogins) + failed + Number(isNewForm);
   if (logins === 0) return;
-  plus(host, C.authSessions, logins);
+  plus(host, C.authSessions, weight * logins);
   host.authPort = servicePort;
   if (windows.segment.protocol === UDP) host.datagramLoginSecond = windows.segment.second;
 };

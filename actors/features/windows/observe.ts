@@ -1,5 +1,7 @@
 /** What one packet adds to the windows: volume to its sender and receiver, connections to who began them. */
+
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
+import { isPrivateAt } from '#proto/private-networks.ts';
 import { acquaint, RETRY_WEIGHT } from './acquaintances.ts';
 import { follow } from './connections.ts';
 import { C, plus } from './counters.ts';
@@ -185,6 +187,7 @@ const countParties = (
   const hasNews = isEventful(turn) || turn.asked || turn.stalled || turn.engaged;
   if (beginner !== undefined) {
     if (turn.completed) noteClient(beginner, p.ttl, p.second);
+    if (turn.pages < 0 && isPrivateAt(view, p.sourceAt)) beginner.proxySecond = p.second;
     if (hasNews) countTurn(windows, beginner, turn, port);
     if (!group) countFailure(windows, view, beginner, turn, peerHash, port, cutOff);
     if (ahead) {

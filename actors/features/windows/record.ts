@@ -148,7 +148,7 @@ export const writeWindow = (
   }
   set.authPort(view, row, host.authPort);
   set.datagramLogins(view, row, host.datagramLoginSecond >= fromSecond ? 1 : 0);
-  set.clientKinds(view, row, clientKindsOf(host));
+  set.clientKinds(view, row, clientKindsOf(host, fromSecond));
   set.intrusions(view, row, signsSince(host.signs, fromSecond));
   set.entropyPeer(view, row, entropies.peer);
   set.entropyPort(view, row, entropies.port);

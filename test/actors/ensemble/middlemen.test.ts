@@ -1,0 +1,61 @@
+/** A balancer asks in the name of all visitors, and a connection may last for days: neither is an attack by itself. */
+import { expect, test } from 'vitest';
+import type { Address } from '#test/lab/packet.ts';
+import { SCENARIOS } from '#test/lab/scenarios.ts';
+import type { Scene } from '#test/lab/scene.ts';
+import { talk } from '#test/lab/talk.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+const OFFICE = SCENARIOS.find(({ name }) => name === 'coffee-break')!;
+
+const answersTo = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
+  const { incidents } = await judgeVariant({ ...OFFICE, make }, 'test', 21, true);
+  return incidents.map(({ threat, action }) => `${threat}: ${action}`);
+};
+
+/** For two minutes, each with another password, and said to be of another visitor. */
+const refusedLogins = (scene: Scene, client: Address, perSecond: number): void => {
+  for (let i = 0; i < 120 * perSecond; i += 1) {
+    const atUs = scene.beganUs + (i * 1e6) / perSecond;
+    const line = talk(scene, { client, server: scene.inside(9), port: 8080, atUs, tripUs: 400 });
+    const form = `email=kim${i}&password=${scene.rng.between(1e6, 1e9)}`;
+    const head = `Host: shop\r\nX-Forwarded-For: 203.0.113.${i % 250}\r\nContent-Length: ${form.length}`;
+    const request = `POST /login HTTP/1.1\r\n${head}\r\n\r\n${form}`;
+    line.open();
+    line.say('client', request.length, request);
+    line.say('server', 300, 'HTTP/1.1 401 Unauthorized');
+    line.close('server');
+  }
+};
+
+test('a balancer whose visitors mistype twenty passwords a minute guesses none', async () => {
+  expect(await answersTo((scene) => refusedLogins(scene, scene.inside(5), 1 / 3))).toEqual([]);
+});
+
+test('guesses through a balancer are reported, and the balancer is not dropped', async () => {
+  const answers = await answersTo((scene) => refusedLogins(scene, scene.inside(5), 5));
+  expect(answers).toEqual(['brute_force: rate_limit']);
+});
+
+test('a stranger gains nothing by saying that he passes requests on', async () => {
+  const answers = await answersTo((scene) => refusedLogins(scene, scene.outside(), 1 / 3));
+  expect(answers).toEqual(['brute_force: rate_limit']);
+});
+
+test('devices that keep their lines to a broker alive deny it nothing', async () => {
+  const answers = await answersTo((scene) => {
+    for (let device = 0; device < 60; device += 1) {
+      const ends = { client: scene.outside(), server: scene.inside(9), port: 1883 };
+      const line = talk(scene, { ...ends, atUs: scene.beganUs + device * 1e6 });
+      line.open();
+      line.say('client', 90);
+      line.say('server', 4);
+      for (let ping = 0; ping < 20; ping += 1) {
+        line.wait(scene.rng.pick([30e6, 60e6]));
+        line.say('client', scene.rng.pick([2, 120]));
+        line.say('server', 2);
+      }
+    }
+  });
+  expect(answers).toEqual([]);
+});
