@@ -28,6 +28,8 @@ export const ORDERS_MIN = 3;
 /** Within a network, and at the ports of the web, servers that keep clients up to date are ordinary; but those say little themselves. */
 const ORDERS_USUAL_MIN = 4;
 const TOLD_PER_ASKED = 2;
+/** For each order: what a command has said, and no mere confirmation, as a till gives to its card terminal. */
+const TOLD_BYTES_MIN = 32;
 /** What a tunnel (VPN) carries is more. */
 const TOLD_BYTES_MAX = 2e6;
 
@@ -91,6 +93,7 @@ export const obey = (
     return lead.pulses >= PULSES_MIN ? { kind: 'pulses', count: lead.pulses } : undefined;
   }
   const isTelling =
-    lead.upBytes >= TOLD_PER_ASKED * lead.downBytes && lead.upBytes <= TOLD_BYTES_MAX;
+    lead.upBytes >= Math.max(TOLD_PER_ASKED * lead.downBytes, TOLD_BYTES_MIN * orders) &&
+    lead.upBytes <= TOLD_BYTES_MAX;
   return orders >= ORDERS_USUAL_MIN && isTelling ? { kind: 'orders', count: orders } : undefined;
 };

@@ -70,6 +70,7 @@ test.each([
   ['whose beginning nobody saw', { isLater: true }],
   ['who has shown his key to a screen', { doubts: DOUBT.stated }],
   ['who hears as much as he says, within the network', { to: '10.0.0.8', wakes: 9, down: 500 }],
+  ['who only confirms what a card terminal says', { to: '10.0.0.8', wakes: 4, up: 52, down: 24 }],
 ])('nobody is led %s', (_, other) => {
   expect(reasonsOf([{ ...led, ...other }])).toEqual([]);
 });
