@@ -174,6 +174,20 @@ export const noteService = (
 };
 
 /**
+ * The same of a connection that goes on after a pause. It may have begun before the sensor did, or hours ago: when its server is
+ * started anew, all such clients come back at once.
+ */
+export const noteLongService = ({ services, segment }: Windows, turn: Turn): void => {
+  const goesOn = turn.settled ? !turn.again : turn.idleSeconds > 0 && turn.answerBytes > 0;
+  if (!goesOn) return;
+  const { sourceHash, destinationHash, sourcePort, destinationPort, second } = segment;
+  // Of one that is first seen in its middle, the service has the lower port.
+  const isOfClient = turn.settled ? sourcePort > destinationPort : turn.fromInitiator;
+  const ends = isOfClient ? pair(sourceHash, destinationHash) : pair(destinationHash, sourceHash);
+  acquaint(services, ends, mix(isOfClient ? destinationPort : sourcePort), second);
+};
+
+/**
  * An attempt counts as failed until it is answered for good. Where the same has worked within the hour, it is an outage:
  * whoever looks after many hosts goes on asking all of them when a switch fails. It is one, too, while the way to the Internet
  * is cut (`isCut`); but a traceroute goes on meanwhile, and is followed.

@@ -14,6 +14,7 @@ import {
   isServed,
   noteCall,
   noteFileWish,
+  noteLongService,
   noteService,
   noteSharer,
 } from './failures.ts';
@@ -347,6 +348,7 @@ const converse = (
     acquaint(windows.acquaintances, p.sourceHash, p.destinationHash, p.second);
     noteCall(windows, p.sourceHash, p.destinationHash);
   }
+  noteLongService(windows, turn);
   if (isRefusalUnasked(p, turn)) return countRefusalUnasked(windows, view);
   if (turn.fromInitiator) countParties(windows, view, sender, receiver, turn);
   else onAnswer(windows, view, turn);

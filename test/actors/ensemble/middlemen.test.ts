@@ -1,12 +1,14 @@
 /** A balancer asks in the name of all visitors, and a connection may last for days: neither is an attack by itself. */
 import { expect, test } from 'vitest';
-import type { Address } from '#test/lab/packet.ts';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { type Address, TCP } from '#test/lab/packet.ts';
 import { SCENARIOS } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 const OFFICE = SCENARIOS.find(({ name }) => name === 'coffee-break')!;
+const { syn, ack, rst } = TCP_FLAG;
 
 const answersTo = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
   const { incidents } = await judgeVariant({ ...OFFICE, make }, 'test', 21, true);
@@ -58,4 +60,34 @@ test('devices that keep their lines to a broker alive deny it nothing', async ()
     }
   });
   expect(answers).toEqual([]);
+});
+
+/** Two hundred clients were connected before the recording began; then their server is away, and all try again and again. */
+const restart = (pauseUs: number, wereConnected: boolean) => (scene: Scene) => {
+  const { rng, beganUs, packets } = scene;
+  const server = scene.inside(9);
+  const goneUs = beganUs + 600e6;
+  for (let i = 0; i < 200; i += 1) {
+    const client = scene.outside();
+    const line = talk(scene, { client, server, port: 443, atUs: beganUs + i * 100_000 });
+    while (wereConnected && line.nowUs() < goneUs) {
+      line.say('server', 24);
+      line.say('client', 28);
+      line.wait(pauseUs);
+    }
+    for (const afterS of [1, 2, 3]) {
+      const timeUs = Math.round(goneUs + (afterS + rng.unit()) * 1e6);
+      const [port, bare] = [rng.between(33_000, 60_000), { protocol: TCP, payload: 0 }];
+      const there = { from: client, to: server, fromPort: port, toPort: 443, flags: syn };
+      const back = { from: server, to: client, fromPort: 443, toPort: port, flags: rst | ack };
+      packets.push({ ...bare, ...there, timeUs }, { ...bare, ...back, timeUs: timeUs + 200 });
+    }
+  }
+};
+
+test('clients of long connections who come back to a restarted server are no flood, and as many strangers are', async () => {
+  expect(await answersTo(restart(30e6, true))).toEqual([]);
+  // Longer than a conversation is remembered.
+  expect(await answersTo(restart(200e6, true))).toEqual([]);
+  expect(await answersTo(restart(30e6, false))).toEqual(['ddos: rate_limit']);
 });
