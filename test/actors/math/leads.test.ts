@@ -67,6 +67,7 @@ test.each([
   ['who says of which service he is a client', { clues: CLUE.hello | CLUE.unheard }],
   ['who uses a service that asks whether he is there', { port: 5_222 }],
   ['who keeps the books of a currency with others', { port: 8_333 }],
+  ['who sends text messages to a carrier', { port: 2_775 }],
   ['whose beginning nobody saw', { isLater: true }],
   ['who has shown his key to a screen', { doubts: DOUBT.stated }],
   ['who hears as much as he says, within the network', { to: '10.0.0.8', wakes: 9, down: 500 }],
