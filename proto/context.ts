@@ -13,4 +13,8 @@ export const CONTEXT = {
   searched: 0x08,
   /** The responder is a sinkhole: those who hunt malware stand there in place of its master. */
   sinkhole: 0x10,
+  /** Several machines are behind the address of the initiator. */
+  shared: 0x20,
+  /** ... and it is a proxy or a balancer of the own network, which passes on their requests. */
+  proxy: 0x40,
 } as const;

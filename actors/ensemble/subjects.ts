@@ -1,4 +1,5 @@
 /** What a flow or a window says of who did what to whom: the facts that an incident is made of. */
+import { CONTEXT } from '#proto/context.ts';
 import {
   F,
   FEATURE_NAMES,
@@ -95,6 +96,7 @@ export const flowSubject = (view: DataView, row: number): Subject => {
     target: isKnown ? nameAt(view, row * size + offset.destination) : '',
     ports: port > 0 ? [port] : [],
     protocol: PROTOCOLS[protocol] ?? '',
+    isShared: (get.context(view, row) & CONTEXT.shared) !== 0,
     proof: flowHandshake(view, row) === 'complete' ? PROVEN : UNPROVEN,
     firstMs: flowFirstMs(view, row),
     lastMs: flowLastMs(view, row),

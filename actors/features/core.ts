@@ -3,6 +3,7 @@
  * alone: no clock, no timer, so reading again gives the same bytes again. Output batches have their
  * own numbers; `passed` tells telemetry how far an input batch went.
  */
+
 import { ensemble } from '#actors/ensemble/protocol.ts';
 import { math } from '#actors/math/protocol.ts';
 import { ml } from '#actors/ml/protocol.ts';
@@ -29,6 +30,7 @@ import type { FeaturesConfig } from './config.ts';
 import { createMeter, type FlowBatch, type Meter } from './meter/meter.ts';
 import type { features } from './protocol.ts';
 import { trafficIn } from './windows/history.ts';
+import { describeInitiators } from './windows/initiators.ts';
 import { observePacket } from './windows/observe.ts';
 import { observeFlow } from './windows/observe-flow.ts';
 import { WINDOW_DEFAULTS } from './windows/settings.ts';
@@ -174,7 +176,10 @@ const onPackets = (state: State, message: Packets, fx: Fx): void => {
     state.meter.flush();
     flushWindows(state.windows);
   }
-  handOut(state, state.meter.take(true), message, fx);
+  const flows = state.meter.take(true);
+  for (const { columns, count } of flows)
+    describeInitiators(state.windows, recordsOf(columns), count);
+  handOut(state, flows, message, fx);
   if (message.count > 0) fx.emit('packets', message.count);
   if (begun > 0) fx.emit('flows_begun', begun);
   fx.gauge('flows_open', state.meter.open());

@@ -1,11 +1,13 @@
 /** Which flows of a batch a model may be asked about. */
+import { CONTEXT } from '#proto/context.ts';
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, isVector, vectorAt } from '#proto/flow-batch.ts';
 import type { ModelEntry } from './manifest.ts';
 
 /**
  * Why the model knows nothing of a flow that looks like those it was trained on. Every row of the training data has these
  * three properties, or all but one in a hundred; what lacks one was measured by another program, or seen in part.
- * Exporters say little more of a flow than its packets and bytes. No attack there is the middle of a conversation.
+ * Exporters say little more of a flow than its packets and bytes. No attack there is the middle of a conversation,
+ * and none has the pace and the sizes of a proxy, which are the same whoever its clients are.
  */
 export const UNLIKE = [
   'measured otherwise',
@@ -13,6 +15,7 @@ export const UNLIKE = [
   'without acknowledgements',
   'told by an exporter',
   'in the middle of a conversation',
+  'passed on by a proxy',
 ] as const;
 export type Unlike = (typeof UNLIKE)[number];
 
@@ -97,7 +100,8 @@ export const select = (
       knows.protocols.includes(FLOW.get.protocol(columns, row)) &&
       (vector[F.totlen_fwd_pkts] ?? 0) >= knows.forwardPayloadMinBytes;
     if (!known) continue;
-    const why = unlikeOf(vector);
+    const isPassedOn = (FLOW.get.context(columns, row) & CONTEXT.proxy) !== 0;
+    const why = isPassedOn ? 'passed on by a proxy' : unlikeOf(vector);
     if (why !== undefined) {
       unlike[why] += 1;
       continue;
