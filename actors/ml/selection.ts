@@ -16,6 +16,7 @@ export const UNLIKE = [
   'told by an exporter',
   'in the middle of a conversation',
   'passed on by a proxy',
+  'in segments that a network card has merged',
 ] as const;
 export type Unlike = (typeof UNLIKE)[number];
 
@@ -48,6 +49,9 @@ const isForeign = (vector: Float32Array, packets: number): boolean => {
   return off > ROUNDING_SHARE * mean + ROUNDING_BYTES;
 };
 
+/** The longest one in the training data has 11,632 bytes; where cards merge them (offloading) they have up to 64 KiB. */
+const SEGMENT_BYTES_MAX = 16_384;
+
 /** Of a web server: a status line and its headers. */
 const REFUSAL_BYTES_MIN = 100;
 
@@ -70,6 +74,7 @@ const unlikeOf = (vector: Float32Array): Unlike | undefined => {
   if (isForeign(vector, forward + backward)) return 'measured otherwise';
   if (forward === 0 || backward === 0) return 'seen from one side';
   if (isConversing(vector)) return 'in the middle of a conversation';
+  if (at(F.pkt_len_max) > SEGMENT_BYTES_MAX) return 'in segments that a network card has merged';
   const begins = Math.min(1, at(F.syn_flag_cnt)) + Math.min(1, at(F.fin_flag_cnt));
   const bare = forward - at(F.fwd_act_data_pkts) - begins;
   return bare <= 0 || at(F.pkt_len_min) > 0 ? 'without acknowledgements' : undefined;

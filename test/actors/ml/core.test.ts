@@ -122,6 +122,7 @@ test('flows that were seen in part are unlike the training data, and not judged'
   const oneSided = { odd: { tot_fwd_pkts: 8, tot_bwd_pkts: 0 } };
   const withoutAcks = { odd: { fwd_act_data_pkts: 3 } };
   expect(asked([{}, oneSided, withoutAcks, { odd: { pkt_len_min: 20 } }, {}])).toEqual([0, 4]);
+  expect(asked([{ odd: { pkt_len_max: 11_632 } }, { odd: { pkt_len_max: 64_240 } }])).toEqual([0]);
 });
 
 test('of later parts of a connection only those are judged in which the server is silent, or hangs up with a refusal', () => {
