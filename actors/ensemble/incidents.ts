@@ -84,13 +84,23 @@ export const newIncidents = (): Incidents => ({
 /** An engine whose score is lower has said no, or nothing. */
 const ACCUSES_FROM = 0.5;
 const ACCUSERS_MIN = 2;
+/** The model judges single flows and `math` a change of habit: without a rule, fewer flows deny nobody anything. */
+const UNRULED_FLOWS_MIN = 50;
+
+const isDenial = (threat: Threat): boolean => threat === 'dos' || threat === 'ddos';
+
+const isSlight = ({ threat, accusers, counted }: Incident): boolean =>
+  isDenial(threat) && !accusers.has('rules') && countsOf(counted).flows < UNRULED_FLOWS_MIN;
 
 /**
  * Whether everything of this source may be dropped: nobody forged its address, nobody else is behind it, and two engines
  * that know nothing of each other accuse it. Any of them can be wrong; who is blocked by mistake pays for it.
  */
-export const isDroppable = ({ proven, shared, accusers }: Incident, source: string): boolean =>
-  source !== '' && proven.has(source) && !shared.has(source) && accusers.size >= ACCUSERS_MIN;
+export const isDroppable = (incident: Incident, source: string): boolean => {
+  const { proven, shared, accusers } = incident;
+  const isAlone = source !== '' && proven.has(source) && !shared.has(source);
+  return isAlone && accusers.size >= ACCUSERS_MIN && !isSlight(incident);
+};
 
 const NAMES_MAX = 16;
 const PORTS_MAX = 64;
@@ -125,8 +135,6 @@ export const incidentKeys = (threat: Threat, subject: Subject): Keys => {
       return unreachable(threat);
   }
 };
-
-const isDenial = (threat: Threat): boolean => threat === 'dos' || threat === 'ddos';
 
 const newIncident = (number: number, { subject, vote }: Sighting): Incident => ({
   number,

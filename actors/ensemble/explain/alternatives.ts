@@ -89,7 +89,9 @@ const otherAddress = (payload: AnomalyPayload): readonly string[] => {
     ];
   }
   const accusers = payload.engines.filter(({ score }) => score >= ACCUSES_FROM).length;
-  const why = `its address could be forged or is shared${accusers < 2 ? ', or only one engine was sure' : ''}`;
+  const isUnruled = !payload.engines.some(({ engine }) => engine === 'rules');
+  const slight = payload.type === 'dos' && isUnruled ? ', or its flows were too few' : '';
+  const why = `its address could be forged or is shared${accusers < 2 ? ', or only one engine was sure' : slight}`;
   return [
     `The source may be innocent (${why}); else the answer would have been ${sure ?? 'none'}.`,
   ];

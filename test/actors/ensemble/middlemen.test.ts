@@ -93,24 +93,30 @@ test('clients of long connections who come back to a restarted server are no flo
 });
 
 /** A few pages a second, each on a connection of its own, and after two minutes forty a second. */
-const sale = (header: string, ttls: readonly [number, ...number[]]) => (scene: Scene) => {
-  const { rng, beganUs, packets } = scene;
-  const ends = { client: scene.inside(5), server: scene.inside(9), port: 8080, tripUs: 400 };
-  for (let atUs = 0; atUs < 150e6; atUs += atUs < 120e6 ? 500_000 : 25_000) {
-    const from = packets.length;
-    const line = talk(scene, { ...ends, atUs: beganUs + atUs });
-    line.open();
-    line.say('client', rng.between(300, 400), `GET /seats HTTP/1.1\r\nHost: a\r\n${header}\r\n`);
-    line.wait(rng.between(2_000, 9_000));
-    line.say('server', rng.between(11_000, 12_000), 'HTTP/1.1 200 OK\r\n\r\n');
-    line.close('server');
-    const ttl = rng.pick(ttls);
-    packets.push(...packets.splice(from).map((packet) => ({ ...packet, ttl })));
-  }
-};
+const sale =
+  (header: string, ttls: readonly [number, ...number[]], rushS = 30) =>
+  (scene: Scene) => {
+    const { rng, beganUs, packets } = scene;
+    const ends = { client: scene.inside(5), server: scene.inside(9), port: 8080, tripUs: 400 };
+    for (let atUs = 0; atUs < (120 + rushS) * 1e6; atUs += atUs < 120e6 ? 500_000 : 25_000) {
+      const from = packets.length;
+      const line = talk(scene, { ...ends, atUs: beganUs + atUs });
+      line.open();
+      line.say('client', rng.between(300, 400), `GET /seats HTTP/1.1\r\nHost: a\r\n${header}\r\n`);
+      line.wait(rng.between(2_000, 9_000));
+      line.say('server', rng.between(11_000, 12_000), 'HTTP/1.1 200 OK\r\n\r\n');
+      line.close('server');
+      const ttl = rng.pick(ttls);
+      packets.push(...packets.splice(from).map((packet) => ({ ...packet, ttl })));
+    }
+  };
 
 test('a rush that one machine is dropped for costs an address of several a rate limit, and a balancer nothing', async () => {
   expect(await answersTo(sale('', [64]))).toEqual(['dos: drop']);
   expect(await answersTo(sale('', [64, 128]))).toEqual(['dos: rate_limit']);
   expect(await answersTo(sale('X-Forwarded-For: 203.0.113.7\r\n', [64]))).toEqual([]);
+});
+
+test('nobody is dropped for a second of such a rush', async () => {
+  expect(await answersTo(sale('', [64], 1))).not.toContain('dos: drop');
 });
