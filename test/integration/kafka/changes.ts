@@ -4,7 +4,7 @@
  */
 import { copyFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { Kafka as Client } from 'kafkajs';
+import { type Admin, Kafka as Client } from 'kafkajs';
 import { afterAll, expect, test } from 'vitest';
 import { config, type KafkaConfig } from '#actors/bus/config.ts';
 import { kafkaSettings } from '#actors/bus/drivers.ts';
@@ -30,6 +30,12 @@ const readAll = async (bus: KafkaBus, topic: string, count: number): Promise<str
   };
   await until(isRead, PATIENCE_MS, 50);
   return texts;
+};
+
+/** The controller confirms before the broker knows of it: what is published meanwhile would be deleted with the topic. */
+const remove = async (admin: Admin, topic: string): Promise<void> => {
+  await admin.deleteTopics({ topics: [topic] });
+  await until(async () => !(await admin.listTopics()).includes(topic));
 };
 
 /** What the driver makes of the settings of a topology: files are its business. */
@@ -64,7 +70,7 @@ onBroker('changes', () => {
     const client = new Client({ brokers: [plainAddress()], logLevel: 0 });
     const admin = client.admin();
     await admin.connect();
-    await admin.deleteTopics({ topics: ['gone'] });
+    await remove(admin, 'gone');
     const after = insist(bus, message('gone', 'k', 'after'));
     await until(isSaid(bus, /gone: a topic is missing: make it, or give create/), PATIENCE_MS, 50);
     await admin.createTopics({ topics: [{ topic: 'gone', numPartitions: CREATE.partitions }] });
@@ -80,7 +86,7 @@ onBroker('changes', () => {
     const client = new Client({ brokers: [plainAddress()], logLevel: 0 });
     const admin = client.admin();
     await admin.connect();
-    await admin.deleteTopics({ topics: ['again'] });
+    await remove(admin, 'again');
     await admin.disconnect();
     await insist(bus, message('again', 'k', 'after'));
     expect(await readAll(bus, 'again', 1)).toEqual(['after']);
