@@ -3,7 +3,6 @@
  * alone: no clock, no timer, so reading again gives the same bytes again. Output batches have their
  * own numbers; `passed` tells telemetry how far an input batch went.
  */
-
 import { ensemble } from '#actors/ensemble/protocol.ts';
 import { math } from '#actors/math/protocol.ts';
 import { ml } from '#actors/ml/protocol.ts';
@@ -177,8 +176,9 @@ const onPackets = (state: State, message: Packets, fx: Fx): void => {
     flushWindows(state.windows);
   }
   const flows = state.meter.take(true);
-  for (const { columns, count } of flows)
+  for (const { columns, count } of flows) {
     describeInitiators(state.windows, recordsOf(columns), count);
+  }
   handOut(state, flows, message, fx);
   if (message.count > 0) fx.emit('packets', message.count);
   if (begun > 0) fx.emit('flows_begun', begun);

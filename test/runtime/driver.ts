@@ -1,5 +1,4 @@
 /** The test's end of the driver actor. */
-
 import { randomUUID } from 'node:crypto';
 import type { ActorSpec } from '#runtime/spec.ts';
 import { openChannel } from '#test/kit/actors/channel.ts';

@@ -1,5 +1,4 @@
 /** What one packet adds to the windows: volume to its sender and receiver, connections to who began them. */
-
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { acquaint, RETRY_WEIGHT } from './acquaintances.ts';

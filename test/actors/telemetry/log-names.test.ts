@@ -1,5 +1,4 @@
 /** What hosts ask name servers for, as logs tell it, reaches the engine that judges names. */
-
 import {
   appendFileSync,
   mkdtempSync,

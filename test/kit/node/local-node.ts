@@ -1,5 +1,4 @@
 /** The local topology as one system of threads, with a data folder and ports of its own. */
-
 import path from 'node:path';
 import { Subject } from 'rxjs';
 import { launchSystem, prepareActors } from '#runtime/cli/launch.ts';

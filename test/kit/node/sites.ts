@@ -2,7 +2,6 @@
  * The two sites and the center of config/sites.yaml as three processes, each in a network of its own. At each site there are
  * an attacker and a victim, and the node runs on the victim. The center is reached over a link that a test can cut.
  */
-
 import path from 'node:path';
 import { crypto, keyPairIn } from '#native/crypto.ts';
 import { writeWhole } from '#native/disk.ts';

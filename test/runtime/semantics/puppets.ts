@@ -1,5 +1,4 @@
 /** The test's end of its puppets. */
-
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

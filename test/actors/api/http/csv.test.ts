@@ -1,5 +1,4 @@
 /** Lists for spreadsheets, with text that somebody else has chosen. */
-
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { csvOf } from '#actors/api/http/csv.ts';
