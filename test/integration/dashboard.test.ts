@@ -62,7 +62,8 @@ test.skipIf(!hasBrowser)(
     await page.getByText(/^proven/).waitFor();
     incident = new URL(page.url()).pathname;
     expect(await page.evaluate('window.isTheSame')).toBe(true);
-    expect(await page.locator('main').textContent()).toMatch(/% was needed/);
+    // The reasons may come later than the proof.
+    await expect.poll(() => page.locator('main').textContent()).toMatch(/% was needed/);
     await page.getByRole('img', { name: /^Packets a second: / }).waitFor();
   },
 );
