@@ -82,8 +82,8 @@ export const newIncidents = (): Incidents => ({
 });
 
 /** An engine whose score is lower has said no, or nothing. */
-const ACCUSES_FROM = 0.5;
-const ACCUSERS_MIN = 2;
+export const ACCUSES_FROM = 0.5;
+export const ACCUSERS_MIN = 2;
 /** The model judges single flows and `math` a change of habit: without a rule, fewer flows deny nobody anything. */
 const UNRULED_FLOWS_MIN = 50;
 

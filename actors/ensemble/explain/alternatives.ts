@@ -5,6 +5,7 @@ import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';
 import { derivePolicy } from '#proto/policy-derivation.ts';
 import { THREATS } from '#proto/threats.ts';
+import { ACCUSERS_MIN, ACCUSES_FROM } from '../incidents.ts';
 import { ENGINES, type Engine } from '../protocol.ts';
 import { type Opinion, vote } from '../vote.ts';
 import { figure } from './figures.ts';
@@ -20,8 +21,6 @@ const recordedSettings = z.object({
 /** The scores were calibrated before they were recorded. */
 const AS_RECORDED = { slope: 1, offset: 0 };
 const CALIBRATION = { rules: AS_RECORDED, math: AS_RECORDED, ml: AS_RECORDED };
-/** An engine whose score is lower has said no. */
-const ACCUSES_FROM = 0.5;
 
 const isEngine = (name: string): name is Engine => (ENGINES as readonly string[]).includes(name);
 
@@ -80,6 +79,14 @@ const answerTo = (payload: AnomalyPayload, spoofable: boolean): string | undefin
   return `${action} ${target.ips?.join(', ') ?? ''}`;
 };
 
+/** What else may have stood against a drop; see `isDroppable`. */
+const furtherDoubt = ({ type, engines }: AnomalyPayload): string => {
+  const accusers = engines.filter(({ score }) => score >= ACCUSES_FROM);
+  if (accusers.length < ACCUSERS_MIN) return ', or only one engine was sure';
+  const isRuled = accusers.some(({ engine }) => engine === 'rules');
+  return type === 'dos' && !isRuled ? ', or its flows were too few' : '';
+};
+
 const otherAddress = (payload: AnomalyPayload): readonly string[] => {
   const [sure, doubtful] = [answerTo(payload, false), answerTo(payload, true)];
   if (sure === doubtful) return [];
@@ -88,10 +95,7 @@ const otherAddress = (payload: AnomalyPayload): readonly string[] => {
       `Had the source been one that somebody else could have forged or shares, the answer would have been ${doubtful ?? 'none'} instead of ${sure ?? 'none'}.`,
     ];
   }
-  const accusers = payload.engines.filter(({ score }) => score >= ACCUSES_FROM).length;
-  const isUnruled = !payload.engines.some(({ engine }) => engine === 'rules');
-  const slight = payload.type === 'dos' && isUnruled ? ', or its flows were too few' : '';
-  const why = `its address could be forged or is shared${accusers < 2 ? ', or only one engine was sure' : slight}`;
+  const why = `its address could be forged or is shared${furtherDoubt(payload)}`;
   return [
     `The source may be innocent (${why}); else the answer would have been ${sure ?? 'none'}.`,
   ];

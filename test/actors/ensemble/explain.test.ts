@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { commands as enforcing } from '#actors/enforcer/cli.ts';
+import { alternativesOf } from '#actors/ensemble/explain/alternatives.ts';
 import { type Get, gather } from '#actors/ensemble/explain/asking.ts';
 import { explain } from '#actors/ensemble/explain/explanation.ts';
 import type { Known, KnownAnomaly, KnownPolicy } from '#actors/ensemble/explain/known.ts';
@@ -22,6 +23,7 @@ import {
   SOURCE,
   settings,
   unreached,
+  voice,
 } from './explained-incidents.ts';
 
 const SITE = { file: 'config/local.yaml', sets: [] };
@@ -322,4 +324,22 @@ test('a policy whose time is over is told from its anomaly, and the gap is named
   const { committee, missing } = explain(known.value, SITE);
   expect(committee.join(' ')).toContain(`Policy ${POLICY}: drop ${SOURCE}`);
   expect(missing).toEqual(expect.arrayContaining([expect.stringContaining('time is over')]));
+});
+
+test('too few flows are named as a reason against a drop wherever no rule accuses', () => {
+  const wordsWith = (...rules: readonly number[]): string => {
+    const engines = [voice('ml', 0.95, 0.5), voice('math', 0.9, 0.2)];
+    engines.push(...rules.map((score) => voice('rules', score, 0.3)));
+    const payload = payloadOf({
+      type: 'dos',
+      src_ip: SOURCE,
+      dst_ip: '192.0.2.10',
+      spoofable: true,
+      engines,
+    });
+    return JSON.stringify(alternativesOf(payload, { settings }));
+  };
+  expect(wordsWith()).toContain('is shared, or its flows were too few)');
+  expect(wordsWith(0.3)).toContain('is shared, or its flows were too few)');
+  expect(wordsWith(0.8)).toContain('could be forged or is shared)');
 });
