@@ -150,7 +150,7 @@ export const follow = (table: Connections, p: Segment): Turn => {
   const source = pair(p.sourceHash, p.sourcePort);
   const destination = pair(p.destinationHash, p.destinationPort);
   const low = isBelow(source, destination) ? source : destination;
-  const high = source ^ destination ^ low;
+  const high = low === source ? destination : source;
   const set = pair(low, high) & (table.sets - 1);
   const print = pair(high ^ p.protocol, low);
   const found = find(table, set, print);

@@ -71,11 +71,12 @@ export const countLogins = (
   const isNewGuess = turn.guess !== 0 && isNewRefusal(host, turn.guess);
   const failed = failedLogins(windows, turn, servicePort);
   const guesses = isNewGuess ? 1 : failed > 0 ? sessionWeight(turn) : 0;
+  const isOld = turn.guess !== 0 && !isNewGuess && isForgetful(turn, servicePort);
+  const logins = (isOld ? 0 : turn.refusedLogins) + failed + Number(isNewForm);
+  if (guesses === 0 && logins === 0) return;
   const isPassedOn = turn.speech === SPEECH.webRequest && isProxy(host, windows.segment.second);
   const weight = isPassedOn ? PASSED_ON_WEIGHT : 1;
   if (guesses > 0) plus(host, C.guesses, weight * guesses);
-  const isOld = turn.guess !== 0 && !isNewGuess && isForgetful(turn, servicePort);
-  const logins = (isOld ? 0 : turn.refusedLogins) + failed + Number(isNewForm);
   if (logins === 0) return;
   plus(host, C.authSessions, weight * logins);
   host.authPort = servicePort;

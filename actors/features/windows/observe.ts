@@ -187,6 +187,7 @@ const countParties = (
   const hasNews = isEventful(turn) || turn.asked || turn.stalled || turn.engaged;
   if (beginner !== undefined) {
     if (turn.completed) noteClient(beginner, p.ttl, p.second);
+    // Only a request that is passed on for somebody else takes a page away.
     if (turn.pages < 0 && isPrivateAt(view, p.sourceAt)) beginner.proxySecond = p.second;
     if (hasNews) countTurn(windows, beginner, turn, port);
     if (!group) countFailure(windows, view, beginner, turn, peerHash, port, cutOff);
