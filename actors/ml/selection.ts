@@ -4,8 +4,8 @@ import { F, FEATURE_COUNT, FLOW, FLOW_MARK, isVector, vectorAt } from '#proto/fl
 import type { ModelEntry } from './manifest.ts';
 
 /**
- * Why the model knows nothing of a flow that looks like those it was trained on. Every row of the training data has these
- * three properties, or all but one in a hundred; what lacks one was measured by another program, or seen in part.
+ * Why the model knows nothing of a flow that looks like those it was trained on. Every row of the training data is free
+ * of the first three, or all but one in a hundred; what has one was measured by another program, or seen in part.
  * Exporters say little more of a flow than its packets and bytes. No attack there is the middle of a conversation,
  * and none has the pace and the sizes of a proxy, which are the same whoever its clients are.
  */
@@ -49,7 +49,7 @@ const isForeign = (vector: Float32Array, packets: number): boolean => {
   return off > ROUNDING_SHARE * mean + ROUNDING_BYTES;
 };
 
-/** The longest one in the training data has 11,632 bytes; where cards merge them (offloading) they have up to 64 KiB. */
+/** The longest segment in the training data has 11,632 bytes; where cards merge them (offloading) they have up to 64 KiB. */
 const SEGMENT_BYTES_MAX = 16_384;
 
 /** Of a web server: a status line and its headers. */

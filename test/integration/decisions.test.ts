@@ -15,7 +15,8 @@ import { until } from '#test/kit/actors/system.ts';
 import { isRoot, Namespace } from '#test/kit/machine/namespaces.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { commandLine, type Printed } from '#test/kit/node/command-line.ts';
-import { type OperatedNode, operatedNode, TOPOLOGY } from '#test/kit/node/operated-node.ts';
+import { LOCAL_TOPOLOGY as TOPOLOGY } from '#test/kit/node/local-node.ts';
+import { type OperatedNode, operatedNode } from '#test/kit/node/operated-node.ts';
 import { cybermesh, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 

@@ -4,6 +4,7 @@ import { TOPICS } from '#proto/wire/topics.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { giveIdentity } from '#test/kit/node/calm-run.ts';
 import { chainOfValidator, fatesOf, publishedContents, topicLength } from '#test/kit/node/fates.ts';
+import { LOCAL_TOPOLOGY } from '#test/kit/node/local-node.ts';
 import { lastWords, type Running, temporaryFolder } from '#test/kit/node/processes.ts';
 import { AT_FULL_SPEED, nodeStarter, type Pace } from '#test/kit/node/whole-node.ts';
 import { withoutSql } from '#test/kit/node/without-sql.ts';
@@ -34,7 +35,7 @@ const starter = async (dataDir: string): Promise<(pace: Pace) => Running> => {
     segmentRows: 1000,
   };
   const source = Object.entries(table).map(([name, value]) => `--set=${SOURCE}.${name}=${value}`);
-  const topology = withoutSql('config/local.yaml', folder.path);
+  const topology = withoutSql(LOCAL_TOPOLOGY, folder.path);
   const start = await nodeStarter({ dataDir, source, topology });
   return (pace) => {
     newest = start(pace);

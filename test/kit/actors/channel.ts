@@ -2,8 +2,8 @@
 import { BroadcastChannel, MessagePort } from 'node:worker_threads';
 
 /**
- * For its first event a BroadcastChannel loads Node's HTTP client, which is where `MessageEvent` lives: a third of what the thread
- * of an actor costs. So the listener is put on the port inside the channel, which hands on the bare data.
+ * For its first event a BroadcastChannel loads Node's HTTP client, which is where `MessageEvent` lives, in every
+ * thread anew. So the listener is put on the port inside the channel, which hands on the bare data.
  */
 export const openChannel = <T>(name: string, hear: (data: T) => void): BroadcastChannel => {
   const channel = new BroadcastChannel(name);

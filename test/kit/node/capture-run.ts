@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Report } from '#runtime/metrics/report.ts';
 import { type Fates, fatesOf, payloadsOf } from './fates.ts';
-import { ownPorts } from './local-node.ts';
+import { LOCAL_TOPOLOGY, ownPorts } from './local-node.ts';
 import { giveDatabase } from './new-database.ts';
 import { lastWords, launchCybermesh, type Running, temporaryFolder } from './processes.ts';
 import { VALIDATORS } from './validators.ts';
@@ -68,7 +68,7 @@ export const runSource = async (
     const startedMs = performance.now();
     const running = launchCybermesh([
       'start',
-      'config/local.yaml',
+      LOCAL_TOPOLOGY,
       ...sets,
       '--source',
       source,

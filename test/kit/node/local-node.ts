@@ -13,6 +13,8 @@ import { ROOT } from './processes.ts';
 import { freePlaces, VALIDATORS } from './validators.ts';
 import { withoutSql } from './without-sql.ts';
 
+export const LOCAL_TOPOLOGY = 'config/local.yaml';
+
 export type LocalNode = {
   readonly system: System;
   readonly dataDir: string;
@@ -75,8 +77,6 @@ const withInstead = <L extends Topology['root']['children'][number]>(
   return other === undefined ? line : { ...line, module: other.module };
 };
 
-const LOCAL = 'config/local.yaml';
-
 /** How a node differs from the file. */
 type Variation = {
   readonly extra?: readonly Extra[];
@@ -91,7 +91,7 @@ export const startLocal = async (
 ): Promise<LocalNode> => {
   const ports = await ownPorts();
   if (hasSql) await giveDatabase(dataDir);
-  const file = hasSql ? path.join(ROOT, LOCAL) : withoutSql(LOCAL, dataDir);
+  const file = hasSql ? path.join(ROOT, LOCAL_TOPOLOGY) : withoutSql(LOCAL_TOPOLOGY, dataDir);
   const topology = await loadTopology(file, {
     set: [...ports.set, NO_SPARE, `node.dataDir=${dataDir}`, ...set],
   });

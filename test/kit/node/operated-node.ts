@@ -4,11 +4,9 @@ import { until } from '../actors/system.ts';
 import { PATIENCE_MS } from '../test-run/patience.ts';
 import { commandLine } from './command-line.ts';
 import { FEW_THREADS } from './few-threads.ts';
-import { NO_SPARE, ownPorts, sourceSet } from './local-node.ts';
+import { LOCAL_TOPOLOGY, NO_SPARE, ownPorts, sourceSet } from './local-node.ts';
 import { giveDatabase } from './new-database.ts';
 import { launchCybermesh, type Running } from './processes.ts';
-
-export const TOPOLOGY = 'config/local.yaml';
 
 export type OperatedNode = {
   readonly run: Running;
@@ -38,7 +36,7 @@ export const operatedNode = async (
     ...extra,
   ];
   const sets = lines.map((one) => `--set=${one}`);
-  const run = launchCybermesh(['start', TOPOLOGY, ...sets]);
+  const run = launchCybermesh(['start', LOCAL_TOPOLOGY, ...sets]);
   const api = `http://127.0.0.1:${apiPort}/api/v1`;
   const isReady = async (): Promise<boolean> => {
     if (run.child.exitCode !== null) throw new Error(run.output());

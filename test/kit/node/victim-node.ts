@@ -2,12 +2,10 @@
 
 import type { Namespace, Scene } from '../machine/namespaces.ts';
 import { FEW_THREADS } from './few-threads.ts';
-import { NO_SPARE } from './local-node.ts';
+import { LOCAL_TOPOLOGY, NO_SPARE } from './local-node.ts';
 import { LAUNCHER, launch, NODE, type Running } from './processes.ts';
 import { prepareValidators } from './validators.ts';
 import { withoutSql } from './without-sql.ts';
-
-const LOCAL = 'config/local.yaml';
 
 /** Resolves when it listens. `ttlS`: how long a policy is in force; `set`: further `--set` lines. */
 export const startInVictim = (
@@ -15,7 +13,7 @@ export const startInVictim = (
   dataDir: string,
   ttlS: number,
   set: readonly string[] = [],
-): Promise<Running> => startIn(victim, 'wire', LOCAL, dataDir, ttlS, set);
+): Promise<Running> => startIn(victim, 'wire', LOCAL_TOPOLOGY, dataDir, ttlS, set);
 
 /** The same on the gateway, as a sensor of its own: it sees what goes to the victim and tells the victim's firewall. */
 export const startInSensor = (
@@ -23,7 +21,7 @@ export const startInSensor = (
   dataDir: string,
   ttlS: number,
 ): Promise<Running> =>
-  startIn(gateway!, 'inside', withoutSql(LOCAL, dataDir), dataDir, ttlS, [
+  startIn(gateway!, 'inside', withoutSql(LOCAL_TOPOLOGY, dataDir), dataDir, ttlS, [
     ...[NO_SPARE, ...FEW_THREADS],
     `enforcer.config.netns=${victim.name}`,
   ]);

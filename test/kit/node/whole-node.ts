@@ -1,6 +1,6 @@
 /** A whole node as a user starts it, launcher and all, as often as a test wants to start it on the same data folder. */
 import { FEW_THREADS } from './few-threads.ts';
-import { NO_SPARE, ownPorts } from './local-node.ts';
+import { LOCAL_TOPOLOGY, NO_SPARE, ownPorts } from './local-node.ts';
 import { launchCybermesh, type Running } from './processes.ts';
 
 export type WholeNode = {
@@ -29,7 +29,7 @@ export const nodeStarter = async (node: WholeNode): Promise<Start> => {
     'detection.ensemble.config.deadlineMs=600000',
   ];
   const sets = [...set, ...settings].map((one) => `--set=${one}`);
-  const line = ['start', node.topology ?? 'config/local.yaml', ...node.source, ...sets];
+  const line = ['start', node.topology ?? LOCAL_TOPOLOGY, ...node.source, ...sets];
   return ({ perSecondMax }, more = []) => {
     const pace = `--set=detection.signer.config.perSecondMax=${perSecondMax}`;
     return launchCybermesh([...line, pace, ...more]);

@@ -1,4 +1,4 @@
-/** Topologies for tests that do not look at SQL: the embedded database takes a fifth of what a short life of a node costs. */
+/** Topologies for tests that do not look at SQL: the embedded database takes about a second of a processor at each start. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ROOT } from './processes.ts';
