@@ -10,11 +10,11 @@ import { runTests } from './kit/test-run/vitest.ts';
 /** Threads of the tests run the bundle of the sources where it has been made. */
 const FIRST = [{ title: 'bundle', program: 'node', args: ['runtime/bundle/make.ts'] }];
 const BESIDE = [
-  { title: 'typecheck', program: 'tsc', args: ['--noEmit'] },
+  { title: 'typecheck', program: 'tsc', args: ['--noEmit', '--singleThreaded'] },
   {
     title: 'typecheck of the dashboard',
     program: 'tsc',
-    args: ['-p', 'actors/dashboard/page'],
+    args: ['-p', 'actors/dashboard/page', '--singleThreaded'],
   },
   { title: 'lint', program: 'biome', args: ['check', '.'] },
 ];

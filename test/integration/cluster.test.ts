@@ -35,7 +35,7 @@ const SEED = Number(process.env.FAULT_SEED ?? 1);
 /** Longer than a process is waited for: who waits in vain says for what, and what the processes said. */
 const RUN_MS = 900_000;
 /** Anomalies a second, published and taken, so that the faults come in the middle. */
-const PACE = 2;
+const PACE = 4;
 const PACED = `detection.signer.config.perSecondMax=${PACE}`;
 /** On a busy machine an engine that is late abstains, and the anomaly says so: another content. */
 const PATIENT = 'detection.ensemble.config.deadlineMs=600000';
@@ -140,7 +140,7 @@ const agreeDuring = async (run: ClusterRun, work: Promise<unknown>): Promise<str
       const told = { topic: TOPICS.anomalies, key: 'test', value, headers: {} };
       expect(await bus.publish([told])).toMatchObject([{ outcome: 'ok' }]);
       contents.push(hex(event.contentHash));
-      await until(() => run.committed() >= before + contents.length, PATIENCE_MS, 100);
+      await until(() => run.committed() >= before + contents.length, PATIENCE_MS, 1000);
     }
   } finally {
     await bus.close();
@@ -169,6 +169,8 @@ test.skipIf(!canRun)(
     const pids = await Promise.all([...VALIDATORS, 'enforcer'].map(run.pidOf));
     expect(await run.stop()).toBe(0);
     for (const pid of pids) expect(() => process.kill(pid!, 0)).toThrow();
+    expect(run.running.output()).not.toContain(run.postgres.password);
+    expect(run.running.output()).not.toContain('SQL holds another block');
     const traces = await tracesOf(run);
     areSound(traces, [...calm.expected, ...meanwhile].toSorted());
     // A detector that died between publishing and noting it publishes again, and validators say so of what they have.

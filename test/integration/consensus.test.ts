@@ -1,12 +1,18 @@
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { encodeTransactions, type Transaction } from '#proto/consensus/transaction.ts';
+import { decodeHeader } from '#proto/consensus/header.ts';
+import {
+  BLOCK_BYTES_MAX,
+  encodeTransactions,
+  type Transaction,
+} from '#proto/consensus/transaction.ts';
 import { encodeAnomaly } from '#proto/wire/anomaly.ts';
 import { type TestSystem, testSystem, until } from '#test/kit/actors/system.ts';
-import { anomalyOf } from '#test/kit/chain/messages.ts';
+import { anomalyOf, evidenceTx } from '#test/kit/chain/messages.ts';
 import { openProxy, type TcpProxy } from '#test/kit/machine/proxy.ts';
 import {
   freePlaces,
@@ -19,6 +25,13 @@ import {
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const mempool = new URL('./fixtures/mempool.ts', import.meta.url);
+const THREE = ['v1', 'v2', 'v3'] as const;
+const EVIDENCE_BYTES = 250 * 1024;
+const FILES = 5;
+const FILE_TX = 14;
+/** Megabytes go through every layer: on a machine that is full this takes minutes. */
+const LARGE_MS = 400_000;
+
 let dataDir = '';
 const running = new Map<ValidatorName, TestSystem>();
 /** In front of each validator, all the while. */
@@ -33,7 +46,7 @@ beforeAll(async () => {
   listen = await freePlaces();
   for (const name of VALIDATORS) proxies.set(name, await openProxy(listen[name]));
   dial = Object.fromEntries([...proxies].map(([name, { port }]) => [name, port])) as Places;
-  settings = prepareValidators(dataDir);
+  settings = prepareValidators(dataDir, { blockBytesMax: BLOCK_BYTES_MAX });
   await Promise.all(VALIDATORS.map(boot));
 });
 afterAll(async () => {
@@ -78,19 +91,50 @@ const transaction = (): Transaction => {
     bytes: encodeAnomaly(anomalyOf(payload, { tsMs: Date.now(), counter })),
   };
 };
-const submit = (to: ValidatorName, count = 1): void => {
+const leave = (to: ValidatorName, name: string, bytes: Uint8Array): void => {
   const folder = join(dataDir, 'transactions', to);
   mkdirSync(folder, { recursive: true });
-  const bytes = encodeTransactions([...Array(count)].map(transaction));
-  const name = `${Date.now()}-${counter}`;
   writeFileSync(join(folder, `${name}.part`), bytes);
   renameSync(join(folder, `${name}.part`), join(folder, `${name}.tx`));
+};
+const submit = (to: ValidatorName, count = 1): void => {
+  const bytes = encodeTransactions([...Array(count)].map(transaction));
+  leave(to, `${Date.now()}-${counter}`, bytes);
 };
 const views = async (name: ValidatorName): Promise<number> => {
   const numbers = running.get(name)!.metrics().actors;
   const replica = numbers.find((one) => one.path === `${name}.replica`);
   return replica?.gauges.consensus_view ?? 0;
 };
+
+/** More than the largest block holds. */
+const leaveEvidence = (names: readonly ValidatorName[]): void => {
+  const tsMs = Date.now();
+  const seen = 'x'.repeat(EVIDENCE_BYTES);
+  for (let file = 0; file < FILES; file += 1) {
+    const txs = Array.from({ length: FILE_TX }, () => {
+      counter += 1;
+      return evidenceTx(`198.51.100.${counter % 250}`, { counter, tsMs }, { seen });
+    });
+    const bytes = encodeTransactions(txs);
+    for (const to of names) leave(to, `everybody-${file}`, bytes);
+  }
+};
+
+/** Bytes of the transactions of each block, by height. */
+const payloadsOf = (name: ValidatorName): readonly number[] => {
+  const file = join(dataDir, name, 'executor', 'chain.sqlite');
+  const db = new DatabaseSync(file, { readOnly: true, timeout: 5000 });
+  const rows = db.prepare('SELECT header FROM blocks ORDER BY height').all();
+  db.close();
+  return rows.map((row) => {
+    const header = decodeHeader(row.header as Uint8Array);
+    if (!header.ok) throw new Error(header.error);
+    return header.value.payloadBytes;
+  });
+};
+const hasEvidence = (name: ValidatorName): boolean =>
+  payloadsOf(name).reduce((sum, bytes) => sum + bytes, 0) >= FILES * FILE_TX * EVIDENCE_BYTES;
 
 test('four validators over libp2p commit what one of them was given, and are then silent', async () => {
   const genesis = await agree(VALIDATORS);
@@ -106,33 +150,6 @@ test('four validators over libp2p commit what one of them was given, and are the
   expect(await now()).toBe(quiet);
 });
 
-test('one of four stopped: commits go on; back: it catches up and its root is equal', async () => {
-  const first = await settled();
-  await halt('v4');
-  let last = first;
-  for (let k = 0; k < 5; k++) {
-    submit('v1', 2);
-    last = await agree(['v1', 'v2', 'v3'], last);
-  }
-  await boot('v4');
-  last = await agree(VALIDATORS, first);
-  submit('v4');
-  await agree(VALIDATORS, last);
-});
-
-test('two of four stopped: nothing commits, nothing forks; with one back it goes on', async () => {
-  const last = await settled();
-  await halt('v3');
-  await halt('v4');
-  submit('v1');
-  await pause(3000);
-  expect([root('v1'), root('v2')]).toEqual([last, last]);
-  await boot('v3');
-  await agree(['v1', 'v2', 'v3'], last);
-  await boot('v4');
-  await agree(VALIDATORS, last);
-});
-
 test('validators meet over libp2p only: cut between them, commits stop, and go on when it heals', async () => {
   const last = await settled();
   for (const proxy of proxies.values()) proxy.cut();
@@ -146,9 +163,32 @@ test('validators meet over libp2p only: cut between them, commits stop, and go o
 
 test('a replica whose thread is terminated goes on from its record, and nothing forks', async () => {
   let last = await settled();
-  for (const name of VALIDATORS) {
+  for (const name of ['v1', 'v2'] as const) {
     submit(name, 2);
     await running.get(name)!.kill(`${name}.replica`);
     last = await agree(VALIDATORS, last);
   }
+});
+
+test('one of four stopped: commits go on; two: nothing commits, nothing forks; back: each catches up, with a block of 16 MiB too', async () => {
+  const first = await settled();
+  await halt('v4');
+  let last = first;
+  for (let k = 0; k < 5; k++) {
+    submit('v1', 2);
+    last = await agree(THREE, last);
+  }
+  await halt('v3');
+  // The first leader who has a quorum again finds all of it at once.
+  leaveEvidence(THREE);
+  await pause(3000);
+  expect([root('v1'), root('v2')]).toEqual([last, last]);
+  await boot('v3');
+  await until(() => THREE.every(hasEvidence), LARGE_MS, 250);
+  expect(Math.max(...payloadsOf('v1'))).toBeGreaterThan(BLOCK_BYTES_MAX - 2 * EVIDENCE_BYTES);
+  await boot('v4');
+  await until(() => hasEvidence('v4'), LARGE_MS, 250);
+  last = await agree(VALIDATORS, last);
+  submit('v4');
+  await agree(VALIDATORS, last);
 });

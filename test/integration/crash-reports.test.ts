@@ -5,7 +5,7 @@ import { crashFolder } from '#runtime/flight/crash-files.ts';
 import { parseReport } from '#runtime/flight/replay.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { ONE_DETECTION_THREAD } from '#test/kit/node/few-threads.ts';
-import { sourceSet, startLocal } from '#test/kit/node/local-node.ts';
+import { LITTLE_TRAFFIC, startLocal } from '#test/kit/node/local-node.ts';
 import { cybermesh, temporaryFolder } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
@@ -16,7 +16,7 @@ test('reports of actors that fall in the midst of their work are replayed into t
   const made = temporaryFolder();
   const instead = ACTORS.map((name) => ({ name, module: new URL(`${name}/actor.ts`, STUMBLING) }));
   const dataDir = path.join(made.path, 'data');
-  const set = [...sourceSet('synthetic'), ...ONE_DETECTION_THREAD];
+  const set = [LITTLE_TRAFFIC, ...ONE_DETECTION_THREAD];
   const node = await startLocal(dataDir, set, { instead, hasSql: false });
   try {
     // Four replicas, four executors, one agent.

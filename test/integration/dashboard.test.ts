@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { barriersOn, hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
 import { FEW_THREADS, ONE_DETECTION_THREAD } from '#test/kit/node/few-threads.ts';
-import { type LocalNode, startLocal } from '#test/kit/node/local-node.ts';
+import { LITTLE_TRAFFIC, type LocalNode, startLocal } from '#test/kit/node/local-node.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const TOKEN = 'b'.repeat(64);
@@ -26,9 +26,10 @@ beforeAll(async () => {
   writeFileSync(tokenFile, TOKEN, { mode: 0o600 });
   node = await startLocal(dataDir, [
     ...ONE_DETECTION_THREAD,
+    LITTLE_TRAFFIC,
     `api.config.operatorTokenFile=${tokenFile}`,
-    // What comes after these waits for a person.
-    'enforcer.config.activeMax=3',
+    // What comes after the first one waits for a person.
+    'enforcer.config.activeMax=1',
     'detection.telemetry.config.source.attackPauseS=5',
   ]);
   browser = await openBrowser();

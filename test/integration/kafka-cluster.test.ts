@@ -1,7 +1,7 @@
 /** Three real brokers: copies, leaders that move when one dies, too few of them, and two nodes of one group. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Kafka as Client } from 'kafkajs';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { partitionOf } from '#runtime/bus/driver.ts';
 import type { NewTopics } from '#runtime/bus/kafka/settings.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
@@ -68,8 +68,6 @@ describe.skipIf(kafkaNeeds() !== '')(
       nobody = `127.0.0.1:${await freePort()}`;
     });
     afterAll(() => cluster.remove());
-    // What one test has ended is there for the next one, however it went.
-    afterEach(() => Promise.all(cluster.nodes.map((one) => one.start())));
 
     const open = (topics: readonly string[], create: NewTopics = CREATE): Promise<KafkaBus> =>
       openBus({ ports: { plain: 0 } }, topics, {
@@ -114,68 +112,6 @@ describe.skipIf(kafkaNeeds() !== '')(
         }),
       );
       expect(resources[0]!.configEntries[0]!.configValue).toBe('2');
-      await bus.close();
-    });
-
-    test('a leader killed with -9 under load: another one leads, nothing is lost, nothing twice, each key in order', async () => {
-      const bus = await open(['moved']);
-      let placed = 0;
-      const publishing = Array.from({ length: KEYS }, async (_, key) => {
-        for (let n = 0; n < EACH; n++) {
-          await insist(bus, message('moved', `k${key}`, `${key}:${n}`));
-          placed++;
-        }
-      });
-      const consuming = reading(bus, 'moved', 'g', KEYS * EACH);
-      await until(() => placed >= (KEYS * EACH) / 3, PATIENCE_MS);
-      const leaders = await leadersOf('moved');
-      const partition = leaders.findIndex((id) => id !== cluster.nodes.at(-1)!.id);
-      const leader = leaders[partition]!;
-      await withId(leader).kill();
-      await Promise.all(publishing);
-      const seen = await consuming;
-      expect((await leadersOf('moved'))[partition]).not.toBe(leader);
-      expect(seen.map(textOf).toSorted()).toEqual(numbered(KEYS, EACH).toSorted());
-      for (let key = 0; key < KEYS; key++) {
-        const own = seen.filter((one) => one.key === `k${key}`).map(textOf);
-        expect(own).toEqual(Array.from({ length: EACH }, (_, n) => `${key}:${n}`));
-      }
-      await withId(leader).start();
-      await bus.close();
-    });
-
-    test('with one copy of three left a publisher is told to wait and the log says why; with a second one it goes on', async () => {
-      const bus = await open(['few']);
-      // A broker that has just come back may not have followed yet: without it nobody could lead.
-      await expect.poll(() => inSync('few'), { timeout: PATIENCE_MS }).toEqual([3, 3, 3]);
-      await insist(bus, message('few', 'k', 'before'));
-      // That a record is confirmed the followers hear with the next one; one that has not heard it
-      // and is left alone shows the record to nobody, since alone it may confirm nothing.
-      await insist(bus, message('few', 'k', 'more'));
-      const [first, second] = cluster.nodes;
-      await Promise.all([first!.kill(), second!.kill()]);
-      const after = insist(bus, message('few', 'k', 'after'));
-      const isSaid = (): boolean =>
-        bus.said.some(({ text }) =>
-          /min\.insync\.replicas asks for \(NOT_ENOUGH_REPLICAS/.test(text),
-        );
-      await until(isSaid, PATIENCE_MS, 50);
-      const said = bus.said.find(({ text }) => /NOT_ENOUGH/.test(text))!;
-      expect(said.fields!.remedy).toMatch(/bring the missing brokers back/);
-      // What was confirmed is still there to be read, and nothing of the rest is.
-      expect((await reading(bus, 'few', 'early', 1)).map(textOf)[0]).toBe('before');
-      await first!.start();
-      await after;
-      await second!.start();
-      expect((await reading(bus, 'few', 'late', 3)).map(textOf)).toEqual([
-        'before',
-        'more',
-        'after',
-      ]);
-      expect(await bus.fetch('few', 'late', [], 10)).toMatchObject({ records: [] });
-      // Reading went well all the while, which is no news of publishing.
-      const news = bus.said.filter(({ text }) => /^publishing to few works/.test(text));
-      expect(news).toHaveLength(1);
       await bus.close();
     });
 
@@ -235,6 +171,74 @@ describe.skipIf(kafkaNeeds() !== '')(
       await insist(heir, message('shared', 'k0', 'new'));
       expect((await reading(heir, 'shared', 'g', 1)).map(textOf)).toEqual(['new']);
       await heir.close();
+    });
+
+    // Each start of a broker takes seconds of a processor, so the last test goes on where the one before has left the cluster.
+    describe('that lose one broker after the other', () => {
+      let few: KafkaBus;
+      let dead: ClusterNode;
+      beforeAll(async () => {
+        few = await open(['few']);
+        // A broker that has just come back may not have followed yet: without it nobody could lead.
+        await until(async () => (await inSync('few')).every((copies) => copies === 3));
+        await insist(few, message('few', 'k', 'before'));
+        // That a record is confirmed the followers hear with the next one; one that has not heard it
+        // and is left alone shows the record to nobody, since alone it may confirm nothing.
+        await insist(few, message('few', 'k', 'more'));
+      });
+
+      test('a leader killed with -9 under load: another one leads, nothing is lost, nothing twice, each key in order', async () => {
+        const bus = await open(['moved']);
+        let placed = 0;
+        const publishing = Array.from({ length: KEYS }, async (_, key) => {
+          for (let n = 0; n < EACH; n++) {
+            await insist(bus, message('moved', `k${key}`, `${key}:${n}`));
+            placed++;
+          }
+        });
+        const consuming = reading(bus, 'moved', 'g', KEYS * EACH);
+        await until(() => placed >= (KEYS * EACH) / 3, PATIENCE_MS);
+        const leaders = await leadersOf('moved');
+        const partition = leaders.findIndex((id) => id !== cluster.nodes.at(-1)!.id);
+        const leader = leaders[partition]!;
+        await withId(leader).kill();
+        await Promise.all(publishing);
+        const seen = await consuming;
+        expect((await leadersOf('moved'))[partition]).not.toBe(leader);
+        expect(seen.map(textOf).toSorted()).toEqual(numbered(KEYS, EACH).toSorted());
+        for (let key = 0; key < KEYS; key++) {
+          const own = seen.filter((one) => one.key === `k${key}`).map(textOf);
+          expect(own).toEqual(Array.from({ length: EACH }, (_, n) => `${key}:${n}`));
+        }
+        dead = withId(leader);
+        await bus.close();
+      });
+
+      test('with one copy of three left a publisher is told to wait and the log says why; with a second one it goes on', async () => {
+        await cluster.nodes.find((one) => one !== dead)!.kill();
+        const after = insist(few, message('few', 'k', 'after'));
+        const isSaid = (): boolean =>
+          few.said.some(({ text }) =>
+            /min\.insync\.replicas asks for \(NOT_ENOUGH_REPLICAS/.test(text),
+          );
+        await until(isSaid, PATIENCE_MS, 50);
+        const said = few.said.find(({ text }) => /NOT_ENOUGH/.test(text))!;
+        expect(said.fields!.remedy).toMatch(/bring the missing brokers back/);
+        // What was confirmed is still there to be read, and nothing of the rest is.
+        expect((await reading(few, 'few', 'early', 1)).map(textOf)[0]).toBe('before');
+        await dead.start();
+        await after;
+        expect((await reading(few, 'few', 'late', 3)).map(textOf)).toEqual([
+          'before',
+          'more',
+          'after',
+        ]);
+        expect(await few.fetch('few', 'late', [], 10)).toMatchObject({ records: [] });
+        // Reading went well all the while, which is no news of publishing.
+        const news = few.said.filter(({ text }) => /^publishing to few works/.test(text));
+        expect(news).toHaveLength(1);
+        await few.close();
+      });
     });
   },
 );

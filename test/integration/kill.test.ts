@@ -107,13 +107,17 @@ const killLoaded = async (running: LocalNode, target: string): Promise<void> => 
   }, PATIENCE_MS);
 };
 
-const start = (set: readonly string[], perSecondMax: number): Promise<LocalNode> =>
-  startLocal(path.join(dataDir, 'data'), [
-    ...set,
-    `detection.signer.config.perSecondMax=${perSecondMax}`,
-    // What is tested is each restart, not the point at which supervisors give up.
-    'supervise.intensity.restarts=100',
-  ]);
+const start = (set: readonly string[], perSecondMax: number, hasSql = true): Promise<LocalNode> =>
+  startLocal(
+    path.join(dataDir, 'data'),
+    [
+      ...set,
+      `detection.signer.config.perSecondMax=${perSecondMax}`,
+      // What is tested is each restart, not the point at which supervisors give up.
+      'supervise.intensity.restarts=100',
+    ],
+    { hasSql },
+  );
 
 /** Terminates every thread in the order of each seed: the paths of those killed. */
 const killEach = async (running: LocalNode): Promise<readonly string[]> => {
@@ -155,7 +159,7 @@ test(`every thread is terminated once in the order of ${SEEDS.length === 1 ? 'se
     await stopVisitors();
   }
   await node.system.stop();
-  node = await start([...set, ...FEW_THREADS], SCANNERS);
+  node = await start([...set, ...FEW_THREADS], SCANNERS, false);
   await completed(node);
   await node.system.stop();
   const fates = fatesOf(node.dataDir);

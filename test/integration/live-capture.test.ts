@@ -2,8 +2,9 @@ import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { isRoot, run } from '#test/kit/machine/namespaces.ts';
+import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
+import { run } from '#test/kit/machine/shell.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 
 const PROGRAM = path.join(ROOT, 'test/kit/machine/live-interfaces.ts');

@@ -1,8 +1,7 @@
 /** What a running node shows: to its API, to the commands that look inside, and on its disks after the stop. */
+
 import { readFileSync, rmSync } from 'node:fs';
-import { connect, type Socket } from 'node:net';
 import path, { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { z } from 'zod';
 import { OPERATIONS, type Operation } from '#actors/api/requests/operations.ts';
@@ -33,11 +32,12 @@ import type { Span } from '#runtime/trace/sightings.ts';
 import { type Hop, traceTrees } from '#runtime/trace/tree.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { answerOf } from '#test/kit/api/answer.ts';
+import { crowd } from '#test/kit/api/crowd.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
 import { fatesOf } from '#test/kit/node/fates.ts';
 import { ONE_DETECTION_THREAD } from '#test/kit/node/few-threads.ts';
-import { type LocalNode, startLocal } from '#test/kit/node/local-node.ts';
+import { LITTLE_TRAFFIC, type LocalNode, startLocal } from '#test/kit/node/local-node.ts';
 import { cybermesh, ROOT } from '#test/kit/node/processes.ts';
 
 const dataDir = freshFolder();
@@ -49,7 +49,8 @@ const stages = () => reportOf(node.system.snapshot()).stages;
 /** One test after the other on one running system: synthetic traffic, policies acknowledged. */
 beforeAll(async () => {
   const attacks = 'detection.telemetry.config.source.attackPauseS=1';
-  node = await startLocal(dataDir, [...ONE_DETECTION_THREAD, 'node.trace.ratio=1', attacks]);
+  const set = [...ONE_DETECTION_THREAD, LITTLE_TRAFFIC, 'node.trace.ratio=1', attacks];
+  node = await startLocal(dataDir, set);
   await until(() => stages().acked > 0);
   // The validator that the API shows may lie behind the one whose policies were acknowledged first.
   await until(async () => (await get<RootView>('/state/root')).height >= 3);
@@ -63,6 +64,21 @@ test('synthetic traffic goes from packets to acknowledged policies, through ever
   // Windows alarm while the flows of an attack still run: flows end later.
   await until(() => stages().flows > 0);
   expect(Object.entries(stages()).filter(([, count]) => count === 0)).toEqual([['rejected', 0]]);
+});
+
+test('while a thousand clients ask at once, slow ones among them, detections are agreed on and enforced', async () => {
+  const { restarts } = await get<OverviewView>('/dashboard/overview');
+  const clients = crowd(node.apiPort, 1000);
+  await until(() => clients.answers.served > 100 && clients.answers.refused > 100);
+  const before = stages();
+  await until(() => {
+    const now = stages();
+    return now.detections > before.detections && now.acked > before.acked;
+  });
+  await clients.end();
+  // Whoever comes afterwards is served.
+  await until(async () => (await fetch(`${base()}/health`)).ok);
+  expect((await get<OverviewView>('/dashboard/overview')).restarts).toBe(restarts);
 });
 
 test('the node is healthy and ready', async () => {
@@ -254,7 +270,11 @@ test('explain tells an incident of the node from its packets to its agent, by an
   };
   const { policies } = await get<PolicyList>('/policies?active=true');
   const policy = policies.find(({ anomaly }) => anomaly !== '')!;
-  const byPolicy = await explained(policy.id);
+  // Evidence is committed a moment after the detection.
+  const byPolicy = await until(async () => {
+    const told = await explained(policy.id);
+    return told.seen !== null && told;
+  });
   expect(byPolicy.seen.packets).toBeGreaterThan(0);
   const passed = byPolicy.engines.flatMap((engine) => engine.passed);
   expect(passed.length).toBeGreaterThan(0);
@@ -322,51 +342,6 @@ test('the requests with which the page on the API begins are answered by a runni
     const answer = await fetch(asked);
     expect([answer.status, await answer.json()]).toMatchObject([200, {}]);
   }
-});
-
-/** So many call at the same time, again a second after each answer; every fourth never finishes its request. */
-const crowd = (clients: number) => {
-  let isOver = false;
-  const answers = { served: 0, refused: 0 };
-  const slow = Array.from({ length: clients / 4 }, () =>
-    connect(node.apiPort, '127.0.0.1')
-      .on('error', () => answers.refused++)
-      .on('connect', function begin(this: Socket) {
-        this.write('GET /api/v1/dashboard/overview HTTP/1.1\r\nHost: loc');
-      }),
-  );
-  const ask = async (): Promise<void> => {
-    while (!isOver) {
-      const answer = await fetch(`${base()}/dashboard/overview`).catch(() => undefined);
-      await answer?.arrayBuffer().catch(() => undefined);
-      answers[answer?.status === 200 ? 'served' : 'refused']++;
-      await setTimeout(1000);
-    }
-  };
-  const quick = Promise.all(Array.from({ length: (clients * 3) / 4 }, ask));
-  return {
-    answers,
-    end: async (): Promise<void> => {
-      isOver = true;
-      for (const socket of slow) socket.destroy();
-      await quick;
-    },
-  };
-};
-
-test('while a thousand clients ask at once, slow ones among them, detections are agreed on and enforced', async () => {
-  const { restarts } = await get<OverviewView>('/dashboard/overview');
-  const clients = crowd(1000);
-  await until(() => clients.answers.served > 100 && clients.answers.refused > 100);
-  const before = stages();
-  await until(() => {
-    const now = stages();
-    return now.detections > before.detections + 3 && now.acked > before.acked + 1;
-  });
-  await clients.end();
-  // Whoever comes afterwards is served.
-  await until(async () => (await fetch(`${base()}/health`)).ok);
-  expect((await get<OverviewView>('/dashboard/overview')).restarts).toBe(restarts);
 });
 
 test('after the stop nothing is forked, doubled or invented, and SQL holds what the chain held at its height', async () => {

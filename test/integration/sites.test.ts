@@ -118,7 +118,7 @@ describe.skipIf(!isRoot || !hasPrograms('ip', 'nft'))(
       const batches = await batchesRead('north');
       // Nobody judges what the north sees; the south finds its attacker, and can tell nobody.
       const [unseen, found] = await Promise.all([
-        attack('north', UNANSWERED_MS),
+        attack('north', SURE_MS),
         attack('south', UNANSWERED_MS),
       ]);
       expect([unseen.isDropped, found.isDropped]).toEqual([false, false]);

@@ -3,8 +3,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#test/kit/actors/system.ts';
-import { isRoot, run } from '#test/kit/machine/namespaces.ts';
+import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
+import { run } from '#test/kit/machine/shell.ts';
 import {
   APPLIED,
   directivesOf,

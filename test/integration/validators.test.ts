@@ -131,21 +131,17 @@ test('four processes begin only with a quorum of one configuration, refuse anoth
     expect(from).not.toBe(to);
   }
 
-  // Mended, v2 catches up; nobody refuses it any longer.
-  await end('v2', 'SIGTERM');
-  start('v2');
-  await heights(VALIDATORS, 1);
-  await until(async () => (await replicaStatus(at, 'v1'))?.genesis === 'agreed', PATIENCE_MS);
-
-  // One is killed; the others go on without it, and it comes back to the same chain.
+  // One is killed. The others have lost their quorum, and are as ready as before.
   const before = (await replicaStatus(at, 'v1'))!.height;
   await end('v3', 'SIGKILL');
-  expect(await end('v4', 'SIGTERM')).toBe(0);
-  // Their quorum is lost, and they are as ready as before.
-  expect(await ready()).toEqual(['v1', 'v2']);
-  await leaveAnomaly(at, 'v4', anomaly());
-  start('v4');
+  expect(await ready()).toEqual(['v1', 'v4']);
+
+  // Mended, v2 catches up, and nobody refuses it any longer. They go on without the dead one, which comes back to the same chain.
+  await end('v2', 'SIGTERM');
+  await leaveAnomaly(at, 'v2', anomaly());
+  start('v2');
   await heights(['v1', 'v2', 'v4'], before + 1);
+  await until(async () => (await replicaStatus(at, 'v1'))?.genesis === 'agreed', PATIENCE_MS);
   start('v3');
   await heights(VALIDATORS, before + 1);
   expect((await replicaStatus(at, 'v3'))?.genesis).toBe('agreed');

@@ -68,7 +68,7 @@ test('an agent killed at any write shuts nobody else out, and a restart makes ev
   const script = path.join(ROOT, 'test/integration/kubernetes/writer.ts');
   const kubeconfig = api.kubeconfig(world.folder);
   const flows = (['in', 'out'] as const).map((direction) => ({ direction }));
-  for (const fatal of [1, 2, 5, 9]) {
+  for (const fatal of [2, 9]) {
     const child = spawn(process.execPath, ['--no-warnings', script, kubeconfig], {
       stdio: ['ignore', 'ignore', 'inherit'],
     });

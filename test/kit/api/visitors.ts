@@ -4,7 +4,7 @@ import { isMainThread, Worker, workerData } from 'node:worker_threads';
 const PATHS = ['blocks/latest', 'dashboard/overview', 'anomalies', 'validators', 'policies'];
 const REQUEST_MS = 2000;
 /** Busy, not swamped: what they cost is taken from what is watched. */
-const PAUSE_MS = 200;
+const PAUSE_MS = 500;
 
 const visit = async (port: number): Promise<never> => {
   for (;;) {

@@ -7,25 +7,13 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { freePort } from '../machine/ports.ts';
 import { programOf } from '../machine/programs.ts';
 import { makeCertificates } from '../servers/certificates.ts';
 import { madeOnce } from '../test-run/once.ts';
 import { endBroker, gone, isStopped, jars, java, newClusterId, startBroker } from './process.ts';
-import { type Place, propertiesOf } from './properties.ts';
+import { freePortsOfKafka, type KafkaPorts, type Place, propertiesOf, USER } from './properties.ts';
 
 export const KAFKA_VERSIONS = { three: '3.9.1', four: '4.1.1' } as const;
-export const USER = { username: 'cybermesh', password: 'right-horse' } as const;
-
-export type KafkaPorts = {
-  readonly plain: number;
-  readonly tls: number;
-  readonly sasl: number;
-  readonly saslTls: number;
-  /** TLS that wants a certificate of the client, too. */
-  readonly mtls: number;
-  readonly controller: number;
-};
 
 export type Kafka = {
   readonly version: string;
@@ -89,15 +77,6 @@ const layFormatted = async (lib: string, version: string, place: Place): Promise
   }
 };
 
-const portsOf = async (): Promise<KafkaPorts> => ({
-  plain: await freePort(),
-  tls: await freePort(),
-  sasl: await freePort(),
-  saslTls: await freePort(),
-  mtls: await freePort(),
-  controller: await freePort(),
-});
-
 /** Provides a broker that is not started yet. Rejects with what is missing on this machine and how to get it. */
 export const provideKafka = async (
   version: string = KAFKA_VERSIONS.four,
@@ -108,11 +87,11 @@ export const provideKafka = async (
   const lib = await jars(version);
   const folder = given?.folder ?? mkdtempSync(path.join(tmpdir(), 'cybermesh-kafka-'));
   mkdirSync(folder, { recursive: true });
-  const ports = given?.ports ?? (await portsOf());
+  const ports = given?.ports ?? (await freePortsOfKafka());
   const { ca, otherCa, keystore, client } = await makeCertificates(folder);
   const properties = path.join(folder, 'server.properties');
   const rights = given?.rights === true;
-  const place = { ports, folder, keystore, ca, user: USER, rights };
+  const place = { ports, folder, keystore, ca, rights };
   writeFileSync(properties, propertiesOf(place));
   if (!existsSync(path.join(folder, 'data'))) await layFormatted(lib, version, place);
   let child: ChildProcess | undefined;

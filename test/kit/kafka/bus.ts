@@ -4,10 +4,10 @@ import type { Bus } from '#runtime/bus/driver.ts';
 import { openKafka } from '#runtime/bus/kafka/driver.ts';
 import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
-import type { Kafka } from './broker.ts';
+import type { KafkaPorts } from './properties.ts';
 
 /** Where a broker listens without TLS. */
-type Place = { readonly ports: Pick<Kafka['ports'], 'plain'> };
+type Place = { readonly ports: Pick<KafkaPorts, 'plain'> };
 
 export type Said = {
   readonly level: string;
@@ -83,7 +83,7 @@ export const readAll = async (
 
 /** Topics `a` and `b` of each storage are topics of their own on the broker, and so are its groups. */
 export const contractBus =
-  (broker: () => Kafka) =>
+  (broker: () => Place) =>
   async (storage: string): Promise<Bus> => {
     const named = (topic: string): string => `${storage}-${topic}`;
     const bus = await openBus(broker(), ['a', 'b'].map(named), {

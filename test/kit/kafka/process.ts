@@ -17,8 +17,11 @@ import { homedir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { freePort } from '../machine/ports.ts';
+import { until } from '../actors/system.ts';
+import { makeCertificates } from '../servers/certificates.ts';
 import { PATIENCE_MS } from '../test-run/patience.ts';
+import { openBus } from './bus.ts';
+import { freePortsOfKafka, type KafkaPorts, propertiesOf } from './properties.ts';
 
 const run = promisify(execFile);
 const STOP_MS = 15_000;
@@ -74,7 +77,7 @@ const fetchJars = async (
 };
 
 /** The classes of a broker as a JVM keeps them in memory: whoever finds them starts in half of the processor time. */
-const archiveOf = (lib: string): string => path.join(path.dirname(lib), 'classes.jsa');
+const archiveOf = (lib: string): string => path.join(path.dirname(lib), 'working.jsa');
 
 const wordsOf = (lib: string): readonly string[] => {
   const archive = archiveOf(lib);
@@ -85,26 +88,33 @@ const wordsOf = (lib: string): readonly string[] => {
 export const java = (lib: string, main: string, args: readonly string[]) =>
   run('java', [...wordsOf(lib), main, ...args], { timeout: PATIENCE_MS });
 
-/** Runs a broker once and has its JVM write them down at its end. */
+/** What all clients ask of a broker. */
+const exercise = async (ports: KafkaPorts): Promise<void> => {
+  const topic = 'exercise';
+  const bus = await openBus({ ports }, [topic]);
+  const record = { topic, key: 'k', value: new Uint8Array(1), headers: {} };
+  await until(async () => (await bus.publish([record]))[0]!.outcome === 'ok');
+  const positions = await until(async () => {
+    const page = await bus.fetch(topic, 'g', [], 1);
+    return page.outcome === 'ok' && page.positions;
+  });
+  await bus.commit(topic, 'g', positions);
+  await bus.close();
+};
+
+/** Has a broker work once, and its JVM write them down at its end. */
 const archiveClasses = async (lib: string): Promise<void> => {
   const folder = mkdtempSync(path.join(path.dirname(lib), 'archiving-'));
-  const [port, controller] = [await freePort(), await freePort()];
-  const properties = path.join(folder, 'server.properties');
-  const settings = [
-    'process.roles=broker,controller',
-    'node.id=1',
-    `controller.quorum.voters=1@127.0.0.1:${controller}`,
-    'controller.listener.names=CONTROLLER',
-    `listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controller}`,
-    'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
-    `log.dirs=${path.join(folder, 'data')}`,
-  ];
-  writeFileSync(properties, `${settings.join('\n')}\n`);
   try {
+    const ports = await freePortsOfKafka();
+    const { ca, keystore } = await makeCertificates(folder);
+    const properties = path.join(folder, 'server.properties');
+    writeFileSync(properties, propertiesOf({ ports, folder, keystore, ca, rights: true }));
     await java(lib, 'kafka.tools.StorageTool', ['format', '-t', newClusterId(), '-c', properties]);
     const archive = path.join(folder, 'classes.jsa');
     const writing = `-XX:ArchiveClassesAtExit=${archive}`;
-    const broker = await startBroker(lib, properties, [port], [writing]);
+    const broker = await startBroker(lib, properties, [ports.plain], [writing]);
+    await exercise(ports);
     broker.kill('SIGTERM');
     await gone(broker);
     renameSync(archive, archiveOf(lib));

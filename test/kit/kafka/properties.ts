@@ -1,6 +1,27 @@
 /** The settings of the test broker. */
 import path from 'node:path';
-import type { KafkaPorts } from './broker.ts';
+import { freePort } from '../machine/ports.ts';
+
+export const USER = { username: 'cybermesh', password: 'right-horse' } as const;
+
+export type KafkaPorts = {
+  readonly plain: number;
+  readonly tls: number;
+  readonly sasl: number;
+  readonly saslTls: number;
+  /** TLS that wants a certificate of the client, too. */
+  readonly mtls: number;
+  readonly controller: number;
+};
+
+export const freePortsOfKafka = async (): Promise<KafkaPorts> => ({
+  plain: await freePort(),
+  tls: await freePort(),
+  sasl: await freePort(),
+  saslTls: await freePort(),
+  mtls: await freePort(),
+  controller: await freePort(),
+});
 
 export type Place = {
   readonly ports: KafkaPorts;
@@ -9,7 +30,6 @@ export type Place = {
   readonly keystore: string;
   /** PEM: certificate of the authority that clients' certificates must be of, where they need one. */
   readonly ca: string;
-  readonly user: { readonly username: string; readonly password: string };
   /** Whether rights count: of a topic or group that has any, and for whoever gives a password or a certificate. */
   readonly rights: boolean;
 };
@@ -32,10 +52,10 @@ export const LITTLE: readonly (readonly [string, string])[] = [
   ['broker.heartbeat.interval.ms', '500'],
 ];
 
-const securityOf = ({ keystore, ca, user }: Place): readonly (readonly [string, string])[] => {
+const securityOf = ({ keystore, ca }: Place): readonly (readonly [string, string])[] => {
   const plain = 'org.apache.kafka.common.security.plain.PlainLoginModule';
   const scram = 'org.apache.kafka.common.security.scram.ScramLoginModule';
-  const { username, password } = user;
+  const { username, password } = USER;
   const users = `${plain} required user_${username}="${password}";`;
   return [
     ['sasl.enabled.mechanisms', 'PLAIN,SCRAM-SHA-256'],

@@ -2,7 +2,8 @@
 import { rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
-import { KAFKA_VERSIONS, provideKafka, USER } from './broker.ts';
+import { KAFKA_VERSIONS, provideKafka } from './broker.ts';
+import { USER } from './properties.ts';
 
 const version = process.argv[2] ?? KAFKA_VERSIONS.four;
 const PORTS = { plain: 9092, tls: 9093, sasl: 9094, saslTls: 9095, mtls: 9097, controller: 9096 };

@@ -2,22 +2,19 @@
  * Network namespaces that a test makes and removes: an attacker and a victim on one link, or with a gateway
  * between them. Nothing here touches the tables or links of the machine itself.
  */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+
+import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ROOT } from '../node/processes.ts';
 import { PATIENCE_MS } from '../test-run/patience.ts';
 import type { PacketCommand } from './packet-agent.ts';
+import { run, runWith } from './shell.ts';
 
 export const isRoot = process.getuid?.() === 0;
 
 const AGENT = path.join(ROOT, 'test/kit/machine/packet-agent.ts');
-
-const PATIENT = { encoding: 'utf8', timeout: PATIENCE_MS, stdio: 'pipe' } as const;
-
-export const run = (command: string, ...args: readonly string[]): string =>
-  execFileSync(command, args, PATIENT);
 
 /** Settings of a network stack, as /proc/sys/net names them. */
 type NetworkSettings = { readonly [name: string]: number };
@@ -53,8 +50,7 @@ export class Namespace {
 
   /** Commands of `ip`, each without its first word, by one process: a scene has some forty of them. */
   configure(...commands: readonly string[]): void {
-    const input = commands.join('\n');
-    execFileSync('ip', ['-n', this.name, '-batch', '-'], { ...PATIENT, input });
+    runWith(commands.join('\n'), 'ip', '-n', this.name, '-batch', '-');
   }
 
   set(settings: NetworkSettings): void {

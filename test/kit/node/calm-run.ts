@@ -2,12 +2,15 @@
  * What a node says of a campaign of attacks when nothing befalls it: the measure for tests that disturb one. The run is made
  * once for all of them.
  */
+
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { madeOnce } from '../test-run/once.ts';
 import { mixedCampaign } from '../traffic/campaign.ts';
 import { publishedContents } from './fates.ts';
+import { LOCAL_TOPOLOGY } from './local-node.ts';
 import { AT_FULL_SPEED, nodeStarter } from './whole-node.ts';
+import { withoutSql } from './without-sql.ts';
 
 /** Hosts that scan, one after the other, among other attacks; each is an incident at least. */
 const SCANNERS = 20;
@@ -32,8 +35,7 @@ export type CalmRun = {
   readonly giveIdentity: (dataDir: string) => void;
 };
 
-/** Lays the keys and the genesis of one data folder into another. */
-export const giveIdentity = (from: string, to: string): void => {
+const giveIdentity = (from: string, to: string): void => {
   for (const name of IDENTITY) {
     cpSync(path.join(from, name), path.join(to, name), { recursive: true });
   }
@@ -46,7 +48,8 @@ const make = async (folder: string): Promise<void> => {
   // As of somebody whose disk was full, or who pressed Ctrl-C: its last packet is cut off.
   writeFileSync(capture, mixedCampaign(SCANNERS, EVERY_MS).subarray(0, -CUT_BYTES));
   const dataDir = dataDirIn(folder);
-  const start = await nodeStarter({ dataDir, source: [`--source=pcap:${capture}`] });
+  const topology = withoutSql(LOCAL_TOPOLOGY, folder);
+  const start = await nodeStarter({ dataDir, source: [`--source=pcap:${capture}`], topology });
   const run = start(AT_FULL_SPEED, ['-o', 'json']);
   const { code, stdout, stderr } = await run.done;
   if (code !== 0) throw new Error(`the undisturbed node ended with ${code}: ${run.output()}`);

@@ -31,7 +31,7 @@ const FIRST_SHARE = 0.05;
 const LAST_SHARE = 0.8;
 const MORE_MAX_SHARE = 0.06;
 const DOWN_MAX_MS = 2500;
-/** Less than an anomaly takes at the pace of the cluster. */
+/** Less than a block takes at the pace of the cluster. */
 const LOOK_MS = 250;
 
 const lane = (chance: Random, victims: readonly Fault['victim'][], total: number): Fault[] =>

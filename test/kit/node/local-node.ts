@@ -43,6 +43,9 @@ export const ownPorts = async (): Promise<{ readonly set: string[]; readonly api
 /** For tests that end no thread: a spare one costs a second of a processor. */
 export const NO_SPARE = 'node.threads.spares=0';
 
+/** For tests that look at what comes of made-up attacks: to judge the ordinary traffic around them costs a tenth of a processor. */
+export const LITTLE_TRAFFIC = 'detection.telemetry.config.source.ratePps=20';
+
 /** The `--set` lines of a source. */
 export const sourceSet = (kind: string, file?: string): string[] => {
   const at = 'detection.telemetry.config.source';

@@ -15,8 +15,10 @@ export type Checks = { readonly passed: number; readonly failed: readonly string
 export const isSound = async ({ title, program, args }: Check): Promise<boolean> => {
   const startedMs = performance.now();
   const command = path.join(ROOT, 'node_modules', '.bin', program);
+  // The type checker collects garbage less often so, which saves a fifth of its time for some more memory.
+  const env = { GOGC: '400', ...process.env };
   // In the group of the terminal: Ctrl-C ends it with the tests.
-  const { code, stdout, stderr } = await launch(command, args, { group: false }).done;
+  const { code, stdout, stderr } = await launch(command, args, { group: false, env }).done;
   const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
   const said = code === 0 ? '' : `${stdout}${stderr}`;
   console.log(`${said}${code === 0 ? 'ok  ' : 'FAIL'} ${title} (${seconds} s)`);

@@ -85,16 +85,16 @@ const framed = (one: Planned): Captured => {
   };
 };
 
-/** Of each kind so many that no two of one kind overlap much. */
+/** No two of one kind overlap much. A flood has thousands of packets, which every node of the tests would have to read. */
 const KINDS = [
-  { attack: 'brute_force', count: 4, everyMs: 1200 },
-  { attack: 'http_flood', count: 2, everyMs: 3000 },
-  { attack: 'syn_flood', count: 2, everyMs: 3000 },
+  { attack: 'brute_force', count: 2, everyMs: 1200 },
+  { attack: 'http_flood', count: 1, everyMs: 3000 },
+  { attack: 'syn_flood', count: 1, everyMs: 3000 },
   { attack: 'port_scan', count: 3, everyMs: 1500 },
 ] as const;
 
 /**
- * The scans of `campaign`, and with them password guessers, floods of requests and floods of forged SYN: always the
+ * The scans of `campaign`, and with them password guessers, a flood of requests and a flood of forged SYN: always the
  * same bytes.
  */
 export const mixedCampaign = (scanners: number, everyMs: number): Uint8Array => {

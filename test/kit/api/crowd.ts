@@ -1,0 +1,48 @@
+/** More clients than an API serves at once. */
+import { get } from 'node:http';
+import { connect, type Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
+
+const VIEW = '/api/v1/dashboard/overview';
+const AGAIN_MS = 2000;
+
+export type Crowd = {
+  readonly answers: { readonly served: number; readonly refused: number };
+  readonly end: () => Promise<void>;
+};
+
+/** Undefined where the connection was refused or broke. */
+const statusOf = (port: number): Promise<number | undefined> =>
+  new Promise((resolve) => {
+    get({ host: '127.0.0.1', port, path: VIEW }, (answer) => {
+      answer.on('close', () => resolve(answer.complete ? answer.statusCode : undefined)).resume();
+    }).on('error', () => resolve(undefined));
+  });
+
+/** So many call at the same time, and again a while after each answer; every fourth never finishes its request. */
+export const crowd = (port: number, clients: number): Crowd => {
+  let isOver = false;
+  const answers = { served: 0, refused: 0 };
+  const slow = Array.from({ length: clients / 4 }, () =>
+    connect(port, '127.0.0.1')
+      .on('error', () => answers.refused++)
+      .on('connect', function begin(this: Socket) {
+        this.write(`GET ${VIEW} HTTP/1.1\r\nHost: loc`);
+      }),
+  );
+  const ask = async (): Promise<void> => {
+    while (!isOver) {
+      answers[(await statusOf(port)) === 200 ? 'served' : 'refused']++;
+      await pause(AGAIN_MS);
+    }
+  };
+  const quick = Promise.all(Array.from({ length: (clients * 3) / 4 }, ask));
+  return {
+    answers,
+    end: async () => {
+      isOver = true;
+      for (const socket of slow) socket.destroy();
+      await quick;
+    },
+  };
+};

@@ -1,0 +1,50 @@
+/**
+ * Runs programs to their end through one small shell. A process of the tests has hundreds of megabytes, and to fork it costs
+ * ten times as much as most programs that lay out a network.
+ */
+import { execFileSync, spawn } from 'node:child_process';
+import {
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  readSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { PATIENCE_MS } from '../test-run/patience.ts';
+
+type Shell = { readonly folder: string; readonly commands: number; readonly codes: number };
+
+/** Node's own pipes cannot be waited for without its event loop, so the shell is spoken to through named ones. */
+const openShell = (): Shell => {
+  const folder = mkdtempSync(path.join(tmpdir(), 'cybermesh-shell-'));
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+  const [commands, codes] = [path.join(folder, 'commands'), path.join(folder, 'codes')];
+  execFileSync('mkfifo', [commands, codes]);
+  // It ends when this process does, because nobody writes commands any more.
+  spawn('sh', ['-c', 'exec sh < commands > codes'], { cwd: folder, stdio: 'ignore' }).unref();
+  return { folder, commands: openSync(commands, 'w'), codes: openSync(codes, 'r') };
+};
+
+let shell: Shell | undefined;
+
+const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
+
+/** The output of a program that reads `input`. Throws with what it has complained of when it fails. Paths are absolute. */
+export const runWith = (input: string, ...words: readonly string[]): string => {
+  shell ??= openShell();
+  const { folder, commands, codes } = shell;
+  writeFileSync(path.join(folder, 'in'), input);
+  const line = words.map(quoted).join(' ');
+  writeSync(commands, `timeout ${PATIENCE_MS / 1000} ${line} < in > out 2> err; echo $?\n`);
+  const answer = Buffer.alloc(8);
+  const code = answer.toString('latin1', 0, readSync(codes, answer)).trim();
+  const textOf = (name: string): string => readFileSync(path.join(folder, name), 'utf8');
+  if (code === '0') return textOf('out');
+  throw new Error(`${words.join(' ')} ended with ${code || 'its shell'}: ${textOf('err')}`);
+};
+
+export const run = (...words: readonly string[]): string => runWith('', ...words);
