@@ -20,12 +20,15 @@ const COMPUTING = [
   '{bench,lab,mutants,proto,simulation,supervisors}',
 ].map((folders) => `test/${folders}/**/*.test.ts`);
 
+/** A process keeps the modules of all its files, which V8 would mark again and again. `setup.ts` takes the flag back. */
+const LARGE_HEAP = '--initial-old-space-size=512';
+
 /**
  * They make and drop large arrays, for each few of which V8 would mark the whole heap. The others do without these flags: where
  * any differs, V8 refuses the compiled code of Node in every new thread.
  */
 const ROOMY_HEAP = [
-  '--initial-old-space-size=512',
+  LARGE_HEAP,
   '--min-semi-space-size=32',
   '--external-memory-accounted-in-global-limit',
 ];
@@ -35,6 +38,7 @@ const TEMPORARY = 'test/kit/test-run/temporary.ts';
 
 const COMMON = {
   pool: 'forks',
+  execArgv: [LARGE_HEAP] as string[],
   globalSetup: TEMPORARY,
   setupFiles: ['test/kit/test-run/setup.ts'],
   // Files import much the same: the processes that run them load each module once.

@@ -6,7 +6,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { barriersOn, hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
 import { FEW_THREADS, ONE_DETECTION_THREAD } from '#test/kit/node/few-threads.ts';
-import { LITTLE_TRAFFIC, type LocalNode, startLocal } from '#test/kit/node/local-node.ts';
+import {
+  LITTLE_TRAFFIC,
+  type LocalNode,
+  sourceSet,
+  startLocal,
+} from '#test/kit/node/local-node.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const TOKEN = 'b'.repeat(64);
@@ -199,6 +204,8 @@ test.skipIf(!hasBrowser)(
         .waitFor();
       await page.goBack();
     }
+    // No test after this one needs another attack.
+    await node.system.inside.suspend('detection.telemetry');
   },
 );
 
@@ -250,7 +257,9 @@ test.skipIf(!hasBrowser)(
     // And everything comes back by itself.
     await page.evaluate('window.isTheSame = true');
     const port = `api.config.port=${node.apiPort}`;
-    node = await startLocal(dataDir, [...FEW_THREADS, port], { hasSql: false });
+    node = await startLocal(dataDir, [...FEW_THREADS, ...sourceSet('none'), port], {
+      hasSql: false,
+    });
     await page.getByText(/^live,/).waitFor();
     expect(await page.evaluate('window.isTheSame')).toBe(true);
   },

@@ -32,7 +32,7 @@ import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 const PACE: Pace = { perSecondMax: 1 };
 const DISK_BYTES = 256 << 20;
 /** Ends for want of room, of all actors: more than a supervisor takes of crashes. */
-const WAITS = 12;
+const WAITS = 10;
 const SEEDS = (process.env.KILL9_SEEDS ?? '1').split(',').map(Number);
 
 type Seen = { readonly height: number; readonly hash: string };

@@ -8,6 +8,8 @@ import { afterAll, expect } from 'vitest';
 import { COSTS_FILE, noteCost, spentS } from './processor-time.ts';
 import { takeFolder } from './temporary.ts';
 
+// The heap of this thread has been made. Those of others are made as in a node.
+setFlagsFromString('--initial-old-space-size=0');
 takeFolder(expect.getState().testPath ?? '');
 afterAll(() => {
   // The embedded database turns these off. While any flag differs, V8 refuses the compiled code of Node in every new thread.
