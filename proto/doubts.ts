@@ -37,7 +37,7 @@ export const DOUBT = {
   shares: 0x8000,
   /**
    * No doubt, but its opposite: a program that names itself, and is no browser, says in clear words what it wants; a server of files
-   * asks who wants them; or somebody shows his key to the screen of another machine (X11).
+   * asks who wants them; somebody shows his key to the screen of another machine (X11); or an appliance reports to its service.
    */
   stated: 0x1_0000,
   /** Somebody logs in to a shell (SSH). */

@@ -295,9 +295,15 @@ const pointsOf = (dealing: Dealing): Point[] => {
   ];
 };
 
+/** A long connection is cut into flows, and the later ones begin in the middle of what a web request brings. */
+const isRestOfRequest = ({ clues, ports }: Dealing, { isBegun, toPort }: Contact): boolean =>
+  !isBegun && (clues & CLUE.asks) !== 0 && ports.includes(toPort);
+
 const add = (dealing: Dealing, contact: Contact): void => {
   dealing.doubts |= contact.doubts;
-  dealing.clues |= contact.clues;
+  dealing.clues |= isRestOfRequest(dealing, contact)
+    ? contact.clues & ~CLUE.unheard
+    : contact.clues;
   dealing.context = (dealing.context ?? 0) | contact.context;
   dealing.upBytes += contact.upBytes;
   dealing.downBytes += contact.downBytes;

@@ -2,9 +2,11 @@
  * What the payload of a TCP segment tells of a host that obeys orders from elsewhere (proto/clues.ts). Most segments cost the
  * look at their first two bytes. Much is known from 70 bytes, since many captures keep no more.
  */
+
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { PACKET, SPEECH } from '#proto/flow-batch.ts';
+import { isAlarmAt } from './appliances.ts';
 import { certificateDoubtsAt } from './certificate.ts';
 import { doubtsOfDelivery, doubtsOfLetter, isDelivery } from './delivery-doubts.ts';
 import { copyDoubtsAt } from './directory-copy.ts';
@@ -237,7 +239,7 @@ const ofOther = (view: DataView, at: number, end: number, out: DataView, base: n
     out.setUint32(base + P.doubts, doubtsOfDelivery(lettersAt(view, at, end, CHAT_BYTES)), true);
     return 0;
   }
-  if (isDrawing(view, at, end)) {
+  if (isDrawing(view, at, end) || isAlarmAt(view, at, end)) {
     out.setUint32(base + P.doubts, DOUBT.stated, true);
     return 0;
   }

@@ -2,8 +2,10 @@
  * What a web request and its answer show of the program behind them (proto/doubts.ts). Browsers say who they are and which
  * languages they want; what they bring is a form, and what they get is what its type says.
  */
+
 import { DOUBT } from '#proto/doubts.ts';
 import { PACKET, QUESTION } from '#proto/flow-batch.ts';
+import { isInforming } from './appliances.ts';
 
 const { offset: P } = PACKET;
 
@@ -122,14 +124,15 @@ export const putRequestDoubts = (
   const isSealedBody =
     body.length >= BODY_BYTES_MIN &&
     (isBytes(body) || isCoded(body) || LONG_NUMBER.test(body)) &&
-    !KNOWN_BYTES.test(text);
+    !KNOWN_BYTES.test(text) &&
+    !isInforming(text, body);
   const pretends = isWhole && isBrowser && !hasLanguage(text);
   const isScripted = TOOL.test(agent);
   // Browsers get their cookies from the server; who is none has written it himself. Some are longer than a packet.
   const isNoBrowser = (isWhole && (pretends || agent === '')) || (isBrowser && isScripted);
   const isSealed = isSealedBody || (isNoBrowser && CODED_COOKIE.test(text));
   const isNumbering = isSent && NUMBERS_MACHINE.test(text);
-  const isTyped = isSent && STATED.test(text) && !isCoded(body);
+  const isTyped = isSent && ((STATED.test(text) && !isCoded(body)) || isInforming(text, body));
   const isStated =
     isWhole && !isNumbering && (isTyped || (OWN_NAME.test(agent) && isPlain(text, body)));
   const doubts =
