@@ -13,20 +13,43 @@ const LONE_BYTES_MAX = 1_750;
 /** More than any server says of itself; programs that take a host over have more. */
 const PUSHED_BYTES_MIN = 30_000;
 
-/** The initiator says the first words that were seen of it. Where the capture lost earlier ones, their numbers are missing. */
-export const heedFirstWords = (
+/** Nobody sends more before he has heard from the other side. A larger gap is that between the numbers of two connections. */
+const LOST_BYTES_MAX = 1 << 16;
+
+/** The first words that were seen of an initiator who was seen to begin. Where the capture lost earlier ones, their numbers are missing. */
+const heedFirstWords = (slab: Float64Array, base: number, view: DataView, at: number): void => {
+  const missing =
+    (view.getUint32(at + P.tcpSequence, true) - slab[base + S.firstSequence]! - 1) | 0;
+  if (missing > 0 && missing <= LOST_BYTES_MAX) return;
+  const isUnheard = view.getUint8(at + P.speech) === SPEECH.other;
+  const isPushed = missing === 0 && totalOf(slab, base + S.bwdLength) >= PUSHED_BYTES_MIN;
+  const clues = (isUnheard ? CLUE.unheard : 0) | (isPushed ? CLUE.pushed : 0);
+  slab[base + S.clues] = slab[base + S.clues]! | clues;
+};
+
+/**
+ * The initiator says so many bytes, which the flow has counted already. Of a connection that was open before, a single byte is a
+ * keep-alive (RFC 9293, 3.8.4), and strange words may be the middle of a TLS record, until the next one begins.
+ */
+export const heedWords = (
   slab: Float64Array,
   base: number,
   view: DataView,
   at: number,
+  bytes: number,
 ): void => {
-  if (view.getUint8(at + P.speech) === SPEECH.other) {
-    slab[base + S.clues] = slab[base + S.clues]! | CLUE.unheard;
+  const earlier = slab[base + S.fwdDataPackets]!;
+  const isFirst = totalOf(slab, base + S.fwdLength) - bytes === earlier;
+  const clues = slab[base + S.clues]!;
+  if (!isFirst && (clues & CLUE.unheard) === 0) return;
+  if (slab[base + S.syn] !== 0) {
+    if (earlier === 0) heedFirstWords(slab, base, view, at);
+    return;
   }
-  if (totalOf(slab, base + S.bwdLength) < PUSHED_BYTES_MIN) return;
-  const sequence = view.getUint32(at + P.tcpSequence, true);
-  if (sequence !== (slab[base + S.firstSequence]! + 1) % 2 ** 32) return;
-  slab[base + S.clues] = slab[base + S.clues]! | CLUE.pushed;
+  const speech = view.getUint8(at + P.speech);
+  if (speech === SPEECH.secret) slab[base + S.clues] = clues & ~CLUE.unheard;
+  else if (isFirst && bytes > 1 && speech === SPEECH.other)
+    slab[base + S.clues] = clues | CLUE.unheard;
 };
 
 /** More methods in one conversation are the work of a program that takes stock. */

@@ -1,6 +1,6 @@
 /** Adds one packet to the state of its flow. */
 import { FLOW_MARK, PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
-import { heedClues, heedFirstWords, heedPing } from './clues.ts';
+import { heedClues, heedPing, heedWords } from './clues.ts';
 import { heedServerName } from './introductions.ts';
 import { BULK, observe, S } from './state.ts';
 
@@ -202,7 +202,7 @@ export const addPacket = (
     observe(slab, base + S.fwdLength, length);
     add(slab, base + S.fwdHeaderBytes, headerBytes);
     if (length > 0) {
-      if (slab[base + S.fwdDataPackets] === 0) heedFirstWords(slab, base, view, at);
+      heedWords(slab, base, view, at, length);
       add(slab, base + S.fwdDataPackets, 1);
     }
   } else {

@@ -10,18 +10,21 @@ type Words = readonly [side: Side, bytes: number, text?: string];
 
 const LOST = 'lost by the capture';
 
-/** Whether the flow has the clue. */
-const isTold = (clue: keyof typeof CLUE, ...words: readonly Words[]): boolean => {
+const cluesOf = (words: readonly Words[], isBegun = true): number => {
   const scene = newScene(7, { oneWay: false, v6: false });
   const ends = { client: scene.inside(20), server: scene.outside(), port: 443 };
   const line = talk(scene, { ...ends, atUs: scene.beganUs });
-  line.open();
+  if (isBegun) line.open();
   for (const [side, bytes, text] of words) line.say(side, bytes, text);
   line.close('client');
   const { flows } = meterBytes(captureOf(scene.packets.filter(({ text }) => text !== LOST)));
   expect(flows).toHaveLength(1);
-  return (flows[0]!.clues & CLUE[clue]) !== 0;
+  return flows[0]!.clues;
 };
+
+/** Whether the flow has the clue. */
+const isTold = (clue: keyof typeof CLUE, ...words: readonly Words[]): boolean =>
+  (cluesOf(words) & CLUE[clue]) !== 0;
 
 const HELLO: Words = ['client', 300, '\x16\x03\x01\x01\x27\x01'];
 const KEYS: Words = ['client', 200, '\x16\x03\x03\0\x80\x10'];
@@ -77,6 +80,27 @@ test('the first words of a client are of a protocol that is known here, or not',
   );
   expect(isTold('unheard', get('/'))).toBe(false);
   expect(isTold('unheard', HELLO, ['client', 90, '\x01\x02\x03\x04'])).toBe(false);
+});
+
+test('words are not the first ones where the capture has lost earlier ones', () => {
+  expect(isTold('unheard', ['client', 1_400, LOST], ['client', 90, '\x01\x02\x03\x04'])).toBe(
+    false,
+  );
+});
+
+test('of a connection that was open before, neither keep-alives nor the middle of a TLS record are an unknown protocol', () => {
+  const isUnheard = (...words: readonly Words[]): boolean =>
+    (cluesOf(words, false) & CLUE.unheard) !== 0;
+  const keepAlive: Words = ['client', 1, '\0'];
+  const strange: Words = ['client', 90, '\x01\x02\x03\x04'];
+  const record: Words = ['client', 90, '\x17\x03\x03\0\x55'];
+  expect(isUnheard(keepAlive, keepAlive)).toBe(false);
+  expect(isUnheard(keepAlive, record, strange)).toBe(false);
+  expect(isUnheard(strange, record)).toBe(false);
+  expect(isUnheard(keepAlive, strange, strange)).toBe(true);
+  // A connection that begins so is another matter.
+  expect(isTold('unheard', keepAlive)).toBe(true);
+  expect(isTold('unheard', strange, record)).toBe(true);
 });
 
 test('a pause is ended by the one who speaks first after it', () => {
