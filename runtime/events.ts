@@ -61,6 +61,7 @@ export type RuntimeEvent =
     }
   | LogLine
   | { readonly kind: 'crash'; readonly crash: Crash; readonly atMs: number }
+  /** Of an actor on another node it says that its address is known here, and not that the node has been reached. */
   | { readonly kind: 'started'; readonly path: string; readonly incarnation: number }
   | { readonly kind: 'restarted'; readonly path: string; readonly restarts: number }
   /** The actor has ended for good. */

@@ -1,6 +1,6 @@
 /** The routes of /api/v1 on a loopback port. */
 import type { Server } from 'node:http';
-import type { Server as TlsServer } from 'node:https';
+import { Server as TlsServer } from 'node:https';
 import fastify, { type FastifyInstance, type FastifyRequest } from 'fastify';
 import type { IoPort } from '#runtime/actor.ts';
 import { builtPage } from '#runtime/bundle/page.ts';
@@ -108,8 +108,8 @@ const newApp = (config: ApiConfig, port: IoPort<Self>): FastifyInstance => {
       ? { http }
       : { https: { ...http, ...secured(tls), handshakeTimeout: config.requestMs } }),
   }) as FastifyInstance;
-  if (tls !== undefined) {
-    renewCertificate(app.server as unknown as TlsServer, tls, (fault) =>
+  if (tls !== undefined && app.server instanceof TlsServer) {
+    renewCertificate(app.server, tls, (fault) =>
       port.log('error', 'the new certificate is not used', { fault }),
     );
   }

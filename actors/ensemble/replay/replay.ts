@@ -122,7 +122,7 @@ export const replay = (
     unreached: unreached ?? [],
     confidence: decided?.confidence ?? null,
     threshold: decided?.threshold ?? null,
-    engines: decided === undefined ? [] : (voicesOf(decided) as unknown as JsonObject[]),
+    engines: decided === undefined ? [] : voicesOf(decided),
   };
   const bytes = canonicalJsonBytes(again);
   const hash = hex(crypto.sha256(bytes));

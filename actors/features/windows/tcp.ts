@@ -186,13 +186,16 @@ export const SMALL_BYTES = 255;
 /** The responder's part of the keys of SSH. */
 const KEYS_BYTES_MIN = 800;
 const STEP_BYTES = 12;
+/** What it says of a login is longer than the word with which it changes its keys, and shorter than its proof by Ed25519. */
+const WORD_BYTES = { least: 17, most: 128 } as const;
 
 /**
  * All is encrypted, but sizes show: first the server accepts the service (17 bytes, RFC 4253, 10), a refusal has 15 and more,
  * and a success a single one (RFC 4252, 5.1). So whoever got in was sent less than anything before it.
  */
 const heedLogin = (table: Connections, at: number, bytes: number, isTurn: boolean): void => {
-  if (table.words[at + E.answerBytes]! < KEYS_BYTES_MIN || bytes >= SMALL_BYTES) return;
+  const isWord = bytes >= WORD_BYTES.least && bytes <= WORD_BYTES.most;
+  if (!isWord || table.words[at + E.answerBytes]! < KEYS_BYTES_MIN) return;
   const refusals = table.words[at + E.refusals]!;
   if (isTurn && refusals < REFUSALS_MAX) table.words[at + E.refusals] = refusals + 1;
   const smallest = table.words[at + E.smallest]!;

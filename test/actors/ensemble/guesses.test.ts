@@ -124,3 +124,34 @@ test('who tries one community of SNMP after the other guesses, and who looks aft
   expect(await asked(90)).toMatchObject([{ threat: 'brute_force', action: 'rate_limit' }]);
   expect(await asked(2)).toEqual([]);
 });
+
+/** A session each second. `keys`: the segments in which the server hands over its part of the keys. `last`: its answer to the password. */
+const sshSessions = (keys: readonly number[], last: number) => (scene: Scene) => {
+  const ends = { client: scene.inside(30), server: scene.inside(20), port: 22 };
+  for (let i = 0; i < 30; i += 1) {
+    const line = talk(scene, { ...ends, atUs: scene.beganUs + i * 1e6 });
+    line.open();
+    line.say('client', 22, 'SSH-2.0-libssh');
+    line.say('server', 41, 'SSH-2.0-OpenSSH');
+    line.say('client', 900);
+    line.say('server', 1_056);
+    line.say('client', 48);
+    for (const bytes of keys) line.say('server', bytes);
+    line.say('client', 16);
+    for (const answer of [44, 52, last]) {
+      line.say('client', 60);
+      line.say('server', answer);
+    }
+    line.close('client');
+  }
+};
+
+test.each([
+  ['a key of RSA', [1_092]],
+  ['a key of Ed25519, which is short', [208]],
+  ['a segment of its own for the change of keys', [1_076, 16]],
+])('refusals of SSH are told from logins where the server has %s', async (_, keys) => {
+  const [refusal, success] = [52, 28];
+  expect(await incidentsOf(sshSessions(keys, refusal))).toMatchObject([{ threat: 'brute_force' }]);
+  expect(await incidentsOf(sshSessions(keys, success))).toEqual([]);
+});
