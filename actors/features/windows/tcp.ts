@@ -186,17 +186,18 @@ export const SMALL_BYTES = 255;
 /** The responder's part of the keys of SSH. */
 const KEYS_BYTES_MIN = 800;
 const STEP_BYTES = 12;
-/** What it says of a login is longer than the word with which it changes its keys, and shorter than its proof by Ed25519. */
-const WORD_BYTES = { least: 17, most: 128 } as const;
+/** What it says of a login is shorter than its shortest proof, that by Ed25519. */
+const LOGIN_BYTES_MAX = 128;
 
 /**
  * All is encrypted, but sizes show: first the server accepts the service (17 bytes, RFC 4253, 10), a refusal has 15 and more,
  * and a success a single one (RFC 4252, 5.1). So whoever got in was sent less than anything before it.
  */
 const heedLogin = (table: Connections, at: number, bytes: number, isTurn: boolean): void => {
-  const isWord = bytes >= WORD_BYTES.least && bytes <= WORD_BYTES.most;
-  if (!isWord || table.words[at + E.answerBytes]! < KEYS_BYTES_MIN) return;
+  if (table.words[at + E.answerBytes]! < KEYS_BYTES_MIN || bytes > LOGIN_BYTES_MAX) return;
   const refusals = table.words[at + E.refusals]!;
+  // Before its first answer, a short segment is the end of its proof, or the word with which it changes its keys.
+  if (!isTurn && refusals === 0) return;
   if (isTurn && refusals < REFUSALS_MAX) table.words[at + E.refusals] = refusals + 1;
   const smallest = table.words[at + E.smallest]!;
   if (smallest < SMALL_BYTES && bytes <= smallest - STEP_BYTES) table.words[at + E.smallest] = 0;

@@ -149,6 +149,7 @@ const sshSessions = (keys: readonly number[], last: number) => (scene: Scene) =>
 test.each([
   ['a key of RSA', [1_092]],
   ['a key of Ed25519, which is short', [208]],
+  ['a proof that ends in a short second segment', [1_448 + 116]],
   ['a segment of its own for the change of keys', [1_076, 16]],
 ])('refusals of SSH are told from logins where the server has %s', async (_, keys) => {
   const [refusal, success] = [52, 28];
