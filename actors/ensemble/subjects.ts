@@ -193,15 +193,36 @@ const isShared = (view: DataView, row: number): boolean => {
   return get.clientKinds(view, row) > 1 || isBusy;
 };
 
+/** Fewer are no flood for any rule. */
+const UNASKED_MIN = 30;
+
+/**
+ * Whether one peer has sent what a host is flooded with. The busiest one may be an honest client: of the time before the window,
+ * with an upload beside a flood of few packets, or with the handshakes that would prove the flood's source.
+ */
+const hasSoleSender = (view: DataView, row: number): boolean => {
+  const { get } = WINDOW;
+  if (get.topPeerShare(view, row) < SOLE_SHARE) return false;
+  const unasked = [get.fragments, get.icmpPackets, get.strays, get.unansweredUdp].reduce(
+    (sum, of) => sum + of(view, row),
+    Math.max(0, get.synOnly(view, row) - get.handshakes(view, row)),
+  );
+  if (unasked < UNASKED_MIN) return true;
+  return get.handshakes(view, row) === 0 && unasked >= get.packets(view, row) / 2;
+};
+
 export const windowSubject = (view: DataView, row: number): Subject => {
   const { get, address, size, offset } = WINDOW;
   const own = nameAt(view, row * size + offset.address);
   const protocol = protocolOf(view, row);
   const peers = get.distinctPeers(view, row);
   const peer = address.topPeer(view, row);
-  const sole = peers === 1 || (peers < 10 && get.topPeerShare(view, row) >= SOLE_SHARE);
-  const other = sole && !isNobody(peer) ? nameAt(view, row * size + offset.topPeer) : '';
   const isSource = windowSide(view, row) === 'source';
+  const isMain = isSource
+    ? peers === 1 || get.topPeerShare(view, row) >= SOLE_SHARE
+    : hasSoleSender(view, row);
+  const isSole = isMain && peers < 10 && !isNobody(peer);
+  const other = isSole ? nameAt(view, row * size + offset.topPeer) : '';
   return {
     kind: 'window',
     source: isSource ? own : other,

@@ -1,6 +1,7 @@
 /** At which ports a host deals, and with whom: counted alike, whether packets or finished flows tell it. */
 import {
   type Host,
+  notePeer,
   PEER_CLASSES,
   PEERS,
   PORT_CLASSES,
@@ -9,7 +10,7 @@ import {
   TOP_PORTS,
   TOP_SOURCE_PORTS,
 } from './host.ts';
-import { hashOfPort } from './segment.ts';
+import { hashOfPort, type Segment } from './segment.ts';
 import { add, HISTOGRAM_BINS, mark, weigh } from './sketch.ts';
 
 export const countPorts = (
@@ -24,6 +25,12 @@ export const countPorts = (
   weigh(numbers, at, PORT_CLASSES, hash & (HISTOGRAM_BINS - 1));
   add(numbers, at + TOP_PORTS, destinationPort);
   add(numbers, at + TOP_SOURCE_PORTS, sourcePort);
+};
+
+/** Counts the sender of a packet that belongs to no conversation, so that nobody else is taken for him. */
+export const countSender = (host: Host, p: Segment, view: DataView): void => {
+  const place = countDealing(host, p.sourceHash, p.second);
+  if (place >= 0) notePeer(host, place, view, p.sourceAt);
 };
 
 /** Returns the place of the peer among the heaviest ones, or a negative number. */

@@ -6,7 +6,7 @@ import { follow } from './connections.ts';
 import { C, plus } from './counters.ts';
 import { countCrafted } from './crafted.ts';
 import { isAmplified, weighDatagram } from './datagrams.ts';
-import { countDealing, countPorts } from './dealings.ts';
+import { countDealing, countPorts, countSender } from './dealings.ts';
 import {
   countFailure,
   isReflection,
@@ -381,8 +381,11 @@ export const observePacket = (windows: Windows, view: DataView, row: number): vo
   if (!p.isLaterFragment) {
     if (p.protocol === TCP) countCrafted(p, sender, receiver);
     if (!p.isReport) converse(windows, view, row, sender, receiver);
-    else if (receiver !== undefined && !isExpected(windows, view)) plus(receiver, C.icmpPackets);
-  }
+    else if (receiver !== undefined && !isExpected(windows, view)) {
+      plus(receiver, C.icmpPackets);
+      countSender(receiver, p, view);
+    }
+  } else if (receiver !== undefined) countSender(receiver, p, view);
   if (sender !== undefined) burst(windows, sender);
   if (receiver !== undefined) burst(windows, receiver);
 };
