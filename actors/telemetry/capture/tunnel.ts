@@ -98,7 +98,9 @@ const gre: Opener = (frame, at, end) => {
     const hasMore = (frame.view.getUint8(next + 11) & 1) === 1;
     return ethernet(frame, next + (hasMore ? 20 : 12), end);
   }
-  return ethertype(frame, type, next, end);
+  // What carries nothing that is known counts as the tunnel that it is: else a flood of it would be seen by nobody.
+  const inside = ethertype(frame, type, next, end);
+  return inside < 0 && inside !== NONE.cut ? NO_TUNNEL : inside;
 };
 
 const openerOf = (port: number): Opener | undefined => {

@@ -13,6 +13,7 @@ test.each([
   ['fragment-flood', 22, UPLOAD_BYTES],
   ['icmp-flood', 24, REQUEST_BYTES],
   ['flag-flood', 26, UPLOAD_BYTES],
+  ['protocol-flood', 21, REQUEST_BYTES],
   ['syn-flood', 21, UPLOAD_BYTES],
   ['udp-flood', 21, UPLOAD_BYTES],
 ])('%s, variant %i, beside a client that sends %i bytes a second', async (name, variant, bytes) => {

@@ -24,8 +24,12 @@ const openShell = (): Shell => {
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   const [commands, codes] = [path.join(folder, 'commands'), path.join(folder, 'codes')];
   execFileSync('mkfifo', [commands, codes]);
-  // It ends when this process does, because nobody writes commands any more.
-  spawn('sh', ['-c', 'exec sh < commands > codes'], { cwd: folder, stdio: 'ignore' }).unref();
+  // It outlives Ctrl-C, after which networks are removed, and ends when nobody can write commands any more.
+  spawn('sh', ['-c', 'exec sh < commands > codes'], {
+    cwd: folder,
+    stdio: 'ignore',
+    detached: true,
+  }).unref();
   return { folder, commands: openSync(commands, 'w'), codes: openSync(codes, 'r') };
 };
 

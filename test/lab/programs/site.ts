@@ -1,0 +1,123 @@
+/**
+ * A network for one run of real programs: a site with its servers, and hosts within it and outside. Each is a network namespace
+ * that is made here and removed, and none has a way to any other network.
+ */
+import { chmodSync } from 'node:fs';
+import type { Random } from '#actors/telemetry/synthetic/random.ts';
+import { run, runWith } from '#test/kit/machine/shell.ts';
+import { type Finished, launch, type Running, temporaryFolder } from '#test/kit/node/processes.ts';
+
+export const BRIDGE = 'site';
+const GATEWAY = '10.50.0.1';
+/** Where services listen. */
+export const SERVER = '10.50.0.10';
+/** Every address of this network answers, and those of the other one are silent. */
+export const PRESENT = '10.50.0.0/25';
+export const ABSENT = '10.50.9.0/25';
+
+export type Variables = { readonly [name: string]: string };
+
+export type Host = {
+  readonly address: string;
+  readonly start: (words: readonly string[], variables?: Variables) => Running;
+  /** To its end, whatever that is. */
+  readonly run: (words: readonly string[], variables?: Variables) => Promise<Finished>;
+  /** Rejects with the words of a program that fails. */
+  readonly succeed: (words: readonly string[], variables?: Variables) => Promise<string>;
+};
+
+export type Site = {
+  readonly rng: Random;
+  /** For the files of services and clients, whoever they run as. */
+  readonly folder: string;
+  /** The namespace of all servers, which also has the bridge that every packet passes. */
+  readonly servers: Host;
+  /** Another one each time. */
+  readonly host: (where: 'inside' | 'outside') => Host;
+  readonly remove: () => void;
+};
+
+const open = new Set<Site>();
+// Servers would outlive a lab that is interrupted, and their namespaces with them.
+process.prependListener('exit', () => {
+  for (const site of open) site.remove();
+});
+
+const configure = (namespace: string, ...commands: readonly string[]): void =>
+  void runWith(commands.join('\n'), 'ip', '-n', namespace, '-batch', '-');
+
+/** Programs read no settings of whoever runs the lab. */
+const hostIn = (namespace: string, address: string, folder: string): Host => {
+  const start: Host['start'] = (words, variables = {}) =>
+    launch('ip', ['netns', 'exec', namespace, ...words], {
+      cwd: folder,
+      env: { PATH: process.env.PATH, HOME: folder, ...variables },
+    });
+  const finish: Host['run'] = (words, variables) => start(words, variables).done;
+  const succeed: Host['succeed'] = async (words, variables) => {
+    const { code, stdout, stderr } = await finish(words, variables);
+    if (code !== 0) throw new Error(`${words.join(' ')} ended with ${code}: ${stdout}${stderr}`);
+    return stdout;
+  };
+  return { address, start, run: finish, succeed };
+};
+
+const removeNamespace = (name: string): void => {
+  // A program may have ended since it was listed.
+  run('sh', '-c', 'ip netns pids "$0" | xargs -r kill -9 2> /dev/null; ip netns del "$0"', name);
+};
+
+let sites = 0;
+
+export const newSite = (rng: Random): Site => {
+  const name = `cm${process.pid}-lab${sites++}`;
+  const folder = temporaryFolder('cybermesh-lab-');
+  chmodSync(folder.path, 0o755);
+  const namespaces: string[] = [];
+  const add = (namespace: string): void => {
+    run('ip', 'netns', 'add', namespace);
+    namespaces.push(namespace);
+  };
+  // Segments stay as large as a wire would have them.
+  const asWire = 'gso_max_segs 1 up';
+  const host: Site['host'] = (where) => {
+    const number = namespaces.length;
+    const [own, port] = [`${name}-${number}`, `port${number}`];
+    const network = where === 'inside' ? '10.50.1' : rng.pick(['198.51.100', '203.0.113']);
+    const address = `${network}.${20 + number}`;
+    add(own);
+    configure(
+      name,
+      `link add name ${port} type veth peer name wire netns ${own}`,
+      `link set ${port} master ${BRIDGE} ${asWire}`,
+    );
+    configure(
+      own,
+      ...['link set lo up', `link set wire ${asWire}`, `addr add ${address}/32 dev wire`],
+      `route add default via ${GATEWAY} dev wire onlink`,
+    );
+    return hostIn(own, address, folder.path);
+  };
+  const remove = (): void => {
+    if (!open.delete(site)) return;
+    for (const namespace of namespaces) removeNamespace(namespace);
+    folder.remove();
+  };
+  const site = {
+    rng,
+    folder: folder.path,
+    servers: hostIn(name, SERVER, folder.path),
+    host,
+    remove,
+  };
+  open.add(site);
+  add(name);
+  configure(
+    name,
+    ...['link set lo up', `link add name ${BRIDGE} address 02:00:00:00:00:01 type bridge`],
+    `link set ${BRIDGE} ${asWire}`,
+    ...[GATEWAY, SERVER].map((address) => `addr add ${address}/32 dev ${BRIDGE}`),
+    ...[`route add local ${PRESENT} dev lo`, `route add default dev ${BRIDGE}`],
+  );
+  return site;
+};

@@ -1,0 +1,40 @@
+/** All scenarios that real programs act out, and how one of them becomes a capture. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { random } from '#actors/telemetry/synthetic/random.ts';
+import { programOf } from '#test/kit/machine/programs.ts';
+import { type Split, seedOf } from '../scenarios.ts';
+import { ATTACK_TRIALS } from './attacks.ts';
+import { CHORE_TRIALS } from './chores.ts';
+import { LOGIN_TRIALS } from './logins.ts';
+import { RECORDER_PROGRAMS, record } from './recorder.ts';
+import { newSite } from './site.ts';
+import type { Trial } from './trial.ts';
+
+export const TRIALS: readonly Trial[] = [...LOGIN_TRIALS, ...ATTACK_TRIALS, ...CHORE_TRIALS];
+
+/** The programs that a trial needs and this machine lacks. */
+export const missingFor = ({ programs }: Trial): readonly string[] =>
+  [...new Set([...RECORDER_PROGRAMS, ...programs])].filter((program) =>
+    path.isAbsolute(program) ? !existsSync(program) : programOf(program) === undefined,
+  );
+
+/** Acts it out in a network of its own, and returns the capture, which is in the folder only if all went well. Needs root. */
+export const actOut = async (
+  trial: Trial,
+  split: Split,
+  variant: number,
+  folder: string,
+): Promise<string> => {
+  const name = `${trial.class}__programs-${trial.name}__${split}-${variant}.pcap`;
+  mkdirSync(folder, { recursive: true });
+  const site = newSite(random(seedOf(split, trial.name, variant)));
+  const [file, recording] = [path.join(folder, name), path.join(site.folder, 'recording.pcap')];
+  try {
+    await record(site, recording, await trial.prepare(site));
+    writeFileSync(file, readFileSync(recording));
+    return file;
+  } finally {
+    site.remove();
+  }
+};
