@@ -19,6 +19,12 @@ export const missingFor = ({ programs }: Trial): readonly string[] =>
     path.isAbsolute(program) ? !existsSync(program) : programOf(program) === undefined,
   );
 
+/** 1 is a, 27 is aa. Files that follow each other in time and differ in a number alone would be read as one rotated capture. */
+const lettersOf = (number: number): string =>
+  number === 0
+    ? ''
+    : lettersOf(Math.floor((number - 1) / 26)) + (10 + ((number - 1) % 26)).toString(36);
+
 /** Acts it out in a network of its own, and returns the capture, which is in the folder only if all went well. Needs root. */
 export const actOut = async (
   trial: Trial,
@@ -26,7 +32,7 @@ export const actOut = async (
   variant: number,
   folder: string,
 ): Promise<string> => {
-  const name = `${trial.class}__programs-${trial.name}__${split}-${variant}.pcap`;
+  const name = `${trial.class}__programs-${trial.name}__${split}-${lettersOf(variant)}.pcap`;
   mkdirSync(folder, { recursive: true });
   const site = newSite(random(seedOf(split, trial.name, variant)));
   const [file, recording] = [path.join(folder, name), path.join(site.folder, 'recording.pcap')];
