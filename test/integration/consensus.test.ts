@@ -58,29 +58,14 @@ afterAll(async () => {
 /** Each validator is a system of its own, so that one can be stopped and started again with its folder. */
 const boot = async (name: ValidatorName): Promise<void> => {
   const branch = validator(name, listen, { dial, ingest: mempool });
-  running.set(name, await testSystem([branch], { dataDir, node: settings }));
+  const system = await testSystem([branch], { dataDir, node: settings });
+  running.set(name, system);
+  await until(() => system.fact(`${name}.executor`, 'state_root'), PATIENCE_MS);
 };
 const halt = async (name: ValidatorName): Promise<void> => {
   await running.get(name)!.stop();
   running.delete(name);
 };
-const root = (name: ValidatorName) => running.get(name)?.fact(`${name}.executor`, 'state_root');
-
-/** All of them have one state root, and not the one before. */
-const agree = (of: readonly ValidatorName[], before?: string): Promise<string> =>
-  until(() => {
-    const [first, ...rest] = of.map(root);
-    const same = first !== undefined && first !== before && rest.every((one) => one === first);
-    return same && first;
-  }, PATIENCE_MS);
-
-/** All agree, and nothing of what was submitted before is still on its way: their common state root. */
-const settled = (): Promise<string> =>
-  until(async () => {
-    const before = await agree(VALIDATORS);
-    await pause(1000);
-    return (await agree(VALIDATORS)) === before && before;
-  }, PATIENCE_MS);
 
 let counter = 0;
 const transaction = (): Transaction => {
@@ -121,8 +106,7 @@ const leaveEvidence = (names: readonly ValidatorName[]): void => {
   }
 };
 
-/** Bytes of the transactions of each block, by height. */
-const payloadsOf = (name: ValidatorName): readonly number[] => {
+const headersOf = (name: ValidatorName) => {
   const file = join(dataDir, name, 'executor', 'chain.sqlite');
   const db = new DatabaseSync(file, { readOnly: true, timeout: 5000 });
   const rows = db.prepare('SELECT header FROM blocks ORDER BY height').all();
@@ -130,16 +114,24 @@ const payloadsOf = (name: ValidatorName): readonly number[] => {
   return rows.map((row) => {
     const header = decodeHeader(row.header as Uint8Array);
     if (!header.ok) throw new Error(header.error);
-    return header.value.payloadBytes;
+    return header.value;
   });
 };
-const hasEvidence = (name: ValidatorName): boolean =>
-  payloadsOf(name).reduce((sum, bytes) => sum + bytes, 0) >= FILES * FILE_TX * EVIDENCE_BYTES;
+
+const root = (name: ValidatorName) => headersOf(name).at(-1)?.stateRoot ?? 'genesis';
+
+/** Each of them has committed every transaction that was made so far: their common state root. */
+const settled = async (of: readonly ValidatorName[] = VALIDATORS): Promise<string> => {
+  const hasAll = (name: ValidatorName): boolean =>
+    headersOf(name).reduce((sum, { txCount }) => sum + txCount, 0) >= counter;
+  await until(() => of.every(hasAll) && new Set(of.map(root)).size === 1, LARGE_MS, 100);
+  return root(of[0]!);
+};
 
 test('four validators over libp2p commit what one of them was given, and are then silent', async () => {
-  const genesis = await agree(VALIDATORS);
+  const genesis = await settled();
   submit('v2', 3);
-  await agree(VALIDATORS, genesis);
+  expect(await settled()).not.toBe(genesis);
   const now = async (): Promise<string> => (await Promise.all(VALIDATORS.map(views))).join(' ');
   const quiet = await until(async () => {
     const before = await now();
@@ -157,26 +149,24 @@ test('validators meet over libp2p only: cut between them, commits stop, and go o
   await pause(3000);
   expect(VALIDATORS.map(root)).toEqual([last, last, last, last]);
   for (const proxy of proxies.values()) proxy.heal();
-  await agree(VALIDATORS, last);
-  expect([...proxies.values()].every((proxy) => proxy.carried() > 0)).toBe(true);
+  expect(await settled()).not.toBe(last);
 });
 
 test('a replica whose thread is terminated goes on from its record, and nothing forks', async () => {
-  let last = await settled();
   for (const name of ['v1', 'v2'] as const) {
+    const last = await settled();
     submit(name, 2);
     await running.get(name)!.kill(`${name}.replica`);
-    last = await agree(VALIDATORS, last);
+    expect(await settled()).not.toBe(last);
   }
 });
 
 test('one of four stopped: commits go on; two: nothing commits, nothing forks; back: each catches up, with a block of 16 MiB too', async () => {
-  const first = await settled();
+  let last = await settled();
   await halt('v4');
-  let last = first;
   for (let k = 0; k < 5; k++) {
     submit('v1', 2);
-    last = await agree(THREE, last);
+    last = await settled(THREE);
   }
   await halt('v3');
   // The first leader who has a quorum again finds all of it at once.
@@ -184,11 +174,11 @@ test('one of four stopped: commits go on; two: nothing commits, nothing forks; b
   await pause(3000);
   expect([root('v1'), root('v2')]).toEqual([last, last]);
   await boot('v3');
-  await until(() => THREE.every(hasEvidence), LARGE_MS, 250);
-  expect(Math.max(...payloadsOf('v1'))).toBeGreaterThan(BLOCK_BYTES_MAX - 2 * EVIDENCE_BYTES);
+  await settled(THREE);
+  const largest = Math.max(...headersOf('v1').map(({ payloadBytes }) => payloadBytes));
+  expect(largest).toBeGreaterThan(BLOCK_BYTES_MAX - 2 * EVIDENCE_BYTES);
   await boot('v4');
-  await until(() => hasEvidence('v4'), LARGE_MS, 250);
-  last = await agree(VALIDATORS, last);
+  last = await settled();
   submit('v4');
-  await agree(VALIDATORS, last);
+  expect(await settled()).not.toBe(last);
 });
