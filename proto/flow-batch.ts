@@ -144,7 +144,7 @@ export const PACKET_MARK = {
   fragment: 0x02,
   /** A later part: ports, flags and headers are unknown. */
   laterFragment: 0x04,
-  /** The capture ended (snap length) inside the L4 header: what it hides is 0. */
+  /** Capture or datagram ends inside the L4 header: what that hides is 0. On a later fragment: it continues such a header. */
   headerCut: 0x08,
   /** It asks a web server for its home page, whatever it says besides. */
   homePage: 0x10,

@@ -78,7 +78,7 @@ const countVolume = (host: Host, p: Segment, isQuestion: boolean): void => {
     plus(host, C.udpBytes, ipBytes);
     if (isQuestion) plus(host, C.questions);
   } else if (!isIcmp(protocol)) plus(host, C.otherPackets);
-  if (p.isLaterFragment) {
+  if (p.isLaterFragment && !p.isCut) {
     plus(host, C.fragments, (p.webMarks & PACKET_MARK.parts) === 0 ? 1 : ABSURD_WEIGHT);
     plus(host, C.reflectedBytes, ipBytes);
   }

@@ -29,7 +29,7 @@ export type Segment = {
   /** An ICMP message about another packet (unreachable, time exceeded, redirect), which begins nothing. */
   isReport: boolean;
   isLaterFragment: boolean;
-  /** The capture ended within the header of TCP or UDP. */
+  /** Of the header of TCP or UDP there is only a part. */
   isCut: boolean;
   asksHome: boolean;
   /** Of PACKET_MARK: `page`, `parts`, `passedOn`. */

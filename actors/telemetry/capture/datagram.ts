@@ -1,6 +1,7 @@
 /**
  * One IP datagram into one PACKET record. Lengths come from the IP headers, never from the captured
- * length, so a snap length loses nothing and Ethernet padding counts nothing.
+ * length, so a snap length loses nothing and Ethernet padding counts nothing. Whatever has a sound IP header reaches its
+ * receiver, so it is a packet even where the header behind that one is broken.
  */
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { isNamePort, putClaim } from './claimed-name.ts';
@@ -8,6 +9,7 @@ import { putClues } from './clues.ts';
 import { datagramLoginAt, isLoginPort } from './datagram-login.ts';
 import { datagramDoubtsAt } from './datagram-words.ts';
 import { isDenial } from './denial.ts';
+import { continuesHeader, type Firsts, noteFirst } from './fragments.ts';
 import type { Frame } from './framing.ts';
 import { putIntrusion } from './intrusion.ts';
 import { hashOfLetters, lettersAt, webTextAt } from './letters.ts';
@@ -28,9 +30,9 @@ const EXTENSIONS_MAX = 16;
 
 export type DatagramOutcome = 'packet' | 'not-ip' | 'malformed';
 
-/** Where the upper layer lies and how long it is; reused. */
-type Upper = { protocol: number; at: number; bytes: number; marks: number };
-const upper: Upper = { protocol: 0, at: 0, bytes: 0, marks: 0 };
+/** Where the upper layer lies and how long it is, and of a later fragment where it belongs in its datagram; reused. */
+type Upper = { protocol: number; at: number; bytes: number; marks: number; from: number };
+const upper: Upper = { protocol: 0, at: 0, bytes: 0, marks: 0, from: 0 };
 
 const ADDRESS_V4_PREFIX_AT = 10;
 
@@ -65,6 +67,7 @@ const ipv4 = (frame: Frame, at: number, end: number, out: DataView, base: number
   if ((fragment & 0x1fff) !== 0) {
     upper.marks |= PACKET_MARK.laterFragment;
     const from = (fragment & 0x1fff) * 8;
+    upper.from = from;
     const isAbsurd = from < PART_BYTES_MIN || from + totalBytes - headerBytes > DATAGRAM_BYTES_MAX;
     if (isAbsurd) upper.marks |= PACKET_MARK.parts;
   }
@@ -78,7 +81,7 @@ const ipv4 = (frame: Frame, at: number, end: number, out: DataView, base: number
   return true;
 };
 
-/** Walks the extension headers (RFC 8200, 4); false where they do not fit the datagram. */
+/** Walks the extension headers (RFC 8200, 4); false where the capture or the datagram ends within them. */
 const extensions = (frame: Frame, end: number): boolean => {
   const { view } = frame;
   for (let i = 0; i < EXTENSIONS_MAX; i++) {
@@ -90,17 +93,15 @@ const extensions = (frame: Frame, end: number): boolean => {
       next === EXTENSION.auth ||
       next === EXTENSION.fragment;
     if (!isKnown || (upper.marks & PACKET_MARK.laterFragment) !== 0) return true;
-    if (upper.at + 8 > end) {
-      upper.marks |= PACKET_MARK.headerCut;
-      return upper.bytes >= 8;
-    }
+    if (upper.at + 8 > end) return false;
     let bytes = (view.getUint8(upper.at + 1) + 1) * 8;
     if (next === EXTENSION.auth) bytes = (view.getUint8(upper.at + 1) + 2) * 4;
     if (next === EXTENSION.fragment) {
       bytes = 8;
       const field = view.getUint16(upper.at + 2, false);
       if ((field & 0xfff9) !== 0) upper.marks |= PACKET_MARK.fragment;
-      if ((field & 0xfff8) !== 0) upper.marks |= PACKET_MARK.laterFragment;
+      upper.from = field & 0xfff8;
+      if (upper.from !== 0) upper.marks |= PACKET_MARK.laterFragment;
     }
     if (bytes > upper.bytes) return false;
     upper.protocol = view.getUint8(upper.at);
@@ -123,23 +124,33 @@ const ipv6 = (frame: Frame, at: number, end: number, out: DataView, base: number
   out.setUint8(base + P.ttl, view.getUint8(at + 7));
   copyAddress6(out, base + P.source, frame, at + 8);
   copyAddress6(out, base + P.destination, frame, at + 24);
-  return extensions(frame, end);
+  const isCut = !extensions(frame, end);
+  if (isCut && (upper.marks & PACKET_MARK.laterFragment) === 0)
+    upper.marks |= PACKET_MARK.headerCut;
+  return true;
 };
 
-const tcp = (frame: Frame, end: number, out: DataView, base: number): boolean => {
+/** Of a header that does not fit its datagram nothing is believed but the ports, and nothing behind it is payload. */
+const broken = (frame: Frame, end: number, out: DataView, base: number): void => {
+  if (upper.bytes >= 4 && upper.at + 4 <= end) ports(frame, out, base);
+  upper.marks |= PACKET_MARK.headerCut;
+  upper.bytes = 0;
+};
+
+const tcp = (frame: Frame, end: number, out: DataView, base: number): void => {
   const { view } = frame;
   const { at } = upper;
-  if (upper.bytes < 20) return false;
+  if (upper.bytes < 20) return broken(frame, end, out, base);
   if (at + 20 > end) {
     upper.marks |= PACKET_MARK.headerCut;
     if (at + 4 <= end) ports(frame, out, base);
-    if (at + 14 > end) return true;
+    if (at + 14 > end) return;
   } else {
     ports(frame, out, base);
     out.setUint16(base + P.windowBytes, view.getUint16(at + 14, false), true);
   }
   const headerBytes = (view.getUint8(at + 12) >> 4) * 4;
-  if (headerBytes < 20 || headerBytes > upper.bytes) return false;
+  if (headerBytes < 20 || headerBytes > upper.bytes) return broken(frame, end, out, base);
   out.setUint32(base + P.tcpSequence, view.getUint32(at + 4, false), true);
   out.setUint32(base + P.tcpAcknowledgement, view.getUint32(at + 8, false), true);
   out.setUint8(base + P.tcpFlags, view.getUint8(at + 13));
@@ -164,7 +175,6 @@ const tcp = (frame: Frame, end: number, out: DataView, base: number): boolean =>
     // Over TCP the length of the message comes first (RFC 1035, 4.2.2).
     if (isDns(out, base)) putQuestion(view, payloadAt + 2, kept, out, base);
   }
-  return true;
 };
 
 const ports = (frame: Frame, out: DataView, base: number): void => {
@@ -198,8 +208,8 @@ const dhcpClient = (view: DataView, at: number, end: number): number => {
   return Math.imul(low ^ view.getUint16(at + HARDWARE_AT, false), 0x9e3779b1) >>> 0 || 1;
 };
 
-const udp = (frame: Frame, end: number, out: DataView, base: number): boolean => {
-  if (upper.bytes < 8) return false;
+const udp = (frame: Frame, end: number, out: DataView, base: number): void => {
+  if (upper.bytes < 8) return broken(frame, end, out, base);
   if (upper.at + 4 <= end) ports(frame, out, base);
   else upper.marks |= PACKET_MARK.headerCut;
   out.setUint16(base + P.headerBytes, 8, true);
@@ -218,7 +228,6 @@ const udp = (frame: Frame, end: number, out: DataView, base: number): boolean =>
     const doubts = datagramDoubtsAt(frame.view, payloadAt, kept, lowerPort(out, base));
     if (doubts !== 0) out.setUint32(base + P.doubts, doubts, true);
   }
-  return true;
 };
 
 const ECHO_REQUESTS: ReadonlySet<number> = new Set([8, 128]);
@@ -232,20 +241,18 @@ const echoHash = (view: DataView, at: number, end: number): number => {
   return from + ECHO_BYTES > end ? 0 : hashOfLetters(lettersAt(view, from, end, ECHO_BYTES));
 };
 
-const icmp = (frame: Frame, end: number, out: DataView, base: number): boolean => {
-  if (upper.bytes < 4) return false;
-  if (upper.at + 2 <= end) {
+const icmp = (frame: Frame, end: number, out: DataView, base: number): void => {
+  if (upper.bytes >= 2 && upper.at + 2 <= end) {
     out.setUint8(base + P.icmpType, frame.view.getUint8(upper.at));
     out.setUint8(base + P.icmpCode, frame.view.getUint8(upper.at + 1));
   } else upper.marks |= PACKET_MARK.headerCut;
   upper.bytes = Math.max(0, upper.bytes - 8);
   const isAsked = ECHO_REQUESTS.has(out.getUint8(base + P.icmpType));
   if (isAsked) out.setUint32(base + P.nameHash, echoHash(frame.view, upper.at + 8, end), true);
-  return true;
 };
 
-const upperLayer = (frame: Frame, end: number, out: DataView, base: number): boolean => {
-  if ((upper.marks & PACKET_MARK.laterFragment) !== 0) return true;
+const upperLayer = (frame: Frame, end: number, out: DataView, base: number): void => {
+  if ((upper.marks & PACKET_MARK.laterFragment) !== 0) return;
   switch (upper.protocol) {
     case PROTOCOL.tcp:
       return tcp(frame, end, out, base);
@@ -257,9 +264,6 @@ const upperLayer = (frame: Frame, end: number, out: DataView, base: number): boo
     case PROTOCOL.sctp:
       // Its header begins with the ports (RFC 9260, 3.1).
       if (upper.at + 4 <= end) ports(frame, out, base);
-      return true;
-    default:
-      return true;
   }
 };
 
@@ -281,19 +285,23 @@ const readHeader = (
 
 /** Tunnels in tunnels that are opened, at most. */
 const TUNNELS_MAX = 4;
-/** First fragments of tunnels that are remembered: more than are under way at once. */
-const OPENED_MAX = 1024;
 const REST = -11;
 
 export type Tunnels = {
   readonly trust: Trust;
-  /** By what all fragments of a datagram share: the later ones hold the rest of what was counted already. */
-  readonly opened: Set<string>;
+  /** First fragments of tunnels, and first fragments that end within a TCP header. */
+  readonly opened: Firsts;
+  readonly split: Firsts;
   /** Packets of tunnels whose sender is not trusted. */
   closed: number;
 };
 
-export const newTunnels = (trust: Trust): Tunnels => ({ trust, opened: new Set(), closed: 0 });
+export const newTunnels = (trust: Trust): Tunnels => ({
+  trust,
+  opened: new Map(),
+  split: new Map(),
+  closed: 0,
+});
 
 const fragmentKey = (frame: Frame, at: number, out: DataView, base: number): string => {
   const isV4 = (upper.marks & PACKET_MARK.ipv6) === 0;
@@ -304,9 +312,11 @@ const fragmentKey = (frame: Frame, at: number, out: DataView, base: number): str
   return `${id} ${out.getUint32(base + P.source + 12)} ${out.getUint32(base + P.destination + 12)}`;
 };
 
-const remember = ({ opened }: Tunnels, key: string): void => {
-  if (opened.size >= OPENED_MAX) for (const oldest of opened) if (opened.delete(oldest)) break;
-  opened.add(key);
+/** A TCP header in several fragments is one attempt, which its first fragment stands for. `bytes`: of this fragment. */
+const heedSplitHeader = (split: Firsts, key: string, bytes: number): void => {
+  if ((upper.marks & PACKET_MARK.laterFragment) !== 0) {
+    if (continuesHeader(split, key, upper.from, bytes)) upper.marks |= PACKET_MARK.headerCut;
+  } else if ((upper.marks & PACKET_MARK.headerCut) !== 0) noteFirst(split, key, bytes);
 };
 
 /** Where the datagram inside begins, or why there is none that counts instead of this one. */
@@ -328,7 +338,7 @@ const openTunnel = (
     if (inside >= 0) tunnels.closed += 1;
     return NO_TUNNEL;
   }
-  if (isFragment) remember(tunnels, key);
+  if (isFragment) noteFirst(tunnels.opened, key, upper.bytes);
   return inside;
 };
 
@@ -358,7 +368,11 @@ export const readDatagram = (
     if (inside < 0) return inside === NONE.cut ? 'malformed' : 'not-ip';
     next = inside;
   }
-  if (!upperLayer(frame, end, out, base)) return 'malformed';
+  const { bytes } = upper;
+  upperLayer(frame, end, out, base);
+  if (upper.protocol === PROTOCOL.tcp && (upper.marks & PACKET_MARK.fragment) !== 0) {
+    heedSplitHeader(tunnels.split, fragmentKey(frame, next, out, base), bytes);
+  }
   out.setUint32(base + P.payloadBytes, upper.bytes, true);
   out.setUint8(base + P.protocol, upper.protocol);
   out.setUint8(base + P.marks, upper.marks);

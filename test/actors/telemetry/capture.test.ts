@@ -190,11 +190,6 @@ test.each([
     'a total length below the header',
     ethernet(ip4('10.0.0.1', '10.0.0.2', 6, syn, { totalBytes: 19 })),
   ],
-  [
-    'a TCP header beyond the datagram',
-    ethernet(ip4('10.0.0.1', '10.0.0.2', 6, syn, { totalBytes: 44 })),
-  ],
-  ['less than a UDP header', ethernet(ip4('10.0.0.1', '10.0.0.2', 17, [0, 1, 0, 2]))],
   ['an Ethernet header cut short', [1, 2, 3]],
 ])('a packet with %s is malformed, counted and skipped', (_, frame) => {
   const good = { timeUs: T0 + 1, frame: ethernet(synDatagram) };
@@ -202,6 +197,17 @@ test.each([
   expect(counts).toMatchObject({ packets: 2, malformed: 1, notIp: 0 });
   expect(packets).toHaveLength(1);
   expect(packets[0]?.number).toBe(2);
+});
+
+test.each([
+  ['a TCP header beyond the datagram', 6, syn.slice(0, 24), [4_000, 80]],
+  ['less than a UDP header', 17, [0, 1, 0, 2], [1, 2]],
+  ['less than its ports', 6, [0, 1, 0], [0, 0]],
+])('a packet with %s counts, with no more than its ports', (_, protocol, body, ports) => {
+  const padded = [...ethernet(ip4('10.0.0.1', '10.0.0.2', protocol, body)), ...Array(30).fill(1)];
+  const { packets, counts } = read(pcap(one(padded)));
+  expect(counts.malformed).toBe(0);
+  expect(packets).toMatchObject([{ ports, flags: 0, payload: 0, marks: PACKET_MARK.headerCut }]);
 });
 
 test('ARP is counted as a packet and is not IP', () => {
