@@ -1,6 +1,19 @@
 /** What people and their programs do all day, by the programs that do it. */
 import { BY_KEY } from './logins.ts';
-import { DOMAIN, dnsmasq, http, https, openssh, type Service, serve, write } from './services.ts';
+import {
+  DOMAIN,
+  dnsmasq,
+  http,
+  https,
+  imap,
+  openssh,
+  PASSWORD,
+  type Service,
+  serve,
+  smtp,
+  USER,
+  write,
+} from './services.ts';
 import { type Host, SERVER, type Site } from './site.ts';
 import { madeUp, repeat, type Trial } from './trial.ts';
 
@@ -26,7 +39,7 @@ const bytesOf = ({ rng }: Site, least: number, most: number): Uint8Array =>
 const PAGES = 12;
 
 /** Pages with pictures, each of which leads to the next one. */
-const writePages = (site: Site): void => {
+export const writePages = (site: Site): void => {
   for (let page = 0; page < PAGES; page += 1) {
     const pictures = Array.from(
       { length: site.rng.between(2, 20) },
@@ -50,6 +63,12 @@ const writePages = (site: Site): void => {
 
 const WGET = ['wget', '--no-config', '-q', '--no-check-certificate', '--delete-after', '-nd'];
 
+/** One page with its pictures. */
+const visit = (turn: number, origin: string): readonly string[] => [
+  ...WGET,
+  ...['-p', '-P', `visit-${turn}`, `${origin}/${turn % PAGES}.html`],
+];
+
 const several = (site: Site, where: 'inside' | 'outside', count: number): readonly Host[] =>
   Array.from({ length: count }, () => site.host(where));
 
@@ -59,11 +78,60 @@ const browsing = (scheme: string, service: Service): Trial =>
     const visitors = several(site, 'outside', site.rng.between(4, 10));
     return () =>
       repeat(site, { times: 40, lanes: 4, pauseMs: 2_000 }, (turn) =>
-        visitors[turn % visitors.length]!.succeed([
-          ...[...WGET, '-p', '-P', `visit-${turn}`, `${scheme}://${SERVER}/${turn % PAGES}.html`],
-        ]),
+        visitors[turn % visitors.length]!.succeed(visit(turn, `${scheme}://${SERVER}`)),
       );
   });
+
+/** Many people behind one address, each of whom reads page after page. */
+export const browseBehind = (site: Site, people: readonly Host[], scheme: string): Promise<void> =>
+  repeat(site, { times: 80, lanes: 6, pauseMs: 2_000 }, (turn) =>
+    people[turn % people.length]!.succeed(visit(turn, `${scheme}://${SERVER}`)),
+  );
+
+const office = (scheme: string, service: Service): Trial =>
+  chore(`nat-${scheme}`, ['wget', 'nft'], [service], (site) => {
+    writePages(site);
+    const { hosts } = site.router(site.rng.pick(['inside', 'outside']), site.rng.between(8, 20));
+    return () => browseBehind(site, hosts, scheme);
+  });
+
+/** The server sees all its visitors as the router that they come through. */
+const forwarded = chore('forwarded-port', ['wget', 'nft'], [http], (site) => {
+  writePages(site);
+  const router = site.router('inside', 0);
+  const port = site.rng.between(1_024, 32_000);
+  router.forward(port, http.port);
+  const visitors = several(site, 'outside', site.rng.between(4, 10));
+  return async () => {
+    // The gateway of the site passes nothing on.
+    for (const visitor of visitors) {
+      await visitor.succeed(['ip', 'route', 'add', router.address, 'dev', 'wire']);
+      await router.succeed(['ip', 'route', 'add', visitor.address, 'dev', 'wire']);
+    }
+    await repeat(site, { times: 60, lanes: 4, pauseMs: 2_000 }, (turn) =>
+      visitors[turn % visitors.length]!.succeed(visit(turn, `http://${router.address}:${port}`)),
+    );
+  };
+});
+
+/** People send mails with attachments, keep a copy, and look into their mailbox. */
+const mail = chore('mail', ['curl'], [smtp, imap], (site) => {
+  const people = several(site, 'inside', site.rng.between(2, 6));
+  const letters = Array.from({ length: 30 }, (_, turn) => {
+    const attached = Buffer.from(bytesOf(site, 200, 300_000)).toString('base64');
+    const head = `Subject: ${madeUp(site, 5, 30)}\r\n\r\n`;
+    return write(site, `letter-${turn}`, `${head}${attached.replace(/.{1,76}/g, '$&\r\n')}`);
+  });
+  const to = ['--mail-from', `${USER}@${DOMAIN}`, '--mail-rcpt', `sales@${DOMAIN}`];
+  const box = ['curl', '-qfsS', '-u', `${USER}:${PASSWORD}`];
+  return () =>
+    repeat(site, { times: letters.length, lanes: 2, pauseMs: 1_500 }, async (turn) => {
+      const person = people[turn % people.length]!;
+      await person.succeed(['curl', '-qfsS', ...to, '-T', letters[turn]!, `smtp://${SERVER}`]);
+      await person.succeed([...box, '-T', letters[turn]!, `imap://${SERVER}/INBOX`]);
+      await person.succeed([...box, '-o', '/dev/null', `imap://${SERVER}/INBOX;MAILINDEX=1`]);
+    });
+});
 
 /** Somebody copies the whole site, as fast as it goes. */
 const mirror = chore('mirror', ['wget'], [http], (site) => {
@@ -137,5 +205,6 @@ const lookups = chore('lookups', ['dig'], [dnsmasq], (site) => {
 
 export const CHORE_TRIALS: readonly Trial[] = [
   ...[browsing('http', http), browsing('https', https)],
-  ...[mirror, updates, download, backup, monitoring, lookups],
+  ...[mirror, updates, download, backup, monitoring, lookups, mail],
+  ...[office('http', http), office('https', https), forwarded],
 ];

@@ -154,6 +154,13 @@ export const imaps = dovecot('imap', 'imaps', 993);
 export const pop3 = dovecot('pop3', 'pop3', 110);
 export const submission = dovecot('submission', 'submission', 587);
 
+/** Postfix's server for tests: it takes every mail, and keeps none. */
+export const smtp: Service = {
+  port: 25,
+  programs: ['smtp-sink'],
+  prepare: async (_, port) => [programOf('smtp-sink')!, '-u', USER, `${SERVER}:${port}`, '100'],
+};
+
 /** It knows every name below `www` of DOMAIN, and that there is no other. */
 export const dnsmasq: Service = {
   port: 53,

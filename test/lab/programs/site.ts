@@ -8,12 +8,16 @@ import { run, runWith } from '#test/kit/machine/shell.ts';
 import { type Finished, launch, type Running, temporaryFolder } from '#test/kit/node/processes.ts';
 
 export const BRIDGE = 'site';
+export const BRIDGE_MAC = '02:00:00:00:00:01';
 const GATEWAY = '10.50.0.1';
 /** Where services listen. */
 export const SERVER = '10.50.0.10';
 /** Every address of this network answers, and those of the other one are silent. */
 export const PRESENT = '10.50.0.0/25';
 export const ABSENT = '10.50.9.0/25';
+
+/** Behind each router. */
+const HOME = '192.168.1';
 
 export type Variables = { readonly [name: string]: string };
 
@@ -34,7 +38,15 @@ export type Site = {
   readonly servers: Host;
   /** Another one each time. */
   readonly host: (where: 'inside' | 'outside') => Host;
+  /** Another host, which has so many more behind it. All that they send leaves with its address (NAT). Needs nft. */
+  readonly router: (where: 'inside' | 'outside', hosts: number) => Router;
   readonly remove: () => void;
+};
+
+export type Router = Host & {
+  readonly hosts: readonly Host[];
+  /** Passes what comes to a port of its own on to a port of the server, in its own name. */
+  readonly forward: (port: number, to: number) => void;
 };
 
 const open = new Set<Site>();
@@ -46,6 +58,33 @@ process.prependListener('exit', () => {
 const configure = (namespace: string, ...commands: readonly string[]): void =>
   void runWith(commands.join('\n'), 'ip', '-n', namespace, '-batch', '-');
 
+/** Segments stay as large as a wire would have them. */
+const AS_WIRE = 'gso_max_segs 1 up';
+
+const connect = (namespace: string, address: string, gateway: string, ttl = 64): void =>
+  configure(
+    namespace,
+    ...['link set lo up', `link set wire ${AS_WIRE}`, `addr add ${address}/32 dev wire`],
+    `route add default via ${gateway} dev wire onlink hoplimit ${ttl}`,
+  );
+
+const translate = (namespace: string): Router['forward'] => {
+  const nft = (...lines: readonly string[]): void =>
+    void runWith(lines.join('\n'), 'ip', 'netns', 'exec', namespace, 'nft', '-f', '-');
+  const settings = 'cd /proc/sys/net/ipv4; echo 1 > ip_forward; echo 0 | tee conf/*/send_redirects';
+  run('ip', 'netns', 'exec', namespace, 'sh', '-ec', settings);
+  nft(
+    'add table ip lab',
+    'add chain ip lab coming { type nat hook prerouting priority dstnat; }',
+    'add chain ip lab going { type nat hook postrouting priority srcnat; }',
+    'add rule ip lab going oifname wire masquerade',
+  );
+  return (port, to) => nft(`add rule ip lab coming tcp dport ${port} dnat to ${SERVER}:${to}`);
+};
+
+/** Against a client that waits for ever: the slowest one takes a minute. */
+const PROGRAM_S_MAX = 300;
+
 /** Programs read no settings of whoever runs the lab. */
 const hostIn = (namespace: string, address: string, folder: string): Host => {
   const start: Host['start'] = (words, variables = {}) =>
@@ -53,7 +92,8 @@ const hostIn = (namespace: string, address: string, folder: string): Host => {
       cwd: folder,
       env: { PATH: process.env.PATH, HOME: folder, ...variables },
     });
-  const finish: Host['run'] = (words, variables) => start(words, variables).done;
+  const finish: Host['run'] = (words, variables) =>
+    start(['timeout', '--verbose', `${PROGRAM_S_MAX}`, ...words], variables).done;
   const succeed: Host['succeed'] = async (words, variables) => {
     const { code, stdout, stderr } = await finish(words, variables);
     if (code !== 0) throw new Error(`${words.join(' ')} ended with ${code}: ${stdout}${stderr}`);
@@ -78,8 +118,6 @@ export const newSite = (rng: Random): Site => {
     run('ip', 'netns', 'add', namespace);
     namespaces.push(namespace);
   };
-  // Segments stay as large as a wire would have them.
-  const asWire = 'gso_max_segs 1 up';
   const host: Site['host'] = (where) => {
     const number = namespaces.length;
     const [own, port] = [`${name}-${number}`, `port${number}`];
@@ -89,14 +127,28 @@ export const newSite = (rng: Random): Site => {
     configure(
       name,
       `link add name ${port} type veth peer name wire netns ${own}`,
-      `link set ${port} master ${BRIDGE} ${asWire}`,
+      `link set ${port} master ${BRIDGE} ${AS_WIRE}`,
     );
-    configure(
-      own,
-      ...['link set lo up', `link set wire ${asWire}`, `addr add ${address}/32 dev wire`],
-      `route add default via ${GATEWAY} dev wire onlink`,
-    );
+    connect(own, address, GATEWAY);
     return hostIn(own, address, folder.path);
+  };
+  const router: Site['router'] = (where, count) => {
+    const own = `${name}-${namespaces.length}`;
+    const front = host(where);
+    configure(own, `addr add ${HOME}.1/32 dev lo`);
+    const hosts = Array.from({ length: count }, (_, k) => {
+      const [behind, address] = [`${own}-${k}`, `${HOME}.${10 + k}`];
+      add(behind);
+      configure(
+        own,
+        `link add name port${k} type veth peer name wire netns ${behind}`,
+        ...[`link set port${k} ${AS_WIRE}`, `route add ${address} dev port${k}`],
+      );
+      // Packets of Windows begin with more hops than those of the other systems.
+      connect(behind, address, `${HOME}.1`, rng.pick([64, 128]));
+      return hostIn(behind, address, folder.path);
+    });
+    return { ...front, hosts, forward: translate(own) };
   };
   const remove = (): void => {
     if (!open.delete(site)) return;
@@ -108,14 +160,15 @@ export const newSite = (rng: Random): Site => {
     folder: folder.path,
     servers: hostIn(name, SERVER, folder.path),
     host,
+    router,
     remove,
   };
   open.add(site);
   add(name);
   configure(
     name,
-    ...['link set lo up', `link add name ${BRIDGE} address 02:00:00:00:00:01 type bridge`],
-    `link set ${BRIDGE} ${asWire}`,
+    ...['link set lo up', `link add name ${BRIDGE} address ${BRIDGE_MAC} type bridge`],
+    `link set ${BRIDGE} ${AS_WIRE}`,
     ...[GATEWAY, SERVER].map((address) => `addr add ${address}/32 dev ${BRIDGE}`),
     ...[`route add local ${PRESENT} dev lo`, `route add default dev ${BRIDGE}`],
   );

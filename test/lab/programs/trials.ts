@@ -6,12 +6,20 @@ import { programOf } from '#test/kit/machine/programs.ts';
 import { type Split, seedOf } from '../scenarios.ts';
 import { ATTACK_TRIALS } from './attacks.ts';
 import { CHORE_TRIALS } from './chores.ts';
+import { FORGED_TRIALS } from './forged.ts';
 import { LOGIN_TRIALS } from './logins.ts';
 import { RECORDER_PROGRAMS, record } from './recorder.ts';
+import { SHARED_TRIALS } from './shared-addresses.ts';
 import { newSite } from './site.ts';
 import type { Trial } from './trial.ts';
 
-export const TRIALS: readonly Trial[] = [...LOGIN_TRIALS, ...ATTACK_TRIALS, ...CHORE_TRIALS];
+export const TRIALS: readonly Trial[] = [
+  ...LOGIN_TRIALS,
+  ...ATTACK_TRIALS,
+  ...FORGED_TRIALS,
+  ...SHARED_TRIALS,
+  ...CHORE_TRIALS,
+];
 
 /** The programs that a trial needs and this machine lacks. */
 export const missingFor = ({ programs }: Trial): readonly string[] =>
