@@ -147,9 +147,11 @@ const intruded: { readonly [name: string]: WindowStatistic } = {
 
 const PROBES_MIN = 7;
 
-/** 1 for whom many requests are no flood yet: a private address, and whoever is known by exploits. */
-const mayAskMore: WindowStatistic = (view, row) =>
-  isInside(view, row) === 1 || intruded.exploitSigns!(view, row) >= PROBES_MIN ? 1 : 0;
+/** 1 for whom many requests are no flood yet: a private address, one that machines share, and whoever is known by exploits. */
+const mayAskMore: WindowStatistic = (view, row) => {
+  const isOfMany = isInside(view, row) === 1 || get.clientKinds(view, row) > 1;
+  return isOfMany || intruded.exploitSigns!(view, row) >= PROBES_MIN ? 1 : 0;
+};
 
 /** Packets that are no accident: a few of them say as much. */
 const CRAFTED: ReadonlySet<string> = new Set(['oddFlags', 'fatalPackets']);

@@ -120,3 +120,28 @@ test('a rush that one machine is dropped for costs an address of several a rate 
 test('nobody is dropped for a second of such a rush', async () => {
   expect(await answersTo(sale('', [64], 1))).not.toContain('dos: drop');
 });
+
+/** For twenty seconds one public address fetches pictures, ten in each connection. Its machines are of so many systems. */
+const pictures = (perSecond: number, systems: 1 | 2) => (scene: Scene) => {
+  const [client, server] = [scene.outside(), scene.inside(9)];
+  for (let i = 0; i < 2 * perSecond; i += 1) {
+    const first = scene.packets.length;
+    const atUs = scene.beganUs + (i * 10e6) / perSecond;
+    const line = talk(scene, { client, server, port: 80, atUs, tripUs: 4_000 });
+    line.open();
+    for (let k = 0; k < 10; k += 1) {
+      line.say('client', 300, `GET /${scene.rng.between(1, 500)}.png HTTP/1.1\r\n`);
+      line.say('server', 1_000, 'HTTP/1.1 200 OK\r\nContent-Type: image/png\r\n');
+    }
+    line.close('client');
+    const ttl = i % systems === 0 ? 55 : 119;
+    const own = scene.packets.splice(first);
+    scene.packets.push(...own.map((one) => (one.from === client ? { ...one, ttl } : one)));
+  }
+};
+
+test('an office behind one public address may ask for as much as a proxy, and no more', async () => {
+  expect(await answersTo(pictures(120, 2))).toEqual([]);
+  expect((await answersTo(pictures(120, 1))).join()).toMatch(/^dos/);
+  expect(await answersTo(pictures(450, 2))).toEqual(['dos: rate_limit']);
+});
