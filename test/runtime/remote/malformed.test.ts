@@ -14,6 +14,9 @@ import type { Book } from './peer.ts';
 const SEED = Number(process.env.FAULT_SEED ?? 1);
 const ROUNDS = 300;
 const HEADER_BYTES = 9;
+/** Well below the deliveries that may wait for one receiver: beyond those a sender is refused, and ours falls. */
+const OPEN_MAX = 500;
+const CUT_EVERY = 20;
 
 const made = temporaryFolder('malformed-');
 afterAll(made.remove);
@@ -78,7 +81,10 @@ test(`damaged messages of another node end its connection with their cause, and 
   // How much is under way when it is damaged depends on the machine.
   for (let k = 0; (k < ROUNDS || !isEnough()) && crashes().length === 0; k++) {
     mend();
-    a.tell('a', { kind: 'write', to: 'b', letters: chance.int(1, 5) } as never);
+    const write = { kind: 'write', to: 'b', letters: chance.int(1, 5) };
+    // Damage that still makes sense, such as another number, goes unnoticed: then only a new connection moves the line on.
+    if (decided - confirmed.size < OPEN_MAX) a.tell('a', write as never);
+    else if (k % CUT_EVERY === 0) await network.cut('a', 'b');
     await turns(chance.int(2, 12));
   }
   isDamaging = false;
