@@ -22,15 +22,20 @@ export const exchange = (scene: Scene, ends: Ends, up: number, down: number): vo
 
 /** As captures show it where the network card cuts the segments. */
 const LARGE_BYTES = 60_000;
+const ACKNOWLEDGED_EVERY = 8;
 
-/** Megabytes one way, in few packets. */
-export const pour = (scene: Scene, line: Talk, ends: Ends, megabytes: number, lastsS: number) => {
+/** Megabytes one way, in few packets. Without acknowledgements, a sensor would take them for half of a conversation. */
+const pour = (scene: Scene, line: Talk, ends: Ends, megabytes: number, lastsS: number) => {
   const { client: from, server: to, port: toPort, clientPort: fromPort = 0 } = ends;
   const count = Math.ceil((megabytes * 1e6) / LARGE_BYTES);
   const ends4 = { from, to, fromPort, toPort, protocol: TCP, flags: TCP_FLAG.ack };
+  const back = { ...ends4, from: to, to: from, fromPort: toPort, toPort: fromPort, window: 500 };
   for (let i = 0; i < count; i += 1) {
     const timeUs = Math.round(line.nowUs());
     scene.packets.push({ ...ends4, timeUs, payload: LARGE_BYTES, sequence: i, window: 500 });
+    if (i % ACKNOWLEDGED_EVERY === 0) {
+      scene.packets.push({ ...back, timeUs: timeUs + 1, acknowledgement: i + 1 });
+    }
     line.wait((lastsS * 1e6) / count);
   }
 };
