@@ -301,10 +301,15 @@ type Flows = {
 };
 
 /** What needs no answer, or is no conversation. */
-const judgeFlow = (habits: Habits, view: DataView, row: number): Accusation[] => {
+const judgeFlow = (
+  habits: Habits,
+  view: DataView,
+  row: number,
+  vectors: Float32Array,
+): Accusation[] => {
   const { home, hosts } = habits;
   heedDeadEnd(habits.deadEnds, home, hosts.sizeMax, view, row);
-  const networks = seek(habits.strangers, home, hosts, view, row);
+  const networks = seek(habits.strangers, home, hosts, view, row, vectors);
   const peers = swarm(habits.swarms, home, hosts.sizeMax, view, row);
   const told = hearPings(habits.pings, view, row);
   const of = (threat: Threat, reasons: Reasons, about: Accusation['about']): Accusation[] => [
@@ -321,7 +326,7 @@ export const judgeHabits = (config: MathConfig, habits: Habits, batch: Flows): A
   const columns = recordsOf(batch.columns);
   const accusations: Accusation[] = [];
   for (let row = 0; row < batch.flows; row += 1) {
-    accusations.push(...judgeFlow(habits, columns, row));
+    accusations.push(...judgeFlow(habits, columns, row, vectors));
     const contact = contactOf(columns, row, vectors);
     if (contact === undefined || isCounted(config, habits, contact)) continue;
     habits.newestS = Math.max(habits.newestS, contact.endedS);

@@ -6,6 +6,7 @@
 import { renew } from '#proto/bounded-map.ts';
 import { hex } from '#proto/bytes.ts';
 import { FLOW } from '#proto/flow-batch.ts';
+import { isAttempt } from './attempts.ts';
 import { goesOut, type Home, networkOf } from './home.ts';
 import type { Hosts } from './hosts.ts';
 
@@ -29,12 +30,14 @@ export const seek = (
   hosts: Hosts,
   view: DataView,
   row: number,
+  vectors: Float32Array,
 ): number | undefined => {
   const protocol = get.protocol(view, row);
   if (protocol !== TCP && protocol !== UDP) return undefined;
   const ports = protocol === TCP ? PORTS : DATAGRAM_PORTS;
   if (!ports.has(get.destinationPort(view, row))) return undefined;
   if (get.forwardPackets(view, row) !== get.packets(view, row)) return undefined;
+  if (protocol === TCP && !isAttempt(view, row, vectors)) return undefined;
   if (!goesOut(home, view, row)) return undefined;
   const to = address.destination(view, row);
   const source = hex(address.source(view, row));

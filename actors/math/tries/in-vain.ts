@@ -4,6 +4,7 @@
  */
 import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 import { pairDigitsAt } from '#proto/known-addresses.ts';
+import { isAttempt } from '../habits/attempts.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 
 /** What one host has asked of another within an hour. */
@@ -26,10 +27,15 @@ const UNUSABLE =
 const { get, size, offset } = FLOW;
 
 /** The number of ports that the host has tried in vain at this other one within an hour, where they are many. */
-export const tryPort = ({ pairs }: InVain, view: DataView, row: number): number | undefined => {
+export const tryPort = (
+  { pairs }: InVain,
+  view: DataView,
+  row: number,
+  vectors: Float32Array,
+): number | undefined => {
   const port = get.destinationPort(view, row);
   if (get.protocol(view, row) !== TCP || port > PORT_MAX || port === 0) return undefined;
-  if ((get.marks(view, row) & UNUSABLE) !== 0) return undefined;
+  if ((get.marks(view, row) & UNUSABLE) !== 0 || !isAttempt(view, row, vectors)) return undefined;
   const isServed = flowHandshake(view, row) === 'complete';
   const key = pairDigitsAt(view, row * size + offset.source);
   // Most hosts ask for nothing in vain.

@@ -121,7 +121,7 @@ const judgeFlows = (tries: Tries, home: Home, batch: Batch): Accusation[] => {
   const accusations: Accusation[] = [];
   for (let subject = 0; subject < batch.flows; subject += 1) {
     if (FLOW.get.protocol(columns, subject) !== TCP) continue;
-    const ports = tryPort(tries.inVain, columns, subject);
+    const ports = tryPort(tries.inVain, columns, subject, vectors);
     if (ports !== undefined) {
       const reasons = reason('portsInVain', ports, PORTS_IN_VAIN);
       accusations.push({ subject, ...accused('port_scan', 'both', reasons) });

@@ -5,7 +5,16 @@ import { newHome } from '#actors/math/habits/home.ts';
 import { judgeTries, newTries } from '#actors/math/tries/tries.ts';
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
-import { FLOW, HANDSHAKES, recordsOf, WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
+import {
+  F,
+  FEATURE_COUNT,
+  FLOW,
+  floatsOf,
+  HANDSHAKES,
+  recordsOf,
+  WINDOW,
+  WINDOW_SIDES,
+} from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
 import { BEGAN_S, batchOf, type Flow } from './contacts.ts';
 
@@ -120,6 +129,32 @@ test('a scan that waits a minute between two ports is found within the hour', ()
     ),
   ).toEqual([]);
   expect(judge(slow)).toEqual([]);
+});
+
+test.each([
+  ['a FIN that nobody answers', true, { forward: 1, back: 0 }],
+  ['an ACK that is reset', true, { forward: 1, back: 1, resets: 1 }],
+  ['a reset', false, { forward: 1, back: 0, resets: 1 }],
+  ['a SYN-ACK of the other side', false, { forward: 0, back: 1, syns: 1 }],
+  ['a SYN-ACK of the other side that is reset', false, { forward: 1, back: 1, syns: 1, resets: 1 }],
+  ['an old connection that is kept alive', false, { forward: 1, back: 1 }],
+  ['an old connection that has something to say', false, { forward: 3, back: 0, bytes: 900 }],
+])('without a SYN of its own, %s at each port is a patient scan: %s', (_, isScan, seen) => {
+  const { forward, back, syns = 0, resets = 0, bytes = 0 } = seen as { [count: string]: number };
+  const batch = batchOf(
+    PORTS.map((port, i) => ({ atS: 60 * i, from: STRANGER, to: SERVER, port })),
+  );
+  const [view, vectors] = [recordsOf(batch.columns), floatsOf(batch.vectors)];
+  for (let row = 0; row < batch.flows; row += 1) {
+    FLOW.set.handshake(view, row, HANDSHAKES.indexOf('none'));
+    FLOW.set.packets(view, row, forward! + back!);
+    FLOW.set.forwardPackets(view, row, forward!);
+    FLOW.set.payloadBytes(view, row, bytes);
+    vectors[row * FEATURE_COUNT + F.syn_flag_cnt] = syns;
+    vectors[row * FEATURE_COUNT + F.rst_flag_cnt] = resets;
+  }
+  const whole = { ...batch, windows: 0, aggregates: windowsOf([]) };
+  expect(judgeTries(settings, newTries(settings), newHome(), whole).length > 0).toBe(isScan);
 });
 
 test('who looks at one host after the other is found, though all of them answer', () => {
