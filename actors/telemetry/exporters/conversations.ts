@@ -2,9 +2,11 @@
  * Flows wait here until both of their directions have been told, and leave in the order of their last packets: routers tell
  * one that was closed at once, and one that fell silent only after their timeout. Bounded by time and by number.
  */
+import { randomInt } from 'node:crypto';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import type { Exporter, Sight } from './domain.ts';
 import type { FlowRecord } from './record.ts';
+import { NONE, slotIndex } from './slot-index.ts';
 import { W, type WaitingFlows, waitingFlows } from './waiting-flows.ts';
 
 export type Conversations = {
@@ -37,15 +39,18 @@ const isFromLower = ({ addresses, sourcePort, destinationPort }: FlowRecord): bo
   return sourcePort <= destinationPort;
 };
 
+/** Attackers choose addresses and ports, and must not know which of them have the same hash. No result depends on it. */
+const SEED = randomInt(2 ** 30);
+
 const hashOfEnd = (addresses: Uint8Array, from: number, port: number): number => {
-  let hash = port;
+  let hash = Math.imul(SEED ^ port, 0x85ebca6b);
   for (let i = from; i < from + 16; i += 1) hash = Math.imul(hash ^ addresses[i]!, 0x01000193);
   return hash ^ (hash >>> 15);
 };
 
 const hashOf = ({ addresses, sourcePort, destinationPort, protocol }: FlowRecord): number => {
   const ends = hashOfEnd(addresses, 0, sourcePort) + hashOfEnd(addresses, 16, destinationPort);
-  return Math.imul(ends ^ protocol, 0x9e3779b1) >>> 2;
+  return Math.imul(ends ^ protocol, 0x9e3779b1);
 };
 
 /** Whether both are of one conversation. Single packets are put together by their direction. */
@@ -61,43 +66,25 @@ const isSame = (one: FlowRecord, other: FlowRecord): boolean => {
   return true;
 };
 
-/** Instead of a slot. */
-const NONE = 0xffff_ffff;
-
 /** Those that wait for their other direction; of one conversation the newest. */
 const newLonely = (flows: WaitingFlows, waitingMax: number) => {
-  const heads = new Uint32Array(2 ** Math.ceil(Math.log2(waitingMax))).fill(NONE);
-  const bucketOf = (hash: number): number => hash & (heads.length - 1);
+  const index = slotIndex<Arrival>(
+    waitingMax,
+    (slot, { record, exporter }) =>
+      flows.exporter(slot).name === exporter.name && isSame(flows.record(slot), record),
+  );
   return {
     /** The slot of the other record of its conversation that this exporter has told, or NONE. */
-    find: ({ record, exporter, hash }: Arrival): number => {
-      let slot = heads[bucketOf(hash)]!;
-      while (slot !== NONE) {
-        const isNear = flows.get(slot, W.hash) === hash;
-        const isOwn = isNear && flows.exporter(slot).name === exporter.name;
-        if (isOwn && isSame(flows.record(slot), record)) break;
-        slot = flows.get(slot, W.next);
-      }
-      return slot;
-    },
-    add: (slot: number): void => {
-      const bucket = bucketOf(flows.get(slot, W.hash));
-      flows.set(slot, W.next, heads[bucket]!);
+    find: (arrival: Arrival): number => index.find(arrival.hash, arrival),
+    add: (slot: number, hash: number): void => {
+      flows.set(slot, W.hash, hash);
       flows.set(slot, W.isAlone, 1);
-      heads[bucket] = slot;
+      index.add(hash, slot);
     },
     remove: (slot: number): void => {
       if (flows.get(slot, W.isAlone) === 0) return;
       flows.set(slot, W.isAlone, 0);
-      const bucket = bucketOf(flows.get(slot, W.hash));
-      const next = flows.get(slot, W.next);
-      let before = heads[bucket]!;
-      if (before === slot) {
-        heads[bucket] = next;
-        return;
-      }
-      while (flows.get(before, W.next) !== slot) before = flows.get(before, W.next);
-      flows.set(before, W.next, next);
+      index.remove(flows.get(slot, W.hash), slot);
     },
   };
 };
@@ -217,11 +204,10 @@ export const conversations = (waitS: number, waitingMax: number): Conversations 
     if (waiting >= waitingMax) return 'full';
     waiting += 1;
     const slot = flows.add(record, exporter);
-    flows.set(slot, W.hash, arrival.hash);
     flows.set(slot, W.isAlone, 0);
     if (record.backward === undefined) {
       if (other !== NONE) lonely.remove(other);
-      lonely.add(slot);
+      lonely.add(slot, arrival.hash);
     }
     queue(slot, arrival.second);
     return 'taken';

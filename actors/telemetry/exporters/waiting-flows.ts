@@ -23,9 +23,7 @@ export const W = {
   second: 14,
   /** The same for both directions. */
   hash: 15,
-  /** The next slot of those that are found by the same hash. */
-  next: 16,
-  isAlone: 17,
+  isAlone: 16,
 } as const;
 const PORTS = 18;
 /** Protocol, ICMP type and code, and MARK, a byte each. */
@@ -86,7 +84,8 @@ type Newest = {
 };
 
 const newNewest = (): Newest => {
-  const forward: Way = { packets: 0, bytes: 0, flags: undefined };
+  // V8 lays out all objects of this shape alike. If it learns only later that these are doubles, it converts each new one.
+  const forward: Way = { packets: Number.NaN, bytes: Number.NaN, flags: undefined };
   return {
     forward,
     backward: { ...forward },
