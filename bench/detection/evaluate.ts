@@ -21,9 +21,11 @@ const main = async (): Promise<void> => {
       output: { type: 'string', short: 'o' },
       dates: { type: 'string' },
       model: { type: 'string' },
+      help: { type: 'boolean', short: 'h' },
     },
     allowPositionals: true,
   });
+  if (values.help === true) return console.log(USAGE);
   const [folder] = positionals;
   const isJson = values.output === 'json';
   const dates = DATE_ORDERS.find((order) => order === values.dates);

@@ -86,9 +86,11 @@ const main = async (): Promise<void> => {
       split: { type: 'string', default: 'development' },
       variants: { type: 'string', default: '3' },
       only: { type: 'string', default: '' },
+      help: { type: 'boolean', short: 'h' },
     },
     allowPositionals: true,
   });
+  if (values.help === true) return console.log(USAGE);
   const { programs, split, only } = values;
   const count = Number(values.variants);
   const isNumber = Number.isInteger(count) && count >= 1 && count <= VARIANTS_MAX;
