@@ -59,6 +59,8 @@ export type State = {
   /** Of windows.dropped and windows.late, what has been reported. */
   dropped: number;
   late: number;
+  /** Whether the log has said that only one direction is heard. */
+  isOneWay: boolean;
 };
 
 const NOTHING: FlowBatch = { count: 0, vectors: new Float32Array(0), columns: new Uint8Array(0) };
@@ -149,6 +151,17 @@ const isCurrent = (state: State, message: Batch, fx: Fx): boolean => {
   return true;
 };
 
+const ONE_WAY =
+  'only one direction of the traffic with other networks is heard, so less is found and more is reported falsely: ' +
+  'have the mirror port or tap copy both';
+
+const tellDirections = (state: State, fx: Fx): void => {
+  const { isOneWay } = state.windows.border;
+  fx.gauge('one_way', Number(isOneWay));
+  if (isOneWay && !state.isOneWay) fx.log('warn', ONE_WAY);
+  state.isOneWay = isOneWay;
+};
+
 const passed = (state: State, message: Batch, fx: Fx): void => {
   const { epoch, seq } = message;
   fx.tell(telemetry, { kind: 'passed', epoch, seq, lastSeq: state.seq });
@@ -183,6 +196,7 @@ const onPackets = (state: State, message: Packets, fx: Fx): void => {
   if (message.count > 0) fx.emit('packets', message.count);
   if (begun > 0) fx.emit('flows_begun', begun);
   fx.gauge('flows_open', state.meter.open());
+  tellDirections(state, fx);
 };
 
 const onRows = (state: State, message: Rows, fx: Fx): void => {
@@ -215,6 +229,7 @@ export const core: Core<FeaturesConfig, State, Self> = {
     seq: 0,
     dropped: 0,
     late: 0,
+    isOneWay: false,
   }),
   start: (_state, fx) => fx.signal({ kind: 'ready' }),
   step: (state, message, fx) => {

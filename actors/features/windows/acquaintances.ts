@@ -28,7 +28,7 @@ export const RETRY_WEIGHT = 1 / 64;
 const V4_MAPPED = 0xffff;
 
 /** Both addresses are private, or of the same 65,536 (IPv6: of the same site). */
-const isOneHouse = (view: DataView, a: number, b: number): boolean => {
+export const isOneHouse = (view: DataView, a: number, b: number): boolean => {
   if (isPrivateAt(view, a) && isPrivateAt(view, b)) return true;
   if (view.getUint32(a) !== view.getUint32(b) || view.getUint16(a + 4) !== view.getUint16(b + 4)) {
     return false;

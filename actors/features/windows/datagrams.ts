@@ -12,6 +12,7 @@ import {
 } from './acquaintances.ts';
 import { E } from './conversation.ts';
 import { hasCalled, isServed } from './failures.ts';
+import { silenceWeight } from './one-way.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
@@ -24,7 +25,7 @@ const weightOf = (windows: Windows, view: DataView, turn: Turn): number => {
   if (isServed(windows, turn, destinationHash, destinationPort)) return RETRY_WEIGHT;
   if (hasCalled(windows, destinationHash, sourceHash)) return CALLED_WEIGHT;
   const known = areAcquainted(windows.acquaintances, sourceHash, destinationHash, second);
-  return known ? ACQUAINTED_WEIGHT : 1;
+  return known ? ACQUAINTED_WEIGHT : silenceWeight(windows.border, windows.segment, view);
 };
 
 /** What the datagram in hand adds to those without an answer, at both of its ends. */

@@ -3,6 +3,7 @@ import { isPrivateAt } from '#proto/private-networks.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';
 import { type Host, markFailure, unmarkFailure } from './host.ts';
 import { isCalledByName } from './named-places.ts';
+import { isHalfOfOrdinary, isUnheard } from './one-way.ts';
 import { hashOfPort } from './segment.ts';
 import { mix, pair } from './sketch.ts';
 import { isWeb, type Turn } from './turn.ts';
@@ -187,6 +188,10 @@ export const noteLongService = ({ services, segment }: Windows, turn: Turn): voi
   acquaint(services, ends, mix(isOfClient ? destinationPort : sourcePort), second);
 };
 
+/** Where no answer can be heard, a client that goes on has had one. */
+const goesOnUnheard = ({ border, segment }: Windows, view: DataView, turn: Turn): boolean =>
+  turn.engaged && isUnheard(border, segment, view);
+
 /**
  * An attempt counts as failed until it is answered for good. Where the same has worked within the hour, it is an outage:
  * whoever looks after many hosts goes on asking all of them when a switch fails. It is one, too, while the way to the Internet
@@ -206,12 +211,13 @@ export const countFailure = (
   if (turn.attempt || turn.refused) {
     if (isCut || isServed(windows, turn, peerHash, port)) return;
     if (isCalledByName(windows, view, turn)) return;
+    if (isHalfOfOrdinary(windows.border, windows.segment, view)) return;
     if ((peerHash >>> 0) % OF_USE_KEPT !== 0) {
       if (protocol === TCP && isOfUse(windows, host.hash, port)) return;
       if (isAmongSharers(windows, view, turn, host.hash, port)) return;
     }
     markFailure(host, peerHash, hashOfPort(protocol, port), protocol === TCP, second);
-  } else if (isSuccess(turn, protocol)) {
+  } else if (isSuccess(turn, protocol) || goesOnUnheard(windows, view, turn)) {
     unmarkFailure(host, peerHash, hashOfPort(protocol, port), protocol === TCP);
   }
 };

@@ -30,6 +30,7 @@ import { heedCallout, heedIntrusion } from './intrusions.ts';
 import { noteArrival, openPool } from './leases.ts';
 import { countLogins } from './logins.ts';
 import { noteNames } from './named-places.ts';
+import { silenceWeight, watchBorder } from './one-way.ts';
 import { expectReport, isExpected } from './reports.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
@@ -85,13 +86,14 @@ const countVolume = (host: Host, p: Segment, isQuestion: boolean): void => {
   weigh(host.numbers, host.at, LENGTH_CLASSES, Math.min(HISTOGRAM_BINS - 1, ipBytes >>> 6));
 };
 
-const countUnasked = (windows: Windows, host: Host, turn: Turn): void => {
+const countUnasked = (windows: Windows, host: Host, view: DataView, turn: Turn): void => {
   const { protocol, ipBytes } = windows.segment;
   if (protocol === UDP && turn.unanswered) {
     plus(host, C.unansweredUdp, turn.unheard);
     if (isReflection(windows)) {
-      plus(host, C.reflectedPackets);
-      plus(host, C.reflectedBytes, ipBytes);
+      const weight = silenceWeight(windows.border, windows.segment, view);
+      plus(host, C.reflectedPackets, weight);
+      plus(host, C.reflectedBytes, weight * ipBytes);
     }
   } else if (isIcmp(protocol)) plus(host, C.icmpPackets);
   else if (turn.stray || turn.unanswered) plus(host, C.strays);
@@ -194,14 +196,14 @@ const countParties = (
     if (ahead) {
       expectReport(beginner, turn);
       countPeer(windows, beginner, view, responderAt, peerHash);
-      if (!group) countUnasked(windows, beginner, turn);
+      if (!group) countUnasked(windows, beginner, view, turn);
     }
   }
   if (target === undefined) return;
   if (hasNews) countTurn(windows, target, turn, port);
   if (ahead) {
     countPeer(windows, target, view, p.sourceAt, p.sourceHash);
-    countUnasked(windows, target, turn);
+    countUnasked(windows, target, view, turn);
   }
 };
 
@@ -329,6 +331,7 @@ const converse = (
   const p = windows.segment;
   const turn = follow(windows.connections, p);
   noteSharer(windows, view, turn);
+  watchBorder(windows.border, p, turn, view);
   if (p.protocol === UDP) {
     turn.unheard = weighDatagram(windows, view, turn);
     noteFileWish(windows);

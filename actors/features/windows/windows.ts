@@ -29,6 +29,7 @@ import type { Exposed } from './exposed.ts';
 import { type History, remember } from './history.ts';
 import { fade, gainWeight, type Host } from './host.ts';
 import { clearHostTable, find, forget, type HostTable, newHostTable, touch } from './host-table.ts';
+import { type Border, newBorder } from './one-way.ts';
 import { type Entropies, entropiesOf, newEntropies, writeWindow } from './record.ts';
 import { newSegment, type Segment } from './segment.ts';
 import type { WindowSettings } from './settings.ts';
@@ -52,6 +53,7 @@ export type Windows = {
   /** The same of a client and a service that has answered it: the hash of both addresses, and that of the port. */
   readonly services: Acquaintances;
   readonly uplink: Uplink;
+  readonly border: Border;
   readonly exposed: Exposed;
   readonly segment: Segment;
   /** The capture time of what is counted now. */
@@ -89,6 +91,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     acquaintances: newAcquaintances(),
     services: newAcquaintances(),
     uplink: newUplink(),
+    border: newBorder(),
     exposed: new Map(),
     segment: newSegment(),
     moment: { timeUs: 0, second: 0 },
@@ -115,6 +118,7 @@ const forgetAll = (windows: Windows): void => {
   forgetAcquaintances(windows.acquaintances);
   forgetAcquaintances(windows.services);
   Object.assign(windows.uplink, { answeredS: 0 }).waiting.clear();
+  Object.assign(windows.border, newBorder());
   windows.exposed.clear();
   windows.dirty.length = 0;
   windows.second = windows.forgotSecond = 0;

@@ -1,0 +1,60 @@
+/**
+ * Whether the sensor hears only one direction of what crosses the border of its site: a mirror port copies what it receives and
+ * not what it sends, or answers take another line. TCP shows that, since its conversations go on without their other half. No
+ * datagram seems to be answered then.
+ */
+import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';
+import type { Segment } from './segment.ts';
+import { pairOfEquals } from './sketch.ts';
+import type { Turn } from './turn.ts';
+
+export type Border = {
+  /** When a whole handshake was heard across it last, s. */
+  bothS: number;
+  /** Hashes of pairs of hosts of which one half was heard since then, up to PAIRS_MIN. */
+  readonly halves: Set<number>;
+  isOneWay: boolean;
+};
+
+export const newBorder = (): Border => ({ bothS: 0, halves: new Set(), isOneWay: false });
+
+const PAIRS_MIN = 32;
+/** Halves can be forged; but nobody can keep a sensor from hearing the handshakes of others. */
+const SILENT_MIN_S = 60;
+
+const crosses = ({ sourceAt, destinationAt }: Segment, view: DataView): boolean =>
+  !isOneHouse(view, sourceAt, destinationAt);
+
+/** Follows the beginnings of TCP conversations. */
+export const watchBorder = (border: Border, p: Segment, turn: Turn, view: DataView): void => {
+  const isHalf = turn.engaged || (turn.settled && turn.again && !turn.fromInitiator);
+  if (!(isHalf || turn.completed) || !crosses(p, view)) return;
+  const { halves } = border;
+  if (turn.completed) {
+    border.bothS = p.second;
+    // Clearing allocates, and nearly always there is nothing to clear.
+    if (halves.size > 0) halves.clear();
+  } else if (halves.size < PAIRS_MIN) halves.add(pairOfEquals(p.sourceHash, p.destinationHash));
+  border.isOneWay = halves.size >= PAIRS_MIN && p.second - border.bothS >= SILENT_MIN_S;
+};
+
+/** An answer to the packet in hand would not be heard. */
+export const isUnheard = (border: Border, p: Segment, view: DataView): boolean =>
+  border.isOneWay && crosses(p, view);
+
+/** How much it tells that the datagram in hand has no answer or no question. It is not nothing: floods are still to be found. */
+export const silenceWeight = (border: Border, p: Segment, view: DataView): number =>
+  isUnheard(border, p, view) ? ACQUAINTED_WEIGHT : 1;
+
+const UDP = 17;
+/** Names, time and HTTP/3: everybody asks many servers for them. */
+const ASKED_BY_ALL: ReadonlySet<number> = new Set([53, 123, 443]);
+/** Systems give clients their ports from here on. */
+const CLIENT_PORT_FROM = 32_768;
+
+/** The datagram in hand is what ordinary clients ask or are answered, and nobody here can know whether it was in vain. */
+export const isHalfOfOrdinary = (border: Border, p: Segment, view: DataView): boolean => {
+  if (p.protocol !== UDP || !isUnheard(border, p, view) || p.payloadBytes === 0) return false;
+  const isAnswer = p.sourcePort < CLIENT_PORT_FROM && p.destinationPort >= CLIENT_PORT_FROM;
+  return isAnswer || ASKED_BY_ALL.has(p.destinationPort);
+};
