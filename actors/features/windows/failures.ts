@@ -46,6 +46,13 @@ const isWished = ({ services, segment }: Windows): boolean => {
   return areAcquainted(services, pair(sourceHash, destinationHash), ASKED_FOR_FILE, second);
 };
 
+/** The datagram in hand comes from a service that has answered its receiver before: the sensor has lost the question. */
+const isAnswerAgain = ({ services, segment }: Windows): boolean => {
+  const { sourceHash, destinationHash, sourcePort, second, protocol } = segment;
+  if (protocol !== UDP) return false;
+  return areAcquainted(services, pair(destinationHash, sourceHash), mix(sourcePort), second);
+};
+
 const HOPS_MAX = 31;
 const HOP_FIRST_MAX = 3;
 const PROBES_PER_HOP_MAX = 8;
@@ -68,6 +75,7 @@ const isHopProbe = (host: Host, ttl: number): boolean => {
 const isExcused = (windows: Windows, host: Host): boolean =>
   isLease(windows) ||
   isWished(windows) ||
+  isAnswerAgain(windows) ||
   isAnswerToAnother(windows) ||
   isHopProbe(host, windows.segment.ttl);
 
