@@ -164,3 +164,6 @@ const samePrefix = (a: Address, b: Address, bits: number): boolean => {
   if (whole === ADDRESS_BYTES) return true;
   return ((a[whole]! ^ b[whole]!) & maskOf(bits & 7)) === 0;
 };
+
+/** Systems give clients their ports from here on. */
+export const CLIENT_PORT_FROM = 32_768;

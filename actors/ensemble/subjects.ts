@@ -203,12 +203,15 @@ const UNASKED_MIN = 30;
 const hasSoleSender = (view: DataView, row: number): boolean => {
   const { get } = WINDOW;
   if (get.topPeerShare(view, row) < SOLE_SHARE) return false;
-  const unasked = [get.fragments, get.icmpPackets, get.strays, get.unansweredUdp].reduce(
-    (sum, of) => sum + of(view, row),
-    Math.max(0, get.synOnly(view, row) - get.handshakes(view, row)),
-  );
+  const handshakes = get.handshakes(view, row);
+  const unasked =
+    Math.max(0, get.synOnly(view, row) - handshakes) +
+    get.fragments(view, row) +
+    get.icmpPackets(view, row) +
+    get.strays(view, row) +
+    get.unansweredUdp(view, row);
   if (unasked < UNASKED_MIN) return true;
-  return get.handshakes(view, row) === 0 && unasked >= get.packets(view, row) / 2;
+  return handshakes === 0 && unasked >= get.packets(view, row) / 2;
 };
 
 export const windowSubject = (view: DataView, row: number): Subject => {

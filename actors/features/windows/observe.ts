@@ -310,13 +310,12 @@ const isRefusalUnasked = ({ tcpFlags, windowBytes, destinationPort }: Segment, t
  * one host (as datagrams do), and not for one port of many hosts.
  */
 const countRefusalUnasked = (windows: Windows, view: DataView): void => {
-  const { protocol, sourceAt, sourceHash, sourcePort, destinationAt, destinationHash, second } =
+  const { protocol, sourceHash, sourcePort, destinationAt, destinationHash, second } =
     windows.segment;
   const asker = open(windows, 'source', destinationHash, view, destinationAt);
   if (asker === undefined) return;
   plus(asker, C.flows);
-  const place = countDealing(asker, sourceHash, second);
-  if (place >= 0) notePeer(asker, place, view, sourceAt);
+  countSender(asker, windows.segment, view);
   markFailure(asker, sourceHash, hashOfPort(protocol, sourcePort), false, second);
 };
 

@@ -3,6 +3,7 @@
  * not what it sends, or answers take another line. TCP shows that, since its conversations go on without their other half. No
  * datagram seems to be answered then.
  */
+import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';
 import type { Segment } from './segment.ts';
 import { pairOfEquals } from './sketch.ts';
@@ -49,8 +50,6 @@ export const silenceWeight = (border: Border, p: Segment, view: DataView): numbe
 const UDP = 17;
 /** Names, time and HTTP/3: everybody asks many servers for them. */
 const ASKED_BY_ALL: ReadonlySet<number> = new Set([53, 123, 443]);
-/** Systems give clients their ports from here on. */
-const CLIENT_PORT_FROM = 32_768;
 
 /** The datagram in hand is what ordinary clients ask or are answered, and nobody here can know whether it was in vain. */
 export const isHalfOfOrdinary = (border: Border, p: Segment, view: DataView): boolean => {

@@ -9,7 +9,7 @@ import {
   flowCloseReason,
   flowHandshake,
 } from '#proto/flow-batch.ts';
-import type { Address } from '#proto/ip.ts';
+import { type Address, CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { addressAt, digitsAt } from '#proto/known-addresses.ts';
 import { type Asks, asksOf } from './asks.ts';
 import { isAskedByTheClock } from './services.ts';
@@ -99,9 +99,6 @@ const KNOWN_FORM = DOUBT.stockName | DOUBT.mine;
 /** Where only one side was recorded, words tell that there is another: nobody asks for a page without a connection. */
 const isHalfHeard = (clues: number, doubts: number): boolean =>
   (clues & (CLUE.asks | CLUE.tells)) !== 0 || (doubts & DOUBT.stockName) !== 0;
-
-/** Systems give clients their ports from here on. */
-const CLIENT_PORT_FROM = 32_768;
 
 /**
  * Where the recording begins later than the conversation, the server may be the first that is heard. Programs that are known by the form

@@ -48,8 +48,8 @@ const namedDate = (text: string): Dated | undefined => {
 const numericDate = (text: string, order: DateOrder): Dated | undefined => {
   const match = DATE.exec(text);
   if (match === null) return undefined;
-  const [all, first, separator, second, third] = match as unknown as readonly string[];
-  const rest = text.slice(all!.length);
+  const [all, first, separator, second, third] = match;
+  const rest = text.slice(all.length);
   if (first!.length > 2) {
     return { date: { year: Number(first), month: Number(second), day: Number(third) }, rest };
   }

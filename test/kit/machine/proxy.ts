@@ -3,6 +3,8 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
 export type TcpProxy = {
   readonly port: number;
+  /** Bytes that went through, both ways. */
+  carried(): number;
   /** Ends every connection and refuses new ones until `heal`. */
   cut(): void;
   heal(): void;
@@ -12,6 +14,7 @@ export type TcpProxy = {
 export const openProxy = async (to: number): Promise<TcpProxy> => {
   const sockets = new Set<Socket>();
   let open = true;
+  let bytes = 0;
   const server = createServer((inbound) => {
     if (!open) return void inbound.destroy();
     const outbound = connect(to, '127.0.0.1');
@@ -19,6 +22,9 @@ export const openProxy = async (to: number): Promise<TcpProxy> => {
       sockets.add(socket);
       socket.on('close', () => sockets.delete(socket));
       socket.on('error', () => socket.destroy());
+      socket.on('data', (data: Buffer) => {
+        bytes += data.length;
+      });
     }
     inbound.on('close', () => outbound.destroy());
     outbound.on('close', () => inbound.destroy());
@@ -33,6 +39,7 @@ export const openProxy = async (to: number): Promise<TcpProxy> => {
   };
   return {
     port: (server.address() as AddressInfo).port,
+    carried: () => bytes,
     cut,
     heal: () => {
       open = true;
