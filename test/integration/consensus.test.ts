@@ -150,6 +150,9 @@ test('validators meet over libp2p only: cut between them, commits stop, and go o
   expect(VALIDATORS.map(root)).toEqual([last, last, last, last]);
   for (const proxy of proxies.values()) proxy.heal();
   expect(await settled()).not.toBe(last);
+  // One of them may have dialled all others. Two whom nobody has dialled would not have met.
+  const unused = () => [...proxies.values()].filter((proxy) => proxy.carried() === 0);
+  await expect.poll(() => unused().length).toBeLessThanOrEqual(1);
 });
 
 test('a replica whose thread is terminated goes on from its record, and nothing forks', async () => {
