@@ -182,6 +182,12 @@ export const SCENARIOS: readonly Scenario[] = [
   ...ordinary,
 ];
 
+export const scenarioNamed = (name: string): Scenario => {
+  const scenario = SCENARIOS.find((one) => one.name === name);
+  if (scenario === undefined) throw new Error(`the lab has no scenario ${name}`);
+  return scenario;
+};
+
 /** Other people's traffic beside the attack, so that nothing is found by being alone. */
 const company = (scene: Scene): void => {
   const { beganUs } = scene;

@@ -19,7 +19,7 @@ export type Scene = {
 /** Does something once at `atUs`. */
 export type Habit = (scene: Scene, atUs: number) => void;
 
-const address = (text: string): Address => {
+export const address = (text: string): Address => {
   const bytes = parseIp(text);
   if (bytes === undefined) throw new Error(`${text} is no address`);
   return bytes;

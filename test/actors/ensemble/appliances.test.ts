@@ -1,11 +1,11 @@
 /** Devices that report to their service all day are told from malware by the form of their words, and by nothing less. */
 import { expect, test } from 'vitest';
-import { SCENARIOS } from '#test/lab/scenarios.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
-const OFFICE = SCENARIOS.find(({ name }) => name === 'coffee-break')!;
+const OFFICE = scenarioNamed('coffee-break');
 
 const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
   const { incidents } = await judgeVariant({ ...OFFICE, make }, 'test', 21, false);

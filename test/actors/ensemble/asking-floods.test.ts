@@ -1,12 +1,12 @@
 /** Floods of questions that are answered: what they ask for is dear to the server, and of no use to anybody. */
 import { expect, test } from 'vitest';
 import { lookUp } from '#test/lab/names.ts';
-import { SCENARIOS } from '#test/lab/scenarios.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
-const OFFICE = SCENARIOS.find(({ name }) => name === 'coffee-break')!;
+const OFFICE = scenarioNamed('coffee-break');
 
 const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
   const { incidents } = await judgeVariant({ ...OFFICE, make }, 'test', 21, false);

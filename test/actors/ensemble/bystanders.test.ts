@@ -1,7 +1,7 @@
 /** While a host is flooded, an honest client goes on to use it. Whatever the flood is made of, the client is not taken for its source. */
 import { expect, test } from 'vitest';
 import { formatIp } from '#proto/ip.ts';
-import { SCENARIOS } from '#test/lab/scenarios.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
@@ -17,7 +17,7 @@ test.each([
   ['syn-flood', 21, UPLOAD_BYTES],
   ['udp-flood', 21, UPLOAD_BYTES],
 ])('%s, variant %i, beside a client that sends %i bytes a second', async (name, variant, bytes) => {
-  const flood = SCENARIOS.find((one) => one.name === name)!;
+  const flood = scenarioNamed(name);
   let honest = '';
   const make = (scene: Scene): void => {
     const first = scene.packets.length;

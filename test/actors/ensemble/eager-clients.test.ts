@@ -1,11 +1,11 @@
 /** Clients who never stop, never hang up, mistype or never answer, and a scanner who asks again: who of them is an attacker. */
 import { expect, test } from 'vitest';
-import { SCENARIOS } from '#test/lab/scenarios.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { ask, talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
-const OFFICE = SCENARIOS.find(({ name }) => name === 'coffee-break')!;
+const OFFICE = scenarioNamed('coffee-break');
 
 const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
   const { incidents } = await judgeVariant({ ...OFFICE, make }, 'test', 21, false);

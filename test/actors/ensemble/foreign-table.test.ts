@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import type { Step } from '#actors/telemetry/step.ts';
 import { bytesOf } from '#proto/flow-batch.ts';
 import { foreignTable } from '#test/lab/foreign-table.ts';
-import { make, SCENARIOS } from '#test/lab/scenarios.ts';
+import { make, scenarioNamed } from '#test/lab/scenarios.ts';
 import { isNamed } from '../../../bench/detection/evaluation/flow-votes.ts';
 import { judge } from '../../../bench/detection/evaluation/run.ts';
 
 test('of ordinary flows in a table of the original CICFlowMeter, at most one in 200 is accused', async () => {
-  const office = SCENARIOS.find(({ name }) => name === 'coffee-break')!;
+  const office = scenarioNamed('coffee-break');
   const tables = foreignTable(make(office, 'test', 31).packets);
   const steps = tables.map(
     ({ count, vectors, columns }, k): Step => ({

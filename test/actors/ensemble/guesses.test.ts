@@ -1,12 +1,12 @@
 /** Passwords that are guessed where no single address is in a hurry, or over datagrams, whose sender may be forged. */
 import { expect, test } from 'vitest';
 import { UDP } from '#test/lab/packet.ts';
-import { SCENARIOS } from '#test/lab/scenarios.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
-const OFFICE = SCENARIOS.find(({ name }) => name === 'coffee-break')!;
+const OFFICE = scenarioNamed('coffee-break');
 
 const incidentsOf = async (make: (scene: Scene) => void) =>
   (await judgeVariant({ ...OFFICE, make }, 'test', 21, false)).incidents;

@@ -26,14 +26,13 @@ import {
   setup,
 } from '#test/lab/lookalikes.ts';
 import { traceroute } from '#test/lab/ordinary.ts';
-import { make, SCENARIOS, type Scenario } from '#test/lab/scenarios.ts';
+import { make, SCENARIOS, type Scenario, scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { automation, cutOff, programs } from '#test/lab/services.ts';
 import { missing, outage, ping, reports, restart } from '#test/lab/troubles.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 const isQuick = ({ name }: Scenario): boolean => name !== 'http-flood';
-const named = (name: string): Scenario => SCENARIOS.find((one) => one.name === name)!;
 const scans = SCENARIOS.filter((one) => /^vertical-(fin|null|ack|any|udp)$/.test(one.name));
 const floods = SCENARIOS.filter(
   (one) => /flood$|reflection$|storm$/.test(one.name) && isQuick(one),
@@ -57,26 +56,26 @@ test.each(floods)(
 test.each(['ssh', 'smtp', 'rdp', 'vnc', 'form'])(
   'passwords guessed by %s are found at a port where nobody expects it',
   async (name) => {
-    expect(await afterS(named(`${name}-elsewhere`))).toBeLessThan(60);
+    expect(await afterS(scenarioNamed(`${name}-elsewhere`))).toBeLessThan(60);
   },
 );
 
 test('whoever searches a web server is found, and who misses pictures or asks for an old file is not', async () => {
-  expect(await afterS(named('web-scan'))).toBeLessThan(60);
-  expect(await afterS(named('protocol-scan'))).toBeLessThan(60);
+  expect(await afterS(scenarioNamed('web-scan'))).toBeLessThan(60);
+  expect(await afterS(scenarioNamed('protocol-scan'))).toBeLessThan(60);
   const minutes = (scene: Scene): void => {
     for (let i = 0; i < 20; i += 1) missing(scene, scene.beganUs + i * 30e6);
   };
-  const office = { ...named('coffee-break'), make: minutes };
+  const office = { ...scenarioNamed('coffee-break'), make: minutes };
   expect((await judgeVariant(office, 'test', 21, false)).incidents).toEqual([]);
 });
 
 test('requests that never end are found while they last', async () => {
-  expect(await afterS(named('slow-headers'))).toBeLessThan(30);
+  expect(await afterS(scenarioNamed('slow-headers'))).toBeLessThan(30);
 });
 
 test('hosts that ask for an address are counted, though none of them has one yet', async () => {
-  expect(await afterS(named('dhcp-starvation'))).toBeLessThan(5);
+  expect(await afterS(scenarioNamed('dhcp-starvation'))).toBeLessThan(5);
 });
 
 test.each([
@@ -88,7 +87,7 @@ test.each([
   ['theft', 'data_exfil', 'none'],
 ])('an intruder who takes his time is found, and nobody is dropped: %s', async (...row) => {
   const [name, threat, action] = row;
-  const scenario = named(name);
+  const scenario = scenarioNamed(name);
   const { incidents, rightS } = await judgeVariant(scenario, 'test', 21, false);
   expect(rightS).toBeDefined();
   const own = incidents.filter(({ target }) => (target === '') === (scenario.ofSource === true));
@@ -106,7 +105,7 @@ test.each([
   'a host that obeys somebody else is found by two signs, and nobody is dropped: %s',
   async (name) => {
     for (const variant of [21, 22]) {
-      const { incidents, rightS } = await judgeVariant(named(name), 'test', variant, false);
+      const { incidents, rightS } = await judgeVariant(scenarioNamed(name), 'test', variant, false);
       expect(rightS).toBeDefined();
       expect(incidents.map(({ action }) => action)).not.toContain('drop');
     }
@@ -115,7 +114,7 @@ test.each([
 
 test('a scanner that the operator allows is reported, and nothing is asked of a firewall', async () => {
   const everybody = { protected: ['0.0.0.0/0', '::/0'] };
-  const scanner = named('horizontal-connect');
+  const scanner = scenarioNamed('horizontal-connect');
   const { incidents } = await judgeVariant(scanner, 'test', 21, false, everybody);
   expect(incidents.map(({ threat, action }) => [threat, action])).toEqual([['port_scan', 'none']]);
 });
@@ -153,33 +152,40 @@ test.each([
   const often = (scene: Scene): void => {
     for (let i = 0; i < 8; i += 1) habit(scene, scene.beganUs + i * 90e6);
   };
-  const office = { ...named('coffee-break'), make: often };
+  const office = { ...scenarioNamed('coffee-break'), make: often };
   expect((await judgeVariant(office, 'test', 21, false)).incidents).toEqual([]);
 });
 
 test('a service in its busiest minute, and one that is away, are not under attack', async () => {
   for (const variant of [1, 2, 3, 4, 5, 6]) {
-    const { incidents } = await judgeVariant(named('rush-hour'), 'development', variant, false);
+    const { incidents } = await judgeVariant(
+      scenarioNamed('rush-hour'),
+      'development',
+      variant,
+      false,
+    );
     expect(incidents).toEqual([]);
   }
 });
 
 test('an office with its monitoring, backups and traceroutes accuses nobody', async () => {
-  const office = named('coffee-break');
+  const office = scenarioNamed('coffee-break');
   expect(make(office, 'test', 21).packets.length).toBeGreaterThan(5_000);
   expect((await judgeVariant(office, 'test', 21, false)).incidents).toEqual([]);
 });
 
 test.each(EXPLOITS)('one attempt to break into a web server is reported: %s', async (kind) => {
-  const { incidents, rightS } = await judgeVariant(named(`web-${kind}`), 'test', 21, false);
+  const { incidents, rightS } = await judgeVariant(scenarioNamed(`web-${kind}`), 'test', 21, false);
   expect(rightS).toBeLessThan(5);
   expect(incidents.map(({ threat, action }) => [threat, action])).toEqual([['malware_c2', 'none']]);
 });
 
 test('a host that gives a command line to whom it has called is reported', async () => {
-  expect(await afterS(named('reverse-shell'))).toBeLessThan(5);
+  expect(await afterS(scenarioNamed('reverse-shell'))).toBeLessThan(5);
 });
 
 test('who writes about attacks, or asks a console in SQL, attacks nobody', async () => {
-  expect((await judgeVariant(named('attack-words'), 'test', 21, false)).incidents).toEqual([]);
+  expect((await judgeVariant(scenarioNamed('attack-words'), 'test', 21, false)).incidents).toEqual(
+    [],
+  );
 });

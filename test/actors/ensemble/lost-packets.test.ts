@@ -1,13 +1,13 @@
 /** A mirror port that is too busy loses packets which their receivers get. */
 import { expect, test } from 'vitest';
-import { SCENARIOS } from '#test/lab/scenarios.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 test.each([0.05, 0.25])(
   'a busy server over UDP is no scanner where %f of the packets are lost, its questions among them',
   async (share) => {
-    const rush = SCENARIOS.find(({ name }) => name === 'rush-hour')!;
+    const rush = scenarioNamed('rush-hour');
     const make = (scene: Scene): void => {
       rush.make(scene);
       for (const one of scene.packets.splice(0))

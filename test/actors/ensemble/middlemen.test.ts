@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Address, TCP } from '#test/lab/packet.ts';
-import { SCENARIOS } from '#test/lab/scenarios.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
-const OFFICE = SCENARIOS.find(({ name }) => name === 'coffee-break')!;
+const OFFICE = scenarioNamed('coffee-break');
 const { syn, ack, rst } = TCP_FLAG;
 
 const answersTo = async (make: (scene: Scene) => void): Promise<readonly string[]> => {

@@ -6,7 +6,7 @@ import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { recorder } from '#runtime/recorder.ts';
 import { type Address, captureOf, type LabPacket, UDP } from '#test/lab/packet.ts';
 import { exchange } from '#test/lab/routines.ts';
-import { make, SCENARIOS, type Scenario } from '#test/lab/scenarios.ts';
+import { make, type Scenario, scenarioNamed } from '#test/lab/scenarios.ts';
 import { ephemeral, type Scene } from '#test/lab/scene.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
@@ -38,7 +38,7 @@ const threatsOf = async (scenario: Scenario, variant = 1): Promise<string[]> => 
   return [...new Set(incidents.map(({ threat }) => threat))];
 };
 
-const office = SCENARIOS.find(({ name }) => name === 'coffee-break')!.make;
+const office = scenarioNamed('coffee-break').make;
 
 test.each<[Way, number]>([
   ['in', 1],

@@ -1,18 +1,16 @@
 /** Floods that look like service: what each client sends is no more than a proxy does, or is answered. */
 import { expect, test } from 'vitest';
-import { SCENARIOS, type Scenario } from '#test/lab/scenarios.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { busyProxy, redirection } from '#test/lab/services.ts';
 import { ask, talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
-const named = (name: string): Scenario => SCENARIOS.find((one) => one.name === name)!;
-
 test.each(['home-pages', 'silent-connections'])(
   'a server that is kept busy for nothing is under attack: %s',
   async (name) => {
     for (const variant of [21, 22, 23]) {
-      const { incidents, rightS } = await judgeVariant(named(name), 'test', variant, false);
+      const { incidents, rightS } = await judgeVariant(scenarioNamed(name), 'test', variant, false);
       expect(rightS).toBeLessThan(10);
       expect(incidents.filter(({ threat }) => threat !== 'ddos' && threat !== 'dos')).toEqual([]);
     }
@@ -20,7 +18,7 @@ test.each(['home-pages', 'silent-connections'])(
 );
 
 const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
-  const scenario = { ...named('coffee-break'), make };
+  const scenario = { ...scenarioNamed('coffee-break'), make };
   const { incidents } = await judgeVariant(scenario, 'test', 21, false);
   return incidents.map(({ threat }) => threat);
 };
@@ -45,7 +43,12 @@ test('whoever finds a thousand ports open and says nothing there floods none of 
 
 test('a server that is made to send large answers to somebody else is found', async () => {
   for (const variant of [21, 22, 23]) {
-    const { incidents, rightS } = await judgeVariant(named('reflector'), 'test', variant, false);
+    const { incidents, rightS } = await judgeVariant(
+      scenarioNamed('reflector'),
+      'test',
+      variant,
+      false,
+    );
     expect(rightS).toBeLessThan(10);
     expect(incidents.map(({ action }) => action)).not.toContain('drop');
   }

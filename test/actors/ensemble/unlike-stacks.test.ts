@@ -1,12 +1,12 @@
 /** Floods whose senders complete connections, but do not behave as any system does that people use; and those who do, beside them. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { SCENARIOS } from '#test/lab/scenarios.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
-const OFFICE = SCENARIOS.find(({ name }) => name === 'coffee-break')!;
+const OFFICE = scenarioNamed('coffee-break');
 const { syn, fin } = TCP_FLAG;
 
 const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[]> => {

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { formatIp } from '#proto/ip.ts';
-import { SCENARIOS } from '#test/lab/scenarios.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { answersTo } from '#test/lab/victim.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
@@ -19,7 +19,7 @@ test.each([
   ['ack-flood', 5, 'the answers'],
   ['syn-ack-reflection', 11, 'the answers'],
 ])('%s, variant %i, with %s recorded: its victim is not accused', async (name, variant, heard) => {
-  const flood = SCENARIOS.find((one) => one.name === name)!;
+  const flood = scenarioNamed(name);
   let victim = '';
   const make = (scene: Scene): void => {
     const first = scene.packets.length;

@@ -19,6 +19,10 @@ const AGENT = path.join(ROOT, 'test/kit/machine/packet-agent.ts');
 /** Settings of a network stack, as /proc/sys/net names them. */
 type NetworkSettings = { readonly [name: string]: number };
 
+/** Commands of `ip`, each without its first word, by one process: a scene has some forty of them. */
+export const configure = (namespace: string, ...commands: readonly string[]): void =>
+  void runWith(commands.join('\n'), 'ip', '-n', namespace, '-batch', '-');
+
 /** A namespace with an agent in it that sends and receives packets. */
 export class Namespace {
   readonly name: string;
@@ -48,9 +52,8 @@ export class Namespace {
     return run('ip', 'netns', 'exec', this.name, command, ...args);
   }
 
-  /** Commands of `ip`, each without its first word, by one process: a scene has some forty of them. */
   configure(...commands: readonly string[]): void {
-    runWith(commands.join('\n'), 'ip', '-n', this.name, '-batch', '-');
+    configure(this.name, ...commands);
   }
 
   set(settings: NetworkSettings): void {

@@ -14,7 +14,7 @@ const scan = (name: string, wordsOf: (site: Site) => readonly string[]): Trial =
     await serve(site, openssh);
     const host = site.host(site.rng.pick(['inside', 'outside']));
     const words = [...NMAP, '--max-rate', `${site.rng.between(30, 1_000)}`, ...wordsOf(site)];
-    return async () => void (await host.succeed(words));
+    return () => host.succeed(words);
   },
 });
 
@@ -58,8 +58,7 @@ const requests = (
     const host = site.host(rng.pick(['inside', 'outside']));
     const load = ['-n', `${rng.between(4_000, 8_000)}`, '-c', `${rng.between(4, 100)}`];
     const page = rng.pick(['/', '/index.html', `/?${madeUp(site, 4, 20)}`]);
-    return async () =>
-      void (await host.succeed(['ab', '-q', ...how, ...load, `${scheme}://${SERVER}${page}`]));
+    return () => host.succeed(['ab', '-q', ...how, ...load, `${scheme}://${SERVER}${page}`]);
   },
 });
 
@@ -76,7 +75,7 @@ const questions = (name: string, below: string): Trial => ({
     const lines = Array.from({ length: QUESTIONS }, () => `${madeUp(site, 6, 12)}.${below} A\n`);
     const load = ['-Q', `${rng.between(1_500, 4_000)}`, '-c', `${rng.between(1, 20)}`, '-l', '5'];
     const file = write(site, 'questions', lines.join(''));
-    return async () => void (await host.succeed(['dnsperf', '-s', SERVER, '-d', file, ...load]));
+    return () => host.succeed(['dnsperf', '-s', SERVER, '-d', file, ...load]);
   },
 });
 

@@ -28,8 +28,7 @@ const chore = (
   programs: [...clients, ...services.flatMap(({ programs }) => programs)],
   prepare: async (site) => {
     for (const service of services) await serve(site, service);
-    const act = work(site);
-    return async () => void (await act());
+    return work(site);
   },
 });
 

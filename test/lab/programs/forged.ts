@@ -1,7 +1,8 @@
 /** Floods with forged senders. The lab writes their packets, tcpreplay puts them on the wire, and a real kernel answers. */
 import type { Random } from '#actors/telemetry/synthetic/random.ts';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { type Address, captureOf, ICMP, type LabPacket, TCP, UDP } from '../packet.ts';
+import { captureOf, ICMP, type LabPacket, TCP, UDP } from '../packet.ts';
+import { address } from '../scene.ts';
 import { http, serve, write } from './services.ts';
 import { BRIDGE, BRIDGE_MAC, SERVER } from './site.ts';
 import type { Trial } from './trial.ts';
@@ -9,9 +10,6 @@ import type { Trial } from './trial.ts';
 /** Set aside for tests (RFC 2544). */
 const FORGED = '198.18.0.0/16';
 const LASTS_S = 4;
-
-const addressOf = (...bytes: readonly number[]): Address =>
-  Uint8Array.of(...Array<number>(10).fill(0), 0xff, 0xff, ...bytes);
 
 type Kind = (rng: Random) => Omit<LabPacket, 'timeUs' | 'from' | 'to'>;
 
@@ -45,15 +43,15 @@ export const FORGED_TRIALS: readonly Trial[] = Object.entries(KINDS).map(([name,
     const back = ['via', host.address, 'dev', BRIDGE, 'onlink'];
     await site.servers.succeed(['ip', 'route', 'add', FORGED, ...back]);
     const [perSecond, senders] = [rng.between(500, 5_000), rng.between(30, 60_000)];
-    const to = addressOf(...SERVER.split('.').map(Number));
+    const to = address(SERVER);
     const packets = Array.from({ length: LASTS_S * perSecond }, (_, k) => {
       const sender = rng.between(1, senders);
-      const from = addressOf(198, 18, sender >> 8, sender & 0xff);
+      const from = address(`198.18.${sender >> 8}.${sender & 0xff}`);
       return { ...kind(rng), from, to, timeUs: 1e6 + (k * 1e6) / perSecond };
     });
     const file = write(site, 'flood.pcap', captureOf(packets));
     const frames = ['--fixcsum', `--enet-dmac=${BRIDGE_MAC}`, '--enet-smac=02:00:00:00:00:02'];
     const words = ['tcpreplay-edit', '-q', '--timer=nano', ...frames, '-i', 'wire', file];
-    return async () => void (await host.succeed(words));
+    return () => host.succeed(words);
   },
 }));

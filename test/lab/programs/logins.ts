@@ -21,7 +21,7 @@ type Login = {
 };
 
 /** It trusts any server. The key of the site stands for the right password. */
-export const SSH = ['-F', 'none', '-oStrictHostKeyChecking=no', '-oUserKnownHostsFile=/dev/null'];
+const SSH = ['-F', 'none', '-oStrictHostKeyChecking=no', '-oUserKnownHostsFile=/dev/null'];
 export const BY_KEY = [...SSH, '-oBatchMode=yes', '-i', 'client'];
 
 const ssh: Login['call'] = (password, port, site) => {

@@ -14,7 +14,7 @@ const BUFFER_MIB = 64;
 export const record = async (
   site: Site,
   file: string,
-  work: () => Promise<void>,
+  work: () => Promise<unknown>,
 ): Promise<void> => {
   const dumpcap = site.servers.start([
     ...['dumpcap', '-q', '-P', '-B', `${BUFFER_MIB}`, '-i', BRIDGE, '-w', file],

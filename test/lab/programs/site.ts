@@ -4,6 +4,7 @@
  */
 import { chmodSync } from 'node:fs';
 import type { Random } from '#actors/telemetry/synthetic/random.ts';
+import { configure } from '#test/kit/machine/namespaces.ts';
 import { run, runWith } from '#test/kit/machine/shell.ts';
 import { type Finished, launch, type Running, temporaryFolder } from '#test/kit/node/processes.ts';
 
@@ -54,9 +55,6 @@ const open = new Set<Site>();
 process.prependListener('exit', () => {
   for (const site of open) site.remove();
 });
-
-const configure = (namespace: string, ...commands: readonly string[]): void =>
-  void runWith(commands.join('\n'), 'ip', '-n', namespace, '-batch', '-');
 
 /** Segments stay as large as a wire would have them. */
 const AS_WIRE = 'gso_max_segs 1 up';

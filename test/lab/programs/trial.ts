@@ -9,7 +9,7 @@ export type Trial = {
   /** All that it starts. */
   readonly programs: readonly string[];
   /** Starts its servers. What it resolves to makes the traffic, and rejects where a program has not done what the class says. */
-  readonly prepare: (site: Site) => Promise<() => Promise<void>>;
+  readonly prepare: (site: Site) => Promise<() => Promise<unknown>>;
 };
 
 export type Pace = {
