@@ -29,7 +29,8 @@ const check = async (
 ): Promise<{ code: number; out: string; err: string }> => {
   const folder = mkdtempSync(path.join(tmpdir(), 'cybermesh-check-'));
   const file = path.join(folder, 'deep.yaml');
-  writeFileSync(file, topology);
+  // In ./data there may be the genesis of an `npm start`, whose votes would count.
+  writeFileSync(file, `${topology}node: { dataDir: ${JSON.stringify(folder)} }\n`);
   let [out, err] = ['', ''];
   const streams = {
     out: { write: (text: string) => (out += text) },
