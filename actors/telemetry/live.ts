@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FRAME_BYTES_MAX, openPacketSocket, type PacketSocket } from '#native/packet-socket.ts';
 import { leftOutIn } from './account.ts';
-import { accountOf } from './capture/file-reading.ts';
+import { accountOf, duplicatesIn } from './capture/file-reading.ts';
 import { newFrame } from './capture/framing.ts';
 import { type CaptureReader, captureReader } from './capture/reader.ts';
 import type { LiveConfig, TelemetryConfig } from './config.ts';
@@ -19,7 +19,7 @@ const packets = (batch: { readonly count: number; readonly bytes: Uint8Array }):
   fileEnd: false,
 });
 
-/** Says once a second what the kernel had to drop, and what became of the interface. */
+/** Says once a second what the kernel had to drop, how many copies came, and what became of the interface. */
 const watching = (
   socket: PacketSocket,
   reader: CaptureReader,
@@ -28,6 +28,7 @@ const watching = (
 ) => {
   let askedMs = 0;
   let isSaid = false;
+  let duplicates = 0;
   return (nowMs: number): void => {
     if (nowMs - askedMs < WATCH_MS) return;
     askedMs = nowMs;
@@ -38,6 +39,11 @@ const watching = (
     if (!isSaid && account.read >= USELESS_MIN && account.read === account.leftOut) {
       isSaid = true;
       report.log('warn', `${name}: ${leftOutIn(account)}`);
+    }
+    if (reader.counts.duplicates > duplicates) {
+      if (duplicates === 0) report.log('info', `${name}: ${duplicatesIn(reader.counts)}`);
+      report.emit('packets_duplicate', reader.counts.duplicates - duplicates);
+      duplicates = reader.counts.duplicates;
     }
     const dropped = socket.dropped();
     if (dropped === 0) return;

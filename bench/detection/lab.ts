@@ -2,11 +2,13 @@
  * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
  * is right.
  *
- *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [part of a name ...]
+ *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
+ * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, twice or four-times.
  */
 import { parseArgs } from 'node:util';
+import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';
 import { SCENARIOS, type Scenario, type Split } from '#test/lab/scenarios.ts';
 import { markdown } from '../kit/markdown.ts';
 import { expectedOf } from './evaluation/classes.ts';
@@ -49,6 +51,12 @@ const rowOf = (scenario: Scenario, judged: readonly Judged[]): string[] => {
   ];
 };
 
+const heardAt = (fault: string | undefined, scenario: Scenario): Scenario => {
+  if (fault === undefined) return scenario;
+  if (isMirrorFault(fault)) return mirrored(scenario, fault);
+  throw new Error(`--mirror takes one of ${Object.keys(MIRROR_FAULTS).join(', ')}`);
+};
+
 const main = async (): Promise<void> => {
   const { values, positionals } = parseArgs({
     options: {
@@ -57,6 +65,7 @@ const main = async (): Promise<void> => {
       first: { type: 'string', default: '1' },
       ml: { type: 'boolean', default: false },
       all: { type: 'boolean', default: false },
+      mirror: { type: 'string' },
     },
     allowPositionals: true,
   });
@@ -65,7 +74,7 @@ const main = async (): Promise<void> => {
   const head = ['class', 'scenario', 'variants', 'found', 'median s', '95 % s', 'false, drops'];
   console.log(markdown(head, []));
   const outcomes: Outcome[] = [];
-  for (const scenario of SCENARIOS.filter(wanted)) {
+  for (const scenario of SCENARIOS.filter(wanted).map((one) => heardAt(values.mirror, one))) {
     const judged: Judged[] = [];
     for (let n = 0; n < Number(values.variants); n += 1) {
       const variant = Number(values.first) + n;

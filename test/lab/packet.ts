@@ -24,6 +24,8 @@ export type LabPacket = {
   /** Of a later fragment: its offset in bytes. All of it is payload. */
   readonly fragmentAt?: number;
   readonly moreFragments?: boolean;
+  /** Tells it from packets that look alike, as its identification and checksum would. Without it both are 0, as floods have them. */
+  readonly serial?: number;
 };
 
 export const TCP = 6;
@@ -66,6 +68,7 @@ const writeUpper = (view: DataView, at: number, packet: LabPacket): number => {
   if (protocol === SCTP) return at + 4;
   if (protocol === UDP) {
     view.setUint16(at + 4, 8 + payload);
+    view.setUint16(at + 6, packet.serial ?? 0);
     return at + 8;
   }
   view.setUint32(at + 4, packet.sequence ?? 0);
@@ -73,6 +76,7 @@ const writeUpper = (view: DataView, at: number, packet: LabPacket): number => {
   view.setUint8(at + 12, 0x50);
   view.setUint8(at + 13, packet.flags ?? 0);
   view.setUint16(at + 14, packet.window ?? 64_240);
+  view.setUint16(at + 16, packet.serial ?? 0);
   return at + 20;
 };
 
@@ -90,6 +94,7 @@ const writeIp = (view: DataView, at: number, packet: LabPacket, upper: number): 
   }
   view.setUint8(at, 0x45);
   view.setUint16(at + 2, 20 + upper);
+  view.setUint16(at + 4, packet.serial ?? 0);
   view.setUint16(at + 6, (fragmentAt >> 3) | (moreFragments ? 0x2000 : 0));
   view.setUint8(at + 8, ttl);
   view.setUint8(at + 9, protocol);

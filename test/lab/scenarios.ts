@@ -32,6 +32,8 @@ export type Scenario = {
   /** What went on before the attack, and goes on beside it. */
   readonly past?: (scene: Scene) => void;
   readonly make: (scene: Scene) => void;
+  /** What the sensor hears of the scene, where its mirror port is faulty. */
+  readonly heard?: (scene: Scene) => readonly LabPacket[];
   /** The right incident names the source and no target: there are many, or the target is a bystander. */
   readonly ofSource?: boolean;
 };
@@ -223,7 +225,7 @@ export const make = (scenario: Scenario, split: Split, variant: number): Made =>
   scenario.make(scene);
   let attackUs = Number.POSITIVE_INFINITY;
   for (const packet of scene.packets.slice(before)) attackUs = Math.min(attackUs, packet.timeUs);
-  return { packets: recorded(scene), attackUs };
+  return { packets: (scenario.heard ?? recorded)(scene), attackUs };
 };
 
 export const fileOf = (scenario: Scenario, split: Split, variant: number): string =>

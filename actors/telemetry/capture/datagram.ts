@@ -9,6 +9,7 @@ import { putClues } from './clues.ts';
 import { datagramLoginAt, isLoginPort } from './datagram-login.ts';
 import { datagramDoubtsAt } from './datagram-words.ts';
 import { isDenial } from './denial.ts';
+import type { Headers } from './duplicates.ts';
 import { continuesHeader, type Firsts, noteFirst } from './fragments.ts';
 import type { Frame } from './framing.ts';
 import { putIntrusion } from './intrusion.ts';
@@ -33,6 +34,10 @@ export type DatagramOutcome = 'packet' | 'not-ip' | 'malformed';
 /** Where the upper layer lies and how long it is, and of a later fragment where it belongs in its datagram; reused. */
 type Upper = { protocol: number; at: number; bytes: number; marks: number; from: number };
 const upper: Upper = { protocol: 0, at: 0, bytes: 0, marks: 0, from: 0 };
+
+const headers = { identification: 0, fragment: 0, at: 0, endAt: 0 };
+/** Of the datagram that was read last. */
+export const lastHeaders: Headers = headers;
 
 const ADDRESS_V4_PREFIX_AT = 10;
 
@@ -62,6 +67,8 @@ const ipv4 = (frame: Frame, at: number, end: number, out: DataView, base: number
   if (totalBytes === 0) totalBytes = frame.originalBytes - (at - frame.at);
   if (headerBytes < 20 || totalBytes < headerBytes || totalBytes > 0xffff_ffff) return false;
   const fragment = view.getUint16(at + 6, false);
+  headers.identification = view.getUint16(at + 4, false);
+  headers.fragment = fragment;
   upper.marks = 0;
   if ((fragment & 0x3fff) !== 0) upper.marks |= PACKET_MARK.fragment;
   if ((fragment & 0x1fff) !== 0) {
@@ -101,6 +108,8 @@ const extensions = (frame: Frame, end: number): boolean => {
       const field = view.getUint16(upper.at + 2, false);
       if ((field & 0xfff9) !== 0) upper.marks |= PACKET_MARK.fragment;
       upper.from = field & 0xfff8;
+      headers.identification = view.getInt32(upper.at + 4, false);
+      headers.fragment = field;
       if (upper.from !== 0) upper.marks |= PACKET_MARK.laterFragment;
     }
     if (bytes > upper.bytes) return false;
@@ -116,6 +125,8 @@ const ipv6 = (frame: Frame, at: number, end: number, out: DataView, base: number
   const { view } = frame;
   let payloadBytes = view.getUint16(at + 4, false);
   if (payloadBytes === 0) payloadBytes = Math.max(0, frame.originalBytes - (at - frame.at) - 40);
+  headers.identification = 0;
+  headers.fragment = 0;
   upper.marks = PACKET_MARK.ipv6;
   upper.protocol = view.getUint8(at + 6);
   upper.at = at + 40;
@@ -369,6 +380,8 @@ export const readDatagram = (
     next = inside;
   }
   const { bytes } = upper;
+  headers.at = upper.at;
+  headers.endAt = upper.at + bytes;
   upperLayer(frame, end, out, base);
   if (upper.protocol === PROTOCOL.tcp && (upper.marks & PACKET_MARK.fragment) !== 0) {
     heedSplitHeader(tunnels.split, fragmentKey(frame, next, out, base), bytes);

@@ -58,13 +58,20 @@ const faultIn = (
   return damage ?? (head.length === 0 ? faultOf('pcap', head) : undefined);
 };
 
+/** Copies are no loss, so they are not part of the account. */
+export const duplicatesIn = ({ duplicates, packets }: CaptureCounts): string =>
+  `${duplicates} of ${packets} packets are copies of others and do not count: ` +
+  'the mirror port or the capture hears them at more than one place';
+
 const sayCounts = (file: SourceFile, counts: CaptureCounts, account: Account, to: Reporter) => {
-  const { packets, notIp, malformed, closedTunnels } = counts;
+  const { packets, notIp, malformed, duplicates, closedTunnels } = counts;
   to.emit('packets_read', packets);
   to.emit('packets_not_ip', notIp);
+  to.emit('packets_duplicate', duplicates);
   if (account.fault !== undefined) to.log('warn', account.fault);
   else if (packets === 0) to.log('warn', `${file.path} holds no packet`);
   if (isWorthAWord(counts, account)) to.log('warn', `${file.path}: ${leftOutIn(account)}`);
+  if (duplicates > 0) to.log('info', `${file.path}: ${duplicatesIn(counts)}`);
   if (closedTunnels > 0) {
     const text = `${closedTunnels} packets of tunnels from public addresses count as they are`;
     to.log(

@@ -3,7 +3,8 @@
  * there.
  */
 import { PACKET } from '#proto/flow-batch.ts';
-import { newTunnels, readDatagram, type Tunnels } from './datagram.ts';
+import { lastHeaders, newTunnels, readDatagram, type Tunnels } from './datagram.ts';
+import { isDuplicate, newRecent, type Recent } from './duplicates.ts';
 import { type Frame, framing, newFrame } from './framing.ts';
 import { datagramOffset, NONE } from './link.ts';
 import { type Neighbours, readNeighbour } from './neighbours.ts';
@@ -21,6 +22,8 @@ export type CaptureCounts = {
   /** Of notIp: frames that a wireless network has encrypted. */
   encrypted: number;
   malformed: number;
+  /** Copies of packets that have counted (duplicates.ts). */
+  duplicates: number;
   /** Tunnels that were not opened, since anybody may have written them (tunnel.ts); they count as they are. */
   closedTunnels: number;
 };
@@ -49,7 +52,7 @@ const { offset: P } = PACKET;
 
 const noCounts = (): CaptureCounts => ({
   ...{ packets: 0, notIp: 0, unknown: 0, unknownLink: -1 },
-  ...{ encrypted: 0, malformed: 0, closedTunnels: 0 },
+  ...{ encrypted: 0, malformed: 0, duplicates: 0, closedTunnels: 0 },
 });
 
 /** `why`: one of NONE. */
@@ -61,19 +64,28 @@ const countNotIp = (counts: CaptureCounts, why: number, link: number): void => {
   counts.unknownLink = link;
 };
 
-/** Writes record `row`; negative, one of NONE, where there is nothing to write. */
+/** What a reader remembers from one frame to the next. */
+type Memory = {
+  readonly tunnels: Tunnels;
+  readonly neighbours: Neighbours;
+  readonly recent: Recent;
+};
+
+const DUPLICATE = 1;
+
+/** Writes record `row`; DUPLICATE or one of NONE where that record is not to be kept, and else 0. */
 const readFrame = (
   frame: Frame,
   view: DataView,
   row: number,
-  tunnels: Tunnels,
-  neighbours: Neighbours,
+  { tunnels, neighbours, recent }: Memory,
 ): number => {
   const at = datagramOffset(frame);
   if (at === NONE.notIp && readNeighbour(neighbours, frame, view, row)) return 0;
   if (at < 0) return at;
   const outcome = readDatagram(frame, at, view, row, tunnels);
-  return outcome === 'packet' ? 0 : outcome === 'not-ip' ? NONE.notIp : NONE.cut;
+  if (outcome !== 'packet') return outcome === 'not-ip' ? NONE.notIp : NONE.cut;
+  return isDuplicate(recent, frame, lastHeaders, view, row) ? DUPLICATE : 0;
 };
 
 export const captureReader = (
@@ -86,7 +98,7 @@ export const captureReader = (
   const frame = newFrame();
   const counts = noCounts();
   const tunnels = newTunnels(trustIn(tunnelsFrom));
-  const neighbours: Neighbours = new Map();
+  const memory: Memory = { tunnels, neighbours: new Map(), recent: newRecent() };
   let state: ReaderState = 'reading';
   let bytes = new Uint8Array(PACKET.size * batchMax);
   let view = new DataView(bytes.buffer);
@@ -103,13 +115,16 @@ export const captureReader = (
     counts.malformed += 1;
     onMalformed({ number: counts.packets, timeUs });
   };
-  const leaveOut = (frame: Frame, why: number): void =>
-    why === NONE.cut ? malformed(frame) : countNotIp(counts, why, frame.link);
+  const leaveOut = (frame: Frame, why: number): void => {
+    if (why === DUPLICATE) counts.duplicates += 1;
+    else if (why === NONE.cut) malformed(frame);
+    else countNotIp(counts, why, frame.link);
+  };
   const take = (frame: Frame): void => {
     counts.packets += 1;
-    const why = readFrame(frame, view, count, tunnels, neighbours);
+    const why = readFrame(frame, view, count, memory);
     counts.closedTunnels = tunnels.closed;
-    if (why < 0) return leaveOut(frame, why);
+    if (why !== 0) return leaveOut(frame, why);
     const base = count * PACKET.size;
     view.setFloat64(base + P.timeUs, frame.timeUs, true);
     view.setFloat64(base + P.number, counts.packets, true);

@@ -4,7 +4,8 @@ import { config } from '#actors/features/config.ts';
 import { core, type Self } from '#actors/features/core.ts';
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { recorder } from '#runtime/recorder.ts';
-import { type Address, captureOf, type LabPacket, UDP } from '#test/lab/packet.ts';
+import { mirrored } from '#test/lab/mirror-port.ts';
+import { captureOf, UDP } from '#test/lab/packet.ts';
 import { exchange } from '#test/lab/routines.ts';
 import { make, type Scenario, scenarioNamed } from '#test/lab/scenarios.ts';
 import { ephemeral, type Scene } from '#test/lab/scene.ts';
@@ -20,18 +21,16 @@ const warmUp = (scene: Scene): void => {
   }
 };
 
-const heard = (way: Way, life: (scene: Scene) => void): Scenario => ({
-  ...{ name: 'one-way', class: 'benign', views: { oneWay: false, v6: false } },
-  make: (scene) => {
-    warmUp(scene);
-    life(scene);
-    const site = scene.inside(1).subarray(0, 15);
-    const isInside = (address: Address): boolean => site.every((byte, i) => byte === address[i]);
-    const isCopied = ({ from, to }: LabPacket): boolean =>
-      way === 'both' || isInside(way === 'in' ? to : from);
-    for (const packet of scene.packets.splice(0)) if (isCopied(packet)) scene.packets.push(packet);
-  },
-});
+const heard = (way: Way, life: (scene: Scene) => void): Scenario => {
+  const whole: Scenario = {
+    ...{ name: 'one-way', class: 'benign', views: { oneWay: false, v6: false } },
+    make: (scene) => {
+      warmUp(scene);
+      life(scene);
+    },
+  };
+  return way === 'both' ? whole : mirrored(whole, way);
+};
 
 const threatsOf = async (scenario: Scenario, variant = 1): Promise<string[]> => {
   const { incidents } = await judgeVariant(scenario, 'development', variant, false);

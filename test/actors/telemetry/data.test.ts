@@ -34,8 +34,8 @@ test.skipIf(!hasData)(
       }
       const { batch, truncated } = reader.end();
       records += batch?.count ?? 0;
-      const { packets, malformed, notIp } = reader.counts;
-      expect({ file, truncated, sum: records + malformed + notIp }).toEqual({
+      const { packets, malformed, notIp, duplicates } = reader.counts;
+      expect({ file, truncated, sum: records + malformed + notIp + duplicates }).toEqual({
         file,
         truncated: false,
         sum: packets,
