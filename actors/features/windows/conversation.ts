@@ -37,7 +37,7 @@ export const E = {
   initiator: 2,
   /**
    * Sequence number that completes the handshake, and from then on the second in which the responder was heard last; of a lone
-   * segment, and of one side alone, what it acknowledged first.
+   * segment, and of one side alone, what it acknowledged first. Of sound and pictures (RTP), the number of the newest datagram.
    */
   expected: 3,
   /** Payload of the initiator, and of the responder. */
@@ -50,13 +50,17 @@ export const E = {
   isStalled: 8,
   /** Logins that were refused, up to 255. */
   refusals: 9,
-  /** Of SSH, the responder's smallest segment since it has keys, up to SMALL_BYTES; 0 once somebody got in. */
+  /** Of SSH, the responder's smallest segment since it has keys, up to SMALL_BYTES; 0 once somebody got in, or may have. */
   smallest: 10,
   /** Hash of the newest web request. */
   request: 11,
+  /** The same word of datagrams, in `weights`: the least that one of them has weighed; 0 = none yet. */
+  lightest: 11,
   firstSecond: 12,
   /** What its datagrams weigh that have no answer yet (datagrams.ts): a fraction, so it is in `weights`. */
   unheard: 13,
+  /** The same word of TCP: the sequence number with which the responder will go on; 0 = not known. */
+  answerNext: 13,
   /** Hash of the name and the password that the newest web request brought; 0 = none. */
   login: 14,
   /** Over TLS, the length of the initiator's first segment. */

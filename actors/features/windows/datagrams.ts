@@ -16,6 +16,26 @@ import { silenceWeight } from './one-way.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
+/** What runs when the sensor begins is heard within so long. */
+const UNDER_WAY_S = 1;
+/** Between two datagrams of a stream, no more are lost. */
+const LOST_MAX = 64;
+
+/**
+ * The datagram in hand continues sound or pictures that flowed before the sensor began, so nobody here has heard who asked for them.
+ * Floods do not count their packets.
+ */
+const isStreamUnderWay = (
+  { connections, segment, firstSecond }: Windows,
+  { at }: Turn,
+): boolean => {
+  const { words } = connections;
+  if (words[at + E.firstSecond]! - firstSecond > UNDER_WAY_S) return false;
+  const ahead = segment.sequence - words[at + E.expected]!;
+  words[at + E.expected] = segment.sequence;
+  return ahead > 0 && ahead <= LOST_MAX;
+};
+
 /** Who sends unanswered to a collector, an acquaintance or a service that has answered before, is hardly ever an attacker. */
 const weightOf = (windows: Windows, view: DataView, turn: Turn): number => {
   const { sourceHash, destinationHash, destinationPort, second } = windows.segment;
@@ -24,6 +44,7 @@ const weightOf = (windows: Windows, view: DataView, turn: Turn): number => {
   }
   if (isServed(windows, turn, destinationHash, destinationPort)) return RETRY_WEIGHT;
   if (hasCalled(windows, destinationHash, sourceHash)) return CALLED_WEIGHT;
+  if (isStreamUnderWay(windows, turn)) return CALLED_WEIGHT;
   const known = areAcquainted(windows.acquaintances, sourceHash, destinationHash, second);
   return known ? ACQUAINTED_WEIGHT : silenceWeight(windows.border, windows.segment, view);
 };
@@ -38,7 +59,9 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
     return -before;
   }
   if (!turn.unanswered) return 0;
-  const weight = weightOf(windows, view, turn);
+  // A stream goes on for days, and what excused it is forgotten after an hour.
+  const weight = Math.min(weightOf(windows, view, turn), weights[turn.at + E.lightest] || 1);
+  weights[turn.at + E.lightest] = weight;
   weights[at] = before + weight;
   return weight;
 };

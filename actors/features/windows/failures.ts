@@ -1,6 +1,8 @@
 /** What a host asks for in vain: the one thing that no scan can avoid. */
+import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';
+import { E, STATE } from './conversation.ts';
 import { type Host, markFailure, unmarkFailure } from './host.ts';
 import { isCalledByName } from './named-places.ts';
 import { isHalfOfOrdinary, isUnheard } from './one-way.ts';
@@ -55,7 +57,11 @@ const isAnswerAgain = ({ services, segment }: Windows): boolean => {
 
 const HOPS_MAX = 31;
 const HOP_FIRST_MAX = 3;
+/** The first packets of a host that was quiet pass before it is remembered. */
+const HOP_HEARD_FIRST_MAX = 8;
 const PROBES_PER_HOP_MAX = 8;
+/** The sensor may have lost the steps between. */
+const HOP_STEP_MAX = 3;
 
 /**
  * traceroute asks for nothing: its packets are meant to die on their way, one hop further each time. Only such a ladder from
@@ -63,9 +69,12 @@ const PROBES_PER_HOP_MAX = 8;
  * climbs nowhere.
  */
 const isHopProbe = (host: Host, ttl: number): boolean => {
-  const isNext = ttl === host.hopTtl + 1;
+  const isNext = ttl > host.hopTtl && ttl <= host.hopTtl + HOP_STEP_MAX;
   const isSame = ttl === host.hopTtl && host.hopProbes < PROBES_PER_HOP_MAX;
-  const isFirst = ttl <= HOP_FIRST_MAX && (host.hopTtl === 0 || host.hopTtl > HOP_FIRST_MAX);
+  const isFirst =
+    host.hopTtl === 0
+      ? ttl <= HOP_HEARD_FIRST_MAX
+      : ttl <= HOP_FIRST_MAX && host.hopTtl > HOP_FIRST_MAX;
   if (ttl === 0 || ttl > HOPS_MAX || !(isNext || isSame || isFirst)) return false;
   host.hopProbes = ttl === host.hopTtl ? host.hopProbes + 1 : 1;
   host.hopTtl = ttl;
@@ -184,16 +193,26 @@ export const noteService = (
 
 /**
  * The same of a connection that goes on after a pause. It may have begun before the sensor did, or hours ago: when its server is
- * started anew, all such clients come back at once.
+ * started anew, all such clients come back at once. And for as long as it lasts, both know each other as if it had just been made.
  */
-export const noteLongService = ({ services, segment }: Windows, turn: Turn): void => {
-  const goesOn = turn.settled ? !turn.again : turn.idleSeconds > 0 && turn.answerBytes > 0;
+export const noteLongService = (windows: Windows, turn: Turn): void => {
+  const state = windows.connections.words[turn.at + E.state];
+  // Once a second is enough; but where the sensor has lost a handshake, a short connection has no next second.
+  const isDue = turn.idleSeconds > 0 || (state === STATE.midstream && turn.seconds === 0);
+  const goesOn = turn.settled ? !turn.again : isDue && turn.answerBytes > 0;
   if (!goesOn) return;
+  const { services, segment } = windows;
   const { sourceHash, destinationHash, sourcePort, destinationPort, second } = segment;
   // Of one that is first seen in its middle, the service has the lower port.
   const isOfClient = turn.settled ? sourcePort > destinationPort : turn.fromInitiator;
   const ends = isOfClient ? pair(sourceHash, destinationHash) : pair(destinationHash, sourceHash);
   acquaint(services, ends, mix(isOfClient ? destinationPort : sourcePort), second);
+  // Anybody can play the server of a connection that nobody has seen beginning; only its client's own words count.
+  if (isOfClient || turn.settled)
+    acquaint(windows.acquaintances, sourceHash, destinationHash, second);
+  if (isOfClient && (state === STATE.complete || sourcePort >= CLIENT_PORT_FROM)) {
+    noteCall(windows, sourceHash, destinationHash);
+  }
 };
 
 /** Where no answer can be heard, a client that goes on has had one. */

@@ -125,6 +125,20 @@ const onInitiator = (table: Connections, at: number, p: Segment): void => {
     turn.answered = true;
 };
 
+const UNPROVEN: ReadonlySet<number> = new Set([STATE.begun, STATE.answered, STATE.unheard]);
+
+/**
+ * The responder goes on, so the sensor has lost a part of the handshake. What the responder says now serves as well: only who reads
+ * it can acknowledge exactly that.
+ */
+const onResponder = (table: Connections, at: number, p: Segment): void => {
+  const state = table.words[at + E.state]!;
+  if (state === STATE.complete || !UNPROVEN.has(state)) return;
+  table.turn.answered = state === STATE.begun;
+  table.words[at + E.state] = STATE.answered;
+  table.words[at + E.expected] = p.sequence + p.payloadBytes + (p.tcpFlags & fin);
+};
+
 /** Where one side alone was captured, it acknowledges what the other one has said. */
 const overhear = (table: Connections, at: number, p: Segment): void => {
   const state = table.words[at + E.state];
@@ -202,6 +216,21 @@ const heedLogin = (table: Connections, at: number, bytes: number, isTurn: boolea
   const smallest = table.words[at + E.smallest]!;
   if (smallest < SMALL_BYTES && bytes <= smallest - STEP_BYTES) table.words[at + E.smallest] = 0;
   else table.words[at + E.smallest] = Math.min(smallest, bytes);
+};
+
+/** A larger leap is no part of a login. */
+const GAP_BYTES_MAX = 65_535;
+
+/**
+ * Where the sensor has lost some of the responder's words, they may have let the client in. The responder's own numbers show it,
+ * since a guesser could acknowledge what he likes.
+ */
+const heedGap = ({ words }: Connections, at: number, p: Segment): void => {
+  const next = words[at + E.answerNext]!;
+  const gap = (p.sequence - next) | 0;
+  if (next !== 0 && gap > 0 && gap <= GAP_BYTES_MAX) words[at + E.smallest] = 0;
+  if (next === 0 || gap + p.payloadBytes > 0)
+    words[at + E.answerNext] = p.sequence + p.payloadBytes;
 };
 
 const LETS_IN: ReadonlySet<number> = new Set([SPEECH.webAnswer, SPEECH.webError, SPEECH.welcome]);
@@ -297,12 +326,13 @@ export const followTcp = (
   else if (state === STATE.unaskedAnswer) onUnaskedAnswer(table, at, p);
   else if ((flags & (syn | ack)) === (syn | ack)) {
     if (turn.fromInitiator || state !== STATE.begun) return;
-    table.words[at + E.expected] = p.sequence + 1;
+    table.words[at + E.expected] = table.words[at + E.answerNext] = p.sequence + 1;
     table.words[at + E.state] = STATE.answered;
     turn.answered = true;
     return;
   } else if ((flags & syn) !== 0) return;
   else if (turn.fromInitiator) onInitiator(table, at, p);
+  else onResponder(table, at, p);
   if (table.words[at + E.state] === STATE.left && turn.fromInitiator) {
     turn.abandoned = -1;
     table.words[at + E.state] = STATE.closed;
@@ -313,6 +343,7 @@ export const followTcp = (
     table.words[at + E.isStalled] = 1;
   }
   overhear(table, at, p);
+  if (!turn.fromInitiator) heedGap(table, at, p);
   listen(table, at, p);
   if ((flags & fin) !== 0 && ENDS.has(table.words[at + E.state]!)) {
     const isLeft = !turn.fromInitiator && table.words[at + E.state] === STATE.complete;

@@ -56,7 +56,7 @@ export type Turn = {
   answerBytes: number;
   /** Of initiatorBytes, the first segment of a conversation over TLS. */
   helloBytes: number;
-  /** Of SSH: its login succeeded. */
+  /** Of SSH: its login succeeded. Of any: it may have, in words that the sensor has lost. */
   gotIn: boolean;
   /** Logins that the conversation has had refused so far; of SSH, small answers under its keys. */
   refusals: number;

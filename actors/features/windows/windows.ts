@@ -72,6 +72,8 @@ export type Windows = {
   /** All flows so far began at a full minute: the clock of the table shows no seconds, so neither do its windows. */
   isInMinutes: boolean;
   second: number;
+  /** The second in which the first packet was heard; 0 before it. */
+  firstSecond: number;
   forgotSecond: number;
   lateRun: number;
   /** Entropies of the host whose records are being made: the same for all its spans. */
@@ -105,6 +107,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     late: 0,
     isInMinutes: true,
     second: 0,
+    firstSecond: 0,
     forgotSecond: 0,
     lateRun: 0,
     entropies: newEntropies(),
@@ -121,7 +124,7 @@ const forgetAll = (windows: Windows): void => {
   Object.assign(windows.border, newBorder());
   windows.exposed.clear();
   windows.dirty.length = 0;
-  windows.second = windows.forgotSecond = 0;
+  windows.second = windows.firstSecond = windows.forgotSecond = 0;
   windows.lateRun = 0;
 };
 
@@ -217,6 +220,7 @@ export const advance = (windows: Windows, timeUs: number): boolean => {
       rememberStep(windows);
     }
     windows.second = second;
+    windows.firstSecond ||= second;
     if (second - windows.forgotSecond >= FORGET_EVERY_S) {
       forget(windows.sources, second - FORGET_AFTER_S);
       forget(windows.destinations, second - FORGET_AFTER_S);
@@ -231,7 +235,7 @@ export const advance = (windows: Windows, timeUs: number): boolean => {
   }
   closeSecond(windows);
   forgetAll(windows);
-  windows.second = second;
+  windows.second = windows.firstSecond = second;
   return true;
 };
 

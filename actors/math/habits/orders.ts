@@ -124,30 +124,36 @@ type Asked = Talk['asked'][number];
 const ROUND_SHARE_MIN = 0.6;
 
 /** One clock for all pages, which come in no order. */
-const isByLot = (asked: readonly Asked[], pages: number): boolean => {
+const isByLot = (asked: readonly Asked[]): boolean => {
   if (rhythmOf({ atS: asked.map(({ atS }) => atS) }) === undefined) return false;
-  const later = asked.slice(pages);
-  const rounds = later.filter(({ path }, i) => path === asked[i]?.path);
-  return rounds.length < ROUND_SHARE_MIN * later.length;
+  // Neighbours are compared, and not whole rounds, so that a check that failed does not shift the following ones.
+  const after = new Map<Asked['path'], Asked['path']>();
+  const isAgain = asked.slice(1).flatMap(({ path }, i) => {
+    const before = after.get(asked[i]!.path);
+    after.set(asked[i]!.path, path);
+    return before === undefined ? [] : [before === path];
+  });
+  return isAgain.filter(Boolean).length < ROUND_SHARE_MIN * isAgain.length;
 };
 
 const sameAnswersOf = ({ asked }: Talk, contact: Contact): SameAnswers | undefined => {
   const { beganS, path, downBytes } = contact;
   if (!has(contact, CLUE.asks) || !contact.isBegun) return undefined;
   asked.push({ atS: beganS, path, downBytes });
+  // Connections whose end the sensor has lost are told minutes later, and alone they would have no rhythm.
+  asked.sort((a, b) => a.atS - b.atS);
   if (asked.length > ASKED_KEPT) asked.shift();
   if (asked.length < SAME_ANSWERS) return undefined;
   const usual = middleOf(asked.map((one) => one.downBytes));
   const same = asked.filter((one) => one.downBytes === usual);
   if (usual > ANSWER_BYTES_MAX || same.length < SAME_SHARE_MIN * asked.length) return undefined;
-  const ordered = same.toSorted((a, b) => a.atS - b.atS);
-  if (ordered.at(-1)!.atS - ordered[0]!.atS < ASKED_FOR_S) return undefined;
+  if (same.at(-1)!.atS - same[0]!.atS < ASKED_FOR_S) return undefined;
   // A page counts its visits under an address of its own each time.
-  const paths = [...Map.groupBy(ordered, (one) => one.path).values()].filter(
+  const paths = [...Map.groupBy(same, (one) => one.path).values()].filter(
     (times) => times.length > 1,
   );
   const isWatched = paths.some((times) => isByTheClock(times.map(({ atS }) => atS)));
-  if (paths.length < PATHS_MIN || (isWatched && !isByLot(ordered, paths.length))) return undefined;
+  if (paths.length < PATHS_MIN || (isWatched && !isByLot(same))) return undefined;
   return { answers: same.length, paths: paths.length };
 };
 

@@ -42,6 +42,13 @@ const isKnown = (view: DataView, at: number): boolean => {
   return first <= UTP_TYPES_MAX && (first & 0x0f) === 1 && view.getUint8(at + 1) <= 2;
 };
 
+/** Of RTP, its source in the upper half, which is never 0, and its number in the lower one (RFC 3550, 5.1); 0 of anything else. */
+export const streamNumberAt = (view: DataView, at: number, end: number): number => {
+  if (end - at < BYTES_MIN || (view.getUint8(at) & 0xc0) !== RTP) return 0;
+  const source = view.getUint16(at + 8) ^ view.getUint16(at + 10);
+  return (((source | 0x8000) << 16) | view.getUint16(at + 2)) >>> 0;
+};
+
 /** Bits of DOUBT for the datagram at `at`, between ports of which `lowerPort` is the lower one. */
 export const datagramDoubtsAt = (
   view: DataView,

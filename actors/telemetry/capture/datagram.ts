@@ -7,7 +7,7 @@ import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { isNamePort, putClaim } from './claimed-name.ts';
 import { putClues } from './clues.ts';
 import { datagramLoginAt, isLoginPort } from './datagram-login.ts';
-import { datagramDoubtsAt } from './datagram-words.ts';
+import { datagramDoubtsAt, streamNumberAt } from './datagram-words.ts';
 import { isDenial } from './denial.ts';
 import type { Headers } from './duplicates.ts';
 import { continuesHeader, type Firsts, noteFirst } from './fragments.ts';
@@ -237,7 +237,8 @@ const udp = (frame: Frame, end: number, out: DataView, base: number): void => {
     putClaim(frame.view, payloadAt, kept, out, base);
   } else {
     const doubts = datagramDoubtsAt(frame.view, payloadAt, kept, lowerPort(out, base));
-    if (doubts !== 0) out.setUint32(base + P.doubts, doubts, true);
+    out.setUint32(base + P.doubts, doubts, true);
+    out.setUint32(base + P.tcpSequence, streamNumberAt(frame.view, payloadAt, kept), true);
   }
 };
 

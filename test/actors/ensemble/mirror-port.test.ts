@@ -2,6 +2,8 @@
 import { expect, test } from 'vitest';
 import { type MirrorFault, mirrored } from '#test/lab/mirror-port.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
+import type { Scene } from '#test/lab/scene.ts';
+import { automation } from '#test/lab/services.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 const heard = (name: string, fault: MirrorFault, variant = 1) =>
@@ -13,6 +15,25 @@ test.each<MirrorFault>(['loses-5', 'loses-25'])(
     expect((await heard('rush-hour', fault)).incidents).toEqual([]);
   },
 );
+
+test.each([1, 2, 3])(
+  'logins by key are no guesses where the word that lets them in is lost (variant %i)',
+  async (variant) => {
+    const make = (scene: Scene): void => {
+      for (const afterS of [0, 1_200, 2_400]) automation(scene, scene.beganUs + afterS * 1e6);
+    };
+    const scenario = mirrored({ ...scenarioNamed('rush-hour'), make }, 'loses-25');
+    expect((await judgeVariant(scenario, 'development', variant, false)).incidents).toEqual([]);
+  },
+);
+
+test('checks of health are no C2 where the end of some is lost', async () => {
+  expect((await heard('lookalikes', 'loses-5')).incidents).toEqual([]);
+});
+
+test('passwords that are guessed by SSH are found all the same', async () => {
+  expect((await heard('ssh', 'loses-5')).rightS).toBeLessThan(60);
+});
 
 test('a call is no flood where each packet is heard twice', async () => {
   expect((await heard('coffee-break', 'twice')).incidents).toEqual([]);

@@ -39,6 +39,11 @@ test('who draws lots for the next page by one clock waits for orders', () => {
   expect(isAccused(lots.map((_, i) => ({ atS: 5 * i, path: 1 + (i % 3) })))).toBe(false);
 });
 
+test('a monitor that goes round is left alone where some of its checks fail, or are not heard', () => {
+  const round = Array.from({ length: 120 }, (_, i) => ({ atS: 5 * i, path: 1 + (i % 4) }));
+  expect(isAccused(round.filter((_, i) => i % 11 !== 7))).toBe(false);
+});
+
 test.each([
   ['one clock', checks(0, 30)],
   ['two clocks', [...checks(0, 30), ...checks(5.7, 30)]],

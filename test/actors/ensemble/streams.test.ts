@@ -1,0 +1,88 @@
+/** Cameras and telephones send for days without an answer. That is no flood, however long ago they were asked to. */
+import { expect, test } from 'vitest';
+import { UDP } from '#test/lab/packet.ts';
+import type { Scene } from '#test/lab/scene.ts';
+import { talk } from '#test/lab/talk.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+const threatsOf = async (make: (scene: Scene) => void): Promise<string[]> => {
+  const views = { oneWay: false, v6: false };
+  const scenario = { name: 'streams', class: 'benign', views, make };
+  const { incidents } = await judgeVariant(scenario, 'development', 1, false);
+  return [...new Set(incidents.map(({ threat }) => threat))];
+};
+
+/** The header of RTP (RFC 3550, 5.1). */
+const rtp = (n: number): string => `\x80\x60${String.fromCharCode(n >> 8, n & 255)}timessrc`;
+
+/** Host 13 sends to host 12 between these seconds. */
+const stream = (
+  { inside, beganUs, packets }: Scene,
+  [fromS, toS]: readonly [number, number],
+  perSecond: number,
+  textOf: (n: number) => string = () => '',
+): void => {
+  const ends = { from: inside(13), to: inside(12), fromPort: 6_970, toPort: 50_000, protocol: UDP };
+  for (let n = 0; n < (toS - fromS) * perSecond; n += 1) {
+    const timeUs = Math.round(beganUs + (fromS + n / perSecond) * 1e6);
+    packets.push({ ...ends, timeUs, payload: 1_400, text: textOf(n) });
+  }
+};
+
+/** Host 12 is connected with host 13, and says so once a minute. */
+const control = (scene: Scene, minutes: number, isOpeningHeard: boolean): void => {
+  const ends = { client: scene.inside(12), server: scene.inside(13), port: 554, tripUs: 600 };
+  const line = talk(scene, { ...ends, atUs: scene.beganUs });
+  if (isOpeningHeard) line.open();
+  for (let minute = 0; minute <= minutes; minute += 1) {
+    line.say('client', 140, 'GET_PARAMETER rtsp://');
+    line.say('server', 180, 'RTSP/1.0 200 OK');
+    line.wait(60e6);
+  }
+};
+
+test('a stream that was asked for once is no flood an hour later', async () => {
+  const threats = await threatsOf((scene) => {
+    control(scene, 0, true);
+    stream(scene, [1, 3_700], 0.5);
+    stream(scene, [3_700, 3_705], 700);
+  });
+  expect(threats).toEqual([]);
+});
+
+test.each([
+  ['an hour ago', true],
+  ['before the sensor began', false],
+])('nor is a new one, where the connection that asks for it was opened %s', async (_, isHeard) => {
+  const threats = await threatsOf((scene) => {
+    control(scene, 62, isHeard);
+    stream(scene, [3_700, 3_702], 5_000);
+  });
+  expect(threats).toEqual([]);
+});
+
+test('when that connection has been silent for an hour, it is one', async () => {
+  const threats = await threatsOf((scene) => {
+    control(scene, 0, true);
+    stream(scene, [3_700, 3_705], 700);
+  });
+  expect(threats).toEqual(['dos']);
+});
+
+test('pictures that already flow when the sensor begins are no flood', async () => {
+  expect(await threatsOf((scene) => stream(scene, [0, 5], 700, rtp))).toEqual([]);
+});
+
+test('a flood that already runs is one, and so are pictures that begin unasked later', async () => {
+  expect(await threatsOf((scene) => stream(scene, [0, 5], 700, () => rtp(7)))).toEqual(['dos']);
+  const later = (scene: Scene): void => {
+    talk(scene, {
+      client: scene.inside(2),
+      server: scene.inside(3),
+      port: 80,
+      atUs: scene.beganUs,
+    }).open();
+    stream(scene, [5, 10], 700, rtp);
+  };
+  expect(await threatsOf(later)).toEqual(['dos']);
+});

@@ -1,0 +1,73 @@
+/** A mirror port that is too busy loses packets which their receivers get. What is left still shows who talks with whom. */
+import { expect, test } from 'vitest';
+import {
+  ACK,
+  lastWindow,
+  type Packet,
+  SYN,
+  SYN_ACK,
+  windowsOf,
+} from '#test/kit/traffic/traffic.ts';
+
+const [CLIENT, SERVER] = ['10.3.0.9', '10.3.0.7'];
+const out = { from: CLIENT, to: SERVER, fromPort: 50_000, toPort: 554, flags: ACK };
+const back = { from: SERVER, to: CLIENT, fromPort: 554, toPort: 50_000, flags: ACK };
+const HANDSHAKE = [
+  { ...out, flags: SYN, sequence: 100 },
+  { ...back, flags: SYN_ACK, sequence: 900, acknowledgement: 101 },
+  { ...out, sequence: 101, acknowledgement: 901 },
+];
+const CLIENT_FIRST = [
+  ...HANDSHAKE,
+  { ...out, sequence: 101, acknowledgement: 901, payload: 140 },
+  { ...back, sequence: 901, acknowledgement: 241, payload: 180 },
+  { ...out, sequence: 241, acknowledgement: 1_081 },
+];
+const SERVER_FIRST = [
+  ...HANDSHAKE,
+  { ...back, sequence: 901, acknowledgement: 101, payload: 30 },
+  { ...out, sequence: 101, acknowledgement: 931 },
+];
+
+const without = (packets: readonly Omit<Packet, 'atMs'>[], lost: readonly number[]): Packet[] =>
+  packets.map((one, atMs) => ({ ...one, atMs })).filter((_, i) => !lost.includes(i));
+
+/** A host has windows once it has sent enough. */
+const PINGS = Array.from({ length: 20 }, () => [
+  { atMs: 0, from: CLIENT, to: '10.3.0.1', protocol: 1, icmpType: 8 },
+  { atMs: 0, from: '10.3.0.1', to: CLIENT, protocol: 1, icmpType: 0 },
+]).flat();
+
+const ofClient = (packets: readonly Packet[]) =>
+  lastWindow(windowsOf([...PINGS, ...packets]), 'source', CLIENT, 10_000);
+
+test.each([[[]], [[0]], [[1]], [[2]], [[1, 2]]])(
+  'a connection is completed, and has not failed, without the packets %j of its handshake',
+  (lost) => {
+    for (const packets of [CLIENT_FIRST, SERVER_FIRST]) {
+      const window = ofClient(without(packets, lost));
+      expect([window.of('handshakes'), window.of('failedPairs')]).toEqual([1, 0]);
+    }
+  },
+);
+
+test.each([[[1]], [[2]], [[1, 2]]])(
+  'whoever cannot read what the server says proves nothing without the packets %j',
+  (lost) => {
+    const blind = SERVER_FIRST.map((one) => {
+      return one.from === CLIENT && one.flags === ACK ? { ...one, acknowledgement: 932 } : one;
+    });
+    expect(ofClient(without(blind, lost)).of('handshakes')).toBe(0);
+  },
+);
+
+test.each([[[1]], [[0, 1]], [[0, 1, 2]]])(
+  'the pictures of a camera are no flood without the packets %j of the call for them',
+  (lost) => {
+    const pictures = Array.from({ length: 700 }, (_, i) => {
+      return { ...back, atMs: 2_000 + i, fromPort: 40_000, protocol: 17, flags: 0, payload: 900 };
+    });
+    const windows = windowsOf([...without(CLIENT_FIRST, lost), ...pictures]);
+    expect(lastWindow(windows, 'destination', CLIENT, 1_000).of('unansweredUdp')).toBeLessThan(60);
+  },
+);
