@@ -57,24 +57,19 @@ const isAnswerAgain = ({ services, segment }: Windows): boolean => {
 
 const HOPS_MAX = 31;
 const HOP_FIRST_MAX = 3;
-/** The first packets of a host that was quiet pass before it is remembered. */
-const HOP_HEARD_FIRST_MAX = 8;
 const PROBES_PER_HOP_MAX = 8;
 /** The sensor may have lost the steps between. */
 const HOP_STEP_MAX = 3;
 
 /**
- * traceroute asks for nothing: its packets are meant to die on their way, one hop further each time. Only such a ladder from
- * its first step on is excused, and the next one when it has climbed: a scanner who lets all his packets end at his victim
- * climbs nowhere.
+ * traceroute asks for nothing: its packets are meant to die on their way, one hop further each time. Only such a ladder is
+ * excused, from the step at which it is first heard, and the next one when it has climbed: a scanner who lets all his packets end at
+ * his victim climbs nowhere.
  */
 const isHopProbe = (host: Host, ttl: number): boolean => {
   const isNext = ttl > host.hopTtl && ttl <= host.hopTtl + HOP_STEP_MAX;
   const isSame = ttl === host.hopTtl && host.hopProbes < PROBES_PER_HOP_MAX;
-  const isFirst =
-    host.hopTtl === 0
-      ? ttl <= HOP_HEARD_FIRST_MAX
-      : ttl <= HOP_FIRST_MAX && host.hopTtl > HOP_FIRST_MAX;
+  const isFirst = host.hopTtl === 0 || (ttl <= HOP_FIRST_MAX && host.hopTtl > HOP_FIRST_MAX);
   if (ttl === 0 || ttl > HOPS_MAX || !(isNext || isSame || isFirst)) return false;
   host.hopProbes = ttl === host.hopTtl ? host.hopProbes + 1 : 1;
   host.hopTtl = ttl;

@@ -122,8 +122,8 @@ test('a traceroute is no failed attempt, even where the line was cut when it beg
   expect(window.of('failedPairs')).toBe(0);
 });
 
-test('a traceroute of which the sensor has lost whole steps is no failed attempt either', () => {
-  const ladder = Array.from({ length: 30 }, (_, i) => 1 + i).filter((ttl) => ttl % 5 > 1);
+test('a traceroute of which the sensor has missed the beginning and whole steps is no failed attempt either', () => {
+  const ladder = Array.from({ length: 22 }, (_, i) => 9 + i).filter((ttl) => ttl % 5 > 1);
   const window = lastWindow(windowsOf(probes(A, B, ladder)), 'source', A, 10_000);
   expect(window.of('failedPairs')).toBe(0);
 });
