@@ -377,7 +377,7 @@ export const WINDOW = layoutOf({
   datagramLogins: 'u8',
   /** Index in WINDOW_SIDES. */
   side: 'u8',
-  /** Different hop limits with which the address completed connections, and two at least of a proxy: several machines are behind it. */
+  /** Different hop limits with which the address completed connections, and two at least of a proxy or of readers: several machines are behind it. */
   clientKinds: 'u8',
   /** What the address did to break into others, or does for whoever broke into it: counts by kind (intrusions.ts). */
   intrusions: 'u32',

@@ -45,8 +45,9 @@ export const E = {
   answerBytes: 5,
   /** What it speaks, of SPEECH. */
   speech: 6,
-  /** Whether the responder spoke last, and whether the initiator made it wait. */
-  isAnswered: 7,
+  /** What the responder has said since the initiator spoke, bytes. */
+  answered: 7,
+  /** Whether the initiator made it wait. */
   isStalled: 8,
   /** Logins that were refused, up to 255. */
   refusals: 9,

@@ -7,6 +7,7 @@
  */
 import type { WindowSide } from '#proto/flow-batch.ts';
 import { BUCKET, type Counted, clearCounters, RING_NUMBERS } from './counters.ts';
+import { type Clients, forgetClients } from './shared-address.ts';
 import type { Signs } from './signs.ts';
 import {
   ageHeavy,
@@ -109,43 +110,39 @@ const newBlock = (side: WindowSide): Block => ({
 });
 
 /** Its numbers are a part of those of all hosts of its side. */
-export type Host = Counted & {
-  readonly side: WindowSide;
-  /** Those of its block; its own begin at `wordsAt`. */
-  readonly words: Uint32Array;
-  readonly wordsAt: number;
-  readonly address: Uint8Array;
-  /** Of the address; see `hashAddress`. */
-  hash: number;
-  /** It has an address: others wait for the next one. */
-  isTaken: boolean;
-  /** Second up to which histograms and heavy hitters are aged. */
-  agedSecond: number;
-  lastSecond: number;
-  /** Packets of the current second, and at how many the next early record is due. */
-  burst: number;
-  burstSecond: number;
-  burstNext: number;
-  dirty: boolean;
-  authPort: number;
-  /** When a login was last refused over UDP, which anybody can send in the name of others. */
-  datagramLoginSecond: number;
-  /** Hop limits with which connections were completed, as bits, and the second since which. */
-  ttls: number;
-  ttlsSecond: number;
-  /** When it last passed on somebody else's web request from a private address; 0 = never. */
-  proxySecond: number;
-  /** Of the newest traceroute: its hop, and the packets to it. */
-  hopTtl: number;
-  hopProbes: number;
-  /** Packets that it has sent in vain, for which it may be told so (reports.ts). */
-  reportsDue: number;
-  /** Hashes of its newest requests that were refused, and the place of the next one. */
-  readonly refused: Uint32Array;
-  refusedNext: number;
-  /** What it did to break into others, if it did (signs.ts). */
-  signs: Signs | undefined;
-};
+export type Host = Counted &
+  Clients & {
+    readonly side: WindowSide;
+    /** Those of its block; its own begin at `wordsAt`. */
+    readonly words: Uint32Array;
+    readonly wordsAt: number;
+    readonly address: Uint8Array;
+    /** Of the address; see `hashAddress`. */
+    hash: number;
+    /** It has an address: others wait for the next one. */
+    isTaken: boolean;
+    /** Second up to which histograms and heavy hitters are aged. */
+    agedSecond: number;
+    lastSecond: number;
+    /** Packets of the current second, and at how many the next early record is due. */
+    burst: number;
+    burstSecond: number;
+    burstNext: number;
+    dirty: boolean;
+    authPort: number;
+    /** When a login was last refused over UDP, which anybody can send in the name of others. */
+    datagramLoginSecond: number;
+    /** Of the newest traceroute: its hop, and the packets to it. */
+    hopTtl: number;
+    hopProbes: number;
+    /** Packets that it has sent in vain, for which it may be told so (reports.ts). */
+    reportsDue: number;
+    /** Hashes of its newest requests that were refused, and the place of the next one. */
+    readonly refused: Uint32Array;
+    refusedNext: number;
+    /** What it did to break into others, if it did (signs.ts). */
+    signs: Signs | undefined;
+  };
 
 /** It is of use once it was made new for an address. */
 export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place: number): Host => {
@@ -175,8 +172,11 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     isTaken: false,
     authPort: 0,
     datagramLoginSecond: 0,
-    ttls: 0,
-    ttlsSecond: 0,
+    systems: 0,
+    systemsBefore: 0,
+    sizes: 0,
+    sizesBefore: 0,
+    periodSecond: 0,
     proxySecond: 0,
     hopTtl: 0,
     hopProbes: 0,
@@ -205,7 +205,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   }
   clearCounters(host);
   host.agedSecond = host.lastSecond = host.slowSecond = 0;
-  host.ttls = host.ttlsSecond = host.proxySecond = 0;
+  forgetClients(host);
   host.datagramLoginSecond = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = 0;
   host.refused.fill(0);
@@ -285,31 +285,6 @@ export const isNewRefusal = (host: Host, request: number): boolean => {
   host.refused[host.refusedNext] = request;
   host.refusedNext = (host.refusedNext + 1) % REFUSED_KEPT;
   return true;
-};
-
-const TTLS_KEPT_S = 600;
-
-/**
- * Systems begin at 64, 128 or 255: who is seen with two of these classes is more than one machine. Between the classes no
- * path is long enough to take one for the other.
- */
-export const noteClient = (host: Host, ttl: number, second: number): void => {
-  if (ttl === 0) return;
-  if (second - host.ttlsSecond > TTLS_KEPT_S) {
-    host.ttls = 0;
-    host.ttlsSecond = second;
-  }
-  host.ttls |= ttl <= 64 ? 1 : ttl <= 128 ? 2 : 4;
-};
-
-/** It is a proxy or a balancer of the own network. A stranger who says that he passes requests on is not believed. */
-export const isProxy = ({ proxySecond }: Host, second: number): boolean =>
-  proxySecond > 0 && second - proxySecond <= TTLS_KEPT_S;
-
-/** How many machines are behind the address at least. */
-export const clientKindsOf = (host: Host, second: number): number => {
-  const { ttls } = host;
-  return Math.max((ttls & 1) + ((ttls >> 1) & 1) + (ttls >> 2), isProxy(host, second) ? 2 : 0);
 };
 
 export const weightOf = ({ numbers, at }: Host): number => numbers[at + WEIGHT]!;

@@ -1,8 +1,8 @@
 /** What the windows know of those who began flows. A flow by itself does not show that others are behind its address. */
 import { CONTEXT } from '#proto/context.ts';
 import { FLOW } from '#proto/flow-batch.ts';
-import { clientKindsOf, isProxy } from './host.ts';
 import { find } from './host-table.ts';
+import { clientKindsOf, isProxy } from './shared-address.ts';
 import { hashAddress } from './sketch.ts';
 import type { Windows } from './windows.ts';
 

@@ -1,7 +1,8 @@
 /** Which finished sessions look as if nobody got in. */
 import { SPEECH } from '#proto/flow-batch.ts';
 import { C, plus } from './counters.ts';
-import { type Host, isNewRefusal, isProxy } from './host.ts';
+import { type Host, isNewRefusal } from './host.ts';
+import { isProxy } from './shared-address.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 

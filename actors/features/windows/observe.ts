@@ -1,6 +1,5 @@
 /** What one packet adds to the windows: volume to its sender and receiver, connections to who began them. */
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
-import { isPrivateAt } from '#proto/private-networks.ts';
 import { acquaint, RETRY_WEIGHT } from './acquaintances.ts';
 import { follow } from './connections.ts';
 import { C, plus } from './counters.ts';
@@ -22,7 +21,6 @@ import {
   isNewRefusal,
   LENGTH_CLASSES,
   markFailure,
-  noteClient,
   notePeer,
   TOP_PEERS,
 } from './host.ts';
@@ -33,6 +31,7 @@ import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { expectReport, isExpected } from './reports.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
+import { noteClient } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
 import { isWeb, type Turn } from './turn.ts';
 import { isCutOff } from './uplink.ts';
@@ -188,9 +187,7 @@ const countParties = (
   }
   const hasNews = isEventful(turn) || turn.asked || turn.stalled || turn.engaged;
   if (beginner !== undefined) {
-    if (turn.completed) noteClient(beginner, p.ttl, p.second);
-    // Only a request that is passed on for somebody else takes a page away.
-    if (turn.pages < 0 && isPrivateAt(view, p.sourceAt)) beginner.proxySecond = p.second;
+    if (hasNews && ahead) noteClient(beginner, p, turn, view);
     if (hasNews) countTurn(windows, beginner, turn, port);
     if (!group) countFailure(windows, view, beginner, turn, peerHash, port, cutOff);
     if (ahead) {

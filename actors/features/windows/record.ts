@@ -2,7 +2,6 @@
 import { WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
 import { C, type Counter, firstUsOf, lastUsOf, type Sums } from './counters.ts';
 import {
-  clientKindsOf,
   FAILED_PAIRS,
   FAILED_PEERS,
   FAILED_PORTS,
@@ -20,6 +19,7 @@ import {
   writeAddress,
   writePeer,
 } from './host.ts';
+import { clientKindsOf } from './shared-address.ts';
 import { signsSince } from './signs.ts';
 import { distinct, entropyBits, heaviest, keyAt, shareAt, weightAt } from './sketch.ts';
 

@@ -148,8 +148,10 @@ const overhear = (table: Connections, at: number, p: Segment): void => {
   const said = (p.acknowledgement - table.words[at + E.expected]!) >>> 0;
   const of = at + (isOfInitiator ? E.answerBytes : E.bytes);
   if (said <= table.words[of]! || said > WINDOW_BYTES_MAX) return;
+  table.words[at + E.answered] = isOfInitiator
+    ? table.words[at + E.answered]! + said - table.words[of]!
+    : 0;
   table.words[of] = said;
-  table.words[at + E.isAnswered] = isOfInitiator ? 1 : 0;
 };
 
 /** So long a server waits for the rest of a request, whose beginning is no longer than this. */
@@ -168,7 +170,7 @@ const isDripping = (table: Connections, at: number, p: Segment): boolean =>
   table.words[at + E.state] === STATE.complete &&
   table.words[at + E.isStalled] === 0 &&
   table.words[at + E.speech] === SPEECH.secret &&
-  table.words[at + E.isAnswered] === 0 &&
+  table.words[at + E.answered] === 0 &&
   table.words[at + E.bytes]! <= BEGINNING_BYTES_MAX;
 
 /** A capture that began in the middle of it has one header after the other, and no request. */
@@ -258,8 +260,9 @@ const listen = (table: Connections, at: number, p: Segment): void => {
   const known = table.words[at + E.speech]!;
   if (known <= SPEECH.refusal && p.speech > SPEECH.unseen) table.words[at + E.speech] = p.speech;
   if (turn.fromInitiator) {
-    turn.asked = table.words[at + E.isAnswered] === 1 || table.words[at + E.bytes]! === 0;
-    table.words[at + E.isAnswered] = 0;
+    turn.readBytes = table.words[at + E.answered]!;
+    turn.asked = turn.readBytes > 0 || table.words[at + E.bytes]! === 0;
+    table.words[at + E.answered] = 0;
     if (p.speech === SPEECH.secret && table.words[at + E.bytes]! === 0) {
       table.words[at + E.hello] = p.payloadBytes;
     }
@@ -277,10 +280,10 @@ const listen = (table: Connections, at: number, p: Segment): void => {
     table.words[at + E.bytes] = table.words[at + E.bytes]! + p.payloadBytes;
     return;
   }
-  const isTurn = table.words[at + E.isAnswered] === 0;
+  const isTurn = table.words[at + E.answered] === 0;
   const isOfProxy = table.words[at + E.answerBytes] === PROXY_BYTES;
   if ((p.webMarks & PACKET_MARK.page) !== 0) turn.pages = 1;
-  table.words[at + E.isAnswered] = 1;
+  table.words[at + E.answered] = table.words[at + E.answered]! + p.payloadBytes;
   if (table.words[at + E.speech] === SPEECH.ssh) heedLogin(table, at, p.payloadBytes, isTurn);
   table.words[at + E.answerBytes] = table.words[at + E.answerBytes]! + p.payloadBytes;
   turn.isSentToLogin = p.nameHash === SENT_TO_LOGIN && table.words[at + E.login]! <= UNKNOWN_LOGIN;

@@ -28,6 +28,8 @@ export type Turn = {
   engaged: boolean;
   /** The initiator spoke after it had been answered, or for the first time: one request. */
   asked: boolean;
+  /** Of such a request: the size of the answer before it. */
+  readBytes: number;
   /** The initiator makes the responder wait, for the first time in this conversation. */
   stalled: boolean;
   /** 1 where the responder hangs up, and -1 where the initiator has taken notice of it. */
@@ -80,6 +82,7 @@ export const newTurn = (): Turn => ({
   again: false,
   engaged: false,
   asked: false,
+  readBytes: 0,
   stalled: false,
   abandoned: 0,
   pages: 0,
@@ -106,7 +109,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.refused = turn.closed = turn.probed = turn.unanswered = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
   turn.stalled = turn.isSwollen = turn.gotIn = turn.isSentToLogin = false;
-  turn.idleSeconds = turn.refusedRequest = turn.unheard = 0;
+  turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };

@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { type MirrorFault, mirrored } from '#test/lab/mirror-port.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
-import type { Scene } from '#test/lab/scene.ts';
 import { automation } from '#test/lab/services.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
@@ -19,10 +18,7 @@ test.each<MirrorFault>(['loses-5', 'loses-25'])(
 test.each([1, 2, 3])(
   'logins by key are no guesses where the word that lets them in is lost (variant %i)',
   async (variant) => {
-    const make = (scene: Scene): void => {
-      for (const afterS of [0, 1_200, 2_400]) automation(scene, scene.beganUs + afterS * 1e6);
-    };
-    const scenario = mirrored({ ...scenarioNamed('rush-hour'), make }, 'loses-25');
+    const scenario = mirrored({ ...scenarioNamed('rush-hour'), make: automation }, 'loses-25');
     expect((await judgeVariant(scenario, 'development', variant, false)).incidents).toEqual([]);
   },
 );

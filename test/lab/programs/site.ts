@@ -134,6 +134,8 @@ export const newSite = (rng: Random): Site => {
     const own = `${name}-${namespaces.length}`;
     const front = host(where);
     configure(own, `addr add ${HOME}.1/32 dev lo`);
+    // Packets of Windows begin with more hops than those of the other systems. Many offices have nothing else, or none of it.
+    const hops = rng.pick<readonly [number, ...number[]]>([[64], [128], [64, 128]]);
     const hosts = Array.from({ length: count }, (_, k) => {
       const [behind, address] = [`${own}-${k}`, `${HOME}.${10 + k}`];
       add(behind);
@@ -142,8 +144,7 @@ export const newSite = (rng: Random): Site => {
         `link add name port${k} type veth peer name wire netns ${behind}`,
         ...[`link set port${k} ${AS_WIRE}`, `route add ${address} dev port${k}`],
       );
-      // Packets of Windows begin with more hops than those of the other systems.
-      connect(behind, address, `${HOME}.1`, rng.pick([64, 128]));
+      connect(behind, address, `${HOME}.1`, rng.pick(hops));
       return hostIn(behind, address, folder.path);
     });
     return { ...front, hosts, forward: translate(own) };
