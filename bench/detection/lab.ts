@@ -2,10 +2,11 @@
  * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
  * is right.
  *
- *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [part of a name ...]
+ *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
- * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, twice or four-times.
+ * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, twice or four-times. `--router`: as the flows
+ * that a router exports; the times are then those of the flows' first packets, without the router's delay.
  */
 import { parseArgs } from 'node:util';
 import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';
@@ -65,6 +66,7 @@ const main = async (): Promise<void> => {
       first: { type: 'string', default: '1' },
       ml: { type: 'boolean', default: false },
       all: { type: 'boolean', default: false },
+      router: { type: 'boolean', default: false },
       mirror: { type: 'string' },
     },
     allowPositionals: true,
@@ -74,7 +76,8 @@ const main = async (): Promise<void> => {
   const head = ['class', 'scenario', 'variants', 'found', 'median s', '95 % s', 'false, drops'];
   console.log(markdown(head, []));
   const outcomes: Outcome[] = [];
-  for (const scenario of SCENARIOS.filter(wanted).map((one) => heardAt(values.mirror, one))) {
+  for (const chosen of SCENARIOS.filter(wanted)) {
+    const scenario = { ...heardAt(values.mirror, chosen), isExported: values.router };
     const judged: Judged[] = [];
     for (let n = 0; n < Number(values.variants); n += 1) {
       const variant = Number(values.first) + n;

@@ -54,6 +54,9 @@ const upperBytes = ({ protocol, fragmentAt = 0, payload = 0 }: LabPacket): numbe
   return protocol === UDP || isIcmp(protocol) ? 8 + payload : payload;
 };
 
+export const ipBytesOf = (packet: LabPacket): number =>
+  (isV4(packet.from) ? 20 : 40) + upperBytes(packet);
+
 const writeUpper = (view: DataView, at: number, packet: LabPacket): number => {
   const { protocol, payload = 0 } = packet;
   if ((packet.fragmentAt ?? 0) > 0) return at;
@@ -112,8 +115,7 @@ const writeText = (view: DataView, at: number, end: number, text: string): void 
 /** A capture of the link type Ethernet. The packets are put into the order of their times. */
 export const captureOf = (packets: readonly LabPacket[]): Uint8Array<ArrayBuffer> => {
   const ordered = packets.toSorted((a, b) => a.timeUs - b.timeUs);
-  const lengthOf = (packet: LabPacket): number =>
-    ETHERNET_BYTES + (isV4(packet.from) ? 20 : 40) + upperBytes(packet);
+  const lengthOf = (packet: LabPacket): number => ETHERNET_BYTES + ipBytesOf(packet);
   const keptOf = (packet: LabPacket): number =>
     Math.min(lengthOf(packet), Math.max(SNAP_BYTES, HEADERS_BYTES + (packet.text?.length ?? 0)));
   const size = ordered.reduce(

@@ -34,6 +34,8 @@ export type Scenario = {
   readonly make: (scene: Scene) => void;
   /** What the sensor hears of the scene, where its mirror port is faulty. */
   readonly heard?: (scene: Scene) => readonly LabPacket[];
+  /** The sensor gets no packets, but the flows that a router tells of them. */
+  readonly isExported?: boolean;
   /** The right incident names the source and no target: there are many, or the target is a bystander. */
   readonly ofSource?: boolean;
 };

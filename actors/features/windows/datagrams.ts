@@ -37,14 +37,13 @@ const isStreamUnderWay = (
 };
 
 /** Who sends unanswered to a collector, an acquaintance or a service that has answered before, is hardly ever an attacker. */
-const weightOf = (windows: Windows, view: DataView, turn: Turn): number => {
+export const weightOfEnds = (windows: Windows, view: DataView, turn: Turn): number => {
   const { sourceHash, destinationHash, destinationPort, second } = windows.segment;
   if (windows.collectorPorts.has(destinationPort)) {
     return collectedWeight(view, windows.segment.sourceAt, windows.segment.destinationAt);
   }
   if (isServed(windows, turn, destinationHash, destinationPort)) return RETRY_WEIGHT;
   if (hasCalled(windows, destinationHash, sourceHash)) return CALLED_WEIGHT;
-  if (isStreamUnderWay(windows, turn)) return CALLED_WEIGHT;
   const known = areAcquainted(windows.acquaintances, sourceHash, destinationHash, second);
   return known ? ACQUAINTED_WEIGHT : silenceWeight(windows.border, windows.segment, view);
 };
@@ -60,7 +59,10 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
   }
   if (!turn.unanswered) return 0;
   // A stream goes on for days, and what excused it is forgotten after an hour.
-  const weight = Math.min(weightOf(windows, view, turn), weights[turn.at + E.lightest] || 1);
+  const lightest = isStreamUnderWay(windows, turn)
+    ? CALLED_WEIGHT
+    : weights[turn.at + E.lightest] || 1;
+  const weight = Math.min(weightOfEnds(windows, view, turn), lightest);
   weights[turn.at + E.lightest] = weight;
   weights[at] = before + weight;
   return weight;

@@ -91,7 +91,7 @@ export const isServed = (windows: Windows, turn: Turn, peerHash: number, port: n
   areAcquainted(
     windows.services,
     endsOf(windows, turn, peerHash),
-    mix(port),
+    hashOfPort(windows.segment.protocol, port),
     windows.segment.second,
   );
 
@@ -183,7 +183,7 @@ export const noteService = (
     acquaint(windows.services, pair(client, ANY_SERVER), mix(port), second);
   }
   if (!isSuccess(turn, protocol)) return;
-  acquaint(windows.services, endsOf(windows, turn, peerHash), mix(port), second);
+  acquaint(windows.services, endsOf(windows, turn, peerHash), hashOfPort(protocol, port), second);
 };
 
 /**

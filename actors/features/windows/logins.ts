@@ -1,8 +1,10 @@
 /** Which finished sessions look as if nobody got in. */
 import { SPEECH } from '#proto/flow-batch.ts';
+import { acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { C, plus } from './counters.ts';
 import { type Host, isNewRefusal } from './host.ts';
 import { isProxy } from './shared-address.ts';
+import { mix, pairOfEquals } from './sketch.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
@@ -40,6 +42,36 @@ const isFailedLogin = (windows: Windows, turn: Turn, servicePort: number): boole
   if (speech === SPEECH.desktop) return answerBytes <= DESKTOP_ANSWER_BYTES_MAX;
   // Over TLS nobody can tell: a program that asks its database is as short.
   return speech === SPEECH.unseen && windows.authPorts.has(servicePort);
+};
+
+const FTP = 21;
+const SSH = 22;
+const DESKTOP = 3_389;
+/** Programs of the own network log in for one short command, and most servers let whoever has the wrong password wait for longer. */
+const PROGRAM_WEIGHT = 1 / 8;
+/** Instead of the hash of a port: files have passed between two hosts. */
+const TRANSFERRED = mix(2 ** 19 + 1);
+const FTP_DATA = 20;
+const DATA_PORT_MIN = 1_024;
+
+/** Remembers the flow in hand if it may be a transfer of FTP, which is told before the session that asked for it. */
+export const noteTransfer = ({ services, segment: p }: Windows, turn: Turn): void => {
+  const lower = Math.min(p.sourcePort, p.destinationPort);
+  if (!turn.completed || (lower !== FTP_DATA && lower < DATA_PORT_MIN)) return;
+  acquaint(services, pairOfEquals(p.sourceHash, p.destinationHash), TRANSFERRED, p.second);
+};
+
+/** Whether the flow in hand looks like a login that failed, by its sizes and times alone: how much it tells, 0..1. */
+export const failedSessions = (windows: Windows, view: DataView, turn: Turn): number => {
+  const { services, segment: p } = windows;
+  const port = p.destinationPort;
+  if (turn.answerBytes === 0 || !isFailedLogin(windows, turn, port)) return 0;
+  if (turn.answerBytes > (port === DESKTOP ? DESKTOP_ANSWER_BYTES_MAX : SSH_ANSWER_BYTES_MAX))
+    return 0;
+  const ends = pairOfEquals(p.sourceHash, p.destinationHash);
+  if (port === FTP && areAcquainted(services, ends, TRANSFERRED, p.second)) return 0;
+  const isQuick = port === SSH && turn.seconds === 0;
+  return isQuick && isOneHouse(view, p.sourceAt, p.destinationAt) ? PROGRAM_WEIGHT : 1;
 };
 
 /** A client of RDP begins twice, since it asks its user first whether he trusts the server. */

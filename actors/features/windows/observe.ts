@@ -29,7 +29,7 @@ import { noteArrival, openPool } from './leases.ts';
 import { countLogins } from './logins.ts';
 import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
-import { expectReport, isExpected } from './reports.ts';
+import { expectReport, unexpectedOf } from './reports.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
 import { noteClient } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
@@ -380,7 +380,7 @@ export const observePacket = (windows: Windows, view: DataView, row: number): vo
   if (!p.isLaterFragment) {
     if (p.protocol === TCP) countCrafted(p, sender, receiver);
     if (!p.isReport) converse(windows, view, row, sender, receiver);
-    else if (receiver !== undefined && !isExpected(windows, view)) {
+    else if (receiver !== undefined && unexpectedOf(windows, view, 1) > 0) {
       plus(receiver, C.icmpPackets);
       countSender(receiver, p, view);
     }

@@ -71,14 +71,14 @@ const TO = Uint16Array.from(SUMMED, (name) => WINDOW.offset[name]);
 const BYTES_FROM = Uint8Array.from(SUMMED_BYTES, (name) => C[name]);
 const BYTES_TO = Uint16Array.from(SUMMED_BYTES, (name) => WINDOW.offset[name]);
 
-/** What was taken back may have been counted in an earlier span. */
+/** What was taken back may have been counted in an earlier span. Weights and shares leave fractions, which no detection may have. */
 const writeSums = (view: DataView, row: number, sums: Sums): void => {
   const at = row * WINDOW.size;
   for (let i = 0; i < FROM.length; i += 1) {
     view.setUint32(at + TO[i]!, Math.max(0, sums[FROM[i]!]!), true);
   }
   for (let i = 0; i < BYTES_FROM.length; i += 1) {
-    view.setFloat64(at + BYTES_TO[i]!, Math.max(0, sums[BYTES_FROM[i]!]!), true);
+    view.setFloat64(at + BYTES_TO[i]!, Math.round(Math.max(0, sums[BYTES_FROM[i]!]!)), true);
   }
 };
 

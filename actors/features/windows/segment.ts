@@ -84,7 +84,8 @@ export const hashOfPort = (protocol: number, port: number): number => {
   return mix(hasPort ? port : PROTOCOLS + protocol);
 };
 
-const readControl = (p: Segment, type: number): void => {
+/** `type`: of ICMP, where the protocol is that. */
+export const readControl = (p: Segment, type: number): void => {
   p.echoRequest = p.protocol === ICMP ? type === 8 : p.protocol === ICMP6 && type === 128;
   p.echoAnswer = p.protocol === ICMP ? type === 0 : p.protocol === ICMP6 && type === 129;
   p.isReport = isIcmp(p.protocol) && !p.echoRequest && !p.echoAnswer;

@@ -95,6 +95,9 @@ const has = ({ forward }: FlowRecord, flag: number): boolean => ((forward.flags 
 const asks = (record: FlowRecord): boolean =>
   has(record, TCP_FLAG.syn) && !has(record, TCP_FLAG.ack);
 
+const isPing = ({ protocol, icmpType }: FlowRecord): boolean =>
+  (protocol === 1 && icmpType === 8) || (protocol === 58 && icmpType === 128);
+
 /**
  * Whether `one` began. Routers count milliseconds, within which many answers come; and of a connection that was cut into
  * several records the later ones have no beginning. Then it is the one that talks to the lower port, where services are.
@@ -104,6 +107,7 @@ const isInitiator = (one: FlowRecord, other: FlowRecord): boolean => {
     if (asks(one) !== asks(other)) return asks(one);
     if (has(one, TCP_FLAG.syn) !== has(other, TCP_FLAG.syn)) return has(one, TCP_FLAG.syn);
   }
+  if (isPing(one) !== isPing(other)) return isPing(one);
   const isMiddle = one.protocol === TCP && !has(one, TCP_FLAG.syn);
   if (!isMiddle && one.firstUs !== other.firstUs) return one.firstUs < other.firstUs;
   return one.destinationPort <= other.destinationPort;
@@ -147,10 +151,21 @@ const SIGHT_MIN = 32;
 const SIGHT_MAX = 1_024;
 const BOTH_SHARE_MIN = 0.95;
 
-/** Who has sent a SYN and an ACK got an answer between them, so the router must have seen one if it sees answers at all. */
+/** So often a stack sends one segment, and floods send as few in one flow. */
+const REPEATS_MAX = 6;
+
+/** Its sender has had an answer, whether or not that was told: he acknowledges something, and does not just repeat one segment. */
+const wasAnswered = (record: FlowRecord): boolean => {
+  const { flags, packets } = record.forward;
+  if (record.protocol !== TCP) return false;
+  if (flags === undefined) return true;
+  const hasSpoken = has(record, TCP_FLAG.syn) && has(record, TCP_FLAG.psh) && packets > 2;
+  return has(record, TCP_FLAG.ack) && (hasSpoken || packets > REPEATS_MAX);
+};
+
+/** Who has sent a SYN and gone on got an answer between, so the router must have seen one if it sees answers at all. */
 const learnSight = (sight: Sight, record: FlowRecord): void => {
-  if (record.protocol !== TCP || record.sampling > 1) return;
-  if (!has(record, TCP_FLAG.syn) || !has(record, TCP_FLAG.ack)) return;
+  if (record.sampling > 1 || !has(record, TCP_FLAG.syn) || !wasAnswered(record)) return;
   if (record.backward === undefined) sight.one += 1;
   else sight.both += 1;
   if (sight.both + sight.one < SIGHT_MAX) return;
@@ -167,9 +182,9 @@ const NOTHING = { packets: 0, bytes: 0, flags: 0 };
 const finished = (record: FlowRecord, exporter: Exporter): FlowRecord => {
   learnSight(exporter.sight, record);
   if (record.backward !== undefined || record.sampling > 1) return record;
-  const wasAnswered =
-    record.protocol === TCP && (record.forward.flags === undefined || has(record, TCP_FLAG.ack));
-  return wasAnswered || !seesBoth(exporter.sight) ? record : { ...record, backward: NOTHING };
+  return wasAnswered(record) || !seesBoth(exporter.sight)
+    ? record
+    : { ...record, backward: NOTHING };
 };
 
 /** `waitS`: after its last packet, until when a flow may be told. */

@@ -1,9 +1,12 @@
 /** One variant of a scenario of the lab, judged by the product's own path. */
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import type { SourceBatch } from '#actors/telemetry/core.ts';
+import { conversations } from '#actors/telemetry/exporters/conversations.ts';
+import { recordWriter } from '#actors/telemetry/exporters/rows.ts';
 import type { Step } from '#actors/telemetry/step.ts';
-import { BATCH_MAX } from '#proto/flow-batch.ts';
-import { captureOf } from '#test/lab/packet.ts';
+import { BATCH_MAX, bytesOf } from '#proto/flow-batch.ts';
+import { captureOf, type LabPacket } from '#test/lab/packet.ts';
+import { exportsOf } from '#test/lab/router.ts';
 import { make, type Scenario, type Split } from '#test/lab/scenarios.ts';
 import { expectedOf } from './classes.ts';
 import type { Sighted } from './incidents.ts';
@@ -30,6 +33,33 @@ const stepsOf = function* (capture: Uint8Array): Generator<Step, void, void> {
   yield { batch: packets(batch?.bytes ?? new Uint8Array(0), batch?.count ?? 0), fileEnd: true };
 };
 
+/** As the collector of a node has it by default. */
+const WAIT_S = 20;
+
+/** Through the collector, second by second. It has heard this router before, and knows that it tells both directions. */
+const exportedSteps = function* (packets: readonly LabPacket[]): Generator<Step, void, void> {
+  const exported = exportsOf(packets);
+  const router = { name: 'lab', sight: { both: 500, one: 0 } };
+  const waiting = conversations(WAIT_S, exported.length + 1);
+  const rows = recordWriter(BATCH_MAX);
+  const taken = (): SourceBatch => {
+    const { count, vectors, columns } = rows.take();
+    return { shape: 'rows', count, vectors: bytesOf(vectors), columns };
+  };
+  let next = 0;
+  for (let nowUs = 0; next < exported.length || waiting.waiting() > 0; nowUs += 1e6) {
+    if (waiting.waiting() === 0) nowUs = Math.max(nowUs, exported[next]!.atUs);
+    for (; next < exported.length && exported[next]!.atUs <= nowUs; next += 1) {
+      const fate = waiting.put(exported[next]!.record, router);
+      if (fate !== 'taken') throw new Error(`a flow of the lab's router is not taken: ${fate}`);
+    }
+    while (waiting.take(nowUs, BATCH_MAX, (record) => rows.put(record, 1)) > 0) {
+      yield { batch: taken(), fileEnd: false };
+    }
+  }
+  yield { batch: taken(), fileEnd: true };
+};
+
 export const judgeVariant = async (
   scenario: Scenario,
   split: Split,
@@ -38,7 +68,8 @@ export const judgeVariant = async (
   ensemble: { readonly [setting: string]: unknown } = {},
 ): Promise<Judged> => {
   const { packets, attackUs } = make(scenario, split, variant);
-  const { incidents, hours } = await judge(stepsOf(captureOf(packets)), { ml, ensemble });
+  const steps = scenario.isExported === true ? exportedSteps(packets) : stepsOf(captureOf(packets));
+  const { incidents, hours } = await judge(steps, { ml, ensemble });
   const expected = expectedOf(scenario.class) ?? [];
   const right = incidents.filter(
     ({ threat, target }) =>

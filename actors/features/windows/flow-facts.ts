@@ -1,0 +1,144 @@
+/**
+ * What a finished flow says, where flows are all there is. It is put into the words of packets as well (a segment of its initiator,
+ * and what that did to the conversation), so that what excuses a packet excuses a flow.
+ */
+import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake, SPEECH } from '#proto/flow-batch.ts';
+import { CLIENT_PORT_FROM } from '#proto/ip.ts';
+import { isIcmp, readControl, type Segment } from './segment.ts';
+import { hashAddress } from './sketch.ts';
+import { clearTurn, type Turn } from './turn.ts';
+
+const ICMP = 1;
+const TCP = 6;
+const UDP = 17;
+
+export type Facts = {
+  /** Of the initiator. Exporters tell a long connection once a minute: of theirs it is the share of one second. */
+  readonly packets: number;
+  readonly bytes: number;
+  readonly payloadBytes: number;
+  /** Packets of the initiator within its busiest second, as far as a mean tells. */
+  readonly perSecond: number;
+  readonly seconds: number;
+  readonly isExported: boolean;
+  /** How often a connection was asked for, within a second. */
+  readonly syn: number;
+  /** Its server said yes. */
+  readonly synAck: boolean;
+  readonly rst: number;
+  /** Both sides had something to say. */
+  readonly talked: boolean;
+  /** Of TCP: both sides took part in it, as far as its exporter tells, with or without a beginning. */
+  readonly isConnection: boolean;
+  /** Segments that belong to no connection, unless their ends know each other. */
+  readonly strays: number;
+  readonly failed: boolean;
+  /** Nothing came back, and the exporter would have told it. */
+  readonly isUnanswered: boolean;
+};
+
+/** Counters are lower bounds: what an exporter could not say (NaN) adds nothing. */
+const known = (value: number): number => (Number.isNaN(value) ? 0 : value);
+
+/** A stack sends a segment so often before it gives up. More that acknowledge something are half of a stream. */
+const STRAY_PACKETS_MAX = 6;
+
+/** `at` gives a feature of the flow. Flags count once for each direction that had them. */
+const straysOf = (at: (feature: number) => number, perSecond: number): number => {
+  const [forward, backward] = [at(F.tot_fwd_pkts), at(F.tot_bwd_pkts)];
+  const [syn, ack] = [at(F.syn_flag_cnt), at(F.ack_flag_cnt)];
+  if (backward > 0) {
+    const isReset = at(F.rst_flag_cnt) > 0 && at(F.totlen_bwd_pkts) === 0;
+    return syn === 0 && isReset && forward <= STRAY_PACKETS_MAX ? forward : 0;
+  }
+  if (backward !== 0) return 0;
+  // Servers refuse what the exporter has not told, and reset clients that are idle. Floods of resets go to services.
+  if (at(F.rst_flag_cnt) > 0 && at(F.dst_port) >= CLIENT_PORT_FROM) return 0;
+  if (ack === 0) return syn === 0 ? perSecond : 0;
+  return ack > 0 && forward <= STRAY_PACKETS_MAX ? perSecond : 0;
+};
+
+/** Row `row` of `columns` (FLOW records), with its vector. */
+export const factsOf = (columns: DataView, row: number, vectors: Float32Array): Facts => {
+  const from = row * FEATURE_COUNT;
+  const at = (index: number): number => vectors[from + index] ?? 0;
+  const marks = FLOW.get.marks(columns, row);
+  const isExported = (marks & FLOW_MARK.exported) !== 0;
+  const isTcp = FLOW.get.protocol(columns, row) === TCP;
+  const [forward, backward] = [at(F.tot_fwd_pkts), at(F.tot_bwd_pkts)];
+  const [foreBytes, backBytes] = [at(F.totlen_fwd_pkts), at(F.totlen_bwd_pkts)];
+  const seconds = Math.max(1, at(F.flow_duration) / 1e6);
+  const perSecond = Math.ceil(forward / seconds);
+  const share = isExported ? 1 / seconds : 1;
+  // The programs that write tables cut connections into pieces, of which many would look like strays.
+  const strays = isTcp && isExported ? straysOf(at, perSecond) : 0;
+  const complete = flowHandshake(columns, row) === 'complete';
+  const begun = at(F.syn_flag_cnt) > 0 && strays === 0;
+  // Who never acknowledged anything got nowhere; who did has a connection, though the answers were not told.
+  const isOneWay = (marks & FLOW_MARK.oneWay) !== 0;
+  const gaveUp = isOneWay && begun && at(F.ack_flag_cnt) === 0;
+  const wentOn = isOneWay && begun && at(F.ack_flag_cnt) > 0;
+  const isReset = at(F.rst_flag_cnt) > 0;
+  const synAck = at(F.syn_flag_cnt) > 1;
+  // Whoever looks whether a service is up resets the connection that he has made.
+  const isMade = complete || (synAck && at(F.ack_flag_cnt) > 1 && isExported);
+  const refused = isTcp && isReset && backBytes === 0 && foreBytes === 0;
+  // A reset asks for nothing, nor does an answer to a SYN, or a segment with data that its receiver has forgotten.
+  const isProbe =
+    strays > 0 && foreBytes === 0 && at(F.syn_flag_cnt) === 0 && (backward > 0 || !isReset);
+  // A flood from one port is one flow, in which more is asked than any stack would.
+  const syns =
+    isExported && !isMade && forward > STRAY_PACKETS_MAX && foreBytes === 0 ? perSecond : 1;
+  return {
+    packets: Math.ceil(forward * share),
+    bytes: known(foreBytes + at(F.fwd_header_len)) * share,
+    payloadBytes: known(foreBytes) * share,
+    ...{ perSecond, seconds, isExported, strays },
+    syn: begun && !wentOn ? syns : 0,
+    synAck,
+    rst: backward > 0 ? known(at(F.rst_flag_cnt)) : 0,
+    talked: foreBytes > 0 && backBytes > 0,
+    isConnection: isMade || (isTcp && !begun && backward > 0 && !isReset),
+    failed: gaveUp || isProbe || (!isMade && (backward === 0 || refused) && (!isTcp || begun)),
+    isUnanswered: backward === 0,
+  };
+};
+
+/** No words are known of a flow; at these ports they are those of the web. */
+const WEB_PORTS: ReadonlySet<number> = new Set([80, 443]);
+
+/** Writes the flow as a packet of its initiator into `p`, and how far it came into `turn`. */
+export const readFlow = (
+  p: Segment,
+  turn: Turn,
+  columns: DataView,
+  row: number,
+  vectors: Float32Array,
+  facts: Facts,
+): void => {
+  const { get, offset, size } = FLOW;
+  const from = row * FEATURE_COUNT;
+  p.sourceAt = row * size + offset.source;
+  p.destinationAt = row * size + offset.destination;
+  p.sourceHash = hashAddress(columns, p.sourceAt);
+  p.destinationHash = hashAddress(columns, p.destinationAt);
+  p.sourcePort = get.sourcePort(columns, row);
+  p.destinationPort = get.destinationPort(columns, row);
+  p.protocol = get.protocol(columns, row);
+  const initiatorBytes = known(vectors[from + F.totlen_fwd_pkts]!);
+  p.payloadBytes = Math.floor(initiatorBytes / Math.max(1, vectors[from + F.tot_fwd_pkts]!));
+  p.ttl = 0;
+  // Tables do not say the type, and theirs are taken for pings.
+  readControl(p, facts.isExported ? get.icmpType(columns, row) : p.protocol === ICMP ? 8 : 128);
+  clearTurn(turn);
+  turn.fromInitiator = true;
+  turn.attempt = facts.failed && (p.echoRequest || !isIcmp(p.protocol));
+  turn.completed = turn.closed = flowHandshake(columns, row) === 'complete';
+  const hasEcho = (p.protocol === UDP || isIcmp(p.protocol)) && vectors[from + F.tot_bwd_pkts]! > 0;
+  turn.answered = turn.completed || hasEcho;
+  turn.settled = facts.isConnection && !turn.completed;
+  turn.initiatorBytes = initiatorBytes;
+  turn.answerBytes = known(vectors[from + F.totlen_bwd_pkts]!);
+  turn.seconds = Math.floor(vectors[from + F.flow_duration]! / 1e6);
+  turn.speech = WEB_PORTS.has(p.destinationPort) ? SPEECH.secret : SPEECH.unseen;
+};
