@@ -5,7 +5,7 @@
  *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
- * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, twice or four-times. `--router`: as the flows
+ * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
  */
 import { parseArgs } from 'node:util';

@@ -1,7 +1,8 @@
 /** What a sensor hears of a scenario where its mirror port is set up badly, or is too busy. The hosts notice nothing of it. */
+import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import type { Address, LabPacket } from './packet.ts';
 import type { Scenario } from './scenarios.ts';
-import { recorded, type Scene } from './scene.ts';
+import { address, recorded, type Scene } from './scene.ts';
 
 /** What is heard of one packet. `serial` counts the packets of the scene. */
 type Fault = (scene: Scene, packet: LabPacket, serial: number) => readonly LabPacket[];
@@ -27,11 +28,26 @@ const repeating =
       ttl: (packet.ttl ?? 64) - (copy >> 1),
     }));
 
+const PUBLIC_ADDRESS = address('81.2.69.160');
+
+/** The port is on the far side of the router, which gives all machines one address, and each of their ports another one. */
+const translated: Fault = (scene, packet) => {
+  const [isOut, isIn] = [isInside(scene, packet.from), isInside(scene, packet.to)];
+  if (isOut === isIn) return [];
+  const portOf = (host: Address, port = 0): number =>
+    port < CLIENT_PORT_FROM
+      ? port
+      : CLIENT_PORT_FROM + ((port + 127 * host[15]!) % CLIENT_PORT_FROM);
+  if (isIn) return [{ ...packet, to: PUBLIC_ADDRESS, toPort: portOf(packet.to, packet.toPort) }];
+  return [{ ...packet, from: PUBLIC_ADDRESS, fromPort: portOf(packet.from, packet.fromPort) }];
+};
+
 export const MIRROR_FAULTS = {
   in: (scene, packet) => (isInside(scene, packet.to) ? [packet] : []),
   out: (scene, packet) => (isInside(scene, packet.from) ? [packet] : []),
   'loses-5': losing(0.05),
   'loses-25': losing(0.25),
+  'behind-nat': translated,
   twice: repeating(2),
   'four-times': repeating(4),
 } as const satisfies { readonly [name: string]: Fault };
