@@ -68,43 +68,47 @@ const SHARED_BITS = ((): Int32Array => {
 /** The header of TCP with its checksum and timestamps, or that of UDP with the counters of what it carries. */
 const UPPER_BYTES = 32;
 
-/** Two hashes of the packet in hand: one finds its slot, and the other knows it again. */
-const hashes = new Int32Array(2);
+const stir = (hash: number, word: number): number =>
+  Math.imul((hash ^ (hash >>> 15)) + word, 0x85ebca6b);
+
+const hashOfHeaders = (frame: Frame, headers: Headers, records: DataView, row: number): number => {
+  let hash = headers.identification ^ (headers.fragment << 16);
+  hash = stir(hash, records.getInt32(row * SIZE + P.source + 12, true));
+  hash = stir(hash, records.getInt32(row * SIZE + P.destination + 12, true));
+  const end = Math.min(frame.at + frame.captured, headers.endAt, headers.at + UPPER_BYTES);
+  for (let at = headers.at; at + 4 <= end; at += 4)
+    hash = stir(hash, frame.view.getInt32(at, true));
+  return hash;
+};
 
 /**
- * The record is hashed, too, since it holds all that was read from the payload. So a harmless packet cannot make a harmful one
- * with the same headers pass for its copy.
+ * A record holds all that was read from the payload. So a harmless packet cannot make a harmful one with the same headers pass for
+ * its copy.
  */
-const hash = (frame: Frame, headers: Headers, records: DataView, row: number): void => {
-  let fingerprint = headers.identification ^ (headers.fragment << 16);
-  let slot = Math.imul(fingerprint, 0x9e3779b1);
-  const end = Math.min(frame.at + frame.captured, headers.endAt, headers.at + UPPER_BYTES);
-  const recordWords = SHARED_BITS.length;
-  const words = recordWords + Math.max(0, (end - headers.at) >> 2);
-  for (let i = 0; i < words; i++) {
-    const word =
-      i < recordWords
-        ? records.getInt32(row * SIZE + 4 * i, true) & SHARED_BITS[i]!
-        : frame.view.getInt32(headers.at + 4 * (i - recordWords), true);
-    slot = Math.imul(slot ^ word, 0x9e3779b1);
-    fingerprint = Math.imul((fingerprint ^ (fingerprint >>> 15)) + word, 0x85ebca6b);
+const withRecord = (ofHeaders: number, records: DataView, row: number): number => {
+  let hash = ofHeaders;
+  for (let i = 0; i < SHARED_BITS.length; i++) {
+    hash = stir(hash, records.getInt32(row * SIZE + 4 * i, true) & SHARED_BITS[i]!);
   }
-  hashes[0] = slot >>> (32 - SLOT_BITS);
-  hashes[1] = fingerprint;
+  return hash;
 };
 
 /** Notes the packet in hand; true where it came a moment ago, and its sender is not known to repeat it. */
-const isHeardAgain = ({ fingerprints, timesUs, heard }: Recent, frame: Frame): boolean => {
-  const slot = hashes[0]!;
+const isHeardAgain = (
+  { fingerprints, timesUs, heard }: Recent,
+  frame: Frame,
+  slot: number,
+  fingerprint: number,
+): boolean => {
   // The queues of a network card do not keep the order of times.
   const apartUs = Math.abs(frame.timeUs - timesUs[slot]!);
   const times = heard[slot]!;
-  const isKnown = times > 0 && fingerprints[slot] === hashes[1] && apartUs <= REPEATS_KEPT_US;
+  const isKnown = times > 0 && fingerprints[slot] === fingerprint && apartUs <= REPEATS_KEPT_US;
   if (isKnown && times < HEARD_MAX && apartUs <= APART_MAX_US) {
     heard[slot] = times + 1;
     return true;
   }
-  fingerprints[slot] = hashes[1]!;
+  fingerprints[slot] = fingerprint;
   timesUs[slot] = frame.timeUs;
   heard[slot] = isKnown ? HEARD_MAX + 1 : 1;
   return false;
@@ -118,13 +122,16 @@ export const isDuplicate = (
   records: DataView,
   row: number,
 ): boolean => {
-  hash(frame, headers, records, row);
-  if (!isHeardAgain(recent, frame)) return false;
   if (Math.abs(frame.timeUs - recent.proofUs) > QUIET_MAX_US) recent.proofs = 0;
+  const isCopying = recent.proofs >= PROOFS_MIN;
+  const hash = hashOfHeaders(frame, headers, records, row);
+  // While nothing is left out the headers are enough, which spares a sound sensor most of the work.
+  const fingerprint = isCopying ? withRecord(hash, records, row) : hash;
+  if (!isHeardAgain(recent, frame, hash >>> (32 - SLOT_BITS), fingerprint)) return false;
   // Datagrams without a number may be alike by chance.
   if (headers.identification !== 0 || PACKET.get.protocol(records, row) === TCP) {
     recent.proofs += 1;
     recent.proofUs = frame.timeUs;
   }
-  return recent.proofs > PROOFS_MIN;
+  return isCopying;
 };
