@@ -242,6 +242,8 @@ export const FLOW_MARK = {
   oneWay: 0x20,
   /** From a log of names (DNS): only what was asked is known, and the flow itself may have a row of its own. */
   namesOnly: 0x40,
+  /** Of a sample of the packets. Its handshake is `syn` where all of them asked for a connection, and else `none`. */
+  sampled: 0x80,
 } as const;
 
 export const flowFirstMs = (view: DataView, row: number): number =>

@@ -2,7 +2,7 @@
  * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
  * is right.
  *
- *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [part of a name ...]
+ *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router [--sampling 1]] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
  * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
@@ -67,6 +67,7 @@ const main = async (): Promise<void> => {
       ml: { type: 'boolean', default: false },
       all: { type: 'boolean', default: false },
       router: { type: 'boolean', default: false },
+      sampling: { type: 'string', default: '1' },
       mirror: { type: 'string' },
     },
     allowPositionals: true,
@@ -77,7 +78,11 @@ const main = async (): Promise<void> => {
   console.log(markdown(head, []));
   const outcomes: Outcome[] = [];
   for (const chosen of SCENARIOS.filter(wanted)) {
-    const scenario = { ...heardAt(values.mirror, chosen), isExported: values.router };
+    const scenario = {
+      ...heardAt(values.mirror, chosen),
+      isExported: values.router,
+      sampling: Number(values.sampling),
+    };
     const judged: Judged[] = [];
     for (let n = 0; n < Number(values.variants); n += 1) {
       const variant = Number(values.first) + n;

@@ -36,7 +36,7 @@ const portsOf = ({
 
 const wholeMs = (timeUs: number): number => timeUs - (timeUs % 1_000);
 
-const exportOf = (entry: Entry): Export => {
+const exportOf = (entry: Entry, sampling: number): Export => {
   const { first, lastUs, packets, bytes, flags } = entry;
   const [sourcePort, destinationPort] = portsOf(first);
   const record = {
@@ -44,13 +44,13 @@ const exportOf = (entry: Entry): Export => {
     ...{ sourcePort, destinationPort, protocol: first.protocol },
     ...{ icmpType: first.icmpType ?? 0, icmpCode: first.icmpCode ?? 0 },
     ...{ firstUs: wholeMs(first.timeUs), lastUs: wholeMs(lastUs), isTimeUnknown: false },
-    ...{ sampling: 1, forward: { packets, bytes, flags } },
+    ...{ sampling, forward: { packets, bytes, flags } },
   };
   return { atUs: expiryOf(entry), record };
 };
 
-/** In the order in which they are sent. */
-export const exportsOf = (packets: readonly LabPacket[]): readonly Export[] => {
+/** In the order in which they are sent. `sampling`: these packets are one of so many. */
+export const exportsOf = (packets: readonly LabPacket[], sampling: number): readonly Export[] => {
   const cache = new Map<string, Entry>();
   const entries: Entry[] = [];
   for (const packet of packets.toSorted((a, b) => a.timeUs - b.timeUs)) {
@@ -67,5 +67,5 @@ export const exportsOf = (packets: readonly LabPacket[]): readonly Export[] => {
     entry.bytes += ipBytesOf(packet);
     entry.flags |= packet.flags ?? 0;
   }
-  return entries.map(exportOf).toSorted((a, b) => a.atUs - b.atUs);
+  return entries.map((entry) => exportOf(entry, sampling)).toSorted((a, b) => a.atUs - b.atUs);
 };

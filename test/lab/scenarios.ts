@@ -36,6 +36,8 @@ export type Scenario = {
   readonly heard?: (scene: Scene) => readonly LabPacket[];
   /** The sensor gets no packets, but the flows that a router tells of them. */
   readonly isExported?: boolean;
+  /** That router looks at one packet of so many. */
+  readonly sampling?: number;
   /** The right incident names the source and no target: there are many, or the target is a bystander. */
   readonly ofSource?: boolean;
 };
@@ -227,7 +229,9 @@ export const make = (scenario: Scenario, split: Split, variant: number): Made =>
   scenario.make(scene);
   let attackUs = Number.POSITIVE_INFINITY;
   for (const packet of scene.packets.slice(before)) attackUs = Math.min(attackUs, packet.timeUs);
-  return { packets: (scenario.heard ?? recorded)(scene), attackUs };
+  const { heard = recorded, sampling = 1 } = scenario;
+  const isLookedAt = (): boolean => sampling === 1 || scene.rng.unit() * sampling < 1;
+  return { packets: heard(scene).filter(isLookedAt), attackUs };
 };
 
 export const fileOf = (scenario: Scenario, split: Split, variant: number): string =>

@@ -19,6 +19,7 @@ import { type Facts, factsOf, readFlow } from './flow-facts.ts';
 import { type Host, LENGTH_CLASSES, notePeer } from './host.ts';
 import { failedSessions, noteTransfer } from './logins.ts';
 import { isGroup } from './observe.ts';
+import { countPartial, creditSender } from './partial-flows.ts';
 import { expectReports, unexpectedOf } from './reports.ts';
 import { isIcmp, type Segment } from './segment.ts';
 import { HISTOGRAM_BINS, weigh } from './sketch.ts';
@@ -183,8 +184,10 @@ export const observeFlow = (
   }
   // A stream for many is no flood; more control messages than anybody needs are.
   if (group && !isIcmp(p.protocol)) return;
+  creditSender(windows, columns, row);
   const target = hostOf(windows, 'destination', columns, facts);
   if (target === undefined) return;
+  countPartial(windows, columns, row, target);
   count(windows, target, facts, verdict);
   countPeer(target, columns, p.sourceAt, p.sourceHash, p.second);
   burst(windows, target);

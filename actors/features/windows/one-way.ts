@@ -49,7 +49,7 @@ export const silenceWeight = (border: Border, p: Segment, view: DataView): numbe
 
 const UDP = 17;
 /** Names, time and HTTP/3: everybody asks many servers for them. */
-const ASKED_BY_ALL: ReadonlySet<number> = new Set([53, 123, 443]);
+export const ASKED_BY_ALL: ReadonlySet<number> = new Set([53, 123, 443]);
 
 /** The datagram in hand is what ordinary clients ask or are answered, and nobody here can know whether it was in vain. */
 export const isHalfOfOrdinary = (border: Border, p: Segment, view: DataView): boolean => {

@@ -40,7 +40,7 @@ export const weighFlow = (windows: Windows, view: DataView, turn: Turn, facts: F
   const hasPorts = p.protocol === UDP;
   if (facts.seconds >= REMEMBERED_MIN_S) {
     acquaint(services, wayOf(p, false, hasPorts), toldIn(p), p.second);
-    if (!facts.isUnanswered) noteBothWays(windows, hasPorts);
+    if (facts.talked) noteBothWays(windows, hasPorts);
   }
   if (!facts.isUnanswered) return 0;
   if (areAcquainted(services, wayOf(p, true, hasPorts), toldIn(p), p.second)) {

@@ -130,7 +130,13 @@ const marksOf = (record: FlowRecord, isIp4: boolean): number =>
   (isIp4 ? 0 : FLOW_MARK.ipv6) |
   (record.backward === undefined ? FLOW_MARK.oneWay : 0) |
   (record.isTimeUnknown ? FLOW_MARK.timeUnknown : 0) |
-  (record.question === undefined ? 0 : FLOW_MARK.namesOnly);
+  (record.question === undefined ? 0 : FLOW_MARK.namesOnly) |
+  (record.sampling > 1 ? FLOW_MARK.sampled : 0);
+
+const onlyAsks = ({ protocol, forward, backward }: FlowRecord): boolean =>
+  protocol === TCP &&
+  backward === undefined &&
+  ((forward.flags ?? 0) & (TCP_FLAG.syn | TCP_FLAG.ack)) === TCP_FLAG.syn;
 
 const putQuestion = (view: DataView, row: number, question: Question): void => {
   const { set } = FLOW;
@@ -176,7 +182,8 @@ const putColumns = (
   set.protocol(view, row, record.protocol);
   set.icmpType(view, row, record.icmpType);
   set.icmpCode(view, row, record.icmpCode);
-  set.handshake(view, row, HANDSHAKES.indexOf(handshakeOf(vectors, o)));
+  const handshake = record.sampling > 1 && onlyAsks(record) ? 'syn' : handshakeOf(vectors, o);
+  set.handshake(view, row, HANDSHAKES.indexOf(handshake));
   set.closeReason(view, row, CLOSE_REASON);
   set.marks(view, row, marksOf(record, isIp4));
   if (record.question !== undefined) putQuestion(view, row, record.question);

@@ -37,8 +37,11 @@ const stepsOf = function* (capture: Uint8Array): Generator<Step, void, void> {
 const WAIT_S = 20;
 
 /** Through the collector, second by second. It has heard this router before, and knows that it tells both directions. */
-const exportedSteps = function* (packets: readonly LabPacket[]): Generator<Step, void, void> {
-  const exported = exportsOf(packets);
+const exportedSteps = function* (
+  packets: readonly LabPacket[],
+  sampling = 1,
+): Generator<Step, void, void> {
+  const exported = exportsOf(packets, sampling);
   const router = { name: 'lab', sight: { both: 500, one: 0 } };
   const waiting = conversations(WAIT_S, exported.length + 1);
   const rows = recordWriter(BATCH_MAX);
@@ -68,7 +71,10 @@ export const judgeVariant = async (
   ensemble: { readonly [setting: string]: unknown } = {},
 ): Promise<Judged> => {
   const { packets, attackUs } = make(scenario, split, variant);
-  const steps = scenario.isExported === true ? exportedSteps(packets) : stepsOf(captureOf(packets));
+  const steps =
+    scenario.isExported === true
+      ? exportedSteps(packets, scenario.sampling)
+      : stepsOf(captureOf(packets));
   const { incidents, hours } = await judge(steps, { ml, ensemble });
   const expected = expectedOf(scenario.class) ?? [];
   const right = incidents.filter(

@@ -68,6 +68,15 @@ test('datagrams whose answers are not told are no flood', async () => {
   expect(await typesOf(sorted(web(10, 12), answered), 'one')).toEqual(new Set());
 });
 
+test('five thousand of them a second, each from another address, are one', async () => {
+  const large = Array.from({ length: 10_000 }, (_, k) => ({
+    ...flood[k % 6_000]!,
+    at: 5 + k / 5_000,
+    ports: [1_024 + k, 9_999] as const,
+  }));
+  expect(await typesOf(sorted(web(10, 12), large), 'one')).toEqual(new Set(['ddos']));
+});
+
 test('a sample of a busy web server is no attack', async () => {
   // One packet of a hundred: of most connections none, of the others one, whichever it was.
   const sampled = web(2_000, 12)
@@ -78,6 +87,56 @@ test('a sample of a busy web server is no attack', async () => {
       return { ...one, there };
     });
   expect(await typesOf(sampled, 'one', 100)).toEqual(new Set());
+});
+
+/** So many packets a second that a sample has met, each of another conversation. */
+const met = (perSecond: number, like: (k: number) => Partial<Passing>): readonly Passing[] =>
+  Array.from({ length: 4 * perSecond }, (_, k) => ({
+    ...{ at: 2 + k / perSecond, from: `45.${k % 113}.${k % 251}.9`, to: SERVER },
+    ...{ ports: [1_024 + k, 443], there: { packets: 1, bytes: 60, flags: 0x10 } },
+    ...like(k),
+  }));
+const datagram = (ports: readonly [number, number], bytes: number) => ({
+  ...{ protocol: 17, ports, there: { packets: 1, bytes } },
+});
+const SYN = { there: { packets: 1, bytes: 60, flags: 0x02 } };
+
+test.each([
+  ['SYN', () => SYN],
+  ['datagrams', (k: number) => datagram([1_024 + k, 80], 900)],
+  ['reflected names', (k: number) => datagram([53, 1_024 + k], 1_400)],
+  ['reflected times', (k: number) => datagram([123, 1_024 + k], 468)],
+])('a flood of %s is found in a sample, beside the clients of its victim', async (_, like) => {
+  const clients = met(200, (k) => ({ from: client(k) }));
+  expect(await typesOf(sorted(clients, met(500, like)), 'one', 1_000)).toEqual(new Set(['ddos']));
+});
+
+test.each<[string, (k: number) => Partial<Passing>]>([
+  ['questions for names', (k) => datagram([1_024 + k, 53], 70)],
+  ['answers to a resolver', (k) => datagram([53, 1_024 + k], 150)],
+  ['pages over HTTP/3 for a NAT', (k) => datagram([443, 1_024 + k], 1_300)],
+  [
+    'players of a server that answers',
+    (k) =>
+      k % 2 === 0
+        ? datagram([1_024 + k, 27_016], 90)
+        : { from: SERVER, to: client(k), ...datagram([27_016, 1_024 + k], 300) },
+  ],
+])('%s are no flood in a sample', async (_, like) => {
+  expect(await typesOf(met(600, like), 'one', 1_000)).toEqual(new Set());
+});
+
+test('programs of the own network that wait for a service are no flood in a sample', async () => {
+  const waiting = met(100, (k) => ({ from: `192.0.3.${1 + (k % 9)}`, ...SYN }));
+  expect(await typesOf(waiting, 'one', 1_000)).toEqual(new Set());
+});
+
+test('nor is one stream', async () => {
+  const [stream] = met(1, () => datagram([5_004, 5_004], 0));
+  const there = { packets: 2_400, bytes: 3e6 };
+  expect(await typesOf([{ ...stream!, at: 9, tookMs: 4_000, there }], 'one', 1_000)).toEqual(
+    new Set(),
+  );
 });
 
 test('a ping that a sample of a thousand happened to meet is no flood', async () => {

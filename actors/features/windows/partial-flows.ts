@@ -1,0 +1,64 @@
+/**
+ * Floods in a sample of the packets, or in one direction of them. Nobody knows there what became of any one conversation, but the
+ * sums show it: a server gets more packets of connections than SYN, and sends about as many datagrams as it gets. Each flow counts
+ * once, so that a download or a stream is one among thousands, and a flood from many addresses or ports is many.
+ */
+import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
+import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';
+import { C, plus } from './counters.ts';
+import type { Host } from './host.ts';
+import { ASKED_BY_ALL } from './one-way.ts';
+import { open, type Windows } from './windows.ts';
+
+const TCP = 6;
+const UDP = 17;
+const HTTP3 = 443;
+
+/** For each SYN, a client sends three more packets at least; a flood beside busy clients is still to be found. */
+const GOES_ON_WEIGHT = -1 / 2;
+/** More than is needed, since chance decides which packets are looked at. */
+const SENT_WEIGHT = -2;
+/** Ordinary answers of names and time are shorter than those that are worth reflecting. */
+const AMPLIFIED_BYTES_MIN = 400;
+
+/** Routers may look at one direction alone. What everybody asks for, and the usual answers to it, says nothing then. */
+const weightOfDatagram = ({ segment, collectorPorts }: Windows): number => {
+  const { sourcePort, destinationPort, payloadBytes } = segment;
+  if (collectorPorts.has(destinationPort)) return ACQUAINTED_WEIGHT;
+  if (sourcePort !== HTTP3 && payloadBytes >= AMPLIFIED_BYTES_MIN && ASKED_BY_ALL.has(sourcePort))
+    return 1;
+  return ASKED_BY_ALL.has(sourcePort) || ASKED_BY_ALL.has(destinationPort) ? 0 : 1;
+};
+
+/** What one flow of datagrams tells. Of a sample it stands for many; where both directions are told, its answer is known. */
+const shareOf = (marks: number): number => {
+  if ((marks & FLOW_MARK.sampled) !== 0) return 1;
+  return (marks & FLOW_MARK.oneWay) === 0 ? 0 : ACQUAINTED_WEIGHT;
+};
+
+/** Adds the flow in hand, row `row` of `view`, for its receiver. */
+export const countPartial = (
+  windows: Windows,
+  view: DataView,
+  row: number,
+  receiver: Host,
+): void => {
+  const { protocol, sourceAt, destinationAt } = windows.segment;
+  const marks = FLOW.get.marks(view, row);
+  if (protocol === UDP && shareOf(marks) > 0) {
+    plus(receiver, C.unansweredUdp, shareOf(marks) * weightOfDatagram(windows));
+  }
+  if (protocol !== TCP || (marks & FLOW_MARK.sampled) === 0) return;
+  // A sample does not show who was a client before, and those of the own network wait for a service that restarts.
+  const weight = isOneHouse(view, sourceAt, destinationAt) ? ACQUAINTED_WEIGHT : 1;
+  plus(receiver, C.synOnly, flowHandshake(view, row) === 'syn' ? weight : GOES_ON_WEIGHT);
+};
+
+/** Whoever sends datagrams has answered some of those that he got. */
+export const creditSender = (windows: Windows, view: DataView, row: number): void => {
+  const { protocol, sourceHash, sourceAt } = windows.segment;
+  const share = shareOf(FLOW.get.marks(view, row));
+  if (protocol !== UDP || share === 0) return;
+  const sender = open(windows, 'destination', sourceHash, view, sourceAt);
+  if (sender !== undefined) plus(sender, C.unansweredUdp, share * SENT_WEIGHT);
+};
