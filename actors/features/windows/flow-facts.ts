@@ -6,7 +6,7 @@ import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake, SPEECH } from '#proto
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { isIcmp, readControl, type Segment } from './segment.ts';
 import { hashAddress } from './sketch.ts';
-import { clearTurn, type Turn } from './turn.ts';
+import { clearTurn, isWeb, type Turn } from './turn.ts';
 
 const ICMP = 1;
 const TCP = 6;
@@ -98,7 +98,8 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     synAck,
     rst: backward > 0 ? known(at(F.rst_flag_cnt)) : 0,
     talked: foreBytes > 0 && backBytes > 0,
-    isConnection: isMade || (isTcp && !begun && backward > 0 && !isReset),
+    isConnection:
+      isMade || (wentOn && foreBytes > 0) || (isTcp && !begun && backward > 0 && !isReset),
     failed: gaveUp || isProbe || (!isMade && (backward === 0 || refused) && (!isTcp || begun)),
     isUnanswered: backward === 0,
   };
@@ -141,4 +142,9 @@ export const readFlow = (
   turn.answerBytes = known(vectors[from + F.totlen_bwd_pkts]!);
   turn.seconds = Math.floor(vectors[from + F.flow_duration]! / 1e6);
   turn.speech = WEB_PORTS.has(p.destinationPort) ? SPEECH.secret : SPEECH.unseen;
+  // Where its answers are not told, a web server is taken to have said as much as its client.
+  if (turn.settled && isWeb(turn) && Number.isNaN(vectors[from + F.tot_bwd_pkts])) {
+    turn.closed = true;
+    turn.answerBytes = initiatorBytes;
+  }
 };

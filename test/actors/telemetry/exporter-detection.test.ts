@@ -59,6 +59,23 @@ test.each(['both', 'one'] as const)(
   },
 );
 
+test('a browser whose trackers are blocked is no scanner, if one direction is told', async () => {
+  const pages: readonly Passing[] = Array.from({ length: 120 }, (_, k) => ({
+    ...{
+      at: 2 + k / 4,
+      tookMs: 400,
+      from: '10.3.0.7',
+      to: `45.9.${k}.1`,
+      ports: [40_000 + k, 443],
+    },
+    there:
+      k % 4 === 3
+        ? { packets: 3, bytes: 180, flags: 0x02 }
+        : { packets: 9, bytes: 2_400, flags: 0x1b },
+  }));
+  expect(await typesOf(pages, 'one')).toEqual(new Set());
+});
+
 test('a flood of datagrams is found where the router would have told answers', async () => {
   expect(await typesOf(sorted(web(10, 12), flood), 'both')).toEqual(new Set(['ddos']));
 });
