@@ -62,3 +62,13 @@ test.skipIf(!hasData).each([
     expect(read.reduce((sum, batch) => sum + batch.count, 0)).toBe(count);
   },
 );
+
+test.skipIf(!hasData)(
+  'of a capture of all interfaces, which has each packet twice, all copies but the first 16 are left out (needs the data folder)',
+  () => {
+    const reader = captureReader(0, BATCH_MAX);
+    const file = path.join(dataDir, 'pcap', 'benign__adddossdn__normal.pcap.gz');
+    reader.push(gunzipSync(readFileSync(file)));
+    expect(reader.counts).toMatchObject({ packets: 136, duplicates: 136 / 2 - 16 });
+  },
+);
