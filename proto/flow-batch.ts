@@ -387,15 +387,3 @@ export const WINDOW = layoutOf({
 
 export const windowSide = (view: DataView, row: number): WindowSide =>
   WINDOW_SIDES[WINDOW.get.side(view, row)] ?? 'source';
-
-/** What the meter learned from one packet, as bits. */
-export const PACKET_FACT = {
-  /** It began a flow. */
-  newFlow: 0x01,
-  /** It travels from the initiator to the responder. */
-  forward: 0x02,
-  /**
-   * It completed the initiator's handshake (HANDSHAKES): the initiator is the sender. Once a flow.
-   */
-  handshake: 0x04,
-} as const;

@@ -17,7 +17,6 @@ import {
   FLOW_MARK,
   floatsOf,
   isVector,
-  PACKET_FACT,
   recordsOf,
   vectorAt,
   WINDOW,
@@ -27,6 +26,7 @@ import { unreachable } from '#proto/result.ts';
 import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { FeaturesConfig } from './config.ts';
 import { createMeter, type FlowBatch, type Meter } from './meter/meter.ts';
+import { PACKET_FACT } from './meter/state.ts';
 import type { features } from './protocol.ts';
 import { trafficIn } from './windows/history.ts';
 import { describeInitiators } from './windows/initiators.ts';

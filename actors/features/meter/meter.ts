@@ -13,7 +13,6 @@ import {
   FEATURE_COUNT,
   FLOW,
   PACKET,
-  PACKET_FACT,
   QUESTION,
   TCP_FLAG,
 } from '#proto/flow-batch.ts';
@@ -27,7 +26,7 @@ import {
   isSharer,
   newIntroductions,
 } from './introductions.ts';
-import { PHASE, ROW, S } from './state.ts';
+import { PACKET_FACT, PHASE, ROW, S } from './state.ts';
 import {
   type FlowTable,
   find,
