@@ -41,6 +41,11 @@ export type { Batch, Commands, Self, State } from './state.ts';
 /** At most so many policies are brought into force together: more of them make each wait for the others. */
 const RECORDS_MAX = 1024;
 
+const showLevels = ({ registry }: State, fx: Fx, atMs: number): void => {
+  fx.gauge('active', countActive(registry, atMs).active);
+  fx.gauge('held', allHeld(registry, atMs).length);
+};
+
 const opened = (
   state: State,
   message: Extract<Self, { kind: 'opened' }>,
@@ -82,6 +87,7 @@ const opened = (
   fx.after(config.reconcileMs, { kind: 'reconcile' }, 'reconcile');
   fx.after(config.surveyMs, { kind: 'survey' }, 'survey');
   pollUpdates(state, fx);
+  showLevels(state, fx, atMs);
   fx.signal({ kind: 'ready' });
 };
 
@@ -112,8 +118,7 @@ const tick = (state: State, fx: Fx, atMs: number): void => {
   if (forgotten.length > 0) {
     fx.io('save', { entries: [], acks: [], forgotten, positions: [], admitted: [] });
   }
-  fx.gauge('active', countActive(state.registry, atMs).active);
-  fx.gauge('held', allHeld(state.registry, atMs).length);
+  showLevels(state, fx, atMs);
   fx.io('look', null);
   fx.after(state.config.tickMs, { kind: 'tick' }, 'tick');
 };

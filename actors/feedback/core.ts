@@ -39,6 +39,14 @@ const pollTopic = (state: State, topic: HeardTopic, fx: Fx): void => {
   readOn(state.reading, topic, fx);
 };
 
+const showLevels = ({ ledger, config }: State, fx: Fx): void => {
+  fx.gauge('open_anomalies', ledger.open.size);
+  fx.gauge('open_policies', unacked(ledger));
+  if (ledger.outcomes.length < config.acceptanceSamplesMin) return;
+  const committed = ledger.outcomes.filter(Boolean).length;
+  fx.gauge('acceptance', committed / ledger.outcomes.length);
+};
+
 const opened = (state: State, message: Opened, fx: Fx): void => {
   const { ledger } = state;
   for (const anomaly of message.open) ledger.open.set(anomaly.id, anomaly);
@@ -54,6 +62,7 @@ const opened = (state: State, message: Opened, fx: Fx): void => {
   }
   fx.after(state.config.sweepMs, { kind: 'sweep' }, 'sweep');
   fx.register(learning);
+  showLevels(state, fx);
   fx.signal({ kind: 'ready' });
 };
 
@@ -83,12 +92,7 @@ const sweep = (state: State, fx: Fx, atMs: number): void => {
     fx.emit(`anomalies_${to.toLowerCase()}`, 1);
   }
   settle(ledger, KEEP_HEIGHTS);
-  fx.gauge('open_anomalies', ledger.open.size);
-  fx.gauge('open_policies', unacked(ledger));
-  if (ledger.outcomes.length >= config.acceptanceSamplesMin) {
-    const committed = ledger.outcomes.filter(Boolean).length;
-    fx.gauge('acceptance', committed / ledger.outcomes.length);
-  }
+  showLevels(state, fx);
   save(state, fx);
   tellOpen(state, fx, atMs);
   if (state.drained && !state.complete) {

@@ -62,7 +62,8 @@ const readNext = (state: State, fx: Fx): void => {
       maxBlocks: state.config.blocksMax,
       maxBytes: READ_BYTES_MAX,
       waitMs: READ_WAIT_MS,
-      gatherMs: state.drainTo < 0 ? GATHER_MS : 0,
+      // The first read shows whether the database is of this chain, and waits for nothing.
+      gatherMs: state.drainTo < 0 && state.checked ? GATHER_MS : 0,
     },
     { kind: 'read' },
     READ_WAIT_MS + READ_MARGIN_MS,

@@ -23,14 +23,13 @@ const policy = committedPolicy();
 const core = createCore(crypto);
 const NOW_MS = policy.state.committedMs + 100;
 
-const began = (settings = {}, host: HostNetwork = NO_HOST) => {
+const began = (settings = {}, host: HostNetwork = NO_HOST, all = false) => {
   const state = core.init(config.parse(settings));
-  const fx = recorder<Self, Commands>();
+  const fx = recorder<Self, Commands>(all);
   const disk = { entries: [], acks: [], admitted: [], positions: [0], sinceMs: 0 };
   const chain = { genesis, committee: genesisCommittee(genesis, crypto) };
   core.step(state, { kind: 'opened', pair: keys.enforcer, host, ...chain, ...disk }, fx, NOW_MS);
-  fx.take();
-  return { state, fx, offset: 0 };
+  return { state, fx, offset: 0, said: fx.take() };
 };
 let agent = began();
 beforeEach(() => {
@@ -384,4 +383,9 @@ test('what may not be blocked takes away a policy that is in force, and says so'
   expect(enforce.refused).toMatchObject([{ code: 'admin-session' }]);
   core.step(state, { kind: 'surveyed', host }, fx, NOW_MS);
   expect(fx.take()).toEqual([]);
+});
+
+test('its levels are there for whoever asks for metrics as soon as it is ready', () => {
+  const gauges = began({}, NO_HOST, true).said.filter(({ effect }) => effect === 'gauge');
+  expect(gauges.map(({ name }) => name)).toEqual(expect.arrayContaining(['active', 'held']));
 });

@@ -183,6 +183,11 @@ const arrive = (topic: HeardTopic, ...values: Uint8Array[]): void => {
 const stateOf = () =>
   state.ledger.finished.has(id) ? 'finished' : state.ledger.open.get(id)?.state;
 
+test('its levels are there for whoever asks for metrics as soon as it is ready', () => {
+  const gauges = began().said.filter(({ effect }) => effect === 'gauge');
+  expect(gauges.map(({ name }) => name)).toEqual(['open_anomalies', 'open_policies']);
+});
+
 test('it reads on where its own store ends, as the group that is named', () => {
   const { said } = began({ group: 'feedback-east' });
   const asked = said.filter(({ effect }) => effect === 'ask');

@@ -309,3 +309,9 @@ test('at a shutdown one that only compares ends at once', () => {
   early.tell(head(3));
   expect(ends(early.tell(opened(0, true, false)))).toBe(true);
 });
+
+test('whether a database is of this chain is looked at without waiting for more blocks', () => {
+  const one = projector();
+  one.start();
+  expect(readsIn(one.tell(opened(7)))[0]?.message).toMatchObject({ fromHeight: 7, gatherMs: 0 });
+});
