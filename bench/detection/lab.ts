@@ -2,11 +2,12 @@
  * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
  * is right.
  *
- *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router [--sampling 1]] [part of a name ...]
+ *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [--sampling 1] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
  * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
+ * `--sampling`: of a router that looks at one packet of so many.
  */
 import { parseArgs } from 'node:util';
 import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';
@@ -74,14 +75,15 @@ const main = async (): Promise<void> => {
   });
   const wanted = ({ name, class: of }: Scenario): boolean =>
     positionals.length === 0 || positionals.some((part) => `${of} ${name}`.includes(part));
+  const sampling = Number(values.sampling);
   const head = ['class', 'scenario', 'variants', 'found', 'median s', '95 % s', 'false, drops'];
   console.log(markdown(head, []));
   const outcomes: Outcome[] = [];
   for (const chosen of SCENARIOS.filter(wanted)) {
     const scenario = {
       ...heardAt(values.mirror, chosen),
-      isExported: values.router,
-      sampling: Number(values.sampling),
+      isExported: values.router || sampling > 1,
+      sampling,
     };
     const judged: Judged[] = [];
     for (let n = 0; n < Number(values.variants); n += 1) {
