@@ -167,3 +167,10 @@ const samePrefix = (a: Address, b: Address, bits: number): boolean => {
 
 /** Systems give clients their ports from here on. */
 export const CLIENT_PORT_FROM = 32_768;
+
+/** So often a stack sends one segment of TCP before it gives up. More that acknowledge something are half of a stream. */
+export const SEGMENT_REPEATS_MAX = 6;
+
+/** `type`: of ICMP or ICMPv6, where the protocol is one of them. */
+export const isEchoRequest = (protocol: number, type: number): boolean =>
+  protocol === 1 ? type === 8 : protocol === 58 && type === 128;

@@ -2,15 +2,10 @@
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import type { Address, LabPacket } from './packet.ts';
 import type { Scenario } from './scenarios.ts';
-import { address, recorded, type Scene } from './scene.ts';
+import { address, insideOf, recorded, type Scene } from './scene.ts';
 
 /** What is heard of one packet. `serial` counts the packets of the scene. */
 type Fault = (scene: Scene, packet: LabPacket, serial: number) => readonly LabPacket[];
-
-const isInside = ({ inside }: Scene, address: Address): boolean =>
-  inside(1)
-    .subarray(0, 15)
-    .every((byte, i) => byte === address[i]);
 
 const losing =
   (share: number): Fault =>
@@ -32,7 +27,7 @@ const PUBLIC_ADDRESS = address('81.2.69.160');
 
 /** The port is on the far side of the router, which gives all machines one address, and each of their ports another one. */
 const translated: Fault = (scene, packet) => {
-  const [isOut, isIn] = [isInside(scene, packet.from), isInside(scene, packet.to)];
+  const [isOut, isIn] = [insideOf(scene)(packet.from), insideOf(scene)(packet.to)];
   if (isOut === isIn) return [];
   const portOf = (host: Address, port = 0): number =>
     port < CLIENT_PORT_FROM
@@ -43,8 +38,8 @@ const translated: Fault = (scene, packet) => {
 };
 
 export const MIRROR_FAULTS = {
-  in: (scene, packet) => (isInside(scene, packet.to) ? [packet] : []),
-  out: (scene, packet) => (isInside(scene, packet.from) ? [packet] : []),
+  in: (scene, packet) => (insideOf(scene)(packet.to) ? [packet] : []),
+  out: (scene, packet) => (insideOf(scene)(packet.from) ? [packet] : []),
   'loses-5': losing(0.05),
   'loses-25': losing(0.25),
   'behind-nat': translated,

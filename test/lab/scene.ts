@@ -53,13 +53,17 @@ export const newScene = (seed: number, views: Views): Scene => {
   return { rng, packets: [], beganUs, oneWay, isV6, inside, outside };
 };
 
-const keyOf = (bytes: Address): string => bytes.subarray(0, 15).join('.');
+/** Whether an address is of the scene's own network. */
+export const insideOf = ({ inside }: Scene): ((address: Address) => boolean) => {
+  const network = inside(1).subarray(0, 15);
+  return (address) => network.every((byte, i) => byte === address[i]);
+};
 
 /** What the recorder saw. */
 export const recorded = (scene: Scene): readonly LabPacket[] => {
   if (!scene.oneWay) return scene.packets;
-  const network = keyOf(scene.inside(1));
-  return scene.packets.filter(({ to }) => keyOf(to) === network);
+  const isInside = insideOf(scene);
+  return scene.packets.filter(({ to }) => isInside(to));
 };
 
 /** Log-uniform between both ends: an attacker's rates and sizes span powers of ten. */

@@ -102,7 +102,17 @@ const ANY_PORT = mix(2 ** 16);
 export const noteCall = ({ services, segment }: Windows, client: number, server: number): void =>
   acquaint(services, pair(client, server), ANY_PORT, segment.second);
 
-/** It has done so within the hour. */
+/**
+ * Remembers a connection whose client has sent the packet in hand. Where nobody has seen who began it (`isBegun`), only a port
+ * that systems give to clients shows that it was a call.
+ */
+export const noteConnection = (windows: Windows, isBegun: boolean): void => {
+  const { sourceHash, destinationHash, sourcePort, second } = windows.segment;
+  acquaint(windows.acquaintances, sourceHash, destinationHash, second);
+  if (isBegun || sourcePort >= CLIENT_PORT_FROM) noteCall(windows, sourceHash, destinationHash);
+};
+
+/** The client has called the server within the hour. */
 export const hasCalled = (
   { services, segment }: Windows,
   client: number,
@@ -203,11 +213,8 @@ export const noteLongService = (windows: Windows, turn: Turn): void => {
   const ends = isOfClient ? pair(sourceHash, destinationHash) : pair(destinationHash, sourceHash);
   acquaint(services, ends, mix(isOfClient ? destinationPort : sourcePort), second);
   // Anybody can play the server of a connection that nobody has seen beginning; only its client's own words count.
-  if (isOfClient || turn.settled)
-    acquaint(windows.acquaintances, sourceHash, destinationHash, second);
-  if (isOfClient && (state === STATE.complete || sourcePort >= CLIENT_PORT_FROM)) {
-    noteCall(windows, sourceHash, destinationHash);
-  }
+  if (isOfClient) noteConnection(windows, state === STATE.complete);
+  else if (turn.settled) acquaint(windows.acquaintances, sourceHash, destinationHash, second);
 };
 
 /** Where no answer can be heard, a client that goes on has had one. */

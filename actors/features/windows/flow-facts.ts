@@ -3,7 +3,7 @@
  * and what that did to the conversation), so that what excuses a packet excuses a flow.
  */
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake, SPEECH } from '#proto/flow-batch.ts';
-import { CLIENT_PORT_FROM } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
 import { isIcmp, readControl, type Segment } from './segment.ts';
 import { hashAddress } from './sketch.ts';
 import { clearTurn, isWeb, type Turn } from './turn.ts';
@@ -40,22 +40,19 @@ export type Facts = {
 /** Counters are lower bounds: what an exporter could not say (NaN) adds nothing. */
 const known = (value: number): number => (Number.isNaN(value) ? 0 : value);
 
-/** A stack sends a segment so often before it gives up. More that acknowledge something are half of a stream. */
-const STRAY_PACKETS_MAX = 6;
-
 /** `at` gives a feature of the flow. Flags count once for each direction that had them. */
 const straysOf = (at: (feature: number) => number, perSecond: number): number => {
   const [forward, backward] = [at(F.tot_fwd_pkts), at(F.tot_bwd_pkts)];
   const [syn, ack] = [at(F.syn_flag_cnt), at(F.ack_flag_cnt)];
   if (backward > 0) {
     const isReset = at(F.rst_flag_cnt) > 0 && at(F.totlen_bwd_pkts) === 0;
-    return syn === 0 && isReset && forward <= STRAY_PACKETS_MAX ? forward : 0;
+    return syn === 0 && isReset && forward <= SEGMENT_REPEATS_MAX ? forward : 0;
   }
   if (backward !== 0) return 0;
   // Servers refuse what the exporter has not told, and reset clients that are idle. Floods of resets go to services.
   if (at(F.rst_flag_cnt) > 0 && at(F.dst_port) >= CLIENT_PORT_FROM) return 0;
   if (ack === 0) return syn === 0 ? perSecond : 0;
-  return ack > 0 && forward <= STRAY_PACKETS_MAX ? perSecond : 0;
+  return ack > 0 && forward <= SEGMENT_REPEATS_MAX ? perSecond : 0;
 };
 
 /** Row `row` of `columns` (FLOW records), with its vector. */
@@ -88,12 +85,15 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     strays > 0 && foreBytes === 0 && at(F.syn_flag_cnt) === 0 && (backward > 0 || !isReset);
   // A flood from one port is one flow, in which more is asked than any stack would.
   const syns =
-    isExported && !isMade && forward > STRAY_PACKETS_MAX && foreBytes === 0 ? perSecond : 1;
+    isExported && !isMade && forward > SEGMENT_REPEATS_MAX && foreBytes === 0 ? perSecond : 1;
   return {
     packets: Math.ceil(forward * share),
     bytes: known(foreBytes + at(F.fwd_header_len)) * share,
     payloadBytes: known(foreBytes) * share,
-    ...{ perSecond, seconds, isExported, strays },
+    perSecond,
+    seconds,
+    isExported,
+    strays,
     syn: begun && !wentOn ? syns : 0,
     synAck,
     rst: backward > 0 ? known(at(F.rst_flag_cnt)) : 0,

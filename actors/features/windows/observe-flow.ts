@@ -3,15 +3,14 @@
  * flows in the order of their last packets, so there it is that one.
  */
 import { FLOW, FLOW_MARK, type WindowSide } from '#proto/flow-batch.ts';
-import { CLIENT_PORT_FROM } from '#proto/ip.ts';
-import { acquaint, areAcquainted, RETRY_WEIGHT } from './acquaintances.ts';
+import { areAcquainted, RETRY_WEIGHT } from './acquaintances.ts';
 import { C, plus, settle } from './counters.ts';
 import { countDealing, countPorts } from './dealings.ts';
 import {
   countFailure,
   isReflection,
   isServed,
-  noteCall,
+  noteConnection,
   noteFileWish,
   noteService,
 } from './failures.ts';
@@ -100,15 +99,12 @@ const isTraced = ({ protocol, destinationPort }: Segment): boolean =>
 
 /** Remembers who has had to do with whom. */
 const noteEnds = (windows: Windows, columns: DataView, turn: Turn, facts: Facts): void => {
-  const { sourceHash, destinationHash, sourcePort, destinationPort, protocol, second } =
-    windows.segment;
+  const { destinationHash, destinationPort, protocol } = windows.segment;
   noteService(windows, columns, turn, destinationHash, destinationPort);
   if (protocol === UDP) noteFileWish(windows);
   if (!facts.isConnection) return;
   noteTransfer(windows, turn);
-  acquaint(windows.acquaintances, sourceHash, destinationHash, second);
-  if (turn.completed || sourcePort >= CLIENT_PORT_FROM)
-    noteCall(windows, sourceHash, destinationHash);
+  noteConnection(windows, turn.completed);
 };
 
 /** Packets a second that its receiver has no use for. What proves to be part of something else is no attempt any more. */

@@ -1,6 +1,6 @@
 /** What one packet adds to the windows: volume to its sender and receiver, connections to who began them. */
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
-import { acquaint, RETRY_WEIGHT } from './acquaintances.ts';
+import { RETRY_WEIGHT } from './acquaintances.ts';
 import { follow } from './connections.ts';
 import { C, plus } from './counters.ts';
 import { countCrafted } from './crafted.ts';
@@ -10,7 +10,7 @@ import {
   countFailure,
   isReflection,
   isServed,
-  noteCall,
+  noteConnection,
   noteFileWish,
   noteLongService,
   noteService,
@@ -343,10 +343,7 @@ const converse = (
       plus(receiver, C.reflectedBytes, p.ipBytes);
     }
   }
-  if (turn.completed) {
-    acquaint(windows.acquaintances, p.sourceHash, p.destinationHash, p.second);
-    noteCall(windows, p.sourceHash, p.destinationHash);
-  }
+  if (turn.completed) noteConnection(windows, true);
   noteLongService(windows, turn);
   if (isRefusalUnasked(p, turn)) return countRefusalUnasked(windows, view);
   if (turn.fromInitiator) countParties(windows, view, sender, receiver, turn);

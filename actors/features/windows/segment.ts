@@ -1,6 +1,7 @@
 /** One packet as the windows see it: read once from its record, and written over by the next one. */
 import { DOUBT } from '#proto/doubts.ts';
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
+import { isEchoRequest } from '#proto/ip.ts';
 import { hashAddress, mix } from './sketch.ts';
 
 export type Segment = {
@@ -86,7 +87,7 @@ export const hashOfPort = (protocol: number, port: number): number => {
 
 /** `type`: of ICMP, where the protocol is that. */
 export const readControl = (p: Segment, type: number): void => {
-  p.echoRequest = p.protocol === ICMP ? type === 8 : p.protocol === ICMP6 && type === 128;
+  p.echoRequest = isEchoRequest(p.protocol, type);
   p.echoAnswer = p.protocol === ICMP ? type === 0 : p.protocol === ICMP6 && type === 129;
   p.isReport = isIcmp(p.protocol) && !p.echoRequest && !p.echoAnswer;
 };

@@ -125,15 +125,13 @@ const onInitiator = (table: Connections, at: number, p: Segment): void => {
     turn.answered = true;
 };
 
-const UNPROVEN: ReadonlySet<number> = new Set([STATE.begun, STATE.answered, STATE.unheard]);
-
 /**
  * The responder goes on, so the sensor has lost a part of the handshake. What the responder says now serves as well: only who reads
  * it can acknowledge exactly that.
  */
 const onResponder = (table: Connections, at: number, p: Segment): void => {
   const state = table.words[at + E.state]!;
-  if (state === STATE.complete || !UNPROVEN.has(state)) return;
+  if (state !== STATE.begun && state !== STATE.answered && state !== STATE.unheard) return;
   table.turn.answered = state === STATE.begun;
   table.words[at + E.state] = STATE.answered;
   table.words[at + E.expected] = p.sequence + p.payloadBytes + (p.tcpFlags & fin);

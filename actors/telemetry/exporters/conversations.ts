@@ -4,6 +4,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { isEchoRequest, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
 import type { Exporter, Sight } from './domain.ts';
 import type { FlowRecord } from './record.ts';
 import { NONE, slotIndex } from './slot-index.ts';
@@ -95,8 +96,7 @@ const has = ({ forward }: FlowRecord, flag: number): boolean => ((forward.flags 
 const asks = (record: FlowRecord): boolean =>
   has(record, TCP_FLAG.syn) && !has(record, TCP_FLAG.ack);
 
-const isPing = ({ protocol, icmpType }: FlowRecord): boolean =>
-  (protocol === 1 && icmpType === 8) || (protocol === 58 && icmpType === 128);
+const isPing = ({ protocol, icmpType }: FlowRecord): boolean => isEchoRequest(protocol, icmpType);
 
 /**
  * Whether `one` began. Routers count milliseconds, within which many answers come; and of a connection that was cut into
@@ -151,16 +151,13 @@ const SIGHT_MIN = 32;
 const SIGHT_MAX = 1_024;
 const BOTH_SHARE_MIN = 0.95;
 
-/** So often a stack sends one segment, and floods send as few in one flow. */
-const REPEATS_MAX = 6;
-
 /** Its sender has had an answer, whether or not that was told: he acknowledges something, and does not just repeat one segment. */
 const wasAnswered = (record: FlowRecord): boolean => {
   const { flags, packets } = record.forward;
   if (record.protocol !== TCP) return false;
   if (flags === undefined) return true;
   const hasSpoken = has(record, TCP_FLAG.syn) && has(record, TCP_FLAG.psh) && packets > 2;
-  return has(record, TCP_FLAG.ack) && (hasSpoken || packets > REPEATS_MAX);
+  return has(record, TCP_FLAG.ack) && (hasSpoken || packets > SEGMENT_REPEATS_MAX);
 };
 
 /** Who has sent a SYN and gone on got an answer between, so the router must have seen one if it sees answers at all. */
