@@ -381,6 +381,8 @@ export const WINDOW = layoutOf({
   side: 'u8',
   /** Different hop limits with which the address completed connections, and two at least of a proxy or of readers: several machines are behind it. */
   clientKinds: 'u8',
+  /** 1 where authSessions are known by the sizes of flows alone: nobody has heard a refusal. */
+  presumedLogins: 'u8',
   /** What the address did to break into others, or does for whoever broke into it: counts by kind (intrusions.ts). */
   intrusions: 'u32',
 });

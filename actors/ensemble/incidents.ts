@@ -34,6 +34,8 @@ export type Incident = {
   readonly proven: Set<string>;
   /** Of its sources, those behind which several clients were seen. */
   readonly shared: Set<string>;
+  /** Passwords are only presumed to be guessed, by the sizes of flows. */
+  isPresumed?: boolean;
   /** Engines that have spoken for it. */
   readonly accusers: Set<Engine>;
   readonly sources: Map<string, number>;
@@ -99,7 +101,7 @@ const isSlight = ({ threat, accusers, counted }: Incident): boolean =>
 export const isDroppable = (incident: Incident, source: string): boolean => {
   const { proven, shared, accusers } = incident;
   const isAlone = source !== '' && proven.has(source) && !shared.has(source);
-  return isAlone && accusers.size >= ACCUSERS_MIN && !isSlight(incident);
+  return isAlone && accusers.size >= ACCUSERS_MIN && !isSlight(incident) && !incident.isPresumed;
 };
 
 const NAMES_MAX = 16;
@@ -197,6 +199,7 @@ const add = (incident: Incident, { subject, vote, severity }: Sighting): void =>
     incident.proven.add(subject.source);
   if (subject.isShared === true && incident.shared.size < NAMES_MAX)
     incident.shared.add(subject.source);
+  if (vote.threat === 'brute_force' && subject.isPresumed === true) incident.isPresumed = true;
   for (const { engine, score } of vote.voices) {
     if (score >= ACCUSES_FROM) incident.accusers.add(engine);
   }

@@ -37,6 +37,8 @@ export type Subject = {
   /** Of a window: the port where sessions logged in; 0 or absent where none did. */
   readonly loginPort?: number;
   readonly isByDatagram?: boolean;
+  /** Its logins only look as if they had failed, as the short ones of programs do. */
+  readonly isPresumed?: boolean;
   /** Several clients use the source's address: a NAT, a proxy, a resolver. */
   readonly isShared?: boolean;
   /** tcp, udp, icmp or ''. */
@@ -233,6 +235,7 @@ export const windowSubject = (view: DataView, row: number): Subject => {
     ports: portsOf(view, row, protocol),
     loginPort: loginPortOf(view, row),
     isByDatagram: get.datagramLogins(view, row) === 1,
+    isPresumed: get.presumedLogins(view, row) === 1,
     isShared: isSource && isShared(view, row),
     protocol,
     proof: proofOf(view, row, protocol),

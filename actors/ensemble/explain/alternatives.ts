@@ -87,7 +87,9 @@ const furtherDoubt = ({ type, engines }: AnomalyPayload): string => {
   return type === 'dos' && !isRuled ? ', or its flows were too few' : '';
 };
 
-const otherAddress = (payload: AnomalyPayload): readonly string[] => {
+const presumed = z.object({ subject: z.object({ presumedLogins: z.literal(1) }) });
+
+const otherAddress = (payload: AnomalyPayload, evidence: Json): readonly string[] => {
   const [sure, doubtful] = [answerTo(payload, false), answerTo(payload, true)];
   if (sure === doubtful) return [];
   if (!payload.spoofable) {
@@ -95,7 +97,10 @@ const otherAddress = (payload: AnomalyPayload): readonly string[] => {
       `Had the source been one that somebody else could have forged or shares, the answer would have been ${doubtful ?? 'none'} instead of ${sure ?? 'none'}.`,
     ];
   }
-  const why = `its address could be forged or is shared${furtherDoubt(payload)}`;
+  const why =
+    payload.type === 'brute_force' && presumed.safeParse(evidence).success
+      ? 'flows do not show whether a login was refused'
+      : `its address could be forged or is shared${furtherDoubt(payload)}`;
   return [
     `The source may be innocent (${why}); else the answer would have been ${sure ?? 'none'}.`,
   ];
@@ -124,7 +129,7 @@ export const alternativesOf = (payload: AnomalyPayload, evidence: Json): Alterna
   const parts = [
     withoutOne(payload, evidence),
     ...(evidence === null ? [] : [notPassed(evidence)]),
-    { texts: otherAddress(payload), missing: [] },
+    { texts: otherAddress(payload, evidence), missing: [] },
   ];
   return {
     texts: parts.flatMap(({ texts }) => texts),

@@ -157,6 +157,7 @@ export const observeFlow = (
   const { get } = FLOW;
   const isExported = (get.marks(columns, row) & FLOW_MARK.exported) !== 0;
   const timeUs = isExported ? get.lastUs(columns, row) : get.firstUs(columns, row);
+  windows.isOfFlows = true;
   if (timeUs % MINUTE_US !== 0) windows.isInMinutes = false;
   if (!advance(windows, timeUs)) return;
   const { segment: p, moment } = windows;

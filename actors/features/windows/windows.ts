@@ -71,6 +71,8 @@ export type Windows = {
   late: number;
   /** All flows so far began at a full minute: the clock of the table shows no seconds, so neither do its windows. */
   isInMinutes: boolean;
+  /** Finished flows are all that the source tells. */
+  isOfFlows: boolean;
   second: number;
   /** The second in which the first packet was heard; 0 before it. */
   firstSecond: number;
@@ -106,6 +108,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     dropped: 0,
     late: 0,
     isInMinutes: true,
+    isOfFlows: false,
     second: 0,
     firstSecond: 0,
     forgotSecond: 0,
@@ -132,6 +135,7 @@ const forgetAll = (windows: Windows): void => {
 export const resetWindows = (windows: Windows): void => {
   forgetAll(windows);
   windows.isInMinutes = true;
+  windows.isOfFlows = false;
   windows.pendingCount = 0;
 };
 
@@ -155,6 +159,8 @@ const emitSpan = (
     windows.pendingView.setFloat64(at, 0);
   }
   writeWindow(windows.pendingView, row, host, sums, entropies, spanMs, fromSecond);
+  const isPresumed = windows.isOfFlows && sums[C.authSessions]! > 0;
+  if (isPresumed) WINDOW.set.presumedLogins(windows.pendingView, row, 1);
   windows.pendingCount += 1;
 };
 

@@ -109,6 +109,9 @@ test('evidence of an earlier version says what it lacks, and any other JSON is a
   const { packets: __, ...subject } = evidenceOf(one).subject as JsonObject;
   const less = replay(one.payload, { ...evidenceOf(one), subject }, byRules());
   expect(less.ok && less.value.taken.map(({ why }) => why).join()).toContain('recorded less');
+  const { presumedLogins: ___, ...enough } = evidenceOf(one).subject as JsonObject;
+  const again = replay(one.payload, { ...evidenceOf(one), subject: enough }, byRules());
+  expect(again).toMatchObject({ value: { judged: ['rules'] } });
   const evidence = evidenceOf(one);
   const names = Object.keys(evidence);
   const judge = remembering(byRules());
