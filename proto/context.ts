@@ -1,6 +1,6 @@
 /**
- * What is known of the two ends of a flow from what happened before it, as bits beside those of CLUE and DOUBT. Only whoever has seen
- * the packets knows it.
+ * What is known of the two ends of a flow from what happened before it, as bits beside those of CLUE and DOUBT. Tables and routers
+ * tell none of it.
  */
 export const CONTEXT = {
   /** The initiator has a browser: somebody sits there, whose programs have names for their servers. */
@@ -17,4 +17,6 @@ export const CONTEXT = {
   shared: 0x20,
   /** ... and it is a proxy or a balancer of the own network, which passes on their requests. */
   proxy: 0x40,
+  /** It comes from a log, which tells a connection when it is over: what else is open between its ends is not known. */
+  logged: 0x80,
 } as const;

@@ -178,13 +178,13 @@ const log = {
 const zeek = z
   .strictObject({ kind: z.literal('zeek'), ...log })
   .describe(
-    "Zeek's conn.log and the dns.log beside it, as columns or JSON, while they grow and rotate",
+    "Zeek's conn.log with the dns.log and ssl.log beside it, as columns or JSON, while they grow and rotate",
   );
 
 const eve = z
   .strictObject({ kind: z.literal('eve'), ...log })
   .describe(
-    "Suricata's eve.json, of which events of type flow and dns count, while it grows and is rotated",
+    "Suricata's eve.json, of which events of type flow, dns and tls count, while it grows and is rotated",
   );
 
 const kafka = z

@@ -2,16 +2,16 @@
  * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
  * is right.
  *
- *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [--sampling 1] [part of a name ...]
+ *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [--sampling 1] [--zeek] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
  * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
- * `--sampling`: of a router that looks at one packet of so many.
+ * `--sampling`: of a router that looks at one packet of so many. `--zeek`: as the logs that Zeek writes.
  */
 import { parseArgs } from 'node:util';
 import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';
-import { SCENARIOS, type Scenario, type Split } from '#test/lab/scenarios.ts';
+import { SCENARIOS, type Scenario, SPLITS, type Split } from '#test/lab/scenarios.ts';
 import { markdown } from '../kit/markdown.ts';
 import { expectedOf } from './evaluation/classes.ts';
 import { calibrationTable } from './evaluation/page.ts';
@@ -53,42 +53,58 @@ const rowOf = (scenario: Scenario, judged: readonly Judged[]): string[] => {
   ];
 };
 
-const heardAt = (fault: string | undefined, scenario: Scenario): Scenario => {
-  if (fault === undefined) return scenario;
-  if (isMirrorFault(fault)) return mirrored(scenario, fault);
-  throw new Error(`--mirror takes one of ${Object.keys(MIRROR_FAULTS).join(', ')}`);
+const OPTIONS = {
+  split: { type: 'string', default: 'development' },
+  variants: { type: 'string', default: '20' },
+  first: { type: 'string', default: '1' },
+  ml: { type: 'boolean', default: false },
+  all: { type: 'boolean', default: false },
+  router: { type: 'boolean', default: false },
+  zeek: { type: 'boolean', default: false },
+  sampling: { type: 'string', default: '1' },
+  mirror: { type: 'string' },
+} as const;
+
+type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
+
+const countOf = (values: Values, name: 'variants' | 'first' | 'sampling'): number => {
+  if (/^[1-9]\d{0,8}$/.test(values[name])) return Number(values[name]);
+  throw new Error(`--${name} takes a whole number from 1 on`);
+};
+
+const splitOf = ({ split }: Values): Split => {
+  if (Object.hasOwn(SPLITS, split)) return split as Split;
+  throw new Error(`--split takes one of ${Object.keys(SPLITS).join(', ')}`);
+};
+
+/** The scenario as the sensor of the command line gets it. */
+const sensed = (values: Values, scenario: Scenario): Scenario => {
+  const { mirror, router, zeek } = values;
+  if (mirror !== undefined && !isMirrorFault(mirror)) {
+    throw new Error(`--mirror takes one of ${Object.keys(MIRROR_FAULTS).join(', ')}`);
+  }
+  const sampling = countOf(values, 'sampling');
+  const isRouter = router || sampling > 1;
+  if (isRouter && zeek) throw new Error('--zeek goes with neither --router nor --sampling');
+  const toldBy = isRouter ? 'router' : zeek ? 'zeek' : undefined;
+  return { ...(mirror === undefined ? scenario : mirrored(scenario, mirror)), toldBy, sampling };
 };
 
 const main = async (): Promise<void> => {
-  const { values, positionals } = parseArgs({
-    options: {
-      split: { type: 'string', default: 'development' },
-      variants: { type: 'string', default: '20' },
-      first: { type: 'string', default: '1' },
-      ml: { type: 'boolean', default: false },
-      all: { type: 'boolean', default: false },
-      router: { type: 'boolean', default: false },
-      sampling: { type: 'string', default: '1' },
-      mirror: { type: 'string' },
-    },
-    allowPositionals: true,
-  });
+  const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
   const wanted = ({ name, class: of }: Scenario): boolean =>
     positionals.length === 0 || positionals.some((part) => `${of} ${name}`.includes(part));
-  const sampling = Number(values.sampling);
+  const scenarios = SCENARIOS.filter(wanted).map((one) => sensed(values, one));
+  if (scenarios.length === 0) throw new Error(`no scenario is called ${positionals.join(' or ')}`);
+  const [first, variants] = [countOf(values, 'first'), countOf(values, 'variants')];
+  const split = splitOf(values);
   const head = ['class', 'scenario', 'variants', 'found', 'median s', '95 % s', 'false, drops'];
   console.log(markdown(head, []));
   const outcomes: Outcome[] = [];
-  for (const chosen of SCENARIOS.filter(wanted)) {
-    const scenario = {
-      ...heardAt(values.mirror, chosen),
-      isExported: values.router || sampling > 1,
-      sampling,
-    };
+  for (const scenario of scenarios) {
     const judged: Judged[] = [];
-    for (let n = 0; n < Number(values.variants); n += 1) {
-      const variant = Number(values.first) + n;
-      const one = await judgeVariant(scenario, values.split as Split, variant, values.ml);
+    for (let variant = first; variant < first + variants; variant += 1) {
+      const one = await judgeVariant(scenario, split, variant, values.ml);
       judged.push(one);
       for (const incident of one.incidents) {
         const { confidence } = incident;
@@ -104,4 +120,9 @@ const main = async (): Promise<void> => {
   console.log(`\n${calibrationTable(calibrationOf(outcomes))}`);
 };
 
-await main();
+try {
+  await main();
+} catch (fault) {
+  console.error(fault instanceof Error ? fault.message : fault);
+  process.exitCode = 1;
+}

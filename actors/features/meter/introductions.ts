@@ -8,6 +8,7 @@ import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, PACKET, QUESTION } from '#proto/flow-batch.ts';
+import { contextOfName, doubtsOfName } from '#proto/kinds-of-names.ts';
 import { CUT_OFF, networkAt } from '#proto/named-networks.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { S } from './state.ts';
@@ -81,11 +82,6 @@ const noteContext = ({ contexts }: Introductions, network: number, context: numb
 const clientAt = (view: DataView, at: number): number =>
   (view.getUint32(at + 12, true) ^ view.getUint32(at + 4, true)) >>> 0;
 
-const kindOf = (question: number): number =>
-  ((question & QUESTION.anybodys) !== 0 ? DOUBT.anybodys : 0) |
-  ((question & QUESTION.dropPlace) !== 0 ? DOUBT.dropPlace : 0) |
-  ((question & QUESTION.mine) !== 0 ? DOUBT.mine : 0);
-
 const clientOf = ({ clients }: Introductions, key: number): Client => {
   const known = clients.get(key);
   if (known !== undefined) return known;
@@ -108,11 +104,6 @@ const heedLost = (client: Client, domain: number, timeUs: number): void => {
   if (client.lost >= LOST_MIN) client.searchedUs = timeUs;
 };
 
-const contextOfName = (question: number): number =>
-  ((question & QUESTION.maker) !== 0 ? CONTEXT.maker : 0) |
-  ((question & QUESTION.cheap) !== 0 ? CONTEXT.cheap : 0) |
-  ((question & QUESTION.sinkhole) !== 0 ? CONTEXT.sinkhole : 0);
-
 const contextOf = (question: number, { searchedUs }: Client, timeUs: number): number =>
   contextOfName(question) |
   (searchedUs > 0 && timeUs - searchedUs <= FOUND_WITHIN_US ? CONTEXT.searched : 0);
@@ -126,7 +117,7 @@ export const hearName = (
   timeUs: number,
 ): void => {
   if ((question & QUESTION.answer) === 0) return;
-  const kind = kindOf(question);
+  const kind = doubtsOfName(question);
   const client = clientOf(heard, clientAt(view, at + P.destination));
   if ((question & QUESTION.ownAddress) !== 0) client.ownUs = timeUs;
   client.lastUs = timeUs;
@@ -174,7 +165,7 @@ export const doubtsOfPlace = (
 
 /** Hears the name by which a TLS client calls a server, or what that says of itself, for the flow at `base`. */
 export const heedServerName = (slab: Float64Array, base: number, question: number): void => {
-  slab[base + S.doubts] = slab[base + S.doubts]! | kindOf(question);
+  slab[base + S.doubts] = slab[base + S.doubts]! | doubtsOfName(question);
   slab[base + S.context] = slab[base + S.context]! | contextOfName(question);
 };
 

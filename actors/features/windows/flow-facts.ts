@@ -2,6 +2,8 @@
  * What a finished flow says, where flows are all there is. It is put into the words of packets as well (a segment of its initiator,
  * and what that did to the conversation), so that what excuses a packet excuses a flow.
  */
+import { CONTEXT } from '#proto/context.ts';
+import { DOUBT } from '#proto/doubts.ts';
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake, SPEECH } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
 import { isIcmp, readControl, type Segment } from './segment.ts';
@@ -21,6 +23,13 @@ export type Facts = {
   readonly perSecond: number;
   readonly seconds: number;
   readonly isExported: boolean;
+  /** A log tells it, which says nothing of connections that are still open. */
+  readonly isLogged: boolean;
+  /**
+   * How much it counts as a conversation that has just begun, 0..1. A server that stops ends thousands at once, which began
+   * one after the other.
+   */
+  readonly novelty: number;
   /** How often a connection was asked for, within a second. */
   readonly syn: number;
   /** Its server said yes. */
@@ -30,6 +39,8 @@ export type Facts = {
   readonly talked: boolean;
   /** Of TCP: both sides took part in it, as far as its exporter tells, with or without a beginning. */
   readonly isConnection: boolean;
+  /** Of TCP: its exporter has cut it off a connection whose beginning it told before, or has never seen that. */
+  readonly isRest: boolean;
   /** Segments that belong to no connection, unless their ends know each other. */
   readonly strays: number;
   readonly failed: boolean;
@@ -48,12 +59,16 @@ const straysOf = (at: (feature: number) => number, perSecond: number): number =>
     const isReset = at(F.rst_flag_cnt) > 0 && at(F.totlen_bwd_pkts) === 0;
     return syn === 0 && isReset && forward <= SEGMENT_REPEATS_MAX ? forward : 0;
   }
-  if (backward !== 0) return 0;
+  // Whatever may have come back: no connection has a FIN without an ACK.
+  if (backward !== 0) return syn === 0 && ack === 0 && at(F.fin_flag_cnt) > 0 ? perSecond : 0;
   // Servers refuse what the exporter has not told, and reset clients that are idle. Floods of resets go to services.
   if (at(F.rst_flag_cnt) > 0 && at(F.dst_port) >= CLIENT_PORT_FROM) return 0;
   if (ack === 0) return syn === 0 ? perSecond : 0;
   return ack > 0 && forward <= SEGMENT_REPEATS_MAX ? perSecond : 0;
 };
+
+/** Floods are counted over so long at most. */
+const RECENT_S = 10;
 
 /** Row `row` of `columns` (FLOW records), with its vector. */
 export const factsOf = (columns: DataView, row: number, vectors: Float32Array): Facts => {
@@ -86,6 +101,8 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   // A flood from one port is one flow, in which more is asked than any stack would.
   const syns =
     isExported && !isMade && forward > SEGMENT_REPEATS_MAX && foreBytes === 0 ? perSecond : 1;
+  const talked = foreBytes > 0 && backBytes > 0;
+  const novelty = isTcp && talked && seconds > RECENT_S ? share : 1;
   return {
     packets: Math.ceil(forward * share),
     bytes: known(foreBytes + at(F.fwd_header_len)) * share,
@@ -93,13 +110,16 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     perSecond,
     seconds,
     isExported,
+    isLogged: (FLOW.get.context(columns, row) & CONTEXT.logged) !== 0,
     strays,
-    syn: begun && !wentOn ? syns : 0,
+    novelty,
+    syn: begun && !wentOn ? syns * novelty : 0,
     synAck,
     rst: backward > 0 ? known(at(F.rst_flag_cnt)) : 0,
-    talked: foreBytes > 0 && backBytes > 0,
+    talked,
     isConnection:
       isMade || (wentOn && foreBytes > 0) || (isTcp && !begun && backward > 0 && !isReset),
+    isRest: isExported && isTcp && at(F.syn_flag_cnt) === 0 && (isReset || at(F.ack_flag_cnt) > 0),
     failed: gaveUp || isProbe || (!isMade && (backward === 0 || refused) && (!isTcp || begun)),
     isUnanswered: backward === 0,
   };
@@ -142,6 +162,7 @@ export const readFlow = (
   turn.answerBytes = known(vectors[from + F.totlen_bwd_pkts]!);
   turn.seconds = Math.floor(vectors[from + F.flow_duration]! / 1e6);
   turn.speech = WEB_PORTS.has(p.destinationPort) ? SPEECH.secret : SPEECH.unseen;
+  if ((get.doubts(columns, row) & DOUBT.shell) !== 0) turn.speech = SPEECH.ssh;
   // Where its answers are not told, a web server is taken to have said as much as its client.
   if (turn.settled && isWeb(turn) && Number.isNaN(vectors[from + F.tot_bwd_pkts])) {
     turn.closed = true;

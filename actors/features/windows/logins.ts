@@ -70,7 +70,7 @@ export const failedSessions = (windows: Windows, view: DataView, turn: Turn): nu
     return 0;
   const ends = pairOfEquals(p.sourceHash, p.destinationHash);
   if (port === FTP && areAcquainted(services, ends, TRANSFERRED, p.second)) return 0;
-  const isQuick = port === SSH && turn.seconds === 0;
+  const isQuick = (port === SSH || turn.speech === SPEECH.ssh) && turn.seconds === 0;
   return isQuick && isOneHouse(view, p.sourceAt, p.destinationAt) ? PROGRAM_WEIGHT : 1;
 };
 

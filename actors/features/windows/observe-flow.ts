@@ -2,7 +2,8 @@
  * What one finished flow adds to the windows, where flows are all there is: at the time of its first packet. Exporters tell
  * flows in the order of their last packets, so there it is that one.
  */
-import { FLOW, FLOW_MARK, type WindowSide } from '#proto/flow-batch.ts';
+import { FLOW, type WindowSide } from '#proto/flow-batch.ts';
+import { delayOf } from '#proto/late-flows.ts';
 import { areAcquainted, RETRY_WEIGHT } from './acquaintances.ts';
 import { C, plus, settle } from './counters.ts';
 import { countDealing, countPorts } from './dealings.ts';
@@ -47,23 +48,23 @@ const unaskedOf = (protocol: number): number =>
 
 const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): void => {
   const { protocol, sourcePort, destinationPort, second } = windows.segment;
-  const { packets } = facts;
-  plus(host, C.flows);
+  const { packets, novelty } = facts;
+  if (!facts.isRest || verdict.unasked > 0) plus(host, C.flows, novelty);
   plus(host, C.packets, packets);
   plus(host, C.bytes, facts.bytes);
   plus(host, C.payloadBytes, facts.payloadBytes);
   if (protocol === TCP) {
     plus(host, C.tcpPackets, packets);
     plus(host, C.synOnly, facts.syn);
-    if (facts.synAck && facts.isExported) plus(host, C.synAck);
+    if (facts.synAck && facts.isExported) plus(host, C.synAck, novelty);
     plus(host, C.rst, facts.rst);
   } else if (protocol === UDP) {
     plus(host, C.udpPackets, packets);
     plus(host, C.udpBytes, facts.bytes);
     if (destinationPort === DNS) plus(host, C.questions, facts.perSecond);
   } else if (!isIcmp(protocol)) plus(host, C.otherPackets, packets);
-  if (windows.connections.turn.completed) plus(host, C.handshakes);
-  if (facts.talked && facts.syn > 0) plus(host, C.engaged);
+  if (windows.connections.turn.completed) plus(host, C.handshakes, novelty);
+  if (facts.talked && facts.syn > 0) plus(host, C.engaged, novelty);
   if (verdict.isRetry) plus(host, C.retries, facts.syn * (1 - RETRY_WEIGHT));
   if (verdict.unasked > 0) plus(host, unaskedOf(protocol), verdict.unasked);
   if (verdict.unasked > 0 && isReflection(windows)) {
@@ -147,6 +148,14 @@ const hostOf = (
   return host;
 };
 
+/** When the flow counts, Unix us. */
+const timeOf = (windows: Windows, columns: DataView, row: number, facts: Facts): number => {
+  if (!facts.isExported) return FLOW.get.firstUs(columns, row);
+  const lastUs = FLOW.get.lastUs(columns, row);
+  const delayS = facts.isLogged ? delayOf(Math.floor(lastUs / 1e6), windows.second) : 0;
+  return lastUs + (delayS ?? 0) * 1e6;
+};
+
 /** Adds row `row` of `columns` (FLOW records) and its vector. */
 export const observeFlow = (
   windows: Windows,
@@ -154,15 +163,13 @@ export const observeFlow = (
   row: number,
   vectors: Float32Array,
 ): void => {
-  const { get } = FLOW;
-  const isExported = (get.marks(columns, row) & FLOW_MARK.exported) !== 0;
-  const timeUs = isExported ? get.lastUs(columns, row) : get.firstUs(columns, row);
+  const facts = factsOf(columns, row, vectors);
+  const timeUs = timeOf(windows, columns, row, facts);
   windows.isOfFlows = true;
   if (timeUs % MINUTE_US !== 0) windows.isInMinutes = false;
   if (!advance(windows, timeUs)) return;
   const { segment: p, moment } = windows;
   const { turn } = windows.connections;
-  const facts = factsOf(columns, row, vectors);
   p.second = moment.second;
   readFlow(p, turn, columns, row, vectors, facts);
   const verdict = verdictOf(windows, columns, turn, facts);

@@ -1,5 +1,11 @@
 /** What a flow of datagrams weighs of which no answer was told. Long ones are told in pieces, each direction at its own time. */
-import { acquaint, areAcquainted, CALLED_WEIGHT } from './acquaintances.ts';
+import {
+  ACQUAINTED_WEIGHT,
+  acquaint,
+  areAcquainted,
+  CALLED_WEIGHT,
+  isOneHouse,
+} from './acquaintances.ts';
 import { weightOfEnds } from './datagrams.ts';
 import { noteCall } from './failures.ts';
 import type { Facts } from './flow-facts.ts';
@@ -33,6 +39,21 @@ const noteBothWays = ({ services, segment: p }: Windows, hasPorts: boolean): voi
   acquaint(services, wayOf(p, false, false), toldIn(p), p.second);
 };
 
+/** Below it are the ports of services; sound and pictures go to ports that were agreed for them. */
+const STREAM_PORT_MIN = 1_024;
+/** More than a burst, in which a flood from many ports comes. */
+const STREAM_MIN_S = 2;
+/** Telephones send a datagram every 20 to 40 ms. */
+const STREAM_PER_SECOND_MIN = 24;
+
+/** The connection that has asked for a stream stays open at least as long, so a log has not told it yet. Its ends may know each other. */
+const weightOfLogged = ({ segment: p }: Windows, view: DataView, facts: Facts): number => {
+  const isAgreed = Math.min(p.sourcePort, p.destinationPort) >= STREAM_PORT_MIN;
+  const isSteady = facts.seconds >= STREAM_MIN_S && facts.perSecond >= STREAM_PER_SECOND_MIN;
+  if (!facts.isLogged || !isAgreed || !isSteady) return 1;
+  return isOneHouse(view, p.sourceAt, p.destinationAt) ? CALLED_WEIGHT : ACQUAINTED_WEIGHT;
+};
+
 /** Packets a second of the flow in hand that count as unanswered. */
 export const weighFlow = (windows: Windows, view: DataView, turn: Turn, facts: Facts): number => {
   const { services, segment: p, firstSecond } = windows;
@@ -48,10 +69,11 @@ export const weighFlow = (windows: Windows, view: DataView, turn: Turn, facts: F
     return 0;
   }
   const weight = weightOfEnds(windows, view, turn);
-  if (!facts.isExported || facts.seconds < PIECE_MIN_S) return weight * facts.perSecond;
+  const lightest = Math.min(weight, weightOfLogged(windows, view, facts));
+  if (!facts.isExported || facts.seconds < PIECE_MIN_S) return lightest * facts.perSecond;
   // A stream goes on for days, and the call for it would be forgotten after an hour.
   if (weight === CALLED_WEIGHT) noteCall(windows, p.destinationHash, p.sourceHash);
   // Of what began before the first flow that was told, the answer or the call is still to come.
   const isUnderWay = p.second - facts.seconds <= firstSecond || facts.seconds >= WHOLE_MIN_S;
-  return Math.min(weight, isUnderWay ? CALLED_WEIGHT : 1) * facts.perSecond;
+  return Math.min(lightest, isUnderWay ? CALLED_WEIGHT : 1) * facts.perSecond;
 };

@@ -21,6 +21,8 @@ export type Series = {
   readonly upBytes: number[];
   readonly downBytes: number[];
   fromPort: number;
+  /** As the newest call whose first words were heard has shown: a capture loses some, and a log tells some without them. */
+  isOrdinary?: boolean;
 };
 
 export type Callbacks = { readonly series: Kept<Series> };
@@ -166,6 +168,7 @@ export const listen = (
   const series = keptAt(kept, key, () => ({
     ...{ sinceS: contact.beganS, fromPort: -1, atS: [], upBytes: [], downBytes: [] },
   }));
+  if (contact.clues !== 0) series.isOrdinary = isOrdinary(contact);
   const rare = isRare(hosts, contact.target, contact.source);
   if (!add(series, contact)) return undefined;
   if (series.atS.length === 2) settleAt(kept, key);
@@ -178,7 +181,7 @@ export const listen = (
   const isNew = series.sinceS - host.sinceS >= Math.max(SETTLED_S, 2 * gapS);
   if (isExcused || !(gapS <= OFTEN_S || isNew)) return undefined;
   const isForNews = gapS >= NEWS_GAP_MIN_S && gapSpread <= CLOCK_SPREAD_MAX;
-  if (!isNew && isForNews && isOrdinary(contact)) return undefined;
+  if (!isNew && isForNews && series.isOrdinary === true) return undefined;
   const sizeSpread = smallTalkOf(series);
   if (sizeSpread === undefined) return undefined;
   if (plain === undefined && sizeSpread > HIDDEN_SIZE_SPREAD_MAX) return undefined;

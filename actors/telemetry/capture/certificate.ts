@@ -30,6 +30,10 @@ const STOCK_NAMES =
   /(?:Async|Dc|Venom|Bit|Xeno|Pandora|Warzone) ?RAT|Quasar Server|Orcus Server|Cobalt ?Strike|Internet Widgits/i;
 const NAME_BYTES = 300;
 
+/** Bits of DOUBT for a certificate that vouches for itself under this name. */
+export const doubtsOfSelfMade = (owner: string): number =>
+  DOUBT.selfMade | (STOCK_NAMES.test(owner) ? DOUBT.stockName : 0);
+
 /** The names of issuer and owner, of which the capture must have kept all. */
 const doubtsOfNames = (view: DataView, at: number, end: number): number => {
   const [signed] = elementAt(view, at, end);
@@ -47,8 +51,7 @@ const doubtsOfNames = (view: DataView, at: number, end: number): number => {
   for (let i = 0; i < bytes; i += 1) {
     if (view.getUint8(issuer + i) !== view.getUint8(owner + i)) return 0;
   }
-  const isStock = STOCK_NAMES.test(lettersAt(view, issuer, validity, NAME_BYTES));
-  return DOUBT.selfMade | (isStock ? DOUBT.stockName : 0);
+  return doubtsOfSelfMade(lettersAt(view, issuer, validity, NAME_BYTES));
 };
 
 /** Bits of DOUBT for the records at `at`, which begin with the hello of a server. */

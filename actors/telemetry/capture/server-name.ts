@@ -12,11 +12,9 @@ import { isSharedEnding } from './question.ts';
 const NAME_AT = 5;
 const NAME_BYTES_MAX = 255;
 
-/** Bits of QUESTION for the extension with its value at `at`; 0 for nearly all names. */
-export const kindOfServer = (view: DataView, at: number, end: number): number => {
-  const labels = lettersAt(view, at + NAME_AT, end, NAME_BYTES_MAX)
-    .toLowerCase()
-    .split('.');
+/** Bits of QUESTION; 0 for nearly all names. */
+export const kindOfServerName = (name: string): number => {
+  const labels = name.slice(0, NAME_BYTES_MAX).toLowerCase().split('.');
   const [own = '', ending = ''] = labels.slice(-2);
   if (ending === '') return 0;
   const isShared = labels.length > 2 && isSharedEnding(own);
@@ -24,3 +22,7 @@ export const kindOfServer = (view: DataView, at: number, end: number): number =>
   const cheap = isCheapName(domain[0] ?? '', ending) ? QUESTION.cheap : 0;
   return kindOfName(domain.join('.')) | cheap;
 };
+
+/** The same for the extension with its value at `at`. */
+export const kindOfServer = (view: DataView, at: number, end: number): number =>
+  kindOfServerName(lettersAt(view, at + NAME_AT, end, NAME_BYTES_MAX));

@@ -48,6 +48,10 @@ export type FlowRecord = {
   readonly forward: Way;
   /** Where one record tells of both directions (RFC 5103). */
   readonly backward?: Way | undefined;
+  /** A log tells it, when it is over. */
+  readonly isLogged?: boolean | undefined;
+  /** That log has recognised SSH in it, at whatever port. */
+  readonly isShell?: boolean | undefined;
   /** Of a log of names: packets and bytes are then what it takes at least to ask and to answer. */
   readonly question?: Question | undefined;
 };
@@ -74,6 +78,8 @@ export type Said = {
   readonly flagsTold?: number;
   readonly forward: Way;
   readonly backward?: Way | undefined;
+  readonly isLogged?: boolean;
+  readonly isShell?: boolean;
   readonly question?: Question;
 };
 
@@ -110,6 +116,8 @@ export const recordOf = (said: Said, untilUs: number): FlowRecord | undefined =>
     flagsTold: said.flagsTold,
     forward,
     backward,
+    isLogged: said.isLogged,
+    isShell: said.isShell,
     question: said.question,
   };
 };

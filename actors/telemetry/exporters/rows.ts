@@ -2,6 +2,8 @@
  * Flow records as rows of the shape that tables of flows have. An exporter measures less than CICFlowMeter: what it cannot
  * say is NaN in the vector, and the row is marked, so that engines that need it abstain.
  */
+import { CONTEXT } from '#proto/context.ts';
+import { DOUBT } from '#proto/doubts.ts';
 import {
   CLOSE_REASONS,
   F,
@@ -186,6 +188,8 @@ const putColumns = (
   set.handshake(view, row, HANDSHAKES.indexOf(handshake));
   set.closeReason(view, row, CLOSE_REASON);
   set.marks(view, row, marksOf(record, isIp4));
+  if (record.isLogged === true) set.context(view, row, CONTEXT.logged);
+  if (record.isShell === true) set.doubts(view, row, DOUBT.shell);
   if (record.question !== undefined) putQuestion(view, row, record.question);
 };
 

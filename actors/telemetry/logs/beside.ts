@@ -1,29 +1,26 @@
 /**
- * Zeek writes the names that were asked for into dns.log, beside conn.log. That is read as far as the connections have come,
- * so that both go on in the order of time.
+ * Beside conn.log, Zeek writes the names that were asked for into dns.log, and the handshakes of TLS into ssl.log. They are read as far
+ * as the connections have come, so that all go on in the order of time.
  */
 import path from 'node:path';
-import type { LogConfig } from '../config.ts';
-import type { FlowRecord } from '../exporters/record.ts';
 import { ended, isEnded } from './ended.ts';
 import { growing } from './growing.ts';
 import { type LogLine, logLines } from './lines.ts';
-import { headOf, type LogPlace, pieceAfter, placeOf } from './rotation.ts';
-import { enter, put, read, type Segment } from './segment.ts';
+import { headOf, type LogPlace, type LogPlaces, pieceAfter, placeOf } from './rotation.ts';
+import { type Entry, enter, put, read, type Segment } from './segment.ts';
 import { zeekFormat } from './zeek.ts';
 
-/** dns.log beside conn.log, whatever else stands in their names; undefined for other logs. */
-export const besideLog = ({ kind, path: log }: LogConfig): string | undefined => {
-  const [folder, name] = [path.dirname(log), path.basename(log)];
-  const isConnections = kind === 'zeek' && /^conn(?![a-z])/.test(name);
-  return isConnections ? path.join(folder, name.replace('conn', 'dns')) : undefined;
-};
+/** Their places in the position, and what Zeek calls them. */
+const BESIDE = [
+  ['names', 'dns'],
+  ['tls', 'ssl'],
+] as const;
 
-export type Beside = {
-  /** Reads what was asked until then, as far as it is written; false where that is nothing new. */
+type Beside<Place> = {
+  /** Reads what happened until then, as far as it is written; false where that is nothing new. */
   catchUp(untilUs: number): Promise<boolean>;
   /** Where the next segment goes on; what was read ahead belongs to this one. */
-  leave(): LogPlace | undefined;
+  leave(): Place;
 };
 
 type State = { place: LogPlace | undefined; placeAt: (end: number) => LogPlace | undefined };
@@ -61,13 +58,16 @@ async function* linesOf(own: Segment, state: State): AsyncGenerator<LogLine | 'q
   }
 }
 
-/** `segment`: of the connections, with which it shares order and counts. */
-export const beside = (segment: Segment, log: string, place: LogPlace | undefined): Beside => {
+const beside = (
+  segment: Segment,
+  log: string,
+  place: LogPlace | undefined,
+): Beside<LogPlace | undefined> => {
   const own: Segment = { ...segment, log, format: zeekFormat(), end: place?.offset ?? 0 };
   const state: State = { place, placeAt: () => place };
   const lines = linesOf(own, state);
-  /** The first one that was asked later. */
-  let ahead: FlowRecord | undefined;
+  /** The first one that happened later. */
+  let ahead: Entry | undefined;
   return {
     catchUp: async (untilUs) => {
       for (let isNew = false; ; isNew = true) {
@@ -88,5 +88,29 @@ export const beside = (segment: Segment, log: string, place: LogPlace | undefine
       ahead = undefined;
       return state.placeAt(own.end);
     },
+  };
+};
+
+export type Besides = Beside<Pick<LogPlaces, 'names' | 'tls'>>;
+
+/**
+ * The logs beside conn.log, whatever else stands in their names; other logs have none. `segment`: of the connections, with which they
+ * share order and counts.
+ */
+export const besidesOf = (segment: Segment, places: LogPlaces | undefined): Besides => {
+  const { kind, path: log } = segment.source;
+  const [folder, file] = [path.dirname(log), path.basename(log)];
+  const isConnections = kind === 'zeek' && /^conn(?![a-z])/.test(file);
+  const logs = (isConnections ? BESIDE : []).map(([key, name]) => {
+    const other = path.join(folder, file.replace('conn', name));
+    return { key, ...beside(segment, other, places?.[key]) };
+  });
+  return {
+    catchUp: async (untilUs) => {
+      let isNew = false;
+      for (const one of logs) isNew = (await one.catchUp(untilUs)) || isNew;
+      return isNew;
+    },
+    leave: () => Object.fromEntries(logs.map(({ key, leave }) => [key, leave()])),
   };
 };

@@ -1,6 +1,6 @@
 /**
- * Suricata's EVE log: one event a line, as JSON, of which those of type `flow` tell what has ended, and those of type `dns`
- * what was asked (docs.suricata.io, output/eve/eve-json-format).
+ * Suricata's EVE log: one event a line, as JSON, of which those of type `flow` tell what has ended, those of type `dns`
+ * what was asked, and those of type `tls` how a connection began (docs.suricata.io, output/eve/eve-json-format).
  */
 import type { Way } from '../exporters/record.ts';
 import {
@@ -13,6 +13,7 @@ import {
   type Told,
 } from './format.ts';
 import { questionOf } from './names.ts';
+import { tlsHandshakeOf } from './tls.ts';
 
 const ETHERNET_BYTES = 14;
 const VLAN_BYTES = 4;
@@ -52,6 +53,7 @@ const eventOf = (event: Fields): Told => {
     time: flow.start,
     firstUs: microsecondsOf(flow.start),
     lastUs: microsecondsOf(flow.end),
+    services: event.app_proto,
   });
 };
 
@@ -77,9 +79,25 @@ const nameOf = (event: Fields): Told => {
   });
 };
 
+/** Without `extended: yes` an event has no version, and no name whether the client has said one or not. */
+const handshakeOf = (event: Fields): Told => {
+  const tls = partOf(event, 'tls');
+  if (tls.version === undefined && tls.sni === undefined) return 'other';
+  return tlsHandshakeOf({
+    client: { address: event.src_ip, port: event.src_port },
+    server: { address: event.dest_ip, port: event.dest_port },
+    ...{ time: event.timestamp, atUs: microsecondsOf(event.timestamp) },
+    ...{ name: tls.sni, isResumed: tls.session_resumed === true },
+    certificates: Array.isArray(tls.chain) ? tls.chain.length : undefined,
+    ...{ subject: tls.subject, issuer: tls.issuerdn },
+    ...{ ja4: tls.ja4, ja3: partOf(tls, 'ja3').string },
+  });
+};
+
 const READ: ReadonlyMap<unknown, (event: Fields) => Told> = new Map([
   ['flow', eventOf],
   ['dns', nameOf],
+  ['tls', handshakeOf],
 ]);
 
 export const eveFormat = (): LogFormat => ({

@@ -4,8 +4,19 @@ import { ADDRESSES_BYTES, type FlowRecord, recordOf, type Way } from '../exporte
 
 export type Fields = { readonly [name: string]: unknown };
 
-/** A line becomes a flow, or is passed over: as one that tells of something else, or for a fault that can be told. */
-export type Told = FlowRecord | 'other' | { readonly fault: string };
+/** How a connection over TLS began. */
+export type TlsHandshake = {
+  /** Addresses and ports of its connection. */
+  readonly ends: string;
+  readonly lastUs: number;
+  /** Bits of CLUE, DOUBT and CONTEXT. */
+  readonly clues: number;
+  readonly doubts: number;
+  readonly context: number;
+};
+
+/** A line becomes a flow or a handshake, or is passed over: as one that tells of something else, or for a fault that can be told. */
+export type Told = FlowRecord | TlsHandshake | 'other' | { readonly fault: string };
 
 export type LogFormat = {
   /** The next line, without its end. */
@@ -18,6 +29,9 @@ export type LogFormat = {
 
 export const isFlow = (told: Told): told is FlowRecord =>
   typeof told === 'object' && 'addresses' in told;
+
+export const isTlsHandshake = (told: object | 'other'): told is TlsHandshake =>
+  typeof told === 'object' && 'ends' in told;
 
 /** The text of others may be long; the log shows its beginning. */
 export const quoted = (value: unknown): string =>
@@ -54,6 +68,8 @@ export type Connection = {
   readonly firstUs: number;
   readonly lastUs: number;
   readonly flagsTold?: number;
+  /** The protocols that were recognised in it, with commas between them. */
+  readonly services: unknown;
 };
 
 const PROTOCOLS: { readonly [name: string]: number } = {
@@ -82,7 +98,7 @@ export const addressesOf = (source: unknown, destination: unknown) => {
 const isSaid = ({ packets, bytes }: Way): boolean => !Number.isNaN(packets) && !Number.isNaN(bytes);
 
 export const flowOf = (connection: Connection): Told => {
-  const { client, server, firstUs, lastUs, icmp, time, flagsTold = 0xff } = connection;
+  const { client, server, firstUs, lastUs, icmp, time, services, flagsTold = 0xff } = connection;
   if (!isSaid(client.sent)) return { fault: 'its packets or bytes are missing' };
   const protocol = protocolOf(connection.protocol, client.address);
   if (Number.isNaN(protocol)) {
@@ -101,6 +117,8 @@ export const flowOf = (connection: Connection): Told => {
       sourcePort: numberOf(from.port),
       destinationPort: numberOf(to.port),
       isTimeUnknown: false,
+      isLogged: true,
+      isShell: typeof services === 'string' && services.split(',').includes('ssh'),
       sampling: 1,
       forward: from.sent,
       backward: isSaid(to.sent) ? to.sent : undefined,

@@ -118,7 +118,7 @@ export const questionOf = (asked: Asked): Told => {
       ...{ addresses, protocol, firstUs, lastUs, question, icmp: Number.NaN },
       sourcePort: numberOf(client.port),
       destinationPort: DNS_PORT,
-      ...{ isTimeUnknown: false, sampling: 1, forward: way, backward: way },
+      ...{ isTimeUnknown: false, isLogged: true, sampling: 1, forward: way, backward: way },
     },
     lastUs,
   );

@@ -3,13 +3,14 @@
  * Here flows wait until those before them can have been told, and leave in the order of their last packets. The clock is
  * that of the log, so reading it again gives the same.
  */
+import { delayOf } from '#proto/late-flows.ts';
 import type { FlowRecord } from '../exporters/record.ts';
 
-/** End of a flow, Unix us. */
-type Timed = { readonly lastUs: number };
+/** End of a flow, Unix us. One of a log may be told minutes later, and takes a later turn then. */
+type Timed = { readonly lastUs: number; readonly isLogged?: boolean | undefined };
 
 export type Order<T extends Timed = FlowRecord> = {
-  /** `late`: those of its time have left already. */
+  /** `late`: those of its time have left already, and it cannot take a later turn. */
   put(record: T): 'taken' | 'late';
   /** Those whose time has come, at most so many; `quietUs`: so long nothing new has been told. */
   take(countMax: number, quietUs?: number): readonly T[];
@@ -50,10 +51,11 @@ export const orderOf = <T extends Timed = FlowRecord>(
       const second = secondOf(record);
       backRun = second < newest - BACK_S ? backRun + 1 : 0;
       if (backRun >= BACK_RUN) beginAt(second);
-      if (second < next) return 'late';
+      const delayS = second < next && record.isLogged !== true ? undefined : delayOf(second, next);
+      if (delayS === undefined) return 'late';
       newest = Math.max(newest, second);
-      const same = bySecond.get(second);
-      if (same === undefined) bySecond.set(second, [record]);
+      const same = bySecond.get(second + delayS);
+      if (same === undefined) bySecond.set(second + delayS, [record]);
       else same.push(record);
       waiting += 1;
       return 'taken';

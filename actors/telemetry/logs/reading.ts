@@ -10,7 +10,7 @@ import type { FlowRecord } from '../exporters/record.ts';
 import { rowsOf } from '../exporters/rows.ts';
 import type { TableMark } from '../position.ts';
 import type { Reading, Reporter, Step } from '../step.ts';
-import { type Beside, beside, besideLog } from './beside.ts';
+import { type Besides, besidesOf } from './beside.ts';
 import { ended, isEnded } from './ended.ts';
 import { eveFormat } from './eve.ts';
 import type { LogFormat } from './format.ts';
@@ -27,20 +27,23 @@ import {
   placeOf,
 } from './rotation.ts';
 import { enter, put, read, type Segment } from './segment.ts';
+import { addTlsHandshakes } from './tls.ts';
 import { zeekFormat } from './zeek.ts';
 
 const FORMATS = { zeek: zeekFormat, eve: eveFormat } as const;
 
-/** A segment, the log of names beside its own, and the lines before it. */
+/** A segment, the logs beside its own, and the lines before it. */
 type Work = {
   readonly segment: Segment;
-  readonly names: Beside | undefined;
+  readonly besides: Besides;
   readonly rows: number;
 };
 
 const stepOf = (segment: Segment, records: readonly FlowRecord[]): Step => {
   const { count, vectors, columns } = rowsOf(records, segment.counts.told + 1);
   segment.counts.told += count;
+  const known = addTlsHandshakes(segment.handshakes, columns, count);
+  if (known > 0) segment.report.emit('rows_with_tls', known);
   const batch = { shape: 'rows', count, vectors: bytesOf(vectors), columns } as const;
   return { batch, fileEnd: false };
 };
@@ -82,9 +85,8 @@ const lackOf = (
 };
 
 /** Where the next segment begins, behind all that belongs to this one. */
-const markOf = ({ segment, names, rows }: Work, place: LogPlace): TableMark => {
-  const besides = names?.leave();
-  const after = JSON.stringify({ ...place, ...(besides === undefined ? {} : { names: besides }) });
+const markOf = ({ segment, besides, rows }: Work, place: LogPlace): TableMark => {
+  const after = JSON.stringify({ ...place, ...besides.leave() });
   return { after, rows: rows + segment.counts.lines };
 };
 
@@ -112,12 +114,12 @@ const countLines = ({ counts, report }: Segment, before: Segment['counts']): voi
   if (other > before.other) report.emit('rows_other', other - before.other);
 };
 
-/** The names are read up to here whenever connections have gone on by so much. */
+/** The logs beside are read up to here whenever connections have gone on by so much. */
 const APART_US = 30e6;
 
 /** Reads what has come; false once the segment has as many lines as it may. */
 const takeAll = async (
-  { segment, names }: Work,
+  { segment, besides }: Work,
   lines: Iterable<LogLine>,
   linesMax: number,
 ): Promise<boolean> => {
@@ -126,24 +128,26 @@ const takeAll = async (
   let isOpen = true;
   let togetherUs = 0;
   for (const line of lines) {
-    const record = read(segment, line);
-    if (record !== undefined) put(segment, record);
-    if (names !== undefined && order.newestUs() >= togetherUs + APART_US) {
+    const entry = read(segment, line);
+    if (entry !== undefined) put(segment, entry);
+    if (order.newestUs() >= togetherUs + APART_US) {
       togetherUs = order.newestUs();
-      await names.catchUp(togetherUs);
+      await besides.catchUp(togetherUs);
     }
     isOpen = counts.lines < linesMax;
     if (!isOpen) break;
   }
+  // The segment may end here, and its last connections need their handshakes.
+  await besides.catchUp(order.newestUs() + 1e6);
   countLines(segment, before);
   segment.newsMs = segment.now();
   return isOpen;
 };
 
-/** Names of which no connection is known yet. */
-const takeNames = async ({ segment, names }: Work): Promise<void> => {
+/** Names and handshakes of which no connection is known yet. */
+const takeBesides = async ({ segment, besides }: Work): Promise<void> => {
   const before = { ...segment.counts };
-  if ((await names?.catchUp(Number.POSITIVE_INFINITY)) !== true) return;
+  if (!(await besides.catchUp(Number.POSITIVE_INFINITY))) return;
   countLines(segment, before);
   segment.newsMs = segment.now();
 };
@@ -157,7 +161,7 @@ async function* followed(work: Work, piece: Piece): AsyncGenerator<Step> {
   const mark = (isDone: boolean): TableMark => markOf(work, file.place(segment.end, isDone));
   for await (const chunk of file.chunks()) {
     if (chunk === 'quiet') {
-      await takeNames(work);
+      await takeBesides(work);
       yield* due(segment, quietUs(segment));
       continue;
     }
@@ -181,7 +185,7 @@ async function* whole(work: Work, piece: Piece, isAll: boolean): AsyncGenerator<
     yield* due(segment, 0);
   }
   await takeAll(work, lines.rest(), Number.POSITIVE_INFINITY);
-  if (isAll) await takeNames(work);
+  if (isAll) await takeBesides(work);
   const mark = markOf(work, placeOf(headOf(piece.file), segment.end, true));
   // What is read once begins anew with the next run, as captures do.
   yield* finish(segment, isAll ? { rows: 0 } : mark, isAll, file.fault());
@@ -209,9 +213,8 @@ async function* steps(segment: Segment, mark: TableMark): AsyncGenerator<Step> {
   const piece = await nextPiece(segment, mark);
   if (piece === undefined) return;
   enter(segment, piece);
-  const log = besideLog(segment.source);
-  const names = log && beside(segment, log, parsePlace(mark.after)?.names);
-  const work: Work = { segment, names: names || undefined, rows: mark.rows };
+  const besides = besidesOf(segment, parsePlace(mark.after));
+  const work: Work = { segment, besides, rows: mark.rows };
   if (isEnded(piece, segment.source.follow)) yield* whole(work, piece, piece.isCurrent);
   else yield* followed(work, piece);
 }
@@ -229,6 +232,7 @@ export const logReading = (
     ...{ source, settings, report, now, signal: closed.signal },
     format: FORMATS[source.kind](),
     order: orderOf(source.waitS, source.flowsMax),
+    handshakes: new Map(),
     reasons: new Map(),
     counts: { lines: 0, other: 0, malformed: 0, told: 0 },
     ...{ log: source.path, end: 0, newsMs: now() },

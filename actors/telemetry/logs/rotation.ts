@@ -20,8 +20,8 @@ const place = z.strictObject({
 });
 export type LogPlace = z.output<typeof place>;
 
-/** Of a log that is read together with one beside it, the place in that as well. */
-const schema = place.extend({ names: place.optional() });
+/** Of a log that is read together with others beside it, the places in those as well. */
+const schema = place.extend({ names: place.optional(), tls: place.optional() });
 export type LogPlaces = z.output<typeof schema>;
 
 /** Behind the head of a log of Zeek, which names the time at which it was opened. */

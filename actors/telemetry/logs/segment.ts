@@ -3,10 +3,11 @@ import { countReason, type Reasons } from '../account.ts';
 import type { LogConfig, TelemetryConfig } from '../config.ts';
 import type { FlowRecord } from '../exporters/record.ts';
 import type { Reporter } from '../step.ts';
-import { isFlow, type LogFormat } from './format.ts';
+import { isFlow, isTlsHandshake, type LogFormat, type TlsHandshake } from './format.ts';
 import { type LogLine, logLines } from './lines.ts';
 import type { Order } from './order.ts';
 import { headOf, type Piece } from './rotation.ts';
+import { awaitConnection, type TlsHandshakes } from './tls.ts';
 
 export type Segment = {
   readonly source: LogConfig;
@@ -17,8 +18,9 @@ export type Segment = {
   readonly signal: AbortSignal;
   readonly format: LogFormat;
   readonly order: Order;
+  readonly handshakes: TlsHandshakes;
   readonly reasons: Reasons;
-  /** Of this segment: all lines, those that tell of something else, those that could not be used, and flows handed out. */
+  /** Of this segment: all lines, those that tell of no flow, those that could not be used, and flows handed out. */
   readonly counts: { lines: number; other: number; malformed: number; told: number };
   /** The log that is read, as it is called in the node's own log. */
   readonly log: string;
@@ -38,21 +40,25 @@ const leaveOut = (segment: Segment, why: string): void => {
   report.log('warn', 'lines of the log are left out', { log, why, byte: end });
 };
 
+export type Entry = FlowRecord | TlsHandshake;
+
 /** What the next line tells; undefined where that is nothing of use. */
-export const read = (segment: Segment, { text, end }: LogLine): FlowRecord | undefined => {
+export const read = (segment: Segment, { text, end }: LogLine): Entry | undefined => {
   const { counts, format } = segment;
   segment.end = end;
   if (text?.trim() === '') return undefined;
   counts.lines += 1;
   const told = text === undefined ? { fault: 'it is longer than 1 MiB' } : format.line(text);
-  if (told === 'other') counts.other += 1;
-  else if (isFlow(told)) return told;
-  else leaveOut(segment, told.fault);
-  return undefined;
+  if (isFlow(told)) return told;
+  if (told !== 'other' && 'fault' in told) leaveOut(segment, told.fault);
+  else counts.other += 1;
+  return isTlsHandshake(told) ? told : undefined;
 };
 
-export const put = (segment: Segment, record: FlowRecord): void => {
-  if (segment.order.put(record) === 'late') leaveOut(segment, LATE);
+export const put = (segment: Segment, entry: Entry): void => {
+  const { handshakes, order, source } = segment;
+  if (isTlsHandshake(entry)) awaitConnection(handshakes, entry, source.flowsMax);
+  else if (order.put(entry) === 'late') leaveOut(segment, LATE);
 };
 
 /** Goes to the place where the piece begins to be read. What stands before it may describe the lines to come. */

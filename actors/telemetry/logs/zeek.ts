@@ -1,6 +1,6 @@
 /**
- * Zeek's conn.log and dns.log: one connection or question a line, as text in columns that `#` lines above describe, or as
- * JSON (docs.zeek.org, base/protocols/conn/main.zeek and base/protocols/dns/main.zeek).
+ * Zeek's conn.log, dns.log and ssl.log: one connection, question or handshake a line, as text in columns that `#` lines above
+ * describe, or as JSON (docs.zeek.org, main.zeek of base/protocols/conn, dns and ssl).
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import type { Way } from '../exporters/record.ts';
@@ -16,6 +16,7 @@ import {
   unescaped,
 } from './format.ts';
 import { questionOf } from './names.ts';
+import { type Greeting, tlsHandshakeOf } from './tls.ts';
 
 const NO_SUCH_NAME = 3;
 
@@ -48,9 +49,13 @@ const wayOf = (fields: Fields, side: 'orig' | 'resp'): Way => {
   };
 };
 
-const endOf = (fields: Fields, side: 'orig' | 'resp'): End => ({
+const idOf = (fields: Fields, side: 'orig' | 'resp'): Omit<End, 'sent'> => ({
   address: fields[`id.${side}_h`],
   port: fields[`id.${side}_p`],
+});
+
+const endOf = (fields: Fields, side: 'orig' | 'resp'): End => ({
+  ...idOf(fields, side),
   sent: wayOf(fields, side),
 });
 
@@ -67,6 +72,7 @@ const connectionOf = (fields: Fields): Told => {
     // Zeek leaves out a duration of zero.
     lastUs: firstUs + Math.round((numberOf(fields.duration) || 0) * 1e6),
     flagsTold: FLAGS_TOLD,
+    services: fields.service,
   });
 };
 
@@ -74,12 +80,8 @@ const connectionOf = (fields: Fields): Told => {
 const nameOf = (fields: Fields): Told => {
   if (fields.rcode === undefined && fields.rcode_name === undefined) return 'other';
   const firstUs = microsecondsOf(fields.ts);
-  const end = (side: 'orig' | 'resp') => ({
-    address: fields[`id.${side}_h`],
-    port: fields[`id.${side}_p`],
-  });
   return questionOf({
-    ends: [end('orig'), end('resp')],
+    ends: [idOf(fields, 'orig'), idOf(fields, 'resp')],
     protocol: fields.proto,
     ...{ time: fields.ts, firstUs },
     lastUs: firstUs + Math.round((numberOf(fields.rtt) || 0) * 1e6),
@@ -88,27 +90,62 @@ const nameOf = (fields: Fields): Told => {
   });
 };
 
+/** A list has commas in columns. */
+const lengthOf = (list: unknown): number | undefined => {
+  if (Array.isArray(list)) return list.length;
+  return typeof list === 'string' ? list.split(',').length : undefined;
+};
+
+/** In the words of OpenSSL, which has a hyphen since its version 3. */
+const TRUST: ReadonlyMap<unknown, Greeting['trust']> = new Map([
+  ['ok', 'trusted'],
+  ['self signed certificate', 'self-signed'],
+  ['self-signed certificate', 'self-signed'],
+]);
+
+/** Where the hello of the client (C) was not seen, nobody knows whether it had a name. */
+const handshakeOf = (fields: Fields): Told => {
+  const { ssl_history: history, resumed } = fields;
+  if (typeof history === 'string' && !history.includes('C')) return 'other';
+  return tlsHandshakeOf({
+    ...{ client: idOf(fields, 'orig'), server: idOf(fields, 'resp') },
+    ...{ time: fields.ts, atUs: microsecondsOf(fields.ts) },
+    ...{ name: fields.server_name, isResumed: resumed === true || resumed === 'T' },
+    // Before version 4.1 the list had another name.
+    certificates: lengthOf(fields.cert_chain_fps ?? fields.cert_chain_fuids),
+    ...{ subject: fields.subject, issuer: fields.issuer, ja4: fields.ja4 },
+    trust: TRUST.get(fields.validation_status),
+  });
+};
+
 /** The logs that are read, by the names that Zeek gives them. */
 const LOGS: ReadonlyMap<string, (fields: Fields) => Told> = new Map([
   ['conn', connectionOf],
   ['dns', nameOf],
+  ['ssl', handshakeOf],
 ]);
 
 /** What is read of them; the other columns are passed over. */
 const READ: ReadonlySet<string> = new Set([
-  ...['ts', 'duration', 'proto', 'ip_proto', 'history'],
+  ...['ts', 'duration', 'proto', 'ip_proto', 'history', 'service'],
   ...['id.orig_h', 'id.orig_p', 'id.resp_h', 'id.resp_p'],
   ...['orig_bytes', 'orig_pkts', 'orig_ip_bytes', 'resp_bytes', 'resp_pkts', 'resp_ip_bytes'],
   ...['rtt', 'query', 'qtype', 'qtype_name', 'rcode', 'rcode_name'],
+  ...['server_name', 'resumed', 'ssl_history', 'cert_chain_fps', 'cert_chain_fuids'],
+  ...['subject', 'issuer', 'validation_status', 'ja4'],
 ]);
 
-/** Of JSON that does not say of which log it is; every line of dns.log has the number of its question. */
-const pathOf = (fields: Fields): string =>
-  String(fields._path ?? (fields.trans_id === undefined ? 'conn' : 'dns'));
+/** Of JSON that does not say of which log it is; every line of dns.log and of ssl.log has one of these fields. */
+const pathOf = (fields: Fields): string => {
+  if (fields._path !== undefined) return String(fields._path);
+  if (fields.trans_id !== undefined) return 'dns';
+  return fields.established === undefined ? 'conn' : 'ssl';
+};
 
 export const zeekFormat = (): LogFormat => {
   let separator = '\t';
   let unset = '-';
+  let empty = '(empty)';
   let path = 'conn';
   let names: readonly string[] | undefined;
   let read: readonly number[] = [];
@@ -123,6 +160,7 @@ export const zeekFormat = (): LogFormat => {
     }
     const [name, ...values] = text.split(separator);
     if (name === '#unset_field') unset = values[0]?.trim() ?? unset;
+    else if (name === '#empty_field') empty = values[0]?.trim() ?? empty;
     else if (name === '#path') path = values[0]?.trim() ?? path;
     else if (name === '#fields') {
       names = values.map((value) => value.trim());
@@ -141,7 +179,10 @@ export const zeekFormat = (): LogFormat => {
       return { fault: `it has ${cells.length} of ${names.length} fields` };
     }
     const fields: { [name: string]: string } = {};
-    for (const at of read) if (cells[at] !== unset) fields[names[at]!] = cells[at]!;
+    for (const at of read) {
+      const cell = cells[at]!;
+      if (cell !== unset && cell !== empty) fields[names[at]!] = cell;
+    }
     return told(fields);
   };
   return {
@@ -156,5 +197,6 @@ export const zeekFormat = (): LogFormat => {
       if (fields === undefined) return { fault: 'it is no whole JSON object' };
       return LOGS.get(pathOf(fields))?.(fields) ?? 'other';
     },
+    remedy: "it tells of no connection: give Zeek's conn.log",
   };
 };

@@ -8,7 +8,9 @@ import type { Bus } from '#runtime/bus/driver.ts';
 import { KafkaRefusal } from '#runtime/bus/kafka/faults.ts';
 import { countReason, type Reasons } from '../account.ts';
 import type { TelemetryConfig, TopicConfig } from '../config.ts';
+import { isTlsHandshake } from '../logs/format.ts';
 import { type Order, orderOf } from '../logs/order.ts';
+import { addTlsHandshakes, awaitConnection, type TlsHandshakes } from '../logs/tls.ts';
 import type { TableMark } from '../position.ts';
 import type { Reading, Reporter, Step } from '../step.ts';
 import { isDone, parseTopicPlace, startsOf, type TopicPlace, topicPlaceOf } from './place.ts';
@@ -21,6 +23,7 @@ type Work = {
   readonly settings: TelemetryConfig;
   readonly report: Reporter;
   readonly order: Order<Placed>;
+  readonly handshakes: TlsHandshakes;
   /** Flows of each partition that wait for earlier ones of the others. */
   readonly queues: Placed[][];
   /** Ends of the partitions, as brokers told them last. */
@@ -86,7 +89,10 @@ const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched):
     count += 1;
     const told = read({ text: decoder.decode(value), toldMs: timestampMs, partition, offset });
     if (told === 'other') other += 1;
-    else if ('fault' in told) leaveOut(work, told.fault, partition, offset);
+    else if (isTlsHandshake(told)) {
+      other += 1;
+      awaitConnection(work.handshakes, told, source.flowsMax);
+    } else if ('fault' in told) leaveOut(work, told.fault, partition, offset);
     else {
       open[partition]!.add(offset);
       queues[partition]!.push({ ...told, partition, offset });
@@ -100,13 +106,15 @@ const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched):
   merge(work, waiting > source.flowsMax);
 };
 
-const stepOf = (rows: readonly Placed[]): Step => {
+const stepOf = ({ handshakes, report }: Work, rows: readonly Placed[]): Step => {
   const vectors = new Float32Array(rows.length * FEATURE_COUNT);
   const columns = new Uint8Array(rows.length * FLOW.size);
   for (const [at, row] of rows.entries()) {
     vectors.set(row.vectors, at * FEATURE_COUNT);
     columns.set(row.columns, at * FLOW.size);
   }
+  const known = addTlsHandshakes(handshakes, columns, rows.length);
+  if (known > 0) report.emit('rows_with_tls', known);
   const batch = { shape: 'rows', count: rows.length, vectors: bytesOf(vectors), columns } as const;
   return { batch, fileEnd: false };
 };
@@ -141,7 +149,7 @@ async function* steps(
     const rows = order.take(settings.batchMax, quietMs * 1e3);
     if (rows.length > 0) {
       out.push(rows);
-      yield stepOf(rows);
+      yield stepOf(work, rows);
       continue;
     }
     const page = await driver.fetch(topic, group, positions, RECORDS_MAX);
@@ -174,6 +182,7 @@ export const topicReading = (
     ...{ source, settings, report, from, next: from.next, rows: mark.rows },
     ...{ queues: [], ends: [], open: [], out: [], reasons: new Map(), anew: new Set() },
     order: orderOf(source.waitS, source.flowsMax),
+    handshakes: new Map(),
   };
   const closed = new AbortController();
   let bus: Promise<Bus> | undefined;

@@ -11,7 +11,7 @@ import { type RowBatch, rowWriter } from '../flows/rows.ts';
 import { ITS_OWN_NOTATION } from '../flows/survey.ts';
 import type { DateOrder } from '../flows/times.ts';
 import { eveFormat } from '../logs/eve.ts';
-import { type Fields, isFlow, objectIn, type Told } from '../logs/format.ts';
+import { type Fields, isFlow, objectIn, type TlsHandshake, type Told } from '../logs/format.ts';
 import { zeekFormat } from '../logs/zeek.ts';
 
 export type TopicRecord = {
@@ -23,9 +23,9 @@ export type TopicRecord = {
 };
 
 /** One flow. */
-export type TopicRow = RowBatch & { readonly lastUs: number };
+export type TopicRow = RowBatch & { readonly lastUs: number; readonly isLogged?: boolean };
 
-type Read = TopicRow | 'other' | { readonly fault: string };
+type Read = TopicRow | TlsHandshake | 'other' | { readonly fault: string };
 
 /** Programs that write records leave out what they do not know; so many different headers are remembered. */
 const HEADERS_MAX = 64;
@@ -76,7 +76,9 @@ export const recordReader = (dates: DateOrder | undefined): ((record: TopicRecor
     const fields = objectIn(text);
     if (fields === undefined) return { fault: 'it is no JSON object' };
     const told = logOf(fields, text.trim());
-    if (told !== undefined) return isFlow(told) ? put(rowsOf([told], 1), record) : told;
+    if (told !== undefined) {
+      return isFlow(told) ? { ...put(rowsOf([told], 1), record), isLogged: true } : told;
+    }
     const row = table(fields);
     return 'fault' in row ? row : put(row, record);
   };

@@ -72,7 +72,7 @@ const messagesOf = function* (
   }
 };
 
-type Steps = AsyncIterable<Step> | Iterable<Step>;
+export type Steps = AsyncIterable<Step> | Iterable<Step>;
 
 /** `labels` grows while the steps of a table are read. */
 export const judge = async (

@@ -1,16 +1,22 @@
 /** One variant of a scenario of the lab, judged by the product's own path. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
+import { config, type LogConfig } from '#actors/telemetry/config.ts';
 import type { SourceBatch } from '#actors/telemetry/core.ts';
 import { conversations } from '#actors/telemetry/exporters/conversations.ts';
 import { recordWriter } from '#actors/telemetry/exporters/rows.ts';
-import type { Step } from '#actors/telemetry/step.ts';
+import { logReading } from '#actors/telemetry/logs/reading.ts';
+import type { Reporter, Step } from '#actors/telemetry/step.ts';
 import { BATCH_MAX, bytesOf } from '#proto/flow-batch.ts';
 import { captureOf, type LabPacket } from '#test/lab/packet.ts';
 import { exportsOf } from '#test/lab/router.ts';
 import { make, type Scenario, type Split } from '#test/lab/scenarios.ts';
+import { zeekLogsOf } from '#test/lab/zeek.ts';
 import { expectedOf } from './classes.ts';
 import type { Sighted } from './incidents.ts';
-import { judge } from './run.ts';
+import { judge, type Steps } from './run.ts';
 
 export type Judged = {
   readonly hours: number;
@@ -63,6 +69,40 @@ const exportedSteps = function* (
   yield { batch: taken(), fileEnd: true };
 };
 
+const STRICT: Reporter = {
+  emit: () => undefined,
+  log: (level, text, fields) => {
+    if (level === 'warn') throw new Error(`${text}: ${JSON.stringify(fields)}`);
+  },
+};
+
+/** Through the reader of logs, with its default settings. */
+const loggedSteps = async function* (packets: readonly LabPacket[]): AsyncGenerator<Step> {
+  const folder = mkdtempSync(path.join(tmpdir(), 'cybermesh-lab-'));
+  try {
+    for (const [file, text] of Object.entries(zeekLogsOf(packets))) {
+      writeFileSync(path.join(folder, file), text);
+    }
+    const source = { kind: 'zeek', path: path.join(folder, 'conn.log'), follow: false };
+    const settings = config.parse({ source });
+    const log = settings.source as LogConfig;
+    const reading = logReading(log, { rows: 0 }, settings, STRICT, Date.now);
+    for (let isLast = false; !isLast; ) {
+      const step = await reading.next();
+      isLast = step.fileEnd;
+      yield step;
+    }
+    await reading.close();
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+};
+
+const stepsTo = ({ toldBy, sampling }: Scenario, packets: readonly LabPacket[]): Steps => {
+  if (toldBy === 'zeek') return loggedSteps(packets);
+  return toldBy === 'router' ? exportedSteps(packets, sampling) : stepsOf(captureOf(packets));
+};
+
 export const judgeVariant = async (
   scenario: Scenario,
   split: Split,
@@ -71,11 +111,7 @@ export const judgeVariant = async (
   ensemble: { readonly [setting: string]: unknown } = {},
 ): Promise<Judged> => {
   const { packets, attackUs } = make(scenario, split, variant);
-  const steps =
-    scenario.isExported === true
-      ? exportedSteps(packets, scenario.sampling)
-      : stepsOf(captureOf(packets));
-  const { incidents, hours } = await judge(steps, { ml, ensemble });
+  const { incidents, hours } = await judge(stepsTo(scenario, packets), { ml, ensemble });
   const expected = expectedOf(scenario.class) ?? [];
   const right = incidents.filter(
     ({ threat, target }) =>

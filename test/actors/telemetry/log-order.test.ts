@@ -37,3 +37,13 @@ test('one line with a wrong time does not hold up the others for long', () => {
   expect(taken).toBeGreaterThan(180);
   expect(order.newestUs()).toBe((T + 199) * 1e6);
 });
+
+test('what a log tells minutes late takes a later turn, at the pace at which it happened', () => {
+  const order = orderOf(10, 100);
+  const logged = (second: number): FlowRecord => ({ ...flow(T + second), isLogged: true });
+  for (const second of [289, 300]) order.put(logged(second));
+  expect(secondsOf(order.take(100))).toEqual([289]);
+  for (const second of [1, 2, 301, 302, 313]) expect(order.put(logged(second))).toBe('taken');
+  expect(secondsOf(order.take(100))).toEqual([300, 1, 301, 2, 302]);
+  expect(order.put(logged(-700))).toBe('late');
+});

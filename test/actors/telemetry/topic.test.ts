@@ -5,6 +5,7 @@ import { config, type TopicConfig } from '#actors/telemetry/config.ts';
 import { isDone, parseTopicPlace, startsOf, topicPlaceOf } from '#actors/telemetry/topic/place.ts';
 import { type Connect, topicReading } from '#actors/telemetry/topic/reading.ts';
 import { recordReader } from '#actors/telemetry/topic/records.ts';
+import { CLUE } from '#proto/clues.ts';
 import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { KafkaRefusal } from '#runtime/bus/kafka/faults.ts';
@@ -27,7 +28,7 @@ describe('a record of a topic', () => {
       read,
     );
     const views = rows.map((row) => {
-      if (typeof row === 'string' || 'fault' in row) throw new Error(JSON.stringify(row));
+      if (typeof row === 'string' || !('columns' in row)) throw new Error(JSON.stringify(row));
       return recordsOf(row.columns);
     });
     expect(views.map((view) => FLOW.get.destinationPort(view, 0))).toEqual([443, 443, 53]);
@@ -61,7 +62,7 @@ describe('a record of a topic', () => {
     fc.assert(
       fc.property(any, (text) => {
         const told = reader(recordOf(text));
-        if (typeof told === 'string' || 'fault' in told) return;
+        if (typeof told === 'string' || !('columns' in told)) return;
         expect(told.count).toBe(1);
         expect(Number.isFinite(told.lastUs)).toBe(true);
       }),
@@ -160,6 +161,27 @@ test('partitions are read in the order of time, and after a stop each record com
   expect(seen.toSorted((a, b) => a - b)).toEqual(
     [...often, ...seldom].map(({ ts }) => ts - T).toSorted((a, b) => a - b),
   );
+});
+
+test('a handshake of TLS in one partition is added to its connection in another', async () => {
+  const source = { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' };
+  const settings = config.parse({ source, batchDelayMs: 10 });
+  const { ts, ...connection } = zeekRecord(1);
+  const ends = Object.entries(connection).filter(([name]) => name.startsWith('id.'));
+  const handshake = { ts, ...Object.fromEntries(ends), established: true };
+  const open: Connect = async (tell) => {
+    tell([2, 1]);
+    return topicOf([[zeekRecord(1), zeekRecord(9)], [handshake]], 40);
+  };
+  let now = T * 1e3;
+  const report = { emit: () => undefined, log: () => undefined };
+  const topic = settings.source as TopicConfig;
+  const reading = topicReading(topic, { rows: 0 }, settings, report, () => (now += 1e5), open);
+  const { batch } = await reading.next();
+  await reading.close();
+  if (batch.shape !== 'rows') throw new Error('packets');
+  const clues = [0, 1].map((row) => FLOW.get.clues(recordsOf(batch.columns), row));
+  expect(clues).toEqual([CLUE.hello | CLUE.nameless, 0]);
 });
 
 test('a refusal of the brokers ends the reading with its cause and remedy', async () => {

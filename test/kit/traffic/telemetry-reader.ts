@@ -44,6 +44,7 @@ export const telemetryReader = async (
       if (message === undefined) throw new Error('no message');
       if (message.kind === 'began' && message.complete) return;
       if (message.kind === 'read' && see(message) === 'stop') return;
+      if (message.kind === 'useless') continue;
       const epoch = 'epoch' in message ? message.epoch : 0;
       if (message.kind === 'settled') {
         settled();

@@ -1,0 +1,119 @@
+/**
+ * How a connection over TLS began, as logs tell it: the same clues that its first packets would have given. A log tells them at once and
+ * the connection when it is over, so they wait here for its row.
+ */
+import { renew } from '#proto/bounded-map.ts';
+import { CLUE } from '#proto/clues.ts';
+import { DOUBT } from '#proto/doubts.ts';
+import { FLOW, recordsOf } from '#proto/flow-batch.ts';
+import { contextOfName, doubtsOfName } from '#proto/kinds-of-names.ts';
+import { doubtsOfSelfMade } from '../capture/certificate.ts';
+import { kindOfServerName } from '../capture/server-name.ts';
+import { addressesOf, numberOf, quoted, type TlsHandshake, type Told } from './format.ts';
+
+type End = { readonly address: unknown; readonly port: unknown };
+
+/** What a line says; each is undefined where it does not. */
+export type Greeting = {
+  readonly client: End;
+  readonly server: End;
+  /** As it stands in the log, for a fault. */
+  readonly time: unknown;
+  readonly atUs: number;
+  /** By which the client has called the server. */
+  readonly name: unknown;
+  readonly isResumed: boolean;
+  /** TLS 1.3 hides them, and a resumed conversation has none. */
+  readonly certificates: number | undefined;
+  readonly subject: unknown;
+  readonly issuer: unknown;
+  /** What the program that writes has found, where it checks certificates. */
+  readonly trust?: 'trusted' | 'self-signed' | undefined;
+  /** Fingerprints of the client: JA4, and JA3 before it is hashed. */
+  readonly ja4: unknown;
+  readonly ja3?: unknown;
+};
+
+const endsOf = (source: Uint8Array, destination: Uint8Array, from: number, to: number): string =>
+  String.fromCharCode(...source, ...destination, from, to);
+
+/** JA4 begins with version, name, two counts and the first protocol that the client offers (ALPN), or 00. */
+const JA4_WITHOUT_PROTOCOLS = /^t\w\w[di]\d{4}00_/;
+/** JA3 has version, ciphers and then the extensions, of which 16 offers protocols. */
+const JA3 = /^\d+,[\d-]*,([\d-]*),/;
+
+const isBlunt = ({ ja4, ja3 }: Greeting): boolean => {
+  if (typeof ja4 === 'string') return JA4_WITHOUT_PROTOCOLS.test(ja4);
+  const extensions = typeof ja3 === 'string' ? JA3.exec(ja3)?.[1] : undefined;
+  return extensions !== undefined && !extensions.split('-').includes('16');
+};
+
+export const tlsHandshakeOf = (greeting: Greeting): Told => {
+  const { client, server, atUs, name, subject, issuer, trust } = greeting;
+  const addresses = addressesOf(client.address, server.address);
+  if ('fault' in addresses) return addresses;
+  if (!(atUs > 0)) return { fault: `its time is ${quoted(greeting.time)}, which cannot be read` };
+  const [from, to] = [numberOf(client.port), numberOf(server.port)];
+  if (!(from <= 0xffff && to <= 0xffff)) return { fault: 'its ports are missing' };
+  const isNamed = typeof name === 'string' && name !== '';
+  const kind = isNamed ? kindOfServerName(name) : 0;
+  const owner = typeof subject === 'string' ? subject : undefined;
+  // The own authority of a company may be trusted, and vouch for itself.
+  const isDoubted = trust !== 'trusted';
+  const isSelfMade = trust === 'self-signed' || (isDoubted && !!owner && owner === issuer);
+  const isLone = isSelfMade || (isDoubted && greeting.certificates === 1);
+  return {
+    ends: endsOf(addresses.subarray(0, 16), addresses.subarray(16), from, to),
+    lastUs: atUs,
+    clues:
+      CLUE.hello |
+      (isNamed ? 0 : CLUE.nameless) |
+      (greeting.isResumed ? CLUE.resumed : 0) |
+      (isLone ? CLUE.lone : 0),
+    doubts:
+      doubtsOfName(kind) |
+      (isBlunt(greeting) ? DOUBT.blunt | DOUBT.tool : DOUBT.halfHello) |
+      (isSelfMade ? doubtsOfSelfMade(owner ?? '') : 0),
+    context: contextOfName(kind),
+  };
+};
+
+/** Handshakes by their ends, the oldest first. */
+export type TlsHandshakes = Map<string, TlsHandshake>;
+
+/** Beyond `waitingMax` the oldest gives way: its connection is told without it. */
+export const awaitConnection = (
+  waiting: TlsHandshakes,
+  handshake: TlsHandshake,
+  waitingMax: number,
+): void => renew(waiting, handshake.ends, handshake, waitingMax);
+
+const TCP = 6;
+/** The times of two logs are rounded differently. */
+const SLACK_US = 1e6;
+
+/** Adds to so many rows of FLOW how they began, and says for how many that was known. */
+export const addTlsHandshakes = (
+  waiting: TlsHandshakes,
+  columns: Uint8Array,
+  count: number,
+): number => {
+  const { get, set, address } = FLOW;
+  const view = recordsOf(columns);
+  const before = waiting.size;
+  for (let row = 0; row < count && waiting.size > 0; row += 1) {
+    if (get.protocol(view, row) !== TCP) continue;
+    const [from, to] = [get.sourcePort(view, row), get.destinationPort(view, row)];
+    const ends = endsOf(address.source(view, row), address.destination(view, row), from, to);
+    const handshake = waiting.get(ends);
+    if (handshake === undefined) continue;
+    // Clients use their ports again.
+    if (handshake.lastUs < get.firstUs(view, row) - SLACK_US) continue;
+    if (handshake.lastUs > get.lastUs(view, row) + SLACK_US) continue;
+    waiting.delete(ends);
+    set.clues(view, row, get.clues(view, row) | handshake.clues);
+    set.doubts(view, row, get.doubts(view, row) | handshake.doubts);
+    set.context(view, row, get.context(view, row) | handshake.context);
+  }
+  return before - waiting.size;
+};

@@ -1,0 +1,275 @@
+/** How connections over TLS began, as logs tell it, reaches the engine that judges habits. */
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import fc from 'fast-check';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { eveFormat } from '#actors/telemetry/logs/eve.ts';
+import { isTlsHandshake } from '#actors/telemetry/logs/format.ts';
+import { zeekFormat } from '#actors/telemetry/logs/zeek.ts';
+import { CLUE } from '#proto/clues.ts';
+import { DOUBT } from '#proto/doubts.ts';
+import { FLOW, recordsOf } from '#proto/flow-batch.ts';
+import { anyCharacter } from '#test/kit/any-character.ts';
+import { ROOT } from '#test/kit/node/processes.ts';
+import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
+import { openChain } from '../../../bench/detection/chain.ts';
+
+const T = 1_700_000_000.25;
+const [CLIENT, SERVER] = ['10.0.0.20', '203.0.113.50'];
+const RULES = readFileSync(`${ROOT}/config/rules.yaml`, 'utf8');
+
+/** One short connection; without `tls` its handshake is not in the log. */
+type Call = {
+  readonly at: number;
+  readonly port?: number;
+  readonly from?: number;
+  readonly tls?: { readonly name?: string; readonly selfMade?: string; readonly ja4?: string };
+};
+const fromOf = ({ at, from }: Call): number => from ?? 20_000 + (Math.round(at) % 40_000);
+
+const idOf = (call: Call) => ({
+  ...{ ts: T + call.at, 'id.orig_h': CLIENT, 'id.orig_p': fromOf(call) },
+  ...{ 'id.resp_h': SERVER, 'id.resp_p': call.port ?? 443 },
+});
+const conn = (call: Call) => ({
+  ...{ ...idOf(call), proto: 'tcp', service: 'ssl', duration: 0.4, history: 'ShADadFf' },
+  ...{ orig_bytes: 900, resp_bytes: 4_000, orig_pkts: 8, orig_ip_bytes: 1_316 },
+  ...{ resp_pkts: 9, resp_ip_bytes: 4_468 },
+});
+const ssl = (call: Call) => ({
+  ...{ ...idOf(call), ts: T + call.at + 0.05, version: 'TLSv12', server_name: call.tls?.name },
+  ...{ resumed: false, established: true, ssl_history: 'CsxknGIi' },
+  cert_chain_fps: call.tls?.selfMade === undefined ? ['597e', '4bcc'] : ['cb3c'],
+  ja4: call.tls?.ja4,
+});
+
+const iso = (at: number): string => new Date((T + at) * 1e3).toISOString().replace('Z', '000+0000');
+const eventOf = (call: Call, type: string) => ({
+  ...{ timestamp: iso(call.at + 0.1), event_type: type, src_ip: CLIENT, src_port: fromOf(call) },
+  ...{ dest_ip: SERVER, dest_port: call.port ?? 443, proto: 'TCP' },
+});
+const flowEvent = (call: Call) => ({
+  ...{ ...eventOf(call, 'flow'), app_proto: 'tls' },
+  flow: {
+    ...{ pkts_toserver: 8, pkts_toclient: 9, bytes_toserver: 1_428, bytes_toclient: 4_594 },
+    ...{ start: iso(call.at), end: iso(call.at + 0.4) },
+  },
+  tcp: { tcp_flags_ts: '1b', tcp_flags_tc: '1b' },
+});
+const tlsEvent = (call: Call) => ({
+  ...eventOf(call, 'tls'),
+  tls: {
+    ...{ version: 'TLS 1.2', sni: call.tls?.name, ja4: call.tls?.ja4 },
+    ...{ subject: call.tls?.selfMade ?? 'CN=example.org', issuerdn: call.tls?.selfMade ?? 'CN=R3' },
+  },
+});
+
+const json = (lines: readonly object[]): string =>
+  lines.map((line) => `${JSON.stringify(line)}\n`).join('');
+const cellOf = (value: unknown): string =>
+  typeof value === 'boolean' ? 'FT'[Number(value)]! : String(value ?? '-');
+const columns = (log: string, lines: readonly object[]): string =>
+  ['#separator \\x09', `#path\t${log}`, `#fields\t${Object.keys(lines[0] ?? {}).join('\t')}`]
+    .concat(
+      lines.map((line) => Object.values(line).map(cellOf).join('\t')),
+      '',
+    )
+    .join('\n');
+const greeted = (calls: readonly Call[]) => calls.filter(({ tls }) => tls !== undefined);
+
+/** The first file is the source. */
+type Writer = (calls: readonly Call[]) => { readonly [file: string]: string };
+const zeekJson: Writer = (calls) => ({
+  'conn.log': json(calls.map(conn)),
+  'ssl.log': json(greeted(calls).map(ssl)),
+});
+const WRITERS: readonly (readonly [string, 'zeek' | 'eve', Writer])[] = [
+  ['Zeek as JSON', 'zeek', zeekJson],
+  [
+    'Zeek in columns',
+    'zeek',
+    (calls) => ({
+      'conn.log': columns('conn', calls.map(conn)),
+      'ssl.log': columns('ssl', greeted(calls).map(ssl)),
+    }),
+  ],
+  [
+    'Suricata',
+    'eve',
+    (calls) => ({
+      'eve.json': json(calls.flatMap((one) => [...greeted([one]).map(tlsEvent), flowEvent(one)])),
+    }),
+  ],
+];
+
+const newFolder = (): string => {
+  const folder = mkdtempSync(path.join(tmpdir(), 'telemetry-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  return folder;
+};
+
+const write = (folder: string, files: ReturnType<Writer>): string => {
+  for (const [name, text] of Object.entries(files)) writeFileSync(path.join(folder, name), text);
+  return path.join(folder, Object.keys(files)[0]!);
+};
+
+const readAll = async (kind: string, files: ReturnType<Writer>) => {
+  const folder = newFolder();
+  const reader = await telemetryReader(folder, { kind, path: write(folder, files), follow: false });
+  const chain = await openChain({ rules: RULES, ml: false });
+  const batches: Parameters<typeof chain.push>[0][] = [];
+  await reader.read(({ epoch, batch, fileEnd, end }) => {
+    const seq = batches.length + 1;
+    batches.push({ kind: 'rows', epoch, seq, capture: kind, flush: fileEnd, end, ...batch });
+    return 'on';
+  });
+  for (const batch of batches) await chain.push(batch, 0);
+  await reader.adapter.close?.();
+  await chain.close();
+  const threats = [...new Set(chain.told.map(({ payload }) => payload.type))];
+  return { threats, counters: reader.counters, log: reader.log };
+};
+
+const series = (count: number, gapS: number, call: Omit<Call, 'at'>): Call[] =>
+  Array.from({ length: count }, (_, k) => ({ ...call, at: k * gapS }));
+const blurred = (calls: readonly Call[]): Call[] =>
+  calls.map((call, k) => ({ ...call, at: call.at + ((k * 7) % 11) }));
+const untold = (calls: readonly Call[]): Call[] => calls.map(({ tls: _, ...call }) => call);
+
+describe.each(WRITERS)('%s', (_name, kind, files) => {
+  const threatsOf = async (calls: readonly Call[]) => {
+    const { threats, counters } = await readAll(kind, files(calls));
+    expect(counters).not.toHaveProperty('rows_malformed');
+    expect(counters.rows_with_tls ?? 0).toBe(greeted(calls).length);
+    return threats;
+  };
+
+  test.each([
+    ['asks a server with a name for news', series(40, 61, { tls: { name: 'news.example.org' } })],
+    ['calls its maker', blurred(series(40, 61, { tls: { name: 'settings.data.microsoft.com' } }))],
+  ])('a program that %s is left alone, as it is not without its handshakes', async (_, calls) => {
+    expect(await threatsOf(calls)).toEqual([]);
+    expect(await threatsOf(untold(calls))).toEqual(['malware_c2']);
+  });
+
+  test('... also where one of them is missing', async () => {
+    const calls = series(40, 61, { tls: { name: 'news.example.org' } });
+    expect(await threatsOf([...calls.slice(0, -1), ...untold(calls.slice(-1))])).toEqual([]);
+  });
+
+  test.each([
+    [
+      'with a certificate of its own at an odd port',
+      series(4, 20, { port: 6_606, tls: { selfMade: 'CN=Server' } }),
+    ],
+    [
+      'with a name that costs nothing, by no browser',
+      series(14, 61, {
+        tls: { name: 'xkqzvbwt.top', ja4: 't12d190800_d83cc789557e_7af1ed941c26' },
+      }),
+    ],
+  ])('calls of a server %s are found, as they are not without them', async (_, calls) => {
+    expect(await threatsOf(calls)).toEqual(['malware_c2']);
+    expect(await threatsOf(untold(calls))).toEqual([]);
+  });
+
+  test('a handshake does not count for another connection from the same port', async () => {
+    const [first, second] = series(2, 30, { from: 40_000, tls: {} }) as [Call, Call];
+    const [all, one] = [files([...untold([first]), second]), files([first, second])];
+    for (const logs of [all, one])
+      expect((await readAll(kind, logs)).counters.rows_with_tls).toBe(1);
+  });
+});
+
+const bitsOf = (format: typeof zeekFormat, line: object) => {
+  const told = format().line(JSON.stringify(line));
+  if (!isTlsHandshake(told)) return told;
+  const named = (bits: number, names: object): string[] =>
+    Object.entries(names).flatMap(([name, bit]) => ((bits & bit) === 0 ? [] : [name]));
+  return [...named(told.clues, CLUE), ...named(told.doubts, DOUBT)].join(' ');
+};
+const NAMED: Call = { at: 1, tls: { name: 'example.org' } };
+
+test.each([
+  [{}, 'hello halfHello'],
+  [{ server_name: undefined, resumed: true }, 'hello resumed nameless halfHello'],
+  [{ cert_chain_fps: ['a'] }, 'hello lone halfHello'],
+  [{ cert_chain_fps: ['a'], validation_status: 'ok' }, 'hello halfHello'],
+  [{ cert_chain_fps: undefined, cert_chain_fuids: ['a'] }, 'hello lone halfHello'],
+  [{ validation_status: 'self signed certificate' }, 'hello lone selfMade halfHello'],
+  [{ validation_status: 'self signed certificate in certificate chain' }, 'hello halfHello'],
+  [{ subject: 'CN=AsyncRAT', issuer: 'CN=AsyncRAT' }, 'hello lone selfMade stockName halfHello'],
+  [{ server_name: 'a.duckdns.org' }, 'hello anybodys halfHello'],
+  [{ ja4: 't13d1516h2_8daaf6152771_02713d6af862' }, 'hello halfHello'],
+  [{ ssl_history: 'sxkn', server_name: undefined }, 'other'],
+])('of a line of ssl.log with %j it is known: %s', (fields, bits) => {
+  expect(bitsOf(zeekFormat, { ...ssl(NAMED), ...fields })).toBe(bits);
+});
+
+test.each([
+  [{ ja3: { string: '771,49196-49195,0-10-11-13,29-23,0' } }, 'hello blunt tool'],
+  [{ ja3: { string: '771,4865-4866,0-10-16-13,29-23,0' } }, 'hello halfHello'],
+  [{ version: undefined, sni: undefined }, 'other'],
+])('of an event of Suricata with %j it is known: %s', (fields, bits) => {
+  const event = tlsEvent(NAMED);
+  expect(bitsOf(eveFormat, { ...event, tls: { ...event.tls, ...fields } })).toBe(bits);
+});
+
+test('ssl.log alone is refused by its name', async () => {
+  const { log } = await readAll('zeek', { 'ssl.log': json([ssl(NAMED)]) });
+  expect(log.join()).toContain("it tells of no connection: give Zeek's conn.log");
+});
+
+test('ssl.log is read on where it had stopped, over segments, a rotation and a restart', async () => {
+  const folder = newFolder();
+  const calls = series(1_500, 2.3, { tls: { name: 'example.org' } });
+  const source = { kind: 'zeek', path: write(folder, zeekJson(calls.slice(0, 1_407))) };
+  const seen: boolean[] = [];
+  let [now, durable] = [T * 1e3, 0];
+  const read = async (isEnough: () => boolean): Promise<void> => {
+    const settled = (): void => {
+      durable = seen.length;
+    };
+    const small = { ...source, segmentLines: 1_000 };
+    const reader = await telemetryReader(folder, small, settled, () => (now += 10_000));
+    await reader.read(({ batch, fileEnd }) => {
+      if (batch.shape !== 'rows') throw new Error('packets');
+      const view = recordsOf(batch.columns);
+      for (let row = 0; row < batch.count; row++) seen.push(FLOW.get.clues(view, row) !== 0);
+      return !fileEnd && isEnough() ? 'stop' : 'on';
+    });
+    await reader.adapter.close?.();
+  };
+  await read(() => durable > 0 && seen.length > durable);
+  seen.splice(durable);
+  for (const log of ['conn', 'ssl']) {
+    renameSync(path.join(folder, `${log}.log`), path.join(folder, `${log}.1.log`));
+  }
+  write(folder, zeekJson(calls.slice(1_407)));
+  await read(() => seen.length >= calls.length);
+  expect(seen).toHaveLength(calls.length);
+  // What was read ahead when a segment ended is lost: one handshake each time.
+  expect(seen.filter((isKnown) => !isKnown).length).toBeLessThanOrEqual(3);
+});
+
+test('whatever stands in a handshake, the formats answer', () => {
+  const value = fc.oneof(fc.jsonValue(), fc.string({ unit: anyCharacter, maxLength: 300 }));
+  const lines = [
+    { format: zeekFormat, line: { ...ssl(NAMED), subject: 'a', validation_status: 'ok' } },
+    { format: eveFormat, line: tlsEvent(NAMED) },
+  ];
+  fc.assert(
+    fc.property(fc.constantFrom(...lines), fc.nat(), fc.boolean(), value, (one, at, inner, it) => {
+      const line = structuredClone(one.line) as { [name: string]: unknown };
+      const into = (inner && line.tls ? line.tls : line) as { [name: string]: unknown };
+      const names = Object.keys(into);
+      into[names[at % names.length]!] = it;
+      const told = one.format().line(JSON.stringify(line));
+      if (!isTlsHandshake(told)) return;
+      expect(told.ends).toHaveLength(34);
+      expect(told.lastUs).toBeGreaterThan(0);
+    }),
+    { seed: 13, numRuns: 1_000 },
+  );
+});

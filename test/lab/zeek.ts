@@ -1,0 +1,174 @@
+/**
+ * What Zeek with its default timeouts writes of the lab's packets, as its manual describes it: conn.log when a connection is over
+ * for it, and dns.log with each answer. This is a model; Zeek itself is no package of Debian's.
+ */
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { formatIp } from '#proto/ip.ts';
+import { type Address, ICMP, ICMP6, ipBytesOf, type LabPacket, TCP, UDP } from './packet.ts';
+
+const { syn, ack, fin, rst } = TCP_FLAG;
+
+/** `tcp_attempt_delay` and `tcp_close_delay`; `udp_inactivity_timeout`; `tcp_inactivity_timeout`. */
+const ENDED_US = 5e6;
+const SILENT_US = 60e6;
+const SILENT_TCP_US = 300e6;
+
+/** Where the first packet comes from such a port, Zeek takes its sender for the server. */
+const SERVER_PORTS: ReadonlySet<number> = new Set([21, 22, 25, 53, 80, 123, 161, 443, 445, 3389]);
+const ECHOES: ReadonlyMap<number, number> = new Map([
+  [0, 8],
+  [129, 128],
+]);
+const PROTOCOLS: { readonly [protocol: number]: string } = {
+  [TCP]: 'tcp',
+  [UDP]: 'udp',
+  [ICMP]: 'icmp',
+  [ICMP6]: 'icmp',
+};
+
+type Side = {
+  readonly address: Address;
+  readonly port: number;
+  packets: number;
+  ipBytes: number;
+  bytes: number;
+  flags: number;
+};
+type Connection = {
+  readonly protocol: number;
+  readonly orig: Side;
+  readonly resp: Side;
+  readonly firstUs: number;
+  lastUs: number;
+  history: string;
+  service?: 'ssh';
+};
+
+const expiryOf = ({ protocol, orig, resp, firstUs, lastUs }: Connection): number => {
+  if (protocol !== TCP) return lastUs + SILENT_US;
+  const flags = orig.flags | resp.flags;
+  const isOneSided = orig.packets === 0 || resp.packets === 0;
+  const isClosed =
+    (flags & rst) !== 0 || ((isOneSided ? flags : orig.flags & resp.flags) & fin) > 0;
+  if (isClosed) return lastUs + ENDED_US;
+  return isOneSided && (flags & syn) !== 0 ? firstUs + ENDED_US : lastUs + SILENT_TCP_US;
+};
+
+/** Of ICMP the type stands for the port of its sender; an echo goes back to the type that asked for it. */
+const portsOf = (packet: LabPacket): readonly [number, number] => {
+  const { protocol, fromPort = 0, toPort = 0, icmpType = 8, icmpCode = 0 } = packet;
+  if (protocol !== ICMP && protocol !== ICMP6) return [fromPort, toPort];
+  const asked = ECHOES.get(icmpType);
+  return asked === undefined ? [icmpType, icmpCode] : [0, asked];
+};
+
+const isFromServer = ({ protocol, flags = 0, fromPort = 0, toPort = 0 }: LabPacket): boolean => {
+  if (protocol === TCP && (flags & syn) !== 0) return (flags & ack) !== 0;
+  return SERVER_PORTS.has(fromPort) && !SERVER_PORTS.has(toPort);
+};
+
+const begunBy = (packet: LabPacket): Connection => {
+  const { from, to, protocol, timeUs } = packet;
+  const [fromPort, toPort] = portsOf(packet);
+  const nothing = { packets: 0, ipBytes: 0, bytes: 0, flags: 0 };
+  const sender = { address: from, port: fromPort, ...nothing };
+  const receiver = { address: to, port: toPort, ...nothing };
+  const begin = { protocol, firstUs: timeUs, lastUs: timeUs };
+  return isFromServer(packet)
+    ? { ...begin, orig: receiver, resp: sender, history: '^' }
+    : { ...begin, orig: sender, resp: receiver, history: '' };
+};
+
+const lettersOf = ({ protocol, flags = 0, payload = 0 }: LabPacket): string => {
+  if (protocol !== TCP) return protocol === UDP ? 'd' : '';
+  const controls = [syn, fin, rst].filter((flag) => (flags & flag) !== 0);
+  const data = payload > 0 ? 'd' : '';
+  if (controls.length > 1) return `${(flags & syn) === 0 ? 'i' : 'q'}${data}`;
+  if (controls[0] === syn) return `${(flags & ack) === 0 ? 's' : 'h'}${data}`;
+  if (controls[0] !== undefined) return `${controls[0] === fin ? 'f' : 'r'}${data}`;
+  return data || 'a';
+};
+
+const add = (connection: Connection, packet: LabPacket): void => {
+  const { orig, resp } = connection;
+  const isOrig = Buffer.compare(packet.from, orig.address) === 0;
+  const side = isOrig ? orig : resp;
+  side.packets += 1;
+  side.ipBytes += ipBytesOf(packet);
+  side.bytes += packet.payload ?? 0;
+  side.flags |= packet.flags ?? 0;
+  connection.lastUs = packet.timeUs;
+  if (packet.text?.startsWith('SSH-') === true) connection.service = 'ssh';
+  for (const letter of isOrig ? lettersOf(packet).toUpperCase() : lettersOf(packet)) {
+    if (!connection.history.includes(letter)) connection.history += letter;
+  }
+};
+
+const idOf = ({ orig, resp, protocol }: Connection): object => ({
+  ...{ 'id.orig_h': formatIp(orig.address), 'id.orig_p': orig.port },
+  ...{ 'id.resp_h': formatIp(resp.address), 'id.resp_p': resp.port },
+  proto: PROTOCOLS[protocol] ?? 'unknown_transport',
+});
+
+const lineOf = (connection: Connection): object => {
+  const { orig, resp, firstUs, lastUs, history, protocol, service } = connection;
+  const duration = (lastUs - firstUs) / 1e6;
+  return {
+    ...{ ts: firstUs / 1e6, ...idOf(connection), ip_proto: protocol, service },
+    ...(duration > 0 && { duration, orig_bytes: orig.bytes, resp_bytes: resp.bytes }),
+    ...(history !== '' && { history }),
+    ...{ orig_pkts: orig.packets, orig_ip_bytes: orig.ipBytes },
+    ...{ resp_pkts: resp.packets, resp_ip_bytes: resp.ipBytes },
+  };
+};
+
+const DNS_HEADER_BYTES = 12;
+
+const answerIn = (connection: Connection, packet: LabPacket): object | undefined => {
+  const { protocol, fromPort, text = '', timeUs } = packet;
+  if (protocol !== UDP || fromPort !== 53 || text.length <= DNS_HEADER_BYTES) return undefined;
+  const labels: string[] = [];
+  let at = DNS_HEADER_BYTES;
+  for (; text.charCodeAt(at) > 0; at += 1 + text.charCodeAt(at)) {
+    labels.push(text.slice(at + 1, at + 1 + text.charCodeAt(at)));
+  }
+  return {
+    ...{ ts: timeUs / 1e6, ...idOf(connection), trans_id: 1, query: labels.join('.') },
+    qtype: text.charCodeAt(at + 1) * 256 + text.charCodeAt(at + 2),
+    rcode: text.charCodeAt(3) & 0x0f,
+  };
+};
+
+const keyOf = (packet: LabPacket): string => {
+  const [fromPort, toPort] = portsOf(packet);
+  const ends = [
+    String.fromCharCode(...packet.from, fromPort),
+    String.fromCharCode(...packet.to, toPort),
+  ];
+  return `${packet.protocol}${ends.sort().join('')}`;
+};
+
+const textOf = (lines: readonly object[]): string =>
+  lines.map((line) => `${JSON.stringify(line)}\n`).join('');
+
+/** The logs by their names. Datagrams are put together before Zeek looks at them, so later fragments are left out. */
+export const zeekLogsOf = (packets: readonly LabPacket[]): { readonly [file: string]: string } => {
+  const open = new Map<string, Connection>();
+  const connections: Connection[] = [];
+  const answers: object[] = [];
+  for (const packet of packets.toSorted((a, b) => a.timeUs - b.timeUs)) {
+    if ((packet.fragmentAt ?? 0) > 0) continue;
+    const key = keyOf(packet);
+    let connection = open.get(key);
+    if (connection === undefined || packet.timeUs >= expiryOf(connection)) {
+      connection = begunBy(packet);
+      open.set(key, connection);
+      connections.push(connection);
+    }
+    add(connection, packet);
+    const answer = answerIn(connection, packet);
+    if (answer !== undefined) answers.push(answer);
+  }
+  const told = connections.toSorted((a, b) => expiryOf(a) - expiryOf(b));
+  return { 'conn.log': textOf(told.map(lineOf)), 'dns.log': textOf(answers) };
+};
