@@ -2,15 +2,17 @@
  * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
  * is right.
  *
- *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [--sampling 1] [--zeek] [part of a name ...]
+ *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--zeek] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
  * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
- * `--sampling`: of a router that looks at one packet of so many. `--zeek`: as the logs that Zeek writes.
+ * `--sampling`: of a router that looks at one packet of so many. `--quirk`: of one that tells each flow twice, has no-flags or zero-flags,
+ * or is the nat and does not say so. `--zeek`: as the logs that Zeek writes.
  */
 import { parseArgs } from 'node:util';
 import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';
+import { isRouterQuirk, ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
 import { SCENARIOS, type Scenario, SPLITS, type Split } from '#test/lab/scenarios.ts';
 import { markdown } from '../kit/markdown.ts';
 import { expectedOf } from './evaluation/classes.ts';
@@ -63,6 +65,7 @@ const OPTIONS = {
   zeek: { type: 'boolean', default: false },
   sampling: { type: 'string', default: '1' },
   mirror: { type: 'string' },
+  quirk: { type: 'string' },
 } as const;
 
 type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
@@ -79,15 +82,24 @@ const splitOf = ({ split }: Values): Split => {
 
 /** The scenario as the sensor of the command line gets it. */
 const sensed = (values: Values, scenario: Scenario): Scenario => {
-  const { mirror, router, zeek } = values;
+  const { mirror, router, zeek, quirk } = values;
   if (mirror !== undefined && !isMirrorFault(mirror)) {
     throw new Error(`--mirror takes one of ${Object.keys(MIRROR_FAULTS).join(', ')}`);
   }
+  if (quirk !== undefined && !isRouterQuirk(quirk)) {
+    throw new Error(`--quirk takes one of ${Object.keys(ROUTER_QUIRKS).join(', ')}`);
+  }
   const sampling = countOf(values, 'sampling');
-  const isRouter = router || sampling > 1;
-  if (isRouter && zeek) throw new Error('--zeek goes with neither --router nor --sampling');
+  const isRouter = router || sampling > 1 || quirk !== undefined;
+  if (isRouter && zeek)
+    throw new Error('--zeek goes with none of --router, --sampling and --quirk');
   const toldBy = isRouter ? 'router' : zeek ? 'zeek' : undefined;
-  return { ...(mirror === undefined ? scenario : mirrored(scenario, mirror)), toldBy, sampling };
+  return {
+    ...(mirror === undefined ? scenario : mirrored(scenario, mirror)),
+    toldBy,
+    sampling,
+    quirk,
+  };
 };
 
 const main = async (): Promise<void> => {

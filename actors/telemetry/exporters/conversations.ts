@@ -11,8 +11,8 @@ import { NONE, slotIndex } from './slot-index.ts';
 import { W, type WaitingFlows, waitingFlows } from './waiting-flows.ts';
 
 export type Conversations = {
-  /** `late`: those of its time have left already; `full`: too many wait. */
-  put(record: FlowRecord, exporter: Exporter): 'taken' | 'late' | 'full';
+  /** `late`: those of its time have left already; `full`: too many wait; `repeated`: the exporter has told it before. */
+  put(record: FlowRecord, exporter: Exporter): 'taken' | 'late' | 'full' | 'repeated';
   /** Shows those whose time has come, at most so many, and says how many. A record is good until the next one is shown. */
   take(nowUs: number, countMax: number, see: (record: FlowRecord) => void): number;
   waiting(): number;
@@ -67,8 +67,8 @@ const isSame = (one: FlowRecord, other: FlowRecord): boolean => {
   return true;
 };
 
-/** Those that wait for their other direction; of one conversation the newest. */
-const newLonely = (flows: WaitingFlows, waitingMax: number) => {
+/** Of each conversation that was told by its directions, the newest flow. */
+const newNewest = (flows: WaitingFlows, waitingMax: number) => {
   const index = slotIndex<Arrival>(
     waitingMax,
     (slot, { record, exporter }) =>
@@ -79,12 +79,12 @@ const newLonely = (flows: WaitingFlows, waitingMax: number) => {
     find: (arrival: Arrival): number => index.find(arrival.hash, arrival),
     add: (slot: number, hash: number): void => {
       flows.set(slot, W.hash, hash);
-      flows.set(slot, W.isAlone, 1);
+      flows.set(slot, W.isNewest, 1);
       index.add(hash, slot);
     },
     remove: (slot: number): void => {
-      if (flows.get(slot, W.isAlone) === 0) return;
-      flows.set(slot, W.isAlone, 0);
+      if (flows.get(slot, W.isNewest) === 0) return;
+      flows.set(slot, W.isNewest, 0);
       index.remove(flows.get(slot, W.hash), slot);
     },
   };
@@ -141,9 +141,31 @@ const summed = (one: FlowRecord, other: FlowRecord): FlowRecord => ({
 /** Both as one: two directions of a connection, or two packets of one direction; undefined where they are two flows. */
 const together = (one: FlowRecord, other: FlowRecord): FlowRecord | undefined => {
   if (other.isSample !== true) {
-    return isFromLower(one) === isFromLower(other) ? undefined : joined(one, other);
+    const isOpposite = one.backward === undefined && isFromLower(one) !== isFromLower(other);
+    return isOpposite ? joined(one, other) : undefined;
   }
   return other.lastUs - one.firstUs < SAMPLES_US ? summed(one, other) : undefined;
+};
+
+/** A packet passes a router within so long. */
+const PASSING_US = 10_000;
+/** One for each direction. More are a flood of one packet, each of which ends its flow. */
+const REPEATS_MAX = 2;
+
+/** A router that counts packets where they come in and where they leave tells each direction twice. */
+const isRepeated = (known: FlowRecord, told: FlowRecord): boolean => {
+  const way = isFromLower(known) === isFromLower(told) ? known.forward : known.backward;
+  const { packets, bytes } = told.forward;
+  if (told.isSample === true || way?.packets !== packets || way.bytes !== bytes) return false;
+  return told.firstUs >= known.firstUs - PASSING_US && told.lastUs <= known.lastUs + PASSING_US;
+};
+
+/** Whether the record only repeats the flow in `slot`, which is noted there. */
+const noteRepeat = (flows: WaitingFlows, slot: number, record: FlowRecord): boolean => {
+  const repeats = flows.get(slot, W.repeats);
+  if (repeats >= REPEATS_MAX || !isRepeated(flows.record(slot), record)) return false;
+  flows.set(slot, W.repeats, repeats + 1);
+  return true;
 };
 
 /** As many connections tell whether an exporter sees both directions, and a twentieth may be lost or take another way. */
@@ -173,6 +195,10 @@ const learnSight = (sight: Sight, record: FlowRecord): void => {
 const seesBoth = ({ both, one }: Sight): boolean =>
   both + one >= SIGHT_MIN && both >= BOTH_SHARE_MIN * (both + one);
 
+/** It has told so many connections that no accident of its start is the cause. */
+export const tellsOneWay = (sight: Sight): boolean =>
+  sight.one >= SIGHT_MAX / 4 && !seesBoth(sight);
+
 const NOTHING = { packets: 0, bytes: 0, flags: 0 };
 
 /** A flow without the other direction had no answer, if its exporter tells answers; else that is not known. */
@@ -189,7 +215,7 @@ export const conversations = (waitS: number, waitingMax: number): Conversations 
   /** Slots by the second with which they leave. */
   const bySecond = new Map<number, number[]>();
   const flows = waitingFlows();
-  const lonely = newLonely(flows, waitingMax);
+  const newest = newNewest(flows, waitingMax);
   let waiting = 0;
   /** The first second that has not left. */
   let next = 0;
@@ -204,28 +230,29 @@ export const conversations = (waitS: number, waitingMax: number): Conversations 
     const both = together(flows.record(slot), record);
     if (both === undefined) return false;
     flows.replace(slot, both);
-    if (both.backward !== undefined) lonely.remove(slot);
     if (second > flows.get(slot, W.second)) queue(slot, second);
     return true;
   };
   const put: Conversations['put'] = (record, exporter) => {
     const arrival = { record, exporter, second: secondOf(record), hash: hashOf(record) };
     if (arrival.second < next) return 'late';
-    const other = record.backward === undefined ? lonely.find(arrival) : NONE;
+    const other = record.backward === undefined ? newest.find(arrival) : NONE;
+    if (other !== NONE && noteRepeat(flows, other, record)) return 'repeated';
     if (other !== NONE && isJoined(other, arrival)) return 'taken';
     if (waiting >= waitingMax) return 'full';
     waiting += 1;
     const slot = flows.add(record, exporter);
-    flows.set(slot, W.isAlone, 0);
+    flows.set(slot, W.isNewest, 0);
+    flows.set(slot, W.repeats, 0);
     if (record.backward === undefined) {
-      if (other !== NONE) lonely.remove(other);
-      lonely.add(slot, arrival.hash);
+      if (other !== NONE) newest.remove(other);
+      newest.add(slot, arrival.hash);
     }
     queue(slot, arrival.second);
     return 'taken';
   };
   const leave = (slot: number): FlowRecord => {
-    lonely.remove(slot);
+    newest.remove(slot);
     const record = finished(flows.record(slot), flows.exporter(slot));
     flows.release(slot);
     return record;

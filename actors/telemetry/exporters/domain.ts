@@ -6,7 +6,7 @@ import { newSequence, type Sequence } from './sequence.ts';
 import { newTemplates, type Templates } from './templates.ts';
 
 /** Of connections that both sides took part in: how often both directions were told, and how often one alone. */
-export type Sight = { both: number; one: number };
+export type Sight = { both: number; one: number; isOneWayTold?: boolean };
 
 export type Exporter = { readonly name: string; readonly sight: Sight };
 
@@ -37,6 +37,8 @@ export type Domain = {
   bootUs: number | undefined;
   isClockTold: boolean;
   isSamplingTold: boolean;
+  /** The newest flows of TCP, as far back as none had a flag. */
+  flagless: number;
 };
 
 const EXPORTERS_MAX = 256;
@@ -104,7 +106,7 @@ export const domainOf = (
   const { entry, gone } = renewed(domains.byName, name, DOMAINS_MAX, () => ({
     ...{ exporter, name, sender, protocol, id, templates: newTemplates(), sequence: newSequence() },
     ...{ samplings: new Map<number, number>(), unread: [], uptimeMs: undefined },
-    ...{ bootUs: undefined, isClockTold: false, isSamplingTold: false },
+    ...{ bootUs: undefined, isClockTold: false, isSamplingTold: false, flagless: 0 },
   }));
   if (gone !== undefined) forgetUnread(domains, gone);
   domains.newest = entry;

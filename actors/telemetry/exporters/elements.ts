@@ -2,6 +2,7 @@
  * The information elements that tell something of a flow, by their numbers at IANA; those of NetFlow v9 (RFC 3954) are the
  * same up to 127. Everything else in a record is skipped by its length.
  */
+import { isV4 } from '#proto/ip.ts';
 
 /** Places of the numbers of a record; NaN where it does not have them. */
 export const N = {
@@ -32,6 +33,9 @@ export const N = {
   /** Packets left out after each interval, where intervals have more than one. */
   samplingSpace: 20,
   sampler: 21,
+  /** Where a NAT has sent it on to: an address of IPv4, and a port. */
+  translatedAddress: 22,
+  translatedPort: 23,
 } as const;
 const NUMBERS = Object.keys(N).length;
 
@@ -46,6 +50,17 @@ export const clearCells = ({ numbers, addresses }: Cells): void => {
   // `fill` leaves compiled code, which takes longer than to write so few.
   for (let i = 0; i < NUMBERS; i++) numbers[i] = Number.NaN;
   for (let i = 0; i < addresses.length; i++) addresses[i] = 0;
+};
+
+/**
+ * A router that is the NAT names each packet as it came in, so answers go to its public address and belong to no question. The
+ * source before the translation and the destination after it are the two real ends, in both directions.
+ */
+export const translate = ({ numbers, addresses }: Cells): void => {
+  const address = numbers[N.translatedAddress]!;
+  if (!(address > 0 && address <= 0xffff_ffff) || !isV4(addresses)) return;
+  for (let i = 0; i < 4; i++) addresses[31 - i] = address >>> (8 * i);
+  numbers[N.destinationPort] = numbers[N.translatedPort] || numbers[N.destinationPort]!;
 };
 
 type Put = (cells: Cells, view: DataView, at: number, length: number) => void;
@@ -140,6 +155,8 @@ const ELEMENTS: ReadonlyMap<number, Put> = new Map([
   [181, number(N.destinationPort)],
   [182, number(N.sourcePort)],
   [183, number(N.destinationPort)],
+  [226, number(N.translatedAddress)],
+  [228, number(N.translatedPort)],
   [231, number(N.bytes)],
   [232, number(N.backBytes)],
   [298, number(N.packets)],

@@ -7,7 +7,7 @@ import { type Cidr, contains, formatIp, hostCidr, parseCidr, parseIp } from '#pr
 import type { ExporterConfig, TelemetryConfig } from '../config.ts';
 import { codeOf } from '../files.ts';
 import { isSampled, type Reading, type Reporter, type Step } from '../step.ts';
-import { type Conversations, conversations } from './conversations.ts';
+import { type Conversations, conversations, tellsOneWay } from './conversations.ts';
 import type { Sender } from './domain.ts';
 import { type Inbox, inboxOf } from './inbox.ts';
 import { droppedAt } from './kernel-drops.ts';
@@ -62,9 +62,14 @@ export const collectorOf = (
     say,
     flow: (record, { exporter }) => {
       const fate = waiting.put(record, exporter);
+      const { sight } = exporter;
+      if (sight.isOneWayTold !== true && tellsOneWay(sight)) {
+        sight.isOneWayTold = true;
+        report.log('warn', ONE_WAY, { exporter: exporter.name });
+      }
       if (fate === 'taken') return;
       report.emit(`exporter_flows_${fate}`, 1);
-      say(fate === 'full' ? FULL : LATE, exporter.name);
+      if (fate !== 'repeated') say(fate === 'full' ? FULL : LATE, exporter.name);
     },
   });
   const inbox = inboxOf<Packet>(
@@ -74,6 +79,9 @@ export const collectorOf = (
   return { inbox, waiting, report, now };
 };
 
+const ONE_WAY =
+  'an exporter tells many connections in one direction only, so less is found: have it look at all interfaces, ' +
+  'and where it is the NAT, export the translated addresses (postNATDestinationIPv4Address)';
 const FULL = 'more flows wait than source.flowsMax allows: some are left out';
 const LATE =
   'flows are left out that were told too late after their last packet: ' +

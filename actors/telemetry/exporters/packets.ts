@@ -15,7 +15,7 @@ import {
   setSampling,
   takeUnread,
 } from './domain.ts';
-import { type Cells, N, newCells } from './elements.ts';
+import { type Cells, N, newCells, translate } from './elements.ts';
 import { clockOf, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Way } from './record.ts';
 import { follow } from './sequence.ts';
@@ -92,6 +92,7 @@ const flowFrom = ({ domain, clock, cells, told }: Message): void => {
   const isTurned = there?.packets === 0 && back !== undefined && back.packets > 0;
   const forward = isTurned ? back : there;
   if (forward === undefined || forward.packets === 0) return;
+  translate(cells);
   const own = numbers[N.samplingInterval]!;
   const times = timesOf(numbers, clock, domain.bootUs);
   const record = recordOf(
@@ -114,8 +115,18 @@ const flowFrom = ({ domain, clock, cells, told }: Message): void => {
   else tell(record, domain, told);
 };
 
-/** Tells a flow, and once of each domain that it samples. */
+const TCP = 6;
+/** No network has so many flows of TCP in a row without any flag. */
+const FLAGLESS_RUN = 1_000;
+const FLAGLESS =
+  'an exporter tells no TCP flags, so no attack over TCP is found in its flows: have it export them (tcpControlBits)';
+
+/** Tells a flow, and of each domain that it samples, or leaves out the flags. */
 const tell = (record: FlowRecord, domain: Domain, told: Told): void => {
+  if (record.protocol === TCP) {
+    domain.flagless = record.forward.flags ? 0 : domain.flagless + 1;
+    if (domain.flagless === FLAGLESS_RUN) told.say(FLAGLESS, domain.name);
+  }
   if (record.sampling > 1 && !domain.isSamplingTold) {
     domain.isSamplingTold = true;
     const share = `one packet of ${Math.round(record.sampling)}`;

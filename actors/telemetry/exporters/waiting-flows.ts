@@ -23,7 +23,9 @@ export const W = {
   second: 14,
   /** The same for both directions. */
   hash: 15,
-  isAlone: 16,
+  isNewest: 16,
+  /** Records that were left out since they told it again. */
+  repeats: 17,
 } as const;
 const PORTS = 18;
 /** Protocol, ICMP type and code, and MARK, a byte each. */

@@ -12,6 +12,7 @@ import type { Reporter, Step } from '#actors/telemetry/step.ts';
 import { BATCH_MAX, bytesOf } from '#proto/flow-batch.ts';
 import { captureOf, type LabPacket } from '#test/lab/packet.ts';
 import { exportsOf } from '#test/lab/router.ts';
+import { ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
 import { make, type Scenario, type Split } from '#test/lab/scenarios.ts';
 import { zeekLogsOf } from '#test/lab/zeek.ts';
 import { expectedOf } from './classes.ts';
@@ -42,13 +43,16 @@ const stepsOf = function* (capture: Uint8Array): Generator<Step, void, void> {
 /** As the collector of a node has it by default. */
 const WAIT_S = 20;
 
-/** Through the collector, second by second. It has heard this router before, and knows that it tells both directions. */
+/** Through the collector, second by second. It has heard this router before, and knows whether it can be trusted with both directions. */
 const exportedSteps = function* (
   packets: readonly LabPacket[],
-  sampling = 1,
+  { sampling = 1, quirk }: Scenario,
 ): Generator<Step, void, void> {
-  const exported = exportsOf(packets, sampling);
-  const router = { name: 'lab', sight: { both: 500, one: 0 } };
+  const exported = exportsOf(packets, sampling)
+    .flatMap((one) => (quirk === undefined ? [one] : ROUTER_QUIRKS[quirk](one)))
+    .sort((a, b) => a.atUs - b.atUs);
+  const isBlind = quirk !== undefined && quirk !== 'twice';
+  const router = { name: 'lab', sight: { both: isBlind ? 0 : 500, one: 0 } };
   const waiting = conversations(WAIT_S, exported.length + 1);
   const rows = recordWriter(BATCH_MAX);
   const taken = (): SourceBatch => {
@@ -60,7 +64,8 @@ const exportedSteps = function* (
     if (waiting.waiting() === 0) nowUs = Math.max(nowUs, exported[next]!.atUs);
     for (; next < exported.length && exported[next]!.atUs <= nowUs; next += 1) {
       const fate = waiting.put(exported[next]!.record, router);
-      if (fate !== 'taken') throw new Error(`a flow of the lab's router is not taken: ${fate}`);
+      if (fate === 'late' || fate === 'full')
+        throw new Error(`a flow of the lab's router is not taken: ${fate}`);
     }
     while (waiting.take(nowUs, BATCH_MAX, (record) => rows.put(record, 1)) > 0) {
       yield { batch: taken(), fileEnd: false };
@@ -98,9 +103,10 @@ const loggedSteps = async function* (packets: readonly LabPacket[]): AsyncGenera
   }
 };
 
-const stepsTo = ({ toldBy, sampling }: Scenario, packets: readonly LabPacket[]): Steps => {
+const stepsTo = (scenario: Scenario, packets: readonly LabPacket[]): Steps => {
+  const { toldBy } = scenario;
   if (toldBy === 'zeek') return loggedSteps(packets);
-  return toldBy === 'router' ? exportedSteps(packets, sampling) : stepsOf(captureOf(packets));
+  return toldBy === 'router' ? exportedSteps(packets, scenario) : stepsOf(captureOf(packets));
 };
 
 export const judgeVariant = async (

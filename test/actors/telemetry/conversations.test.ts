@@ -70,6 +70,29 @@ test('two records of one connection become one flow, whichever is told first', (
   expect(FLOW.get.bytes(view, 0)).toBe(9_900);
 });
 
+test.each(['aabb', 'abab', 'abba', 'baab'])(
+  'a connection that is told twice (%s) counts once',
+  (order) => {
+    const [waiting, exporter] = [conversations(20, 100), router()];
+    const answered = answer(4_000, { forward: { packets: 9, bytes: 9_000, flags: 0x1b } });
+    const fates = [...order].map((one) =>
+      waiting.put(one === 'a' ? request(4_000) : answered, exporter),
+    );
+    expect(fates.toSorted()).toEqual(['repeated', 'repeated', 'taken', 'taken']);
+    // The same again from the same port is another connection.
+    for (const again of [request, answer]) waiting.put(again(4_000, { ago: -2 }), exporter);
+    const flows = taken(waiting, NOW_S + 60, 10);
+    expect(flows.map(({ backward }) => backward?.packets)).toEqual([9, 6]);
+  },
+);
+
+test('a flood of the same reset stays a flood', () => {
+  const [waiting, exporter] = [conversations(20, 1_000), router()];
+  const reset = request(4_000, { forward: { packets: 1, bytes: 40, flags: 0x04 } });
+  for (let k = 0; k < 900; k += 1) waiting.put(reset, exporter);
+  expect(taken(waiting, NOW_S + 60, 1_000)).toHaveLength(300);
+});
+
 test('of one direction alone the other is missing, and no zero', () => {
   const waiting = conversations(20, 100);
   waiting.put(request(4_000), router());

@@ -1,8 +1,5 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type Counter, decoder } from '#actors/telemetry/exporters/packets.ts';
-import type { FlowRecord } from '#actors/telemetry/exporters/record.ts';
-import { formatIp } from '#proto/ip.ts';
 import {
   block,
   data,
@@ -20,30 +17,10 @@ import {
   set,
   template,
 } from '#test/kit/traffic/exporter-packets.ts';
+import { ends, reader, SECONDS } from '#test/kit/traffic/exporter-reader.ts';
 import { ethernet, ip4, tcp } from '#test/kit/traffic/packets.ts';
 
 const SEED = 20_261_220;
-const SECONDS = 1_700_000_000;
-const ROUTER = { address: '192.0.2.1', port: 50_000 };
-
-const reader = () => {
-  const flows: FlowRecord[] = [];
-  const said: string[] = [];
-  const counters: { [C in Counter]?: number } = {};
-  const decode = decoder({
-    flow: (record) => void flows.push(structuredClone(record)),
-    say: (text) => void said.push(text),
-    count: (name, value) => {
-      counters[name] = (counters[name] ?? 0) + value;
-    },
-  });
-  const read = (packet: Uint8Array, sender = ROUTER, seconds = SECONDS): void =>
-    decode(packet, sender, seconds * 1e6);
-  return { read, flows, said, counters };
-};
-
-const ends = ({ addresses, sourcePort, destinationPort }: FlowRecord): string =>
-  `${formatIp(addresses.subarray(0, 16))}:${sourcePort} > ${formatIp(addresses.subarray(16))}:${destinationPort}`;
 
 /** The example of RFC 3954, 7: addresses, next hop, packets and bytes; and what we need beside them. */
 const EXAMPLE: readonly Field[] = [
@@ -98,6 +75,38 @@ test('NetFlow v9: the records of the RFC, read by their template', () => {
     lastUs: (SECONDS - 5) * 1e6,
     forward: { packets: 5_009, bytes: 5_344_385, flags: 0x1b },
   });
+});
+
+test('of a router that is the NAT, both directions are told between the real ends', () => {
+  const { read, flows } = reader();
+  const fields: readonly Field[] = [...FIELDS, [225, 4], [226, 4], [227, 2], [228, 2]];
+  const [inside, outside, server] = ['192.168.88.5', '198.51.100.30', '203.0.113.9'];
+  const row = (
+    ends: readonly string[],
+    ports: readonly number[],
+    after: readonly (string | number)[],
+  ) => [...ends, '0.0.0.0', 9, 900, ...ports, 6, 0x1b, 90_000, 95_000, ...after];
+  const rows = [
+    row([inside, server], [50_001, 443], [outside, server, 61_000, 443]),
+    row([server, outside], [443, 61_000], [server, inside, 443, 50_001]),
+    row([server, outside], [443, 22], ['0.0.0.0', '0.0.0.0', 0, 0]),
+  ];
+  read(packet9(HEAD, set(0, template(256, fields)), data(256, fields, ...rows)));
+  expect(flows.map(ends)).toEqual([
+    `${inside}:50001 > ${server}:443`,
+    `${server}:443 > ${inside}:50001`,
+    `${server}:443 > ${outside}:22`,
+  ]);
+});
+
+test('an exporter that leaves out the flags of TCP is named, once', () => {
+  const { read, said } = reader();
+  const tell = (flags: number, sequence: number): void =>
+    read(packet5({ ...HEAD, sequence }, Array(30).fill({ ...FLOW5, flags })));
+  for (let k = 0; k < 100; k += 1) tell(k % 20 === 0 ? 0x1b : 0, 30 * k);
+  expect(said).toEqual([]);
+  for (let k = 100; k < 200; k += 1) tell(0, 30 * k);
+  expect(said).toEqual([expect.stringContaining('tells no TCP flags')]);
 });
 
 test('records that come before their template are read when it comes', () => {

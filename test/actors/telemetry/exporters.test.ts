@@ -4,6 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { config, type ExporterConfig } from '#actors/telemetry/config.ts';
+import { collectorOf } from '#actors/telemetry/exporters/listening.ts';
 import { FLOW, FLOW_MARK, recordsOf } from '#proto/flow-batch.ts';
 import { packet5 } from '#test/kit/traffic/exporter-packets.ts';
 import { addressText } from '#test/kit/traffic/metering.ts';
@@ -54,6 +56,28 @@ test('what an exporter sends to the port becomes a row', async () => {
   expect(batch.count).toBe(1);
   expect(addressText(FLOW.address.source(view, 0))).toBe('198.51.100.7');
   expect(FLOW.get.marks(view, 0)).toBe(FLOW_MARK.exported | FLOW_MARK.oneWay);
+});
+
+test('an exporter that tells one direction only is named, once', async () => {
+  const log: string[] = [];
+  const report = { emit: () => undefined, log: (_: string, text: string) => void log.push(text) };
+  const source = config.parse({ source: { kind: 'netflow' } }).source as ExporterConfig;
+  const { inbox, waiting } = collectorOf(source, report, Date.now);
+  const sender = { address: '192.0.2.1', port: 2_055 };
+  for (let round = 0; round < 4; round += 1) {
+    const seconds = 1_700_000_000 + 60 * round;
+    for (let k = 0; k < 10; k += 1) {
+      const flows = Array.from({ length: 30 }, (_, i) => ({
+        ...FLOW5,
+        ports: [2_000 + 30 * k + i, 443] as const,
+      }));
+      const head = { seconds, uptimeMs: 100_000, sequence: 300 * round + 30 * k };
+      inbox.put({ bytes: packet5(head, flows), sender }, 1, seconds * 1e3);
+    }
+    await expect.poll(inbox.oldestMs).toBeUndefined();
+    waiting.take((seconds + 30) * 1e6, 1_000, () => undefined);
+  }
+  expect(log).toEqual([expect.stringContaining('in one direction only')]);
 });
 
 test('senders that the settings do not name are refused, and the log says so', async () => {
