@@ -40,6 +40,8 @@ const READ_BYTES_MIN = 1_024;
 const CLASSES_PER_DOUBLING = 4;
 /** A few pages with their pictures have so many. Whoever floods or guesses gets the same answer again and again. */
 const SIZES_MIN = 10;
+/** ... of which the largest is 16 times the smallest. The answers to a flood of searches differ, too, but by less. */
+const SIZES_APART_MIN = 4 * CLASSES_PER_DOUBLING;
 
 /** Heeds a packet of somebody who has begun its conversation. */
 export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataView): void => {
@@ -63,6 +65,12 @@ const countBits = (bits: number): number => {
   return count;
 };
 
+/** `sizes`: bits of their classes. */
+const arePages = (sizes: number): boolean => {
+  const apart = Math.clz32(sizes & -sizes) - Math.clz32(sizes);
+  return countBits(sizes) >= SIZES_MIN && apart >= SIZES_APART_MIN;
+};
+
 /** It is a proxy or a balancer of the own network. A stranger who says that he passes requests on is not believed. */
 export const isProxy = ({ proxySecond }: Clients, second: number): boolean =>
   proxySecond > 0 && second - proxySecond <= PERIOD_S;
@@ -72,7 +80,7 @@ export const isProxy = ({ proxySecond }: Clients, second: number): boolean =>
  * others than the one who attacks.
  */
 export const clientKindsOf = (clients: Clients, second: number): number => {
-  const isRead = countBits(clients.sizes | clients.sizesBefore) >= SIZES_MIN;
+  const isRead = arePages(clients.sizes | clients.sizesBefore);
   const systems = countBits(clients.systems | clients.systemsBefore);
   return Math.max(systems, isRead || isProxy(clients, second) ? 2 : 0);
 };

@@ -70,6 +70,11 @@ test('whoever searches a web server is found, and who misses pictures or asks fo
   expect((await judgeVariant(office, 'test', 21, false)).incidents).toEqual([]);
 });
 
+test('a flood of web requests is found, though their answers differ in length', async () => {
+  const { rightS } = await judgeVariant(scenarioNamed('http-flood'), 'development', 2, false);
+  expect(rightS).toBeLessThan(15);
+});
+
 test('requests that never end are found while they last', async () => {
   expect(await afterS(scenarioNamed('slow-headers'))).toBeLessThan(30);
 });

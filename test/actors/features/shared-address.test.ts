@@ -37,6 +37,11 @@ test('a program that gets much the same page again and again is alone', () => {
   expect(kindsOf(OFFICE, reading(OFFICE, pages))).toBeLessThan(2);
 });
 
+test('so is one whose searches get answers of many lengths', () => {
+  const answers = Array.from({ length: 200 }, (_, i) => 1_100 + 60 * i);
+  expect(kindsOf(OFFICE, reading(OFFICE, answers))).toBeLessThan(2);
+});
+
 test('so is a machine of the own network that browses', () => {
   expect(kindsOf('10.3.0.9', reading('10.3.0.9', PICTURES))).toBeLessThan(2);
 });
