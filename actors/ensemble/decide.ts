@@ -258,6 +258,17 @@ const decideSubject = (
   }
 };
 
+const SCAN = 1 << THREAT_INDEX.port_scan;
+
+/** A window of a scan waits until its second is over: the sender may be one of a flood that the same second shows. */
+const turnOfWindow = (aggregates: DataView, row: number, accusations: number): number => {
+  const lastMs = WINDOW.get.lastMs(aggregates, row);
+  if (accusations !== SCAN) return lastMs;
+  // Among themselves they keep their order.
+  const intoSecondMs = lastMs % 1000;
+  return lastMs - intoSecondMs + 1000 + intoSecondMs / 1000;
+};
+
 /**
  * In the order of capture time: a flow when it began, a window when it ended. So incidents of a batch that spans
  * minutes do not get ahead of themselves.
@@ -271,7 +282,9 @@ export const decide = (deciding: Deciding, batch: Pending): Telling[] => {
   for (let row = 0; row < flows + windows; row += 1) {
     if (accusations[row] === 0) continue;
     timesMs[row] =
-      row < flows ? flowFirstMs(columns, row) : WINDOW.get.lastMs(aggregates, row - flows);
+      row < flows
+        ? flowFirstMs(columns, row)
+        : turnOfWindow(aggregates, row - flows, accusations[row]!);
     order.push(row);
   }
   order.sort((a, b) => timesMs[a]! - timesMs[b]! || b - a);

@@ -258,7 +258,7 @@ const isPartOfFlood = (
   { subject, vote }: Sighting,
 ): boolean => {
   if (vote.threat !== 'port_scan' || subject.target === '') return false;
-  const flood = open.get(`ddos|*>${subject.target}`);
+  const flood = open.get(`ddos|*>${subject.target}`) ?? open.get(`dos|*>${subject.target}`);
   if (flood === undefined || isProven(vote.threat, subject)) return false;
   return gapMs(flood, subject) <= config.coolDownS * 1000;
 };

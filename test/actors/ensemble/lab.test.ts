@@ -70,6 +70,19 @@ test('whoever searches a web server is found, and who misses pictures or asks fo
   expect((await judgeVariant(office, 'test', 21, false)).incidents).toEqual([]);
 });
 
+test.each([4, 10, 15])(
+  'the senders of a flood with odd flags are not reported as scanners, too (variant %i)',
+  async (variant) => {
+    const { incidents } = await judgeVariant(
+      scenarioNamed('flag-flood'),
+      'development',
+      variant,
+      false,
+    );
+    expect(incidents.map(({ threat }) => threat)).toEqual([expect.stringMatching(/^d?dos$/)]);
+  },
+);
+
 test('a flood of web requests is found, though their answers differ in length', async () => {
   const { rightS } = await judgeVariant(scenarioNamed('http-flood'), 'development', 2, false);
   expect(rightS).toBeLessThan(15);
