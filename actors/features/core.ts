@@ -26,7 +26,6 @@ import { unreachable } from '#proto/result.ts';
 import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { FeaturesConfig } from './config.ts';
 import { createMeter, type FlowBatch, type Meter } from './meter/meter.ts';
-import { PACKET_FACT } from './meter/state.ts';
 import type { features } from './protocol.ts';
 import { trafficIn } from './windows/history.ts';
 import { describeInitiators } from './windows/initiators.ts';
@@ -177,7 +176,7 @@ const onPackets = (state: State, message: Packets, fx: Fx): void => {
   let begun = 0;
   // One after the other: the code of both at once does not fit the processor's cache.
   for (let row = 0; row < message.count; row++) {
-    if ((state.meter.packet(view, row) & PACKET_FACT.newFlow) !== 0) begun += 1;
+    if (state.meter.packet(view, row)) begun += 1;
   }
   for (let row = 0; row < message.count; row++) {
     observePacket(state.windows, view, row);

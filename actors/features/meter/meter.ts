@@ -26,7 +26,7 @@ import {
   isSharer,
   newIntroductions,
 } from './introductions.ts';
-import { PACKET_FACT, PHASE, ROW, S } from './state.ts';
+import { PHASE, ROW, S } from './state.ts';
 import {
   type FlowTable,
   find,
@@ -60,8 +60,8 @@ export type FlowBatch = {
 };
 
 export type Meter = {
-  /** Adds one PACKET record; returns its PACKET_FACT bits. */
-  packet(view: DataView, row: number): number;
+  /** Adds one PACKET record; true where it begins a flow. */
+  packet(view: DataView, row: number): boolean;
   /** Full batches of finished flows, or with `all` the unfilled one, too. */
   take(all: boolean): FlowBatch[];
   /** Capture time has come to this, in microseconds: silent and ended flows leave. */
@@ -261,7 +261,7 @@ const introduce = (state: State, base: number, view: DataView, at: number, forwa
     slab[base + S.context]! | contextOfPlace(state.introductions, view, at + to);
 };
 
-const meterPacket = (state: State, view: DataView, row: number): number => {
+const meterPacket = (state: State, view: DataView, row: number): boolean => {
   const { table, limits } = state;
   const at = row * PACKET_BYTES;
   const timeUs = view.getFloat64(at + P.timeUs, true);
@@ -269,7 +269,6 @@ const meterPacket = (state: State, view: DataView, row: number): number => {
   const bits = view.getUint8(at + P.tcpFlags);
   const bucket = keyOf(table, view, row);
   let slot = find(table, bucket);
-  let facts = 0;
   let inherited: Inherited | undefined;
   if (slot !== -1) {
     const other = isOtherIcmp(table.slab, slot * ROW, view, at);
@@ -279,27 +278,22 @@ const meterPacket = (state: State, view: DataView, row: number): number => {
       slot = -1;
     }
   }
-  if (slot === -1) {
-    slot = open(state, bucket, bits, inherited);
-    facts |= PACKET_FACT.newFlow;
-  }
+  const isNew = slot === -1;
+  if (isNew) slot = open(state, bucket, bits, inherited);
   const base = slot * ROW;
   const forward = table.reversed === (table.slab[base + S.reversed] === 1);
-  if (forward) facts |= PACKET_FACT.forward;
   const inOrderUs = Math.max(timeUs, table.slab[base + S.lastUs]!);
-  if (addPacket(table.slab, base, view, row, inOrderUs, forward, limits.activityUs)) {
-    facts |= PACKET_FACT.handshake;
-  }
+  addPacket(table.slab, base, view, row, inOrderUs, forward, limits.activityUs);
   const question = view.getUint16(at + P.question, true);
   if ((question & QUESTION.asked) !== 0) hearName(state.introductions, view, at, question, timeUs);
-  else if ((facts & PACKET_FACT.newFlow) !== 0) introduce(state, base, view, at, forward);
+  else if (isNew) introduce(state, base, view, at, forward);
   const isShared = (view.getUint32(at + P.doubts, true) & DOUBT.shares) !== 0;
   if (isShared) hearSharer(state.introductions, view, at);
   if (inherited !== undefined && table.slab[base + S.bwdNextSequence] === -1) {
     table.slab[base + S.bwdNextSequence] = inherited.sequence;
   }
   follow(table, slot, bits);
-  return facts;
+  return isNew;
 };
 
 export const createMeter = (config: MeterConfig): Meter => {

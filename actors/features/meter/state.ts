@@ -151,15 +151,3 @@ export const varianceOf = (slab: Float64Array, at: number): number =>
   slab[at + N]! < 2 ? 0 : Math.max(0, slab[at + M2]! / (slab[at + N]! - 1));
 export const deviationOf = (slab: Float64Array, at: number): number =>
   Math.sqrt(varianceOf(slab, at));
-
-/** What the meter learned from one packet, as bits. */
-export const PACKET_FACT = {
-  /** It began a flow. */
-  newFlow: 0x01,
-  /** It travels from the initiator to the responder. */
-  forward: 0x02,
-  /**
-   * It completed the initiator's handshake (HANDSHAKES): the initiator is the sender. Once a flow.
-   */
-  handshake: 0x04,
-} as const;

@@ -76,10 +76,9 @@ const bulk = (
 
 /**
  * Follows the initiator's proof that it reads the responder's answers (HANDSHAKES): an
- * acknowledgement of exactly what the responder has sent. True when this packet is that proof, for
- * the first time.
+ * acknowledgement of exactly what the responder has sent.
  */
-const proves = (
+const followHandshake = (
   slab: Float64Array,
   base: number,
   view: DataView,
@@ -87,20 +86,19 @@ const proves = (
   bits: number,
   payloadBytes: number,
   forward: boolean,
-): boolean => {
+): void => {
   if (!forward) {
     const control = (bits & TCP_FLAG.syn ? 1 : 0) + (bits & TCP_FLAG.fin ? 1 : 0);
-    if (bits & TCP_FLAG.rst || payloadBytes + control === 0) return false;
+    if (bits & TCP_FLAG.rst || payloadBytes + control === 0) return;
     const next = view.getUint32(at + P.tcpSequence, true) + payloadBytes + control;
     slab[base + S.bwdNextSequence] = next % 4_294_967_296;
-    return false;
+    return;
   }
   if (bits & TCP_FLAG.syn && slab[base + S.handshake] === 0) slab[base + S.handshake] = SYN_SEEN;
-  if (slab[base + S.handshake] === COMPLETE || !(bits & TCP_FLAG.ack)) return false;
+  if (slab[base + S.handshake] === COMPLETE || !(bits & TCP_FLAG.ack)) return;
   const acknowledged = view.getUint32(at + P.tcpAcknowledgement, true);
-  if (bits & TCP_FLAG.rst || acknowledged !== slab[base + S.bwdNextSequence]) return false;
+  if (bits & TCP_FLAG.rst || acknowledged !== slab[base + S.bwdNextSequence]) return;
   slab[base + S.handshake] = COMPLETE;
-  return true;
 };
 
 const intervals = (
@@ -173,7 +171,7 @@ const marksOf = (marks: number): number =>
 
 /**
  * Adds the packet in `row` at `timeUs` (its own time, or the flow's last where it came out of
- * order). True when it completed the initiator's handshake.
+ * order).
  */
 export const addPacket = (
   slab: Float64Array,
@@ -183,7 +181,7 @@ export const addPacket = (
   timeUs: number,
   forward: boolean,
   activityTimeoutUs: number,
-): boolean => {
+): void => {
   const at = row * PACKET_BYTES;
   const protocol = view.getUint8(at + P.protocol);
   const payloadBytes = view.getUint32(at + P.payloadBytes, true);
@@ -228,12 +226,12 @@ export const addPacket = (
   const doubts = view.getUint32(at + P.doubts, true);
   if (doubts !== 0) slab[base + S.doubts] = slab[base + S.doubts]! | doubts;
   if (protocol === ICMP || protocol === ICMPV6) heedPing(slab, base, view, at, payloadBytes);
-  if (protocol !== TCP) return false;
+  if (protocol !== TCP) return;
   const clues = view.getUint32(at + P.clues, true);
   if (clues !== 0 || (slab[base + S.helloBytes] !== 0 && length > 0)) {
     heedClues(slab, base, view, at, clues, forward, length);
   }
   const bits = view.getUint8(at + P.tcpFlags);
   flags(slab, base, bits, forward);
-  return proves(slab, base, view, at, bits, payloadBytes, forward);
+  followHandshake(slab, base, view, at, bits, payloadBytes, forward);
 };
