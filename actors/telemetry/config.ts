@@ -120,7 +120,7 @@ const netflow = z
     host: z
       .union([z.ipv4(), z.ipv6()])
       .default('127.0.0.1')
-      .describe('Address to listen on; 0.0.0.0 is every one of this machine'),
+      .describe('An IP address to listen on (0.0.0.0 for all of this machine)'),
     port: z.int().min(0).max(65_535).default(2055).describe('UDP port; 0 takes a free one'),
     from: z
       .array(z.union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()]))

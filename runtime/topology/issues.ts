@@ -98,7 +98,10 @@ const unionProblems = (issue: Issue & { code: 'invalid_union' }, context: Contex
     const about = descriptionAt(context.shape, issue.path);
     const value = shown(valueAt(context.node, issue.path));
     const known = constantsAt(context.shape, issue.path);
-    const wanted = about ?? (known.length > 0 ? `one of ${known.join(', ')}` : 'another value');
+    // Descriptions begin as sentences do.
+    const wanted =
+      about?.replace(/^[A-Z](?=[a-z ])/, (first) => first.toLowerCase()) ??
+      (known.length > 0 ? `one of ${known.join(', ')}` : 'another value');
     return [at(context, issue.path, `expected ${wanted}, got ${value}`)];
   }
   return best.issues.flatMap((one) =>
