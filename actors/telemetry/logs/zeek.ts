@@ -180,7 +180,7 @@ export const zeekFormat = (): LogFormat => {
     }
     const fields: { [name: string]: string } = {};
     for (const at of read) {
-      const cell = cells[at]!;
+      const cell = cells[at]!.trim();
       if (cell !== unset && cell !== empty) fields[names[at]!] = cell;
     }
     return told(fields);

@@ -216,6 +216,16 @@ test.each([
   expect(bitsOf(eveFormat, { ...event, tls: { ...event.tls, ...fields } })).toBe(bits);
 });
 
+test('blanks at the end of a line are no certificate', () => {
+  const format = zeekFormat();
+  const { ja4: _, ...line } = { ...ssl(NAMED), cert_chain_fps: undefined };
+  const told = columns('ssl', [line])
+    .trimEnd()
+    .split('\n')
+    .map((text) => format.line(`${text}  `));
+  expect(told.at(-1)).toMatchObject({ clues: CLUE.hello });
+});
+
 test('ssl.log alone is refused by its name', async () => {
   const { log } = await readAll('zeek', { 'ssl.log': json([ssl(NAMED)]) });
   expect(log.join()).toContain("it tells of no connection: give Zeek's conn.log");
