@@ -216,6 +216,7 @@ const onRows = (state: State, message: Rows, fx: Fx): void => {
   const flows = { count: message.count, vectors, columns: message.columns };
   handOut(state, message.count > 0 ? [flows] : [], message, fx);
   if (packets > 0) fx.emit('packets', packets);
+  tellDirections(state, fx);
 };
 
 export const core: Core<FeaturesConfig, State, Self> = {

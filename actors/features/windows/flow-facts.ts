@@ -25,6 +25,8 @@ export type Facts = {
   readonly isExported: boolean;
   /** A log tells it, which says nothing of connections that are still open. */
   readonly isLogged: boolean;
+  /** Its log says that nothing came back, but nobody speaks before he was answered: the sensor hears one direction. */
+  readonly isHalf: boolean;
   /**
    * How much it counts as a conversation that has just begun, 0..1. A server that stops ends thousands at once, which began
    * one after the other.
@@ -89,11 +91,14 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   // Who never acknowledged anything got nowhere; who did has a connection, though the answers were not told.
   const isOneWay = (marks & FLOW_MARK.oneWay) !== 0;
   const gaveUp = isOneWay && begun && at(F.ack_flag_cnt) === 0;
-  const wentOn = isOneWay && begun && at(F.ack_flag_cnt) > 0;
+  const isLogged = (FLOW.get.context(columns, row) & CONTEXT.logged) !== 0;
+  const isHalf = isLogged && backward === 0 && begun && at(F.ack_flag_cnt) > 0 && foreBytes > 0;
+  const wentOn = isHalf || (isOneWay && begun && at(F.ack_flag_cnt) > 0);
   const isReset = at(F.rst_flag_cnt) > 0;
   const synAck = at(F.syn_flag_cnt) > 1;
   // Whoever looks whether a service is up resets the connection that he has made.
   const isMade = complete || (synAck && at(F.ack_flag_cnt) > 1 && isExported);
+  const isSilence = backward === 0 && !isHalf;
   const refused = isTcp && isReset && backBytes === 0 && foreBytes === 0;
   // A reset asks for nothing, nor does an answer to a SYN, or a segment with data that its receiver has forgotten.
   const isProbe =
@@ -110,7 +115,8 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     perSecond,
     seconds,
     isExported,
-    isLogged: (FLOW.get.context(columns, row) & CONTEXT.logged) !== 0,
+    isLogged,
+    isHalf,
     strays,
     novelty,
     syn: begun && !wentOn ? syns * novelty : 0,
@@ -120,7 +126,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     isConnection:
       isMade || (wentOn && foreBytes > 0) || (isTcp && !begun && backward > 0 && !isReset),
     isRest: isExported && isTcp && at(F.syn_flag_cnt) === 0 && (isReset || at(F.ack_flag_cnt) > 0),
-    failed: gaveUp || isProbe || (!isMade && (backward === 0 || refused) && (!isTcp || begun)),
+    failed: gaveUp || isProbe || (!isMade && (isSilence || refused) && (!isTcp || begun)),
     isUnanswered: backward === 0,
   };
 };
@@ -157,6 +163,7 @@ export const readFlow = (
   turn.completed = turn.closed = flowHandshake(columns, row) === 'complete';
   const hasEcho = (p.protocol === UDP || isIcmp(p.protocol)) && vectors[from + F.tot_bwd_pkts]! > 0;
   turn.answered = turn.completed || hasEcho;
+  turn.engaged = facts.isHalf;
   turn.settled = facts.isConnection && !turn.completed;
   turn.initiatorBytes = initiatorBytes;
   turn.answerBytes = known(vectors[from + F.totlen_bwd_pkts]!);

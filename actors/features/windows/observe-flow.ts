@@ -19,6 +19,7 @@ import { type Facts, factsOf, readFlow } from './flow-facts.ts';
 import { type Host, LENGTH_CLASSES, notePeer } from './host.ts';
 import { failedSessions, noteTransfer } from './logins.ts';
 import { isGroup } from './observe.ts';
+import { silenceWeight, watchBorder } from './one-way.ts';
 import { countPartial, creditSender } from './partial-flows.ts';
 import { expectReports, unexpectedOf } from './reports.ts';
 import { isIcmp, type Segment } from './segment.ts';
@@ -38,6 +39,8 @@ const MINUTE_US = 60e6;
 type Verdict = {
   /** Packets a second that its receiver has no use for. */
   readonly unasked: number;
+  /** How much it counts as answers that a reflector was made to send, 0..1. */
+  readonly reflected: number;
   /** Its client waits for a service that it knows. */
   readonly isRetry: boolean;
   readonly failedLogins: number;
@@ -67,9 +70,9 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
   if (facts.talked && facts.syn > 0) plus(host, C.engaged, novelty);
   if (verdict.isRetry) plus(host, C.retries, facts.syn * (1 - RETRY_WEIGHT));
   if (verdict.unasked > 0) plus(host, unaskedOf(protocol), verdict.unasked);
-  if (verdict.unasked > 0 && isReflection(windows)) {
-    plus(host, C.reflectedPackets, facts.perSecond);
-    plus(host, C.reflectedBytes, facts.bytes);
+  if (verdict.reflected > 0) {
+    plus(host, C.reflectedPackets, verdict.reflected * facts.perSecond);
+    plus(host, C.reflectedBytes, verdict.reflected * facts.bytes);
   }
   if (verdict.failedLogins > 0) {
     plus(host, C.authSessions, verdict.failedLogins);
@@ -125,8 +128,11 @@ const unaskedIn = (windows: Windows, columns: DataView, turn: Turn, facts: Facts
 const verdictOf = (windows: Windows, columns: DataView, turn: Turn, facts: Facts): Verdict => {
   const { destinationHash, destinationPort } = windows.segment;
   const isWaiting = facts.syn > 0 && facts.failed && !facts.synAck;
+  const unasked = unaskedIn(windows, columns, turn, facts);
+  const isReflected = unasked > 0 && isReflection(windows);
   return {
-    unasked: unaskedIn(windows, columns, turn, facts),
+    unasked,
+    reflected: isReflected ? silenceWeight(windows.border, windows.segment, columns) : 0,
     isRetry: isWaiting && isServed(windows, turn, destinationHash, destinationPort),
     failedLogins: failedSessions(windows, columns, turn),
   };
@@ -172,6 +178,7 @@ export const observeFlow = (
   const { turn } = windows.connections;
   p.second = moment.second;
   readFlow(p, turn, columns, row, vectors, facts);
+  if (facts.isLogged && p.protocol === TCP) watchBorder(windows.border, p, turn, columns);
   const verdict = verdictOf(windows, columns, turn, facts);
   const isCut = (turn.attempt || turn.answered) && isCutOff(windows.uplink, p, turn, columns);
   noteEnds(windows, columns, turn, facts);

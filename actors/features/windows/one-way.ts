@@ -51,9 +51,16 @@ const UDP = 17;
 /** Names, time and HTTP/3: everybody asks many servers for them. */
 export const ASKED_BY_ALL: ReadonlySet<number> = new Set([53, 123, 443]);
 
+/** A resolver asks dozens of servers before so many connections have shown what the sensor hears. */
+const FIRST_PAIRS_MIN = 2;
+
+const mayBeOneWay = ({ isOneWay, bothS, halves }: Border): boolean =>
+  isOneWay || (bothS === 0 && halves.size >= FIRST_PAIRS_MIN);
+
 /** The datagram in hand is what ordinary clients ask or are answered, and nobody here can know whether it was in vain. */
 export const isHalfOfOrdinary = (border: Border, p: Segment, view: DataView): boolean => {
-  if (p.protocol !== UDP || !isUnheard(border, p, view) || p.payloadBytes === 0) return false;
+  if (p.protocol !== UDP || p.payloadBytes === 0) return false;
+  if (!mayBeOneWay(border) || !crosses(p, view)) return false;
   const isAnswer = p.sourcePort < CLIENT_PORT_FROM && p.destinationPort >= CLIENT_PORT_FROM;
   return isAnswer || ASKED_BY_ALL.has(p.destinationPort);
 };

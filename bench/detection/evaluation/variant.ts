@@ -105,7 +105,8 @@ const loggedSteps = async function* (packets: readonly LabPacket[]): AsyncGenera
 
 const stepsTo = (scenario: Scenario, packets: readonly LabPacket[]): Steps => {
   const { toldBy } = scenario;
-  if (toldBy === 'zeek') return loggedSteps(packets);
+  // An empty log is refused.
+  if (toldBy === 'zeek' && packets.length > 0) return loggedSteps(packets);
   return toldBy === 'router' ? exportedSteps(packets, scenario) : stepsOf(captureOf(packets));
 };
 

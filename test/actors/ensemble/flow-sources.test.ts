@@ -3,13 +3,14 @@ import { describe, expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { modernPages, surveillance, waitingLine } from '#test/lab/applications.ts';
 import { branches } from '#test/lab/lookalikes.ts';
+import { mirrored } from '#test/lab/mirror-port.ts';
 import { traceroute } from '#test/lab/ordinary.ts';
 import { ICMP, type LabPacket, TCP, UDP } from '#test/lab/packet.ts';
 import { exchange } from '#test/lab/routines.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Habit, Scene } from '#test/lab/scene.ts';
 import { automation, cutOff } from '#test/lab/services.ts';
-import { talk } from '#test/lab/talk.ts';
+import { ask, talk } from '#test/lab/talk.ts';
 import { outage, restart } from '#test/lab/troubles.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
@@ -199,6 +200,27 @@ describe.each<Teller>(['router', 'zeek'])('told by %s', (toldBy) => {
 
 test('a slow scan by FIN is found where a router tells one direction', async () => {
   expect((await judged('router', 'horizontal-fin-slow', 4)).rightS).toBeDefined();
+});
+
+test('a Zeek that hears only what comes in does not take answers for floods and scans', async () => {
+  const answers: Habit = (scene, atUs) => {
+    const [client, resolver, far] = [scene.inside(20), scene.inside(3), scene.outside()];
+    for (let i = 0; i < 60; i += 1) {
+      const server = i < 40 ? scene.outside() : far;
+      const line = talk(scene, { client, server, port: 443, atUs: atUs + i * 200_000 });
+      line.open();
+      for (let k = 0; k < 10; k += 1) line.say('server', 1_400);
+      line.close('client');
+    }
+    for (let i = 0; i < 900; i += 1) {
+      const ends = { client: resolver, server: scene.outside(), port: 53 };
+      ask(scene, { ...ends, atUs: atUs + 20e6 + i * 3_000 }, 50, 120);
+    }
+  };
+  const scenario = { ...scenarioNamed('coffee-break'), toldBy: 'zeek' } as const;
+  const make = (scene: Scene): void => answers(scene, scene.beganUs);
+  const heard = await judgeVariant(mirrored({ ...scenario, make }, 'in'), 'development', 1, false);
+  expect(heard.incidents).toEqual([]);
 });
 
 test('guesses at SSH are found at any port where a log has recognised it', async () => {

@@ -1,12 +1,26 @@
 /** A mirror port that is too busy loses packets which their receivers get, and that of a whole VLAN copies them several times. */
 import { expect, test } from 'vitest';
 import { type MirrorFault, mirrored } from '#test/lab/mirror-port.ts';
+import { exchange } from '#test/lab/routines.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
+import type { Scene } from '#test/lab/scene.ts';
 import { automation } from '#test/lab/services.ts';
+import { ask } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 const heard = (name: string, fault: MirrorFault, variant = 1) =>
   judgeVariant(mirrored(scenarioNamed(name), fault), 'development', variant, false);
+
+const beginning = (scene: Scene): void => {
+  const { inside, outside, beganUs } = scene;
+  for (let i = 0; i < 3; i += 1) {
+    exchange(scene, { client: inside(20), server: outside(), port: 443, atUs: beganUs }, 500, 900);
+  }
+  for (let i = 0; i < 40; i += 1) {
+    const atUs = beganUs + 1e6 + i * 200_000;
+    ask(scene, { client: inside(3), server: outside(), port: 53, atUs }, 50, 120);
+  }
+};
 
 test.each<MirrorFault>(['loses-5', 'loses-25'])(
   'a busy server over UDP is no scanner where some of its questions are lost: %s',
@@ -25,6 +39,11 @@ test.each([1, 2, 3])(
 
 test('checks of health are no C2 where the end of some is lost', async () => {
   expect((await heard('lookalikes', 'loses-5')).incidents).toEqual([]);
+});
+
+test('a resolver is no scanner before it is certain that only the way out is heard', async () => {
+  const scenario = mirrored({ ...scenarioNamed('rush-hour'), make: beginning }, 'out');
+  expect((await judgeVariant(scenario, 'development', 1, false)).incidents).toEqual([]);
 });
 
 test('passwords that are guessed by SSH are found all the same', async () => {
