@@ -171,7 +171,8 @@ export const readFlow = (
   turn.speech = WEB_PORTS.has(p.destinationPort) ? SPEECH.secret : SPEECH.unseen;
   if ((get.doubts(columns, row) & DOUBT.shell) !== 0) turn.speech = SPEECH.ssh;
   // Where its answers are not told, a web server is taken to have said as much as its client.
-  if (turn.settled && isWeb(turn) && Number.isNaN(vectors[from + F.tot_bwd_pkts])) {
+  const isUntold = facts.isHalf || Number.isNaN(vectors[from + F.tot_bwd_pkts]);
+  if (turn.settled && isWeb(turn) && isUntold) {
     turn.closed = true;
     turn.answerBytes = initiatorBytes;
   }

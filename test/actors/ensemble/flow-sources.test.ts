@@ -1,9 +1,15 @@
 /** The lab as a router and the logs of Zeek tell of it: flows without words, in the order of their ends. */
 import { describe, expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { modernPages, surveillance, waitingLine } from '#test/lab/applications.ts';
+import {
+  modernPages,
+  passiveFiles,
+  surveillance,
+  waitingLine,
+  withoutTrackers,
+} from '#test/lab/applications.ts';
 import { branches } from '#test/lab/lookalikes.ts';
-import { mirrored } from '#test/lab/mirror-port.ts';
+import { type MirrorFault, mirrored } from '#test/lab/mirror-port.ts';
 import { traceroute } from '#test/lab/ordinary.ts';
 import { ICMP, type LabPacket, TCP, UDP } from '#test/lab/packet.ts';
 import { exchange } from '#test/lab/routines.ts';
@@ -221,6 +227,17 @@ test('a Zeek that hears only what comes in does not take answers for floods and 
   const make = (scene: Scene): void => answers(scene, scene.beganUs);
   const heard = await judgeVariant(mirrored({ ...scenario, make }, 'in'), 'development', 1, false);
   expect(heard.incidents).toEqual([]);
+});
+
+test.each<[string, MirrorFault, Habit]>([
+  ['pages that a firewall blocks in part', 'out', withoutTrackers],
+  ['transfers of FTP', 'in', passiveFiles],
+])('... nor %s for a scan, where it hears one direction (%s)', async (_, fault, habit) => {
+  const make = (scene: Scene): void => habit(scene, scene.beganUs);
+  const scenario = mirrored({ ...scenarioNamed('coffee-break'), toldBy: 'zeek', make }, fault);
+  for (const variant of [1, 2, 3]) {
+    expect((await judgeVariant(scenario, 'development', variant, false)).incidents).toEqual([]);
+  }
 });
 
 test('guesses at SSH are found at any port where a log has recognised it', async () => {
