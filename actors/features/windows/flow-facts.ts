@@ -98,7 +98,6 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const synAck = at(F.syn_flag_cnt) > 1;
   // Whoever looks whether a service is up resets the connection that he has made.
   const isMade = complete || (synAck && at(F.ack_flag_cnt) > 1 && isExported);
-  const isSilence = backward === 0 && !isHalf;
   const refused = isTcp && isReset && backBytes === 0 && foreBytes === 0;
   // A reset asks for nothing, nor does an answer to a SYN, or a segment with data that its receiver has forgotten.
   const isProbe =
@@ -126,7 +125,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     isConnection:
       isMade || (wentOn && foreBytes > 0) || (isTcp && !begun && backward > 0 && !isReset),
     isRest: isExported && isTcp && at(F.syn_flag_cnt) === 0 && (isReset || at(F.ack_flag_cnt) > 0),
-    failed: gaveUp || isProbe || (!isMade && (isSilence || refused) && (!isTcp || begun)),
+    failed: gaveUp || isProbe || (!isMade && (backward === 0 || refused) && (!isTcp || begun)),
     isUnanswered: backward === 0,
   };
 };

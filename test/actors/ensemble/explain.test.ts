@@ -343,3 +343,11 @@ test('too few flows are named as a reason against a drop wherever no rule accuse
   expect(wordsWith(0.3)).toContain('is shared, or its flows were too few)');
   expect(wordsWith(0.8)).toContain('could be forged or is shared)');
 });
+
+test('of guesses that flows only presume, it says why nobody is dropped', () => {
+  const payload = payloadOf({ type: 'brute_force', src_ip: SOURCE, spoofable: true });
+  const words = JSON.stringify(
+    alternativesOf(payload, { settings, subject: { presumedLogins: 1 } }),
+  );
+  expect(words).toContain('may be innocent (flows do not show whether a login was refused)');
+});
