@@ -7,7 +7,7 @@ type Quirk = (told: Export) => readonly Export[];
 
 const withFlags =
   (flags: number | undefined): Quirk =>
-  ({ atUs, record }) => [{ atUs, record: { ...record, forward: { ...record.forward, flags } } }];
+  (told) => [{ ...told, record: { ...told.record, forward: { ...told.record.forward, flags } } }];
 
 const PUBLIC_ADDRESS = address('81.2.69.160');
 
@@ -25,6 +25,7 @@ export const ROUTER_QUIRKS = {
   twice: (told) => [told, { ...told, atUs: told.atUs + 700_000 }],
   'no-flags': withFlags(undefined),
   'zero-flags': withFlags(0),
+  'first-flags': (told) => withFlags(told.firstFlags)(told),
   nat: translating,
 } as const satisfies { readonly [name: string]: Quirk };
 

@@ -12,7 +12,12 @@ const ACTIVE_US = 60e6;
 const ENDED_US = 1e6;
 
 /** A record, and when the router sends it. */
-export type Export = { readonly atUs: number; readonly record: FlowRecord };
+export type Export = {
+  readonly atUs: number;
+  readonly record: FlowRecord;
+  /** Of its first packet alone. */
+  readonly firstFlags: number;
+};
 
 type Entry = {
   readonly first: LabPacket;
@@ -46,7 +51,7 @@ const exportOf = (entry: Entry, sampling: number): Export => {
     ...{ firstUs: wholeMs(first.timeUs), lastUs: wholeMs(lastUs), isTimeUnknown: false },
     ...{ sampling, forward: { packets, bytes, flags } },
   };
-  return { atUs: expiryOf(entry), record };
+  return { atUs: expiryOf(entry), record, firstFlags: first.flags ?? 0 };
 };
 
 /** In the order in which they are sent. `sampling`: these packets are one of so many. */

@@ -4,9 +4,9 @@
  */
 import { randomInt } from 'node:crypto';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { isEchoRequest, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
+import { isEchoRequest, isV4, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
 import type { Exporter, Sight } from './domain.ts';
-import type { FlowRecord } from './record.ts';
+import type { FlowRecord, Way } from './record.ts';
 import { NONE, slotIndex } from './slot-index.ts';
 import { W, type WaitingFlows, waitingFlows } from './waiting-flows.ts';
 
@@ -28,6 +28,8 @@ type Arrival = {
 };
 
 const TCP = 6;
+/** With all the options that TCP has room for. */
+const SYN_BYTES_MAX = { v4: 80, v6: 100 } as const;
 
 const secondOf = ({ lastUs }: FlowRecord): number => Math.floor(lastUs / 1e6);
 
@@ -68,7 +70,7 @@ const isSame = (one: FlowRecord, other: FlowRecord): boolean => {
 };
 
 /** Of each conversation that was told by its directions, the newest flow. */
-const newNewest = (flows: WaitingFlows, waitingMax: number) => {
+const newestOf = (flows: WaitingFlows, waitingMax: number) => {
   const index = slotIndex<Arrival>(
     waitingMax,
     (slot, { record, exporter }) =>
@@ -113,15 +115,33 @@ const isInitiator = (one: FlowRecord, other: FlowRecord): boolean => {
   return one.destinationPort <= other.destinationPort;
 };
 
+/**
+ * Some exporters tell the flags of a flow's first packet instead of all. A server that was asked sends nothing but its SYN until the
+ * client has acknowledged that, so where it sent more, the flags of both are incomplete.
+ */
+const hasFirstFlags = (initiator: FlowRecord, responder: FlowRecord): boolean => {
+  const { packets, bytes } = responder.forward;
+  const isAccepted = initiator.protocol === TCP && asks(initiator) && has(responder, TCP_FLAG.syn);
+  if (!isAccepted || initiator.forward.packets < 2) return false;
+  return bytes > packets * SYN_BYTES_MAX[isV4(responder.addresses) ? 'v4' : 'v6'];
+};
+
+const spoken = ({ packets, bytes, flags = 0 }: Way): Way => ({
+  ...{ packets, bytes },
+  flags: flags | TCP_FLAG.ack | TCP_FLAG.psh,
+});
+
 const joined = (one: FlowRecord, other: FlowRecord): FlowRecord => {
   const [initiator, responder] = isInitiator(one, other) ? [one, other] : [other, one];
+  const isIncomplete = hasFirstFlags(initiator, responder);
   return {
     ...initiator,
+    forward: isIncomplete ? spoken(initiator.forward) : initiator.forward,
     firstUs: Math.min(one.firstUs, other.firstUs),
     lastUs: Math.max(one.lastUs, other.lastUs),
     isTimeUnknown: one.isTimeUnknown || other.isTimeUnknown,
     sampling: Math.max(one.sampling, other.sampling),
-    backward: responder.forward,
+    backward: isIncomplete ? spoken(responder.forward) : responder.forward,
   };
 };
 
@@ -215,7 +235,7 @@ export const conversations = (waitS: number, waitingMax: number): Conversations 
   /** Slots by the second with which they leave. */
   const bySecond = new Map<number, number[]>();
   const flows = waitingFlows();
-  const newest = newNewest(flows, waitingMax);
+  const newest = newestOf(flows, waitingMax);
   let waiting = 0;
   /** The first second that has not left. */
   let next = 0;

@@ -51,7 +51,7 @@ const exportedSteps = function* (
   const exported = exportsOf(packets, sampling)
     .flatMap((one) => (quirk === undefined ? [one] : ROUTER_QUIRKS[quirk](one)))
     .sort((a, b) => a.atUs - b.atUs);
-  const isBlind = quirk !== undefined && quirk !== 'twice';
+  const isBlind = quirk === 'no-flags' || quirk === 'zero-flags' || quirk === 'nat';
   const router = { name: 'lab', sight: { both: isBlind ? 0 : 500, one: 0 } };
   const waiting = conversations(WAIT_S, exported.length + 1);
   const rows = recordWriter(BATCH_MAX);

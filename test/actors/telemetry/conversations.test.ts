@@ -86,6 +86,16 @@ test.each(['aabb', 'abab', 'abba', 'baab'])(
   },
 );
 
+test.each([
+  ['has sent a page', 9_000, 'complete'],
+  ['has only repeated its SYN to a forged address', 6 * 80, 'syn'],
+])('with the flags of first packets alone, a server that %s', (_, bytes, handshake) => {
+  const [waiting, exporter] = [conversations(20, 100), router()];
+  waiting.put(request(4_000, { forward: { packets: 6, bytes: 900, flags: 0x02 } }), exporter);
+  waiting.put(answer(4_000, { forward: { packets: 6, bytes, flags: 0x12 } }), exporter);
+  expect(flowHandshake(rowOf(taken(waiting, NOW_S + 60, 10)[0]!).view, 0)).toBe(handshake);
+});
+
 test('a flood of the same reset stays a flood', () => {
   const [waiting, exporter] = [conversations(20, 1_000), router()];
   const reset = request(4_000, { forward: { packets: 1, bytes: 40, flags: 0x04 } });
