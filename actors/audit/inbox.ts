@@ -14,6 +14,7 @@ import {
 import { join } from 'node:path';
 import { z } from 'zod';
 import { writeWhole } from '#native/disk.ts';
+import { isRunning } from '#native/processes.ts';
 import type { Intervention } from '#runtime/intervention.ts';
 import type { Deed } from './entry.ts';
 
@@ -47,15 +48,6 @@ const posted = z.object({
   ...{ outcome: z.enum(['begun', 'done', 'failed']), reason: z.string(), pid: z.number() },
 });
 
-const isAlive = (pid: number): boolean => {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (fault) {
-    return (fault as NodeJS.ErrnoException).code === 'EPERM';
-  }
-};
-
 const CUT_OFF = 'the command was ended before it was through; what it had begun may be done';
 
 export type Letter = { readonly name: string; readonly deed: Deed };
@@ -77,7 +69,7 @@ const letterIn = (inbox: string, name: string, nowMs: number): Letter | undefine
   if (!parsed.success)
     return { name, deed: { ...UNREADABLE, atMs: nowMs, target: name, request: name } };
   const { id, outcome, reason, pid, ...about } = parsed.data;
-  const isCutOff = outcome === 'begun' && !isAlive(pid);
+  const isCutOff = outcome === 'begun' && !isRunning(pid);
   if (outcome === 'begun' && !isCutOff) return undefined;
   const end = isCutOff
     ? ({ outcome: 'failed', reason: CUT_OFF } as const)

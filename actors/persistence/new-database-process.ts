@@ -2,25 +2,18 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { PGlite } from '@electric-sql/pglite';
+import { isRunning } from '#native/processes.ts';
 import { START_PARAMETERS } from './embedded-settings.ts';
 
 const folder = process.argv[2]!;
 const halfOf = (pid: number | string): string => `${folder}.${pid}`;
-
-const isAlive = (pid: number): boolean => {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
-};
 
 /** What others have left behind that were killed at it. */
 const clear = (): void => {
   const prefix = basename(halfOf(''));
   for (const name of readdirSync(dirname(folder))) {
     const pid = name.startsWith(prefix) ? Number(name.slice(prefix.length)) : Number.NaN;
-    if (Number.isInteger(pid) && !isAlive(pid)) {
+    if (Number.isInteger(pid) && !isRunning(pid)) {
       rmSync(join(dirname(folder), name), { recursive: true, force: true });
     }
   }

@@ -7,6 +7,7 @@
 import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isRunning } from '#native/processes.ts';
 import { takeLock } from '../cli/lock.ts';
 import { build } from './build.ts';
 import { bundleFolder, USED_BY } from './folder.js';
@@ -17,19 +18,11 @@ const UNFINISHED = 'unfinished';
 /** A process that has just looked for its bundle may not have written its mark yet. */
 const KEPT_MS = 3_600_000;
 
-const isAlive = (pid: number): boolean => {
-  try {
-    return process.kill(pid, 0);
-  } catch (fault) {
-    return (fault as NodeJS.ErrnoException).code === 'EPERM';
-  }
-};
-
 /** A process loads parts of its bundle as late as it needs them, e.g. for a thread that takes the place of a dead one. */
 const isUsed = (folder: string): boolean =>
   Date.now() - statSync(folder).mtimeMs < KEPT_MS ||
   readdirSync(folder).some(
-    (name) => name.startsWith(USED_BY) && isAlive(Number(name.slice(USED_BY.length))),
+    (name) => name.startsWith(USED_BY) && isRunning(Number(name.slice(USED_BY.length))),
   );
 
 const removeUnused = (bundles: string): void => {

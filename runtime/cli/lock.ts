@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { abandon } from '#native/disk.ts';
+import { bornAt, isRunning } from '#native/processes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 
 export type Holder = {
@@ -23,22 +24,8 @@ export type Holder = {
 /** A takeover is a matter of microseconds; one older than this was left by a crash. */
 const TAKEOVER_STALE_MS = 10_000;
 
-/** A process id is used again after a while; together with the start time it is not. */
-const bornAt = (pid: number): string => {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
-  } catch {
-    return '';
-  }
-};
-
 const isAlive = (holder: Holder): boolean => {
-  try {
-    process.kill(holder.pid, 0);
-  } catch (fault) {
-    if ((fault as NodeJS.ErrnoException).code !== 'EPERM') return false;
-  }
+  if (!isRunning(holder.pid)) return false;
   const born = bornAt(holder.pid);
   return born === '' || holder.bornAt === '' || born === holder.bornAt;
 };

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { bornAt } from '#native/processes.ts';
 import { takeLock } from '#runtime/cli/lock.ts';
 import { launch, NODE, temporaryFolder } from '#test/kit/node/processes.ts';
 
@@ -45,6 +46,25 @@ test('the lock of a dead process is taken over', async () => {
   writeFileSync(lockOf(dataDir), JSON.stringify(held));
   expect(takeLock(dataDir, 1).ok).toBe(true);
 });
+
+test.runIf(process.platform === 'linux')(
+  'so is that of a killed process for which its parent does not ask (needs Linux)',
+  async () => {
+    const dataDir = folder();
+    expect(takeLock(dataDir, 0).ok).toBe(true);
+    // The shell becomes a program that knows nothing of its child.
+    const parent = launch('sh', ['-c', 'sleep 900 & echo "child $!"; exec sleep 900']);
+    onTestFinished(() => parent.signal('SIGKILL'));
+    await parent.saw(/child \d+\n/);
+    await expect.poll(() => readFileSync(`/proc/${parent.child.pid}/comm`, 'utf8')).toBe('sleep\n');
+    const pid = Number(/\d+/.exec(parent.stdout())?.[0]);
+    writeFileSync(lockOf(dataDir), JSON.stringify({ pid, bornAt: bornAt(pid), sinceMs: 0 }));
+    expect(takeLock(dataDir, 1).ok).toBe(false);
+    process.kill(pid, 'SIGKILL');
+    await expect.poll(() => readFileSync(`/proc/${pid}/stat`, 'utf8')).toContain(') Z ');
+    expect(takeLock(dataDir, 2).ok).toBe(true);
+  },
+);
 
 test('a lock whose process id now belongs to somebody else is taken over', () => {
   const dataDir = folder();
