@@ -6,7 +6,7 @@ import { randomInt } from 'node:crypto';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { isEchoRequest, isV4, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
 import type { Exporter, Sight } from './domain.ts';
-import type { FlowRecord, Way } from './record.ts';
+import { asks, type FlowRecord, has, type Way } from './record.ts';
 import { NONE, slotIndex } from './slot-index.ts';
 import { W, type WaitingFlows, waitingFlows } from './waiting-flows.ts';
 
@@ -92,12 +92,6 @@ const newestOf = (flows: WaitingFlows, waitingMax: number) => {
   };
 };
 
-const has = ({ forward }: FlowRecord, flag: number): boolean => ((forward.flags ?? 0) & flag) !== 0;
-
-/** It asked for a connection; an answer to that has an ACK as well. */
-const asks = (record: FlowRecord): boolean =>
-  has(record, TCP_FLAG.syn) && !has(record, TCP_FLAG.ack);
-
 const isPing = ({ protocol, icmpType }: FlowRecord): boolean => isEchoRequest(protocol, icmpType);
 
 /**
@@ -174,16 +168,17 @@ const REPEATS_MAX = 2;
 
 /** A router that counts packets where they come in and where they leave tells each direction twice. */
 const isRepeated = (known: FlowRecord, told: FlowRecord): boolean => {
+  if (told.isSample === true) return false;
   const way = isFromLower(known) === isFromLower(told) ? known.forward : known.backward;
   const { packets, bytes } = told.forward;
-  if (told.isSample === true || way?.packets !== packets || way.bytes !== bytes) return false;
+  if (way?.packets !== packets || way.bytes !== bytes) return false;
   return told.firstUs >= known.firstUs - PASSING_US && told.lastUs <= known.lastUs + PASSING_US;
 };
 
-/** Whether the record only repeats the flow in `slot`, which is noted there. */
-const noteRepeat = (flows: WaitingFlows, slot: number, record: FlowRecord): boolean => {
+/** False where the flow in `slot` has been repeated as often as it may. */
+const countRepeat = (flows: WaitingFlows, slot: number): boolean => {
   const repeats = flows.get(slot, W.repeats);
-  if (repeats >= REPEATS_MAX || !isRepeated(flows.record(slot), record)) return false;
+  if (repeats >= REPEATS_MAX) return false;
   flows.set(slot, W.repeats, repeats + 1);
   return true;
 };
@@ -245,25 +240,25 @@ export const conversations = (waitS: number, waitingMax: number): Conversations 
     if (same === undefined) bySecond.set(second, [slot]);
     else same.push(slot);
   };
-  /** Adds it to the record in `slot`, where both are one flow. */
-  const isJoined = (slot: number, { record, second }: Arrival): boolean => {
-    const both = together(flows.record(slot), record);
-    if (both === undefined) return false;
+  /** Adds it to the record in `slot`, where both are one flow; undefined where it is another one. */
+  const join = (slot: number, { record, second }: Arrival): 'taken' | 'repeated' | undefined => {
+    const known = flows.record(slot);
+    if (isRepeated(known, record) && countRepeat(flows, slot)) return 'repeated';
+    const both = together(known, record);
+    if (both === undefined) return undefined;
     flows.replace(slot, both);
     if (second > flows.get(slot, W.second)) queue(slot, second);
-    return true;
+    return 'taken';
   };
   const put: Conversations['put'] = (record, exporter) => {
     const arrival = { record, exporter, second: secondOf(record), hash: hashOf(record) };
     if (arrival.second < next) return 'late';
     const other = record.backward === undefined ? newest.find(arrival) : NONE;
-    if (other !== NONE && noteRepeat(flows, other, record)) return 'repeated';
-    if (other !== NONE && isJoined(other, arrival)) return 'taken';
+    const fate = other === NONE ? undefined : join(other, arrival);
+    if (fate !== undefined) return fate;
     if (waiting >= waitingMax) return 'full';
     waiting += 1;
     const slot = flows.add(record, exporter);
-    flows.set(slot, W.isNewest, 0);
-    flows.set(slot, W.repeats, 0);
     if (record.backward === undefined) {
       if (other !== NONE) newest.remove(other);
       newest.add(slot, arrival.hash);

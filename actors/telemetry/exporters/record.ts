@@ -1,4 +1,5 @@
 /** A flow as an exporter tells it, whatever the version of its packets. */
+import { TCP_FLAG } from '#proto/flow-batch.ts';
 
 /** What went one way. */
 export type Way = {
@@ -55,6 +56,13 @@ export type FlowRecord = {
   /** Of a log of names: packets and bytes are then what it takes at least to ask and to answer. */
   readonly question?: Question | undefined;
 };
+
+export const has = ({ forward }: FlowRecord, flag: number): boolean =>
+  ((forward.flags ?? 0) & flag) !== 0;
+
+/** It asked for a connection; an answer to that has an ACK as well. */
+export const asks = (record: FlowRecord): boolean =>
+  has(record, TCP_FLAG.syn) && !has(record, TCP_FLAG.ack);
 
 export const ADDRESSES_BYTES = 32;
 

@@ -15,7 +15,7 @@ import {
 } from '#proto/flow-batch.ts';
 import { isV4 } from '#proto/ip.ts';
 import { handshakeOf, type RowBatch } from '../flows/rows.ts';
-import type { FlowRecord, Question, Way } from './record.ts';
+import { asks, type FlowRecord, type Question, type Way } from './record.ts';
 
 const TCP = 6;
 const UDP = 17;
@@ -135,10 +135,8 @@ const marksOf = (record: FlowRecord, isIp4: boolean): number =>
   (record.question === undefined ? 0 : FLOW_MARK.namesOnly) |
   (record.sampling > 1 ? FLOW_MARK.sampled : 0);
 
-const onlyAsks = ({ protocol, forward, backward }: FlowRecord): boolean =>
-  protocol === TCP &&
-  backward === undefined &&
-  ((forward.flags ?? 0) & (TCP_FLAG.syn | TCP_FLAG.ack)) === TCP_FLAG.syn;
+const onlyAsks = (record: FlowRecord): boolean =>
+  record.protocol === TCP && record.backward === undefined && asks(record);
 
 const putQuestion = (view: DataView, row: number, question: Question): void => {
   const { set } = FLOW;

@@ -136,7 +136,7 @@ const readRecord = (
 };
 
 export type WaitingFlows = {
-  /** The slot of a new record. */
+  /** The slot of a new record, with 0 in `isNewest` and `repeats`. */
   add(record: FlowRecord, exporter: Exporter): number;
   /**
    * The record in a slot, as an exporter may have told it: without what only logs say. It is the same object each time, and
@@ -161,21 +161,24 @@ export const waitingFlows = (): WaitingFlows => {
   const rowOf = (slot: number): number => slot & (BLOCK_ROWS - 1);
   const replace = (slot: number, record: FlowRecord): void =>
     putRecord(blockOf(slot), rowOf(slot), record);
+  const set = (slot: number, field: number, value: number): void => {
+    blockOf(slot).words[rowOf(slot) * WORDS + field] = value;
+  };
   return {
     add: (record, exporter) => {
       const slot = free.pop() ?? exporters.length;
       if (slot >> BLOCK_BITS === blocks.length) blocks.push(newBlock());
       exporters[slot] = exporter;
       replace(slot, record);
+      set(slot, W.isNewest, 0);
+      set(slot, W.repeats, 0);
       return slot;
     },
     record: (slot) => readRecord(blockOf(slot), rowOf(slot), newest),
     replace,
     exporter: (slot) => exporters[slot]!,
     get: (slot, field) => blockOf(slot).words[rowOf(slot) * WORDS + field]!,
-    set: (slot, field, value) => {
-      blockOf(slot).words[rowOf(slot) * WORDS + field] = value;
-    },
+    set,
     release: (slot) => void free.push(slot),
   };
 };

@@ -4,6 +4,7 @@
  */
 import type { Way } from '../exporters/record.ts';
 import {
+  type Endpoint,
   type Fields,
   flowOf,
   type LogFormat,
@@ -43,11 +44,16 @@ const wayOf = (event: Fields, to: 'server' | 'client'): Way => {
   };
 };
 
+const idOf = (event: Fields, side: 'src' | 'dest'): Endpoint => ({
+  address: event[`${side}_ip`],
+  port: event[`${side}_port`],
+});
+
 const eventOf = (event: Fields): Told => {
   const flow = partOf(event, 'flow');
   return flowOf({
-    client: { address: event.src_ip, port: event.src_port, sent: wayOf(event, 'server') },
-    server: { address: event.dest_ip, port: event.dest_port, sent: wayOf(event, 'client') },
+    client: { ...idOf(event, 'src'), sent: wayOf(event, 'server') },
+    server: { ...idOf(event, 'dest'), sent: wayOf(event, 'client') },
     protocol: event.proto,
     icmp: numberOf(event.icmp_type) * 256 + numberOf(event.icmp_code),
     time: flow.start,
@@ -69,10 +75,7 @@ const nameOf = (event: Fields): Told => {
   const { rrname, rrtype } = partOf({ asked }, 'asked');
   const us = microsecondsOf(event.timestamp);
   return questionOf({
-    ends: [
-      { address: event.src_ip, port: event.src_port },
-      { address: event.dest_ip, port: event.dest_port },
-    ],
+    ends: [idOf(event, 'src'), idOf(event, 'dest')],
     protocol: event.proto,
     ...{ time: event.timestamp, firstUs: us, lastUs: us },
     ...{ name: rrname, type: rrtype, isLost: dns.rcode === 'NXDOMAIN' },
@@ -84,8 +87,8 @@ const handshakeOf = (event: Fields): Told => {
   const tls = partOf(event, 'tls');
   if (tls.version === undefined && tls.sni === undefined) return 'other';
   return tlsHandshakeOf({
-    client: { address: event.src_ip, port: event.src_port },
-    server: { address: event.dest_ip, port: event.dest_port },
+    client: idOf(event, 'src'),
+    server: idOf(event, 'dest'),
     ...{ time: event.timestamp, atUs: microsecondsOf(event.timestamp) },
     ...{ name: tls.sni, isResumed: tls.session_resumed === true },
     certificates: Array.isArray(tls.chain) ? tls.chain.length : undefined,

@@ -37,6 +37,10 @@ export const isTlsHandshake = (told: object | 'other'): told is TlsHandshake =>
 export const quoted = (value: unknown): string =>
   value === undefined || value === null ? 'nothing' : JSON.stringify(String(value).slice(0, 64));
 
+export const timeFault = (time: unknown): Told => ({
+  fault: `its time is ${quoted(time)}, which cannot be read`,
+});
+
 /** The object in a line; undefined where it is none, or cut off. */
 export const objectIn = (text: string): Fields | undefined => {
   try {
@@ -53,8 +57,10 @@ export const unescaped = (text: string): string =>
     String.fromCharCode(Number.parseInt(code, 16)),
   );
 
+export type Endpoint = { readonly address: unknown; readonly port: unknown };
+
 /** One end of a flow, and what it sent. */
-export type End = { readonly address: unknown; readonly port: unknown; readonly sent: Way };
+export type End = Endpoint & { readonly sent: Way };
 
 export type Connection = {
   readonly client: End;
@@ -109,8 +115,7 @@ export const flowOf = (connection: Connection): Told => {
   const [from, to] = isTurned ? [server, client] : [client, server];
   const addresses = addressesOf(from.address, to.address);
   if ('fault' in addresses) return addresses;
-  if (!(firstUs > 0 && lastUs >= firstUs))
-    return { fault: `its time is ${quoted(time)}, which cannot be read` };
+  if (!(firstUs > 0 && lastUs >= firstUs)) return timeFault(time);
   const record = recordOf(
     {
       ...{ addresses, protocol, icmp, firstUs, lastUs, flagsTold },

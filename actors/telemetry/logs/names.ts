@@ -5,13 +5,20 @@
 import { PACKET, QUESTION } from '#proto/flow-batch.ts';
 import { DNS_PORT, putQuestion } from '../capture/question.ts';
 import { type Question, recordOf } from '../exporters/record.ts';
-import { addressesOf, numberOf, protocolOf, quoted, type Told, unescaped } from './format.ts';
-
-type End = { readonly address: unknown; readonly port: unknown };
+import {
+  addressesOf,
+  type Endpoint,
+  numberOf,
+  protocolOf,
+  quoted,
+  type Told,
+  timeFault,
+  unescaped,
+} from './format.ts';
 
 export type Asked = {
   /** A log may name the server first, as the sender of the answer. */
-  readonly ends: readonly [End, End];
+  readonly ends: readonly [Endpoint, Endpoint];
   readonly protocol: unknown;
   /** As it stands in the log, for a fault. */
   readonly time: unknown;
@@ -122,5 +129,5 @@ export const questionOf = (asked: Asked): Told => {
     },
     lastUs,
   );
-  return record ?? { fault: `its time is ${quoted(time)}, which cannot be read` };
+  return record ?? timeFault(time);
 };

@@ -42,8 +42,7 @@ type Work = {
 const stepOf = (segment: Segment, records: readonly FlowRecord[]): Step => {
   const { count, vectors, columns } = rowsOf(records, segment.counts.told + 1);
   segment.counts.told += count;
-  const known = addTlsHandshakes(segment.handshakes, columns, count);
-  if (known > 0) segment.report.emit('rows_with_tls', known);
+  addTlsHandshakes(segment.handshakes, columns, count, segment.report);
   const batch = { shape: 'rows', count, vectors: bytesOf(vectors), columns } as const;
   return { batch, fileEnd: false };
 };

@@ -50,9 +50,12 @@ export const read = (segment: Segment, { text, end }: LogLine): Entry | undefine
   counts.lines += 1;
   const told = text === undefined ? { fault: 'it is longer than 1 MiB' } : format.line(text);
   if (isFlow(told)) return told;
-  if (told !== 'other' && 'fault' in told) leaveOut(segment, told.fault);
-  else counts.other += 1;
-  return isTlsHandshake(told) ? told : undefined;
+  if (told !== 'other' && !isTlsHandshake(told)) {
+    leaveOut(segment, told.fault);
+    return undefined;
+  }
+  counts.other += 1;
+  return told === 'other' ? undefined : told;
 };
 
 export const put = (segment: Segment, entry: Entry): void => {

@@ -9,14 +9,20 @@ import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import { contextOfName, doubtsOfName } from '#proto/kinds-of-names.ts';
 import { doubtsOfSelfMade } from '../capture/certificate.ts';
 import { kindOfServerName } from '../capture/server-name.ts';
-import { addressesOf, numberOf, quoted, type TlsHandshake, type Told } from './format.ts';
-
-type End = { readonly address: unknown; readonly port: unknown };
+import type { Reporter } from '../step.ts';
+import {
+  addressesOf,
+  type Endpoint,
+  numberOf,
+  type TlsHandshake,
+  type Told,
+  timeFault,
+} from './format.ts';
 
 /** What a line says; each is undefined where it does not. */
 export type Greeting = {
-  readonly client: End;
-  readonly server: End;
+  readonly client: Endpoint;
+  readonly server: Endpoint;
   /** As it stands in the log, for a fault. */
   readonly time: unknown;
   readonly atUs: number;
@@ -52,7 +58,7 @@ export const tlsHandshakeOf = (greeting: Greeting): Told => {
   const { client, server, atUs, name, subject, issuer, trust } = greeting;
   const addresses = addressesOf(client.address, server.address);
   if ('fault' in addresses) return addresses;
-  if (!(atUs > 0)) return { fault: `its time is ${quoted(greeting.time)}, which cannot be read` };
+  if (!(atUs > 0)) return timeFault(greeting.time);
   const [from, to] = [numberOf(client.port), numberOf(server.port)];
   if (!(from <= 0xffff && to <= 0xffff)) return { fault: 'its ports are missing' };
   const isNamed = typeof name === 'string' && name !== '';
@@ -92,12 +98,13 @@ const TCP = 6;
 /** The times of two logs are rounded differently. */
 const SLACK_US = 1e6;
 
-/** Adds to so many rows of FLOW how they began, and says for how many that was known. */
+/** Adds to so many rows of FLOW how they began, and counts for how many that was known. */
 export const addTlsHandshakes = (
   waiting: TlsHandshakes,
   columns: Uint8Array,
   count: number,
-): number => {
+  report: Reporter,
+): void => {
   const { get, set, address } = FLOW;
   const view = recordsOf(columns);
   const before = waiting.size;
@@ -115,5 +122,5 @@ export const addTlsHandshakes = (
     set.doubts(view, row, get.doubts(view, row) | handshake.doubts);
     set.context(view, row, get.context(view, row) | handshake.context);
   }
-  return before - waiting.size;
+  if (waiting.size < before) report.emit('rows_with_tls', before - waiting.size);
 };

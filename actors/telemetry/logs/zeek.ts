@@ -6,6 +6,7 @@ import { TCP_FLAG } from '#proto/flow-batch.ts';
 import type { Way } from '../exporters/record.ts';
 import {
   type End,
+  type Endpoint,
   type Fields,
   flowOf,
   type LogFormat,
@@ -49,7 +50,7 @@ const wayOf = (fields: Fields, side: 'orig' | 'resp'): Way => {
   };
 };
 
-const idOf = (fields: Fields, side: 'orig' | 'resp'): Omit<End, 'sent'> => ({
+const idOf = (fields: Fields, side: 'orig' | 'resp'): Endpoint => ({
   address: fields[`id.${side}_h`],
   port: fields[`id.${side}_p`],
 });

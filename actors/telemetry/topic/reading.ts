@@ -113,8 +113,7 @@ const stepOf = ({ handshakes, report }: Work, rows: readonly Placed[]): Step => 
     vectors.set(row.vectors, at * FEATURE_COUNT);
     columns.set(row.columns, at * FLOW.size);
   }
-  const known = addTlsHandshakes(handshakes, columns, rows.length);
-  if (known > 0) report.emit('rows_with_tls', known);
+  addTlsHandshakes(handshakes, columns, rows.length, report);
   const batch = { shape: 'rows', count: rows.length, vectors: bytesOf(vectors), columns } as const;
   return { batch, fileEnd: false };
 };
