@@ -2,7 +2,7 @@
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import type { Address, LabPacket } from './packet.ts';
 import type { Scenario } from './scenarios.ts';
-import { address, insideOf, recorded, type Scene } from './scene.ts';
+import { insideOf, NAT_ADDRESS, recorded, type Scene } from './scene.ts';
 
 /** What is heard of one packet. `serial` counts the packets of the scene. */
 type Fault = (scene: Scene, packet: LabPacket, serial: number) => readonly LabPacket[];
@@ -23,8 +23,6 @@ const repeating =
       ttl: (packet.ttl ?? 64) - (copy >> 1),
     }));
 
-const PUBLIC_ADDRESS = address('81.2.69.160');
-
 /** The port is on the far side of the router, which gives all machines one address, and each of their ports another one. */
 const translated: Fault = (scene, packet) => {
   const [isOut, isIn] = [insideOf(scene)(packet.from), insideOf(scene)(packet.to)];
@@ -33,8 +31,8 @@ const translated: Fault = (scene, packet) => {
     port < CLIENT_PORT_FROM
       ? port
       : CLIENT_PORT_FROM + ((port + 127 * host[15]!) % CLIENT_PORT_FROM);
-  if (isIn) return [{ ...packet, to: PUBLIC_ADDRESS, toPort: portOf(packet.to, packet.toPort) }];
-  return [{ ...packet, from: PUBLIC_ADDRESS, fromPort: portOf(packet.from, packet.fromPort) }];
+  if (isIn) return [{ ...packet, to: NAT_ADDRESS, toPort: portOf(packet.to, packet.toPort) }];
+  return [{ ...packet, from: NAT_ADDRESS, fromPort: portOf(packet.from, packet.fromPort) }];
 };
 
 export const MIRROR_FAULTS = {

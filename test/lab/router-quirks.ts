@@ -1,7 +1,7 @@
 /** Routers that tell their flows otherwise than docs/sources.md asks for: what becomes of each record. */
-import { isPrivateAt } from '#proto/private-networks.ts';
+import { isPrivate } from '#proto/private-networks.ts';
 import type { Export } from './router.ts';
-import { address } from './scene.ts';
+import { NAT_ADDRESS } from './scene.ts';
 
 type Quirk = (told: Export) => readonly Export[];
 
@@ -9,14 +9,11 @@ const withFlags =
   (flags: number | undefined): Quirk =>
   (told) => [{ ...told, record: { ...told.record, forward: { ...told.record.forward, flags } } }];
 
-const PUBLIC_ADDRESS = address('81.2.69.160');
-
 /** It is the NAT as well, and names each packet as it has come in: what goes to the own network by its public address. */
 const translating: Quirk = (told) => {
-  const addresses = Uint8Array.from(told.record.addresses);
-  const view = new DataView(addresses.buffer);
-  if (isPrivateAt(view, 0) || !isPrivateAt(view, 16)) return [told];
-  addresses.set(PUBLIC_ADDRESS, 16);
+  const [from, to] = [told.record.addresses.subarray(0, 16), told.record.addresses.subarray(16)];
+  if (isPrivate(from) || !isPrivate(to)) return [told];
+  const addresses = Buffer.concat([from, NAT_ADDRESS]);
   return [{ ...told, record: { ...told.record, addresses } }];
 };
 

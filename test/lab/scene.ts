@@ -53,6 +53,9 @@ export const newScene = (seed: number, views: Views): Scene => {
   return { rng, packets: [], beganUs, oneWay, isV6, inside, outside };
 };
 
+/** What the Internet sees of the own network, where a NAT stands before it. */
+export const NAT_ADDRESS = address('81.2.69.160');
+
 /** Whether an address is of the scene's own network. */
 export const insideOf = ({ inside }: Scene): ((address: Address) => boolean) => {
   const network = inside(1).subarray(0, 15);

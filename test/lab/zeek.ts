@@ -148,7 +148,7 @@ const keyOf = (packet: LabPacket): string => {
   return `${packet.protocol}${ends.sort().join('')}`;
 };
 
-const textOf = (lines: readonly object[]): string =>
+export const jsonLines = (lines: readonly object[]): string =>
   lines.map((line) => `${JSON.stringify(line)}\n`).join('');
 
 /** The logs by their names. Datagrams are put together before Zeek looks at them, so later fragments are left out. */
@@ -170,5 +170,5 @@ export const zeekLogsOf = (packets: readonly LabPacket[]): { readonly [file: str
     if (answer !== undefined) answers.push(answer);
   }
   const told = connections.toSorted((a, b) => expiryOf(a) - expiryOf(b));
-  return { 'conn.log': textOf(told.map(lineOf)), 'dns.log': textOf(answers) };
+  return { 'conn.log': jsonLines(told.map(lineOf)), 'dns.log': jsonLines(answers) };
 };

@@ -75,33 +75,43 @@ const downloads: Habit = (scene, atUs) => {
   }
 };
 
-const lastWords: Habit = (scene, atUs) => {
-  const ends = { client: scene.outside(), server: scene.inside(7), port: 8_883 };
-  for (let i = 0; i < 600; i += 1) {
-    const line = talk(scene, { ...ends, atUs: atUs + i * 100_000, tripUs: 900 });
-    line.open();
-    line.say('client', 200);
-    line.say('server', 200);
-    line.wait(atUs + 90e6 + i * 1_000 - line.nowUs());
-    line.reset('client');
-  }
+type Held = {
+  readonly addresses: number;
+  readonly port: number;
+  readonly connections: number;
+  /** Between their beginnings, and until the first one ends. */
+  readonly gapUs: number;
+  readonly endUs: number;
+  readonly answerBytes: number;
 };
 
-/** A web server that stops ends the connections of so many addresses, which they have opened over minutes. */
-const shutdown =
-  (addresses: number): Habit =>
+/** Connections that were opened one after the other, and all end within a second. */
+const endingAtOnce =
+  ({ addresses, port, connections, gapUs, endUs, answerBytes }: Held): Habit =>
   (scene, atUs) => {
     const clients = Array.from({ length: addresses }, scene.outside);
-    for (let i = 0; i < 1_000; i += 1) {
-      const ends = { client: clients[i % addresses]!, server: scene.inside(7), port: 443 };
-      const line = talk(scene, { ...ends, atUs: atUs + i * 200_000, tripUs: 900 });
+    for (let i = 0; i < connections; i += 1) {
+      const ends = { client: clients[i % addresses]!, server: scene.inside(7), port };
+      const line = talk(scene, { ...ends, atUs: atUs + i * gapUs, tripUs: 900 });
       line.open();
       line.say('client', 200);
-      line.say('server', 9_000);
-      line.wait(atUs + 230e6 + i * 1_000 - line.nowUs());
+      line.say('server', answerBytes);
+      line.wait(atUs + endUs + i * 1_000 - line.nowUs());
       line.reset('client');
     }
   };
+
+const lastWords = endingAtOnce({
+  ...{ addresses: 1, port: 8_883, connections: 600 },
+  ...{ gapUs: 100_000, endUs: 90e6, answerBytes: 200 },
+});
+
+/** A web server that stops ends the connections of so many addresses, which they have opened over minutes. */
+const shutdown = (addresses: number): Habit =>
+  endingAtOnce({
+    ...{ addresses, port: 443, connections: 1_000 },
+    ...{ gapUs: 200_000, endUs: 230e6, answerBytes: 9_000 },
+  });
 
 /** Host 13 sends to host 12 between these seconds. */
 const pictures = (scene: Scene, during: readonly [number, number], perSecond: number): void => {

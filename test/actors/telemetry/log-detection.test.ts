@@ -1,11 +1,7 @@
 /** Logs of attacks go through the reader and the whole chain of detection, without threads. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { ROOT } from '#test/kit/node/processes.ts';
-import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
-import { openChain } from '../../../bench/detection/chain.ts';
+import { expect, test } from 'vitest';
+import { judgedLog } from '#test/kit/traffic/judged-log.ts';
+import { jsonLines } from '#test/lab/zeek.ts';
 
 const T = 1_700_000_000;
 const SERVER = '192.0.2.80';
@@ -104,27 +100,11 @@ const eve = (one: Connection): object => {
 const WRITERS = { zeek, eve } as const;
 
 const detectedIn = async (kind: keyof typeof WRITERS, traffic: readonly Connection[]) => {
-  const folder = mkdtempSync(path.join(tmpdir(), 'telemetry-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  const file = path.join(folder, 'log.json');
   const told = traffic.toSorted((one, other) => one.told - other.told);
-  writeFileSync(file, told.map((one) => `${JSON.stringify(WRITERS[kind](one))}\n`).join(''));
-  const reader = await telemetryReader(folder, { kind, path: file, follow: false });
-  const chain = await openChain({
-    rules: readFileSync(`${ROOT}/config/rules.yaml`, 'utf8'),
-    ml: false,
-  });
-  const batches: Parameters<typeof chain.push>[0][] = [];
-  await reader.read(({ epoch, batch, fileEnd, end }) => {
-    const seq = batches.length + 1;
-    batches.push({ kind: 'rows', epoch, seq, capture: kind, flush: fileEnd, end, ...batch });
-    return 'on';
-  });
-  for (const batch of batches) await chain.push(batch, 0);
-  await reader.adapter.close?.();
-  await chain.close();
-  expect(reader.counters).not.toHaveProperty('rows_malformed');
-  return new Set(chain.told.map(({ payload }) => payload.type));
+  const logs = { 'log.json': jsonLines(told.map((one) => WRITERS[kind](one))) };
+  const { incidents, counters } = await judgedLog(kind, logs);
+  expect(counters).not.toHaveProperty('rows_malformed');
+  return new Set(incidents.map(({ type }) => type));
 };
 
 test.each(Object.keys(WRITERS) as (keyof typeof WRITERS)[])(

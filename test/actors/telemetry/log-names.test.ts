@@ -1,16 +1,8 @@
 /** What hosts ask name servers for, as logs tell it, reaches the engine that judges names. */
-import {
-  appendFileSync,
-  mkdtempSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { asksOf } from '#actors/math/habits/asks.ts';
 import { rowsOf } from '#actors/telemetry/exporters/rows.ts';
 import { eveFormat } from '#actors/telemetry/logs/eve.ts';
@@ -19,9 +11,9 @@ import { zeekFormat } from '#actors/telemetry/logs/zeek.ts';
 import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import { formatIp } from '#proto/ip.ts';
 import { anyCharacter } from '#test/kit/any-character.ts';
-import { ROOT } from '#test/kit/node/processes.ts';
+import { judgedLog, logFolder } from '#test/kit/traffic/judged-log.ts';
 import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
-import { openChain } from '../../../bench/detection/chain.ts';
+import { jsonLines } from '#test/lab/zeek.ts';
 
 const T = 1_700_000_000.25;
 const CLIENT = '10.0.0.20';
@@ -94,24 +86,10 @@ describe.each(WRITERS)('%s', (_name, kind, write) => {
   });
 
   const incidentsIn = async (asked: readonly Asked[]) => {
-    const folder = mkdtempSync(path.join(tmpdir(), 'telemetry-'));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-    const file = path.join(folder, 'dns.log');
-    writeFileSync(file, asked.map((one) => `${JSON.stringify(write(one))}\n`).join(''));
-    const reader = await telemetryReader(folder, { kind, path: file, follow: false });
-    const rules = readFileSync(`${ROOT}/config/rules.yaml`, 'utf8');
-    const chain = await openChain({ rules, ml: false });
-    const batches: Parameters<typeof chain.push>[0][] = [];
-    await reader.read(({ epoch, batch, fileEnd, end }) => {
-      const seq = batches.length + 1;
-      batches.push({ kind: 'rows', epoch, seq, capture: kind, flush: fileEnd, end, ...batch });
-      return 'on';
-    });
-    for (const batch of batches) await chain.push(batch, 0);
-    await reader.adapter.close?.();
-    await chain.close();
-    expect(reader.counters).not.toHaveProperty('rows_malformed');
-    return chain.told.map(({ payload: { type, src_ip, dst_ip } }) => [type, src_ip, dst_ip]);
+    const logs = { 'dns.log': jsonLines(asked.map(write)) };
+    const { incidents, counters } = await judgedLog(kind, logs);
+    expect(counters).not.toHaveProperty('rows_malformed');
+    return incidents.map(({ type, src_ip, dst_ip }) => [type, src_ip, dst_ip]);
   };
   const hex = (k: number): string => (k * 2_654_435_761).toString(16).padStart(40, 'f');
 
@@ -172,8 +150,7 @@ const connection = (at: number) => ({
 const CONNECTIONS = Object.keys(connection(0));
 
 test('dns.log is read beside conn.log, each line once over rotations and a restart, in the order of time', async () => {
-  const folder = mkdtempSync(path.join(tmpdir(), 'telemetry-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = logFolder();
   const [conn, dns] = ['conn.log', 'dns.log'].map((name) => path.join(folder, name)) as [
     string,
     string,

@@ -1,9 +1,8 @@
 /** How connections over TLS began, as logs tell it, reaches the engine that judges habits. */
-import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { renameSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { eveFormat } from '#actors/telemetry/logs/eve.ts';
 import { isTlsHandshake } from '#actors/telemetry/logs/format.ts';
 import { zeekFormat } from '#actors/telemetry/logs/zeek.ts';
@@ -11,13 +10,12 @@ import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import { anyCharacter } from '#test/kit/any-character.ts';
-import { ROOT } from '#test/kit/node/processes.ts';
+import { judgedLog, type Logs, logFolder, writeLogs } from '#test/kit/traffic/judged-log.ts';
 import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
-import { openChain } from '../../../bench/detection/chain.ts';
+import { jsonLines } from '#test/lab/zeek.ts';
 
 const T = 1_700_000_000.25;
 const [CLIENT, SERVER] = ['10.0.0.20', '203.0.113.50'];
-const RULES = readFileSync(`${ROOT}/config/rules.yaml`, 'utf8');
 
 /** One short connection; without `tls` its handshake is not in the log. */
 type Call = {
@@ -65,8 +63,6 @@ const tlsEvent = (call: Call) => ({
   },
 });
 
-const json = (lines: readonly object[]): string =>
-  lines.map((line) => `${JSON.stringify(line)}\n`).join('');
 const cellOf = (value: unknown): string =>
   typeof value === 'boolean' ? 'FT'[Number(value)]! : String(value ?? '-');
 const columns = (log: string, lines: readonly object[]): string =>
@@ -78,11 +74,10 @@ const columns = (log: string, lines: readonly object[]): string =>
     .join('\n');
 const greeted = (calls: readonly Call[]) => calls.filter(({ tls }) => tls !== undefined);
 
-/** The first file is the source. */
-type Writer = (calls: readonly Call[]) => { readonly [file: string]: string };
+type Writer = (calls: readonly Call[]) => Logs;
 const zeekJson: Writer = (calls) => ({
-  'conn.log': json(calls.map(conn)),
-  'ssl.log': json(greeted(calls).map(ssl)),
+  'conn.log': jsonLines(calls.map(conn)),
+  'ssl.log': jsonLines(greeted(calls).map(ssl)),
 });
 const WRITERS: readonly (readonly [string, 'zeek' | 'eve', Writer])[] = [
   ['Zeek as JSON', 'zeek', zeekJson],
@@ -98,38 +93,12 @@ const WRITERS: readonly (readonly [string, 'zeek' | 'eve', Writer])[] = [
     'Suricata',
     'eve',
     (calls) => ({
-      'eve.json': json(calls.flatMap((one) => [...greeted([one]).map(tlsEvent), flowEvent(one)])),
+      'eve.json': jsonLines(
+        calls.flatMap((one) => [...greeted([one]).map(tlsEvent), flowEvent(one)]),
+      ),
     }),
   ],
 ];
-
-const newFolder = (): string => {
-  const folder = mkdtempSync(path.join(tmpdir(), 'telemetry-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
-};
-
-const write = (folder: string, files: ReturnType<Writer>): string => {
-  for (const [name, text] of Object.entries(files)) writeFileSync(path.join(folder, name), text);
-  return path.join(folder, Object.keys(files)[0]!);
-};
-
-const readAll = async (kind: string, files: ReturnType<Writer>) => {
-  const folder = newFolder();
-  const reader = await telemetryReader(folder, { kind, path: write(folder, files), follow: false });
-  const chain = await openChain({ rules: RULES, ml: false });
-  const batches: Parameters<typeof chain.push>[0][] = [];
-  await reader.read(({ epoch, batch, fileEnd, end }) => {
-    const seq = batches.length + 1;
-    batches.push({ kind: 'rows', epoch, seq, capture: kind, flush: fileEnd, end, ...batch });
-    return 'on';
-  });
-  for (const batch of batches) await chain.push(batch, 0);
-  await reader.adapter.close?.();
-  await chain.close();
-  const threats = [...new Set(chain.told.map(({ payload }) => payload.type))];
-  return { threats, counters: reader.counters, log: reader.log };
-};
 
 const series = (count: number, gapS: number, call: Omit<Call, 'at'>): Call[] =>
   Array.from({ length: count }, (_, k) => ({ ...call, at: k * gapS }));
@@ -139,10 +108,10 @@ const untold = (calls: readonly Call[]): Call[] => calls.map(({ tls: _, ...call 
 
 describe.each(WRITERS)('%s', (_name, kind, files) => {
   const threatsOf = async (calls: readonly Call[]) => {
-    const { threats, counters } = await readAll(kind, files(calls));
+    const { incidents, counters } = await judgedLog(kind, files(calls));
     expect(counters).not.toHaveProperty('rows_malformed');
     expect(counters.rows_with_tls ?? 0).toBe(greeted(calls).length);
-    return threats;
+    return [...new Set(incidents.map(({ type }) => type))];
   };
 
   test.each([
@@ -178,7 +147,7 @@ describe.each(WRITERS)('%s', (_name, kind, files) => {
     const [first, second] = series(2, 30, { from: 40_000, tls: {} }) as [Call, Call];
     const [all, one] = [files([...untold([first]), second]), files([first, second])];
     for (const logs of [all, one])
-      expect((await readAll(kind, logs)).counters.rows_with_tls).toBe(1);
+      expect((await judgedLog(kind, logs)).counters.rows_with_tls).toBe(1);
   });
 });
 
@@ -227,14 +196,14 @@ test('blanks at the end of a line are no certificate', () => {
 });
 
 test('ssl.log alone is refused by its name', async () => {
-  const { log } = await readAll('zeek', { 'ssl.log': json([ssl(NAMED)]) });
+  const { log } = await judgedLog('zeek', { 'ssl.log': jsonLines([ssl(NAMED)]) });
   expect(log.join()).toContain("it tells of no connection: give Zeek's conn.log");
 });
 
 test('ssl.log is read on where it had stopped, over segments, a rotation and a restart', async () => {
-  const folder = newFolder();
+  const folder = logFolder();
   const calls = series(1_500, 2.3, { tls: { name: 'example.org' } });
-  const source = { kind: 'zeek', path: write(folder, zeekJson(calls.slice(0, 1_407))) };
+  const source = { kind: 'zeek', path: writeLogs(folder, zeekJson(calls.slice(0, 1_407))) };
   const seen: boolean[] = [];
   let [now, durable] = [T * 1e3, 0];
   const read = async (isEnough: () => boolean): Promise<void> => {
@@ -256,7 +225,7 @@ test('ssl.log is read on where it had stopped, over segments, a rotation and a r
   for (const log of ['conn', 'ssl']) {
     renameSync(path.join(folder, `${log}.log`), path.join(folder, `${log}.1.log`));
   }
-  write(folder, zeekJson(calls.slice(1_407)));
+  writeLogs(folder, zeekJson(calls.slice(1_407)));
   await read(() => seen.length >= calls.length);
   expect(seen).toHaveLength(calls.length);
   // What was read ahead when a segment ended is lost: one handshake each time.

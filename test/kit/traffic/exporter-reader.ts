@@ -4,7 +4,7 @@ import type { FlowRecord } from '#actors/telemetry/exporters/record.ts';
 import { formatIp } from '#proto/ip.ts';
 
 export const SECONDS = 1_700_000_000;
-export const ROUTER = { address: '192.0.2.1', port: 50_000 };
+const ROUTER = { address: '192.0.2.1', port: 50_000 };
 
 export const reader = () => {
   const flows: FlowRecord[] = [];
