@@ -85,7 +85,9 @@ const postgres = z
       .min(1_000)
       .max(100_000_000)
       .default(250_000)
-      .describe('Rows after which the position is durable; a restart reads again from there'),
+      .describe(
+        'With pollMs 0: rows that are judged together, and after which the position is durable',
+      ),
     pollMs: z
       .int()
       .min(0)
@@ -172,7 +174,7 @@ const log = {
     .min(1_000)
     .max(100_000_000)
     .default(250_000)
-    .describe('Lines after which the position is durable; a restart reads again from there'),
+    .describe('Has no effect: the position follows what was judged. Older topologies may name it'),
 };
 
 const zeek = z

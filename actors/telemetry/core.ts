@@ -7,6 +7,7 @@ import { unreachable } from '#proto/result.ts';
 import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { TelemetryConfig } from './config.ts';
 import type { telemetry } from './protocol.ts';
+import { isStream } from './recording.ts';
 
 /** What io read: packets, or rows of a flow table. */
 export type SourceBatch =
@@ -160,9 +161,6 @@ const onRead = (state: State, message: Extract<Self, { kind: 'read' }>, fx: Fx):
   readOn(state, fx);
 };
 
-/** A source whose position moves with each batch, and not only at the ends of files and segments. */
-const isStream = ({ config }: State): boolean => config.source.kind === 'kafka';
-
 /** Lets go of what is processed; at the end of a file, makes that durable. */
 const settle = (state: State, fx: Fx, atMs: number): void => {
   let judgedSeq = 0;
@@ -173,7 +171,7 @@ const settle = (state: State, fx: Fx, atMs: number): void => {
     judgedSeq = seq;
   }
   if (judgedSeq === 0) return;
-  if (isStream(state)) fx.io('judged', { epoch: state.epoch, seq: judgedSeq });
+  if (isStream(state.config.source)) fx.io('judged', { epoch: state.epoch, seq: judgedSeq });
   state.progressAtMs = atMs;
   fx.gauge('batches_in_flight', state.inFlight.length);
   if (state.fileEnded && state.inFlight.length === 0) fx.io('settle', { epoch: state.epoch });

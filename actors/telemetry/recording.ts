@@ -1,4 +1,4 @@
-/** Whether a source is a recording: it can wait for engines that are late, and must be judged alike on every machine. */
+/** Whether a source is a recording, which can wait for engines that are late and is judged alike on every machine, or a stream. */
 import type { SourceConfig } from './config.ts';
 
 /**
@@ -13,3 +13,7 @@ export const isRecording = (
   if (source.kind === 'postgres') return source.pollMs === 0;
   return 'follow' in source && !source.follow;
 };
+
+/** Its position moves with each batch that was judged, and not only at the ends of files and segments. */
+export const isStream = (source: SourceConfig): boolean =>
+  source.kind === 'kafka' || 'follow' in source || ('pollMs' in source && source.pollMs > 0);

@@ -362,6 +362,24 @@ describe.skipIf(!hasPostgres)(`a table of flows ${NEEDS_POSTGRES}`, () => {
     expect(numbers).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
   });
 
+  test('a table that grows is one stream, and a restart goes on behind what was judged', async () => {
+    await server.execute('CREATE TABLE growing AS SELECT * FROM flows WHERE id <= 3000');
+    await server.execute('ALTER TABLE growing ADD PRIMARY KEY (id)');
+    const source = sourceOf('growing', { pollMs: 50, segmentRows: 1000 });
+    const numbers: number[] = [];
+    for (const until of [1500, 2999]) {
+      const reader = await telemetryReader(folder, source);
+      await reader.read((batch) => {
+        expect(batch.fileEnd).toBe(false);
+        if (numbers.length >= until) return 'stop';
+        numbers.push(...numbersOf(batch));
+        return numbers.length < 3000 ? 'on' : 'stop';
+      });
+      await reader.adapter.close?.();
+    }
+    expect(numbers).toEqual(upTo(3000));
+  });
+
   test.each([
     ['missing', {}, /missing.* does not exist; the table does not exist/],
     ['flows', { key: 'dst_port' }, /dst_port of flows is not unique by itself.*unique index/],

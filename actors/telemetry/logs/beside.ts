@@ -3,12 +3,10 @@
  * as the connections have come, so that all go on in the order of time.
  */
 import path from 'node:path';
-import { ended, isEnded } from './ended.ts';
-import { growing } from './growing.ts';
-import { type LogLine, logLines } from './lines.ts';
-import { headOf, type LogPlace, type LogPlaces, pieceAfter, placeOf } from './rotation.ts';
-import { type Entry, enter, put, read, type Segment } from './segment.ts';
-import { zeekFormat } from './zeek.ts';
+import { type Entries, type Entry, put, read } from './entries.ts';
+import { type Following, follow, type Log, logOf } from './following.ts';
+import type { LogLine } from './lines.ts';
+import type { LogPositions } from './rotation.ts';
 
 /** Their places in the position, and what Zeek calls them. */
 const BESIDE = [
@@ -16,101 +14,45 @@ const BESIDE = [
   ['tls', 'ssl'],
 ] as const;
 
-type Beside<Place> = {
-  /** Reads what happened until then, as far as it is written; false where that is nothing new. */
-  catchUp(untilUs: number): Promise<boolean>;
-  /** Where the next segment goes on; what was read ahead belongs to this one. */
-  leave(): Place;
+export type Beside = {
+  readonly key: (typeof BESIDE)[number][0];
+  readonly log: Log;
+  /** Reads what happened until then, as far as it is written. */
+  catchUp(untilUs: number): Promise<void>;
+  close(): Promise<unknown>;
 };
 
-type State = { place: LogPlace | undefined; placeAt: (end: number) => LogPlace | undefined };
-
-/** All lines over all rotations; `quiet`: no more have been written yet. */
-async function* linesOf(own: Segment, state: State): AsyncGenerator<LogLine | 'quiet', void, void> {
-  while (!own.signal.aborted) {
-    const { piece } = pieceAfter(own.log, state.place);
-    if (piece === undefined) {
-      yield 'quiet';
-      continue;
-    }
-    enter(own, piece);
-    const lines = logLines(piece.offset);
-    if (isEnded(piece, own.source.follow)) {
-      const head = headOf(piece.file);
-      state.placeAt = (end) => placeOf(head, end);
-      for await (const chunk of ended(piece).chunks()) yield* lines.push(chunk);
-      yield* lines.rest();
-      state.place = placeOf(head, own.end, true);
-      state.placeAt = () => state.place;
-      if (piece.isCurrent) return;
-      continue;
-    }
-    // Whoever asks has waited already.
-    const file = growing(piece, 0, own.signal);
-    state.placeAt = (end) => file.place(end, false);
-    for await (const chunk of file.chunks()) {
-      if (chunk === 'quiet') yield chunk;
-      else yield* lines.push(chunk);
-    }
-    if (!file.isEmptied()) yield* lines.rest();
-    state.place = file.place(own.end, !file.isEmptied());
-    state.placeAt = () => state.place;
-  }
-}
-
-const beside = (
-  segment: Segment,
-  log: string,
-  place: LogPlace | undefined,
-): Beside<LogPlace | undefined> => {
-  const own: Segment = { ...segment, log, format: zeekFormat(), end: place?.offset ?? 0 };
-  const state: State = { place, placeAt: () => place };
-  const lines = linesOf(own, state);
+const beside = (entries: Entries, key: Beside['key'], log: Log, how: Following): Beside => {
+  // Whoever asks has waited already.
+  const news = follow(log, { ...how, everyMs: 0 });
+  let lines: Iterator<LogLine> = [].values();
   /** The first one that happened later. */
   let ahead: Entry | undefined;
-  return {
-    catchUp: async (untilUs) => {
-      for (let isNew = false; ; isNew = true) {
-        if (ahead !== undefined) {
-          if (ahead.lastUs > untilUs) return isNew;
-          put(own, ahead);
-        }
-        const { value } = await lines.next();
-        if (value === undefined || value === 'quiet') {
-          ahead = undefined;
-          return isNew;
-        }
-        ahead = read(own, value);
-      }
-    },
-    leave: () => {
-      if (ahead !== undefined) put(own, ahead);
-      ahead = undefined;
-      return state.placeAt(own.end);
-    },
+  const catchUp = async (untilUs: number): Promise<void> => {
+    while (ahead === undefined || ahead.lastUs <= untilUs) {
+      if (ahead !== undefined) put(entries, ahead);
+      const line = lines.next();
+      ahead = line.done === true ? undefined : read(entries, log, line.value);
+      if (line.done !== true) continue;
+      const { value } = await news.next();
+      if (value?.kind === 'lines') lines = value.lines[Symbol.iterator]();
+      else if (value?.kind !== 'fileEnd') return;
+    }
   };
+  return { key, log, catchUp, close: () => news.return() };
 };
 
-export type Besides = Beside<Pick<LogPlaces, 'names' | 'tls'>>;
-
-/**
- * The logs beside conn.log, whatever else stands in their names; other logs have none. `segment`: of the connections, with which they
- * share order and counts.
- */
-export const besidesOf = (segment: Segment, places: LogPlaces | undefined): Besides => {
-  const { kind, path: log } = segment.source;
-  const [folder, file] = [path.dirname(log), path.basename(log)];
-  const isConnections = kind === 'zeek' && /^conn(?![a-z])/.test(file);
-  const logs = (isConnections ? BESIDE : []).map(([key, name]) => {
-    const other = path.join(folder, file.replace('conn', name));
-    return { key, ...beside(segment, other, places?.[key]) };
+/** The logs beside conn.log, whatever else stands in their names; other logs have none. */
+export const besidesOf = (
+  entries: Entries,
+  from: LogPositions | undefined,
+  how: Following,
+): readonly Beside[] => {
+  const { source } = entries;
+  const [folder, file] = [path.dirname(source.path), path.basename(source.path)];
+  if (source.kind !== 'zeek' || !/^conn(?![a-z])/.test(file)) return [];
+  return BESIDE.map(([key, name]) => {
+    const log = logOf(source, path.join(folder, file.replace('conn', name)), from?.[key]);
+    return beside(entries, key, log, how);
   });
-  return {
-    catchUp: async (untilUs) => {
-      let isNew = false;
-      for (const one of logs) isNew = (await one.catchUp(untilUs)) || isNew;
-      return isNew;
-    },
-    leave: () => Object.fromEntries(logs.map(({ key, leave }) => [key, leave()])),
-  };
 };

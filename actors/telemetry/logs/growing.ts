@@ -25,6 +25,11 @@ const isReplaced = (descriptor: number, log: string): boolean => {
   return now !== undefined && now.size > 0 && (now.ino !== own.ino || now.dev !== own.dev);
 };
 
+/** Until the next look at a log, or until reading is closed. */
+export const pause = async (ms: number, signal: AbortSignal): Promise<void> => {
+  if (ms > 0) await sleep(ms, undefined, { signal }).catch(() => undefined); // closed
+};
+
 export const growing = (piece: Piece, everyMs: number, signal: AbortSignal): Growing => {
   const { file, offset } = piece;
   let head: Uint8Array = new Uint8Array(0);
@@ -45,7 +50,7 @@ export const growing = (piece: Piece, everyMs: number, signal: AbortSignal): Gro
       }
       if (isLast) return;
       yield 'quiet';
-      await sleep(everyMs, undefined, { signal }).catch(() => undefined); // closed
+      await pause(everyMs, signal);
     }
   }
   return {

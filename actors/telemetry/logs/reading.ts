@@ -1,59 +1,57 @@
 /**
- * A log of flows as segments of so many lines, each an epoch of its own behind which the position is durable. Where the log
- * is rotated, a segment ends, too.
+ * A log of flows as one stream over all its rotations, so that what the engines remember outlasts them. What has been judged is
+ * behind the durable position, whatever still waits.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { bytesOf } from '#proto/flow-batch.ts';
 import { type Account, leftOutIn, mostOf } from '../account.ts';
 import type { LogConfig, TelemetryConfig } from '../config.ts';
-import type { FlowRecord } from '../exporters/record.ts';
 import { rowsOf } from '../exporters/rows.ts';
 import type { TableMark } from '../position.ts';
 import type { Reading, Reporter, Step } from '../step.ts';
-import { type Besides, besidesOf } from './beside.ts';
-import { ended, isEnded } from './ended.ts';
-import { eveFormat } from './eve.ts';
-import type { LogFormat } from './format.ts';
-import { growing } from './growing.ts';
-import { type LogLine, logLines } from './lines.ts';
+import { positionOf } from './backlog.ts';
+import { type Beside, besidesOf } from './beside.ts';
+import { type Counts, type Entries, type LoggedFlow, put, read, release } from './entries.ts';
+import { type Following, follow, type Log, logOf } from './following.ts';
+import type { LogLine } from './lines.ts';
 import { orderOf } from './order.ts';
-import {
-  headOf,
-  type LogPlace,
-  logFault,
-  type Piece,
-  parsePlace,
-  pieceAfter,
-  placeOf,
-} from './rotation.ts';
-import { enter, put, read, type Segment } from './segment.ts';
+import { logFault, parsePositions } from './rotation.ts';
 import { addTlsHandshakes } from './tls.ts';
-import { zeekFormat } from './zeek.ts';
 
-const FORMATS = { zeek: zeekFormat, eve: eveFormat } as const;
-
-/** A segment, the logs beside its own, and the lines before it. */
 type Work = {
-  readonly segment: Segment;
-  readonly besides: Besides;
-  readonly rows: number;
+  readonly entries: Entries;
+  readonly log: Log;
+  readonly besides: readonly Beside[];
+  readonly batchMax: number;
+  /** Unix ms. */
+  readonly now: () => number;
+  /** Batches that have gone on and are not judged yet, the oldest first. */
+  readonly out: (readonly LoggedFlow[])[];
+  /** Flows that have gone on. */
+  told: number;
+  /** The end of the newest one that was judged, Unix us. */
+  judgedUs: number;
+  /** When the last one was read. */
+  newsMs: number;
+  /** The log has been read to an end behind which nothing comes. */
+  isOver: boolean;
 };
 
-const stepOf = (segment: Segment, records: readonly FlowRecord[]): Step => {
-  const { count, vectors, columns } = rowsOf(records, segment.counts.told + 1);
-  segment.counts.told += count;
-  addTlsHandshakes(segment.handshakes, columns, count, segment.report);
+const stepOf = (work: Work, flows: readonly LoggedFlow[]): Step => {
+  const records = flows.map(({ record }) => record);
+  const { count, vectors, columns } = rowsOf(records, work.told + 1);
+  work.told += count;
+  if (count > 0) work.out.push(flows);
+  addTlsHandshakes(work.entries.handshakes, columns, count, work.entries.report);
   const batch = { shape: 'rows', count, vectors: bytesOf(vectors), columns } as const;
   return { batch, fileEnd: false };
 };
 
 /** Those that may go on after so much time without news. */
-function* due(segment: Segment, quietUs: number): Generator<Step, void, void> {
-  const { batchMax } = segment.settings;
+function* due(work: Work, quietUs: number): Generator<Step, void, void> {
   for (;;) {
-    const records = segment.order.take(batchMax, quietUs);
-    if (records.length === 0) return;
-    yield stepOf(segment, records);
+    const flows = work.entries.order.take(work.batchMax, quietUs);
+    if (flows.length === 0) return;
+    yield stepOf(work, flows);
   }
 }
 
@@ -61,186 +59,154 @@ function* due(segment: Segment, quietUs: number): Generator<Step, void, void> {
 const OLD_US = 600e6;
 const WRITTEN_US = 3e6;
 
-const quietUs = ({ order, now, newsMs }: Segment): number => {
-  const sinceUs = now() * 1e3 - order.newestUs();
+const quietUs = ({ entries, now, newsMs }: Work): number => {
+  const sinceUs = now() * 1e3 - entries.order.newestUs();
   const newsUs = (now() - newsMs) * 1e3;
   return sinceUs > OLD_US && newsUs > WRITTEN_US ? sinceUs : newsUs;
 };
 
-const accountOf = ({ counts, reasons }: Segment, fault: string | undefined): Account => {
-  const read = counts.lines - counts.other;
-  const why = mostOf(reasons, counts.malformed);
-  return { what: 'rows', read, leftOut: counts.malformed, why, fault };
+/** Why nothing came of a file without a wrong line. */
+const lackOf = ({ lines, other }: Counts, { isLast, format }: Log): string | undefined => {
+  if (lines === 0) return isLast ? 'it is empty' : undefined;
+  return lines === other ? format.remedy : undefined;
 };
 
-/** Why nothing came of a log without a wrong line. */
-const lackOf = (
-  { lines, other }: Segment['counts'],
-  isAll: boolean,
-  { remedy }: LogFormat,
-): string | undefined => {
-  if (lines === 0) return isAll ? 'it is empty' : undefined;
-  return lines === other ? remedy : undefined;
+/** Tells what became of the file that has ended, and counts anew for the next one. */
+const accountFor = ({ entries, log }: Work, fault: string | undefined): Account => {
+  const { counts, reasons, report } = entries;
+  const lack = lackOf(counts, log);
+  const account: Account = {
+    ...{ what: 'rows', read: counts.lines - counts.other, leftOut: counts.malformed },
+    why: mostOf(reasons, counts.malformed),
+    fault: fault ?? (lack && `${log.path}: ${lack}`),
+  };
+  if (lack !== undefined) report.log('warn', `${log.path}: ${lack}`);
+  if (fault !== undefined) report.log('warn', `${log.path} ends early: ${fault}`);
+  if (counts.malformed > 0) report.log('warn', `${log.path}: ${leftOutIn(account)}`);
+  report.log('info', 'log of flows read', { log: log.path, ...counts });
+  Object.assign(counts, { lines: 0, other: 0, malformed: 0 });
+  reasons.clear();
+  return account;
 };
 
-/** Where the next segment begins, behind all that belongs to this one. */
-const markOf = ({ segment, besides, rows }: Work, place: LogPlace): TableMark => {
-  const after = JSON.stringify({ ...place, ...besides.leave() });
-  return { after, rows: rows + segment.counts.lines };
-};
-
-/** Everything that waits. `mark`: where the next segment begins. */
-function* finish(
-  segment: Segment,
-  mark: TableMark,
-  end: boolean,
-  fault?: string,
-): Generator<Step, void, void> {
-  const { counts, report, source, format } = segment;
-  yield* due(segment, Number.POSITIVE_INFINITY);
-  const lack = lackOf(counts, end, format);
-  const account = accountOf(segment, fault ?? (lack && `${source.path}: ${lack}`));
-  if (lack !== undefined) report.log('warn', `${source.path}: ${lack}`);
-  if (fault !== undefined) report.log('warn', `${source.path} ends early: ${fault}`);
-  if (counts.malformed > 0) report.log('warn', `${source.path}: ${leftOutIn(account)}`);
-  report.log('info', 'log of flows read', { log: source.path, ...counts });
-  yield { ...stepOf(segment, []), fileEnd: true, end, mark, account };
-}
-
-const countLines = ({ counts, report }: Segment, before: Segment['counts']): void => {
-  const { lines, other } = counts;
-  if (lines > before.lines) report.emit('rows_read', lines - before.lines);
-  if (other > before.other) report.emit('rows_other', other - before.other);
+const catchUp = async ({ besides }: Work, untilUs: number): Promise<void> => {
+  for (const beside of besides) await beside.catchUp(untilUs);
 };
 
 /** The logs beside are read up to here whenever connections have gone on by so much. */
 const APART_US = 30e6;
 
-/** Reads what has come; false once the segment has as many lines as it may. */
-const takeAll = async (
-  { segment, besides }: Work,
-  lines: Iterable<LogLine>,
-  linesMax: number,
-): Promise<boolean> => {
-  const { counts, order } = segment;
-  const before = { ...counts };
-  let isOpen = true;
+/** Reads what has come. `isAll`: also the names and handshakes of which no connection is known yet. */
+const take = async (work: Work, lines: Iterable<LogLine>, isAll: boolean): Promise<void> => {
+  const { entries, log } = work;
+  const { counts, order, report } = entries;
+  const before = { ...counts, flows: entries.flows };
   let togetherUs = 0;
   for (const line of lines) {
-    const entry = read(segment, line);
-    if (entry !== undefined) put(segment, entry);
-    if (order.newestUs() >= togetherUs + APART_US) {
-      togetherUs = order.newestUs();
-      await besides.catchUp(togetherUs);
+    const entry = read(entries, log, line);
+    if (entry !== undefined) put(entries, entry);
+    if (order.newestUs() < togetherUs + APART_US) continue;
+    togetherUs = order.newestUs();
+    await catchUp(work, togetherUs);
+  }
+  await catchUp(work, isAll ? Number.POSITIVE_INFINITY : order.newestUs() + 1e6);
+  if (counts.lines > before.lines) report.emit('rows_read', counts.lines - before.lines);
+  if (counts.other > before.other) report.emit('rows_other', counts.other - before.other);
+  // Suricata writes statistics every few seconds, also when no flow ends.
+  if (entries.flows > before.flows) work.newsMs = work.now();
+};
+
+/** What is read once begins anew with the next run, as captures do. */
+const BEGINNING: TableMark = { rows: 0 };
+
+async function* endOfFile(work: Work, fault: string | undefined): AsyncGenerator<Step> {
+  if (!work.log.isLast) return yield { ...stepOf(work, []), account: accountFor(work, fault) };
+  await take(work, [], true);
+  yield* due(work, Number.POSITIVE_INFINITY);
+  work.isOver = true;
+  const account = accountFor(work, fault);
+  yield { ...stepOf(work, []), fileEnd: true, end: true, mark: BEGINNING, account };
+}
+
+const checkLog = (log: string): void => {
+  const fault = logFault(log);
+  if (fault !== undefined) throw new Error(`telemetry source: ${fault}`);
+};
+
+async function* steps(work: Work, how: Following): AsyncGenerator<Step> {
+  const { log, entries } = work;
+  let wasMissing = false;
+  try {
+    checkLog(log.path);
+    for await (const news of follow(log, how)) {
+      const isMissing = news.kind === 'missing';
+      if (isMissing || news.kind === 'fileEnd') checkLog(log.path);
+      if (isMissing && !wasMissing) {
+        entries.report.log('warn', `${log.path} does not exist yet: it is waited for`);
+      }
+      wasMissing = isMissing;
+      if (news.kind === 'fileEnd') yield* endOfFile(work, news.fault);
+      else if (news.kind === 'lines') {
+        await take(work, news.lines, false);
+        yield* due(work, 0);
+      } else {
+        // Names that were read far ahead of their connections would make all of those late.
+        if (!isMissing) await take(work, [], true);
+        yield* due(work, quietUs(work));
+      }
     }
-    isOpen = counts.lines < linesMax;
-    if (!isOpen) break;
+  } finally {
+    for (const beside of work.besides) await beside.close();
   }
-  // The segment may end here, and its last connections need their handshakes.
-  await besides.catchUp(order.newestUs() + 1e6);
-  countLines(segment, before);
-  segment.newsMs = segment.now();
-  return isOpen;
-};
-
-/** Names and handshakes of which no connection is known yet. */
-const takeBesides = async ({ segment, besides }: Work): Promise<void> => {
-  const before = { ...segment.counts };
-  if (!(await besides.catchUp(Number.POSITIVE_INFINITY))) return;
-  countLines(segment, before);
-  segment.newsMs = segment.now();
-};
-
-/** The log as it is written, from `piece` on. */
-async function* followed(work: Work, piece: Piece): AsyncGenerator<Step> {
-  const { segment } = work;
-  const { source, settings, signal } = segment;
-  const file = growing(piece, settings.batchDelayMs, signal);
-  const lines = logLines(piece.offset);
-  const mark = (isDone: boolean): TableMark => markOf(work, file.place(segment.end, isDone));
-  for await (const chunk of file.chunks()) {
-    if (chunk === 'quiet') {
-      await takeBesides(work);
-      yield* due(segment, quietUs(segment));
-      continue;
-    }
-    const isOpen = await takeAll(work, lines.push(chunk), source.segmentLines);
-    if (!isOpen) return yield* finish(segment, mark(false), false);
-    yield* due(segment, 0);
-  }
-  if (signal.aborted) return;
-  // A copy of a log that was emptied has its last line whole.
-  if (!file.isEmptied()) await takeAll(work, lines.rest(), Number.POSITIVE_INFINITY);
-  yield* finish(segment, mark(!file.isEmptied()), false);
 }
 
-/** A file to which nothing is added any more, to its end. `isAll`: there is nothing behind it. */
-async function* whole(work: Work, piece: Piece, isAll: boolean): AsyncGenerator<Step> {
-  const { segment } = work;
-  const file = ended(piece);
-  const lines = logLines(piece.offset);
-  for await (const chunk of file.chunks()) {
-    await takeAll(work, lines.push(chunk), Number.POSITIVE_INFINITY);
-    yield* due(segment, 0);
-  }
-  await takeAll(work, lines.rest(), Number.POSITIVE_INFINITY);
-  if (isAll) await takeBesides(work);
-  const mark = markOf(work, placeOf(headOf(piece.file), segment.end, true));
-  // What is read once begins anew with the next run, as captures do.
-  yield* finish(segment, isAll ? { rows: 0 } : mark, isAll, file.fault());
-}
-
-const GONE =
-  'the log was rotated, and the file in which reading had stopped is no longer beside it: what came behind is not read';
-
-const nextPiece = async (segment: Segment, mark: TableMark): Promise<Piece | undefined> => {
-  const { source, settings, signal, report } = segment;
-  const place = parsePlace(mark.after);
-  for (let looks = 0; !signal.aborted; looks++) {
-    const fault = logFault(source.path);
-    if (fault !== undefined) throw new Error(`telemetry source: ${fault}`);
-    const { piece, isLost } = pieceAfter(source.path, place);
-    if (isLost && looks === 0) report.log('warn', GONE, { log: source.path });
-    if (piece !== undefined) return piece;
-    if (looks === 0) report.log('warn', `${source.path} does not exist yet: it is waited for`);
-    await sleep(settings.batchDelayMs, undefined, { signal }).catch(() => undefined); // closed
-  }
-  return undefined;
+/** Behind everything that was judged. A log that is read once has no position of its own: after a crash it gives the same again. */
+const markOf = (work: Work, from: TableMark): TableMark => {
+  const { log, besides, entries, judgedUs } = work;
+  if (work.isOver) return BEGINNING;
+  if (log.isLast) return from;
+  const clock = { judgedUs, newestUs: entries.newestUs };
+  const position = (one: Log) => positionOf(one.backlog, one.placeAt(one.end), clock);
+  const own = position(log);
+  if (own === undefined) return from;
+  const others = Object.fromEntries(besides.map(({ key, log }) => [key, position(log)]));
+  return { after: JSON.stringify({ ...own, ...others }), rows: from.rows + work.told };
 };
 
-async function* steps(segment: Segment, mark: TableMark): AsyncGenerator<Step> {
-  const piece = await nextPiece(segment, mark);
-  if (piece === undefined) return;
-  enter(segment, piece);
-  const besides = besidesOf(segment, parsePlace(mark.after));
-  const work: Work = { segment, besides, rows: mark.rows };
-  if (isEnded(piece, segment.source.follow)) yield* whole(work, piece, piece.isCurrent);
-  else yield* followed(work, piece);
-}
-
-/** Reads one segment behind `mark`. After its last step, and once it is closed, nothing comes any more. */
+/** Reads on behind `mark`. After its last step, and once it is closed, nothing comes any more. */
 export const logReading = (
   source: LogConfig,
   mark: TableMark,
-  settings: TelemetryConfig,
+  { batchMax, batchDelayMs }: TelemetryConfig,
   report: Reporter,
   now: () => number,
 ): Reading => {
   const closed = new AbortController();
-  const segment: Segment = {
-    ...{ source, settings, report, now, signal: closed.signal },
-    format: FORMATS[source.kind](),
+  const how: Following = { source, report, signal: closed.signal, everyMs: batchDelayMs };
+  const positions = parsePositions(mark.after);
+  const entries: Entries = {
+    ...{ source, report, handshakes: new Map(), reasons: new Map(), flows: 0, newestUs: 0 },
     order: orderOf(source.waitS, source.flowsMax),
-    handshakes: new Map(),
-    reasons: new Map(),
-    counts: { lines: 0, other: 0, malformed: 0, told: 0 },
-    ...{ log: source.path, end: 0, newsMs: now() },
+    counts: { lines: 0, other: 0, malformed: 0 },
   };
-  const reading = steps(segment, mark);
+  const work: Work = {
+    ...{ entries, batchMax, now, out: [], told: 0, judgedUs: 0, newsMs: now(), isOver: false },
+    log: logOf(source, source.path, positions),
+    besides: besidesOf(entries, positions, how),
+  };
+  const reading = steps(work, how);
   return {
     next: async () => {
       const { done, value } = await reading.next();
       return done === true ? await new Promise<Step>(() => undefined) : value;
+    },
+    stream: {
+      judged: () => {
+        const flows = work.out.shift() ?? [];
+        for (const flow of flows) release(flow);
+        work.judgedUs = flows.at(-1)?.lastUs ?? work.judgedUs;
+      },
+      mark: () => markOf(work, mark),
     },
     close: () => {
       closed.abort();

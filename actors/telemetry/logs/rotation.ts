@@ -20,9 +20,21 @@ const place = z.strictObject({
 });
 export type LogPlace = z.output<typeof place>;
 
-/** Of a log that is read together with others beside it, the places in those as well. */
-const schema = place.extend({ names: place.optional(), tls: place.optional() });
-export type LogPlaces = z.output<typeof schema>;
+/** Where a run goes on, and what the last one had read behind that place: see backlog.ts. */
+const position = place.extend({
+  ahead: z
+    .strictObject({ lines: z.int().min(0), newestUs: z.number(), waited: z.base64() })
+    .optional(),
+});
+export type LogPosition = z.output<typeof position>;
+
+export const placeIn = ({ headBytes, head, offset, isDone }: LogPosition): LogPlace => ({
+  ...{ headBytes, head, offset, isDone },
+});
+
+/** Of a log that is read together with others beside it, the positions in those as well. */
+const schema = position.extend({ names: position.optional(), tls: position.optional() });
+export type LogPositions = z.output<typeof schema>;
 
 /** Behind the head of a log of Zeek, which names the time at which it was opened. */
 const HEAD_BYTES_MAX = 1_024;
@@ -33,7 +45,7 @@ export const placeOf = (head: Uint8Array, offset: number, isDone = false): LogPl
   return { headBytes: bytes.length, head: hash, offset, isDone };
 };
 
-export const parsePlace = (text: string | undefined): LogPlaces | undefined =>
+export const parsePositions = (text: string | undefined): LogPositions | undefined =>
   text === undefined ? undefined : schema.parse(JSON.parse(text));
 
 /** Whether a file that begins so is the one of `place`. */

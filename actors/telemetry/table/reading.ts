@@ -1,7 +1,7 @@
 /**
- * A table of flows as segments of so many rows: each is what a file is for other sources, an epoch of its own
- * behind which the position is durable. Segments begin and end at the same keys whoever reads them, so one that a
- * crash has cut off comes again byte for byte.
+ * A table of flows. One that is read once comes as segments of so many rows: each is what a file is for other sources, an epoch of
+ * its own behind which the position is durable. Segments begin and end at the same keys whoever reads them, so one that a crash has
+ * cut off comes again byte for byte. One that grows is a stream, so that what the engines remember is never cut off.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bytesOf } from '#proto/flow-batch.ts';
@@ -9,6 +9,7 @@ import type { PostgresConfig } from '../config.ts';
 import { type LabelTable, type RowWriter, rowWriter } from '../flows/rows.ts';
 import { type Notation, surveyOf } from '../flows/survey.ts';
 import type { TableMark } from '../position.ts';
+import { isStream } from '../recording.ts';
 import { isSampled, type Reading, type Reporter, type Step } from '../step.ts';
 import { openPages, type Page, type Pages } from './pages.ts';
 
@@ -80,14 +81,15 @@ async function* steps(segment: Segment): AsyncGenerator<Step, void, void> {
     const rows = Math.min(source.batch, left);
     return { rows, page: pages.fetch(after, rows) };
   };
-  let asked = ask(segment.mark.after, source.segmentRows);
+  const rowsMax = isStream(source) ? Number.POSITIVE_INFINITY : source.segmentRows;
+  let asked = ask(segment.mark.after, rowsMax);
   for (;;) {
     const page = await asked.page;
     if (page === undefined) return;
     report.emit('rows_read', page.rows.length);
     segment.notation ??= notationOf(page, source);
     const isFull = page.rows.length === asked.rows;
-    const left = source.segmentRows - segment.taken - page.rows.length;
+    const left = rowsMax - segment.taken - page.rows.length;
     const last = page.rows.at(-1)?.[page.keyAt] ?? undefined;
     // The next page is on its way while this one is worked on.
     const ahead = isFull && left > 0 ? ask(last, left) : undefined;
@@ -108,7 +110,7 @@ async function* steps(segment: Segment): AsyncGenerator<Step, void, void> {
   }
 }
 
-/** Reads one segment behind `mark`. After its last step, and once it is closed, nothing comes any more. */
+/** Reads on behind `mark`. After its last step, and once it is closed, nothing comes any more. */
 export const tableReading = (
   source: PostgresConfig,
   mark: TableMark,
@@ -124,11 +126,23 @@ export const tableReading = (
     ...{ taken: 0, malformed: 0, notation: undefined },
   };
   const reading = steps(segment);
+  /** Behind each batch of a stream that is not judged yet, the oldest first. */
+  const out: TableMark[] = [];
+  let judged = mark;
+  const stream: Reading['stream'] = {
+    judged: () => {
+      judged = out.shift() ?? judged;
+    },
+    mark: () => judged,
+  };
   return {
     next: async () => {
       const { done, value } = await reading.next();
-      return done === true ? await new Promise<Step>(() => undefined) : value;
+      if (done === true) return await new Promise<Step>(() => undefined);
+      if (value.batch.count > 0) out.push(value.mark ?? judged);
+      return value;
     },
+    ...(isStream(source) && { stream }),
     close: () => {
       closed.abort();
       pages.close();

@@ -36,6 +36,16 @@ export const topicPlaceOf = (
 export const startsOf = ({ next, left }: TopicPlace): readonly number[] =>
   next.map((end, part) => left[part]?.[0]?.[0] ?? end);
 
+/** A restart asks this of each record that it reads again, and a busy topic has tens of thousands of runs. */
+const isIn = (runs: TopicPlace['left'][number], at: number): boolean => {
+  let [low, high] = [0, runs.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (runs[middle]![1] < at) low = middle + 1;
+    else high = middle;
+  }
+  return at >= (runs[low]?.[0] ?? Infinity);
+};
+
 export const isDone = ({ next, left }: TopicPlace, partition: number, at: number): boolean =>
-  at < (next[partition] ?? -1) &&
-  !(left[partition] ?? []).some(([first, last]) => at >= first && at <= last);
+  at < (next[partition] ?? -1) && !isIn(left[partition] ?? [], at);

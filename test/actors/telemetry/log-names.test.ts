@@ -163,28 +163,26 @@ test('dns.log is read beside conn.log, each line once over rotations and a resta
   const seen: (readonly [string, number])[] = [];
   /** A clock on which ten seconds pass between two looks: what waits for others is soon due. */
   let now = T * 1e3;
-  let durable = 0;
-  const settled = (): void => {
-    durable = seen.length;
-  };
+  let judged = 0;
   const read = async (isEnough: () => boolean): Promise<void> => {
-    const source = { kind: 'zeek', path: conn, segmentLines: 1_000 };
-    const reader = await telemetryReader(folder, source, settled, () => (now += 10_000));
-    await reader.read(({ batch, fileEnd }) => {
+    const source = { kind: 'zeek', path: conn };
+    const reader = await telemetryReader(folder, source, undefined, () => (now += 10_000));
+    await reader.read(({ batch }) => {
       if (batch.shape !== 'rows') throw new Error('packets');
       const view = recordsOf(batch.columns);
+      judged = seen.length;
       for (let row = 0; row < batch.count; row++) {
         const at = Math.round(FLOW.get.firstUs(view, row) / 1e6 - T);
         seen.push([asksOf(view, row) === undefined ? 'flow' : 'name', at]);
       }
-      return !fileEnd && isEnough() ? 'stop' : 'on';
+      return isEnough() ? 'stop' : 'on';
     });
     await reader.adapter.close?.();
     expect(reader.counters).not.toHaveProperty('rows_malformed');
   };
-  await read(() => durable > 0 && seen.length > durable);
-  // Nothing of the segment that was not finished is durable.
-  seen.splice(durable);
+  await read(() => judged > 0);
+  // The batch at which it has stopped was not judged.
+  seen.splice(judged);
   for (const log of [conn, dns]) renameSync(log, log.replace('.log', '.1.log'));
   appendFileSync(dns.replace('.log', '.1.log'), table('dns', NAMES, from(650, 50).map(name)));
   writeFileSync(conn, table('conn', CONNECTIONS, from(700, 50).map(connection)));

@@ -200,36 +200,32 @@ test('ssl.log alone is refused by its name', async () => {
   expect(log.join()).toContain("it tells of no connection: give Zeek's conn.log");
 });
 
-test('ssl.log is read on where it had stopped, over segments, a rotation and a restart', async () => {
+test('ssl.log is read on where it had stopped, over a rotation and a restart', async () => {
   const folder = logFolder();
   const calls = series(1_500, 2.3, { tls: { name: 'example.org' } });
   const source = { kind: 'zeek', path: writeLogs(folder, zeekJson(calls.slice(0, 1_407))) };
   const seen: boolean[] = [];
-  let [now, durable] = [T * 1e3, 0];
+  let [now, judged] = [T * 1e3, 0];
   const read = async (isEnough: () => boolean): Promise<void> => {
-    const settled = (): void => {
-      durable = seen.length;
-    };
-    const small = { ...source, segmentLines: 1_000 };
-    const reader = await telemetryReader(folder, small, settled, () => (now += 10_000));
-    await reader.read(({ batch, fileEnd }) => {
+    const reader = await telemetryReader(folder, source, undefined, () => (now += 10_000));
+    await reader.read(({ batch }) => {
       if (batch.shape !== 'rows') throw new Error('packets');
+      judged = seen.length;
       const view = recordsOf(batch.columns);
       for (let row = 0; row < batch.count; row++) seen.push(FLOW.get.clues(view, row) !== 0);
-      return !fileEnd && isEnough() ? 'stop' : 'on';
+      return isEnough() ? 'stop' : 'on';
     });
     await reader.adapter.close?.();
   };
-  await read(() => durable > 0 && seen.length > durable);
-  seen.splice(durable);
+  await read(() => judged > 0);
+  seen.splice(judged);
   for (const log of ['conn', 'ssl']) {
     renameSync(path.join(folder, `${log}.log`), path.join(folder, `${log}.1.log`));
   }
   writeLogs(folder, zeekJson(calls.slice(1_407)));
   await read(() => seen.length >= calls.length);
   expect(seen).toHaveLength(calls.length);
-  // What was read ahead when a segment ended is lost: one handshake each time.
-  expect(seen.filter((isKnown) => !isKnown).length).toBeLessThanOrEqual(3);
+  expect(seen).not.toContain(false);
 });
 
 test('whatever stands in a handshake, the formats answer', () => {

@@ -191,7 +191,7 @@ test('another log of Zeek is refused with its name', async () => {
 describe('a log that grows', () => {
   /** A clock on which ten seconds pass between two looks: what waits for others is soon due. */
   const open = (folder: string) => {
-    const source = { kind: 'zeek', path: path.join(folder, 'conn.log'), segmentLines: 1_000 };
+    const source = { kind: 'zeek', path: path.join(folder, 'conn.log') };
     let now = T * 1e3;
     return telemetryReader(folder, source, undefined, () => (now += 10_000));
   };
@@ -240,19 +240,21 @@ describe('a log that grows', () => {
     const first = text([...header('1'), ...Array.from({ length: 1_500 }, (_, k) => line(k + 1))]);
     writeFileSync(log, first);
     const before = await open(folder);
-    let ends = 0;
-    await before.read(({ fileEnd }) => {
-      ends += fileEnd ? 1 : 0;
-      return ends > 0 && !fileEnd ? 'stop' : 'on';
+    let judged = 0;
+    await before.read(({ batch }) => {
+      if (judged > 0) return 'stop';
+      judged += batch.count;
+      return 'on';
     });
+    expect(judged).toBeLessThan(1_500);
     await before.adapter.close?.();
     rmSync(log);
     writeFileSync(path.join(folder, 'conn.1.log.gz'), gzipSync(first + text([line(2_000)])));
     writeFileSync(log, text([...header('2'), line(2_001)]));
     const after = await open(folder);
     onTestFinished(() => after.adapter.close?.());
-    // The first segment had a thousand lines, seven of them the header.
-    const unread = [...Array.from({ length: 507 }, (_, k) => 994 + k), 2_000, 2_001];
+    const rest = Array.from({ length: 1_500 - judged }, (_, k) => judged + 1 + k);
+    const unread = [...rest, 2_000, 2_001];
     expect(ports(await rowsFrom(after, unread.length))).toEqual(unread);
     expect(after.log.join('\n')).not.toContain('no longer beside it');
   });

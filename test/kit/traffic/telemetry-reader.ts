@@ -11,7 +11,7 @@ export type TelemetryReader = {
   readonly messages: Self[];
   readonly log: string[];
   readonly counters: { readonly [name: string]: number };
-  /** Resolves at the end of the source, or when `see` says so. */
+  /** Resolves at the end of the source, or when `see` says so. Each batch but the one that it stops at counts as judged. */
   readonly read: (see: (batch: ReadBatch) => 'on' | 'stop') => Promise<void>;
 };
 
@@ -36,15 +36,20 @@ export const telemetryReader = async (
     gauge: () => undefined,
   };
   const adapter = await io(config.parse({ source }), port as IoPort<Self>);
-  const { begin, next, settle } = adapter.commands;
+  const { begin, next, judged, settle } = adapter.commands;
   const read: TelemetryReader['read'] = async (see) => {
     await begin({});
+    let seq = 0;
     for (;;) {
       const message = messages.shift();
       if (message === undefined) throw new Error('no message');
       if (message.kind === 'began' && message.complete) return;
       if (message.kind === 'read' && see(message) === 'stop') return;
       if (message.kind === 'useless') continue;
+      if (message.kind === 'began') seq = 0;
+      if (message.kind === 'read' && message.batch.count > 0) {
+        await judged({ epoch: message.epoch, seq: ++seq });
+      }
       const epoch = 'epoch' in message ? message.epoch : 0;
       if (message.kind === 'settled') {
         settled();

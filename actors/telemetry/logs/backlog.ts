@@ -1,0 +1,79 @@
+/**
+ * The lines of a log that were read and are not judged yet. Flows go on in the order of time, so some wait while those of later
+ * lines have been judged. A restart begins at the oldest one that waits, and passes over those that were judged.
+ */
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import type { LogPlace, LogPosition } from './rotation.ts';
+
+/** The place of a byte of one file. */
+export type PlaceAt = (offset: number) => LogPlace | undefined;
+
+/** Where a line begins. `untilUs`: it is no flow, and is needed until the flows of that time are judged. */
+export type Waiting = {
+  readonly placeAt: PlaceAt;
+  readonly offset: number;
+  readonly untilUs?: number;
+};
+
+export type Backlog = {
+  /** Lines that this run has read, over all files: the number of the next one. */
+  lines: number;
+  /** By their numbers, the oldest first. */
+  readonly waiting: Map<number, Waiting>;
+  /** What the last run had read of them, with a bit for each line that waited then. */
+  earlier: { readonly lines: number; readonly newestUs: number; readonly waited: Uint8Array };
+};
+
+export const NOTHING_EARLIER: Backlog['earlier'] = {
+  lines: 0,
+  newestUs: 0,
+  waited: new Uint8Array(0),
+};
+
+export const backlogOf = (position: LogPosition | undefined): Backlog => {
+  const ahead = position?.ahead;
+  const earlier =
+    ahead === undefined
+      ? NOTHING_EARLIER
+      : { ...ahead, waited: inflateRawSync(Buffer.from(ahead.waited, 'base64')) };
+  return { lines: 0, waiting: new Map(), earlier };
+};
+
+const hasWaited = ({ earlier }: Backlog, line: number): boolean =>
+  (((earlier.waited[line >>> 3] ?? 0) >>> (line & 7)) & 1) === 1;
+
+/**
+ * Whether the last run was done with this line. A flow that ended after all that it had seen stands in another file than was
+ * read then: somebody has removed one.
+ */
+export const isDone = (backlog: Backlog, line: number, lastUs: number): boolean =>
+  line < backlog.earlier.lines && lastUs <= backlog.earlier.newestUs && !hasWaited(backlog, line);
+
+/** Times of flows, Unix us: the newest that was judged, and one that no flow has passed that was read. */
+export type Clock = { readonly judgedUs: number; readonly newestUs: number };
+
+/** Where the next run goes on. `end`: behind the last line that was read. */
+export const positionOf = (
+  backlog: Backlog,
+  end: LogPlace | undefined,
+  { judgedUs, newestUs }: Clock,
+): LogPosition | undefined => {
+  const { waiting, earlier } = backlog;
+  for (const [line, { untilUs = Infinity }] of waiting) {
+    if (untilUs <= judgedUs) waiting.delete(line);
+  }
+  const [first = backlog.lines, oldest] = waiting.entries().next().value ?? [];
+  const place = oldest === undefined ? end : oldest.placeAt(oldest.offset);
+  const lines = Math.max(backlog.lines, earlier.lines) - first;
+  if (place === undefined || lines === 0) return place;
+  const bits = new Uint8Array(Math.ceil(lines / 8));
+  const set = (line: number): void => {
+    bits[(line - first) >>> 3]! |= 1 << ((line - first) & 7);
+  };
+  for (const line of waiting.keys()) set(line);
+  for (let line = backlog.lines; line < earlier.lines; line += 1) {
+    if (hasWaited(backlog, line)) set(line);
+  }
+  const waited = deflateRawSync(bits).toString('base64');
+  return { ...place, ahead: { lines, newestUs: Math.max(newestUs, earlier.newestUs), waited } };
+};

@@ -1,0 +1,86 @@
+/** Lines of logs become flows that wait for their turn, and handshakes that wait for their flows. */
+import { countReason, type Reasons } from '../account.ts';
+import type { LogConfig } from '../config.ts';
+import type { FlowRecord } from '../exporters/record.ts';
+import type { Reporter } from '../step.ts';
+import { isDone } from './backlog.ts';
+import type { Log } from './following.ts';
+import { isFlow, isTlsHandshake, type TlsHandshake } from './format.ts';
+import type { LogLine } from './lines.ts';
+import type { Order } from './order.ts';
+import { awaitConnection, type TlsHandshakes } from './tls.ts';
+
+/** A flow with the number of its line. */
+export type LoggedFlow = Pick<FlowRecord, 'lastUs' | 'isLogged'> & {
+  readonly record: FlowRecord;
+  readonly log: Log;
+  readonly line: number;
+};
+
+/** Since the last rotation: all lines, those that tell of no flow, and those that could not be used. */
+export type Counts = { lines: number; other: number; malformed: number };
+
+/** What the logs that are read together have in common. */
+export type Entries = {
+  readonly source: LogConfig;
+  readonly report: Reporter;
+  readonly order: Order<LoggedFlow>;
+  readonly handshakes: TlsHandshakes;
+  readonly reasons: Reasons;
+  readonly counts: Counts;
+  /** Flows of this run, and the end of the newest, Unix us. */
+  flows: number;
+  newestUs: number;
+};
+
+const LATE =
+  'a flow was told too late after its last packet: raise source.waitS, or shorten the timeouts of the program that writes';
+
+const leaveOut = ({ counts, reasons, report }: Entries, log: Log, why: string): void => {
+  counts.malformed += 1;
+  report.emit('rows_malformed', 1);
+  if (!countReason(reasons, why)) return;
+  report.log('warn', 'lines of the log are left out', { log: log.path, why, byte: log.end });
+};
+
+export type Entry = LoggedFlow | TlsHandshake;
+
+/** What the next line tells; undefined where that is nothing of use, or the last run has judged it. */
+export const read = (entries: Entries, log: Log, { text, end }: LogLine): Entry | undefined => {
+  const { counts, source } = entries;
+  const { backlog, placeAt, end: offset } = log;
+  const line = backlog.lines++;
+  log.end = end;
+  if (text?.trim() === '') return undefined;
+  const told = text === undefined ? { fault: 'it is longer than 1 MiB' } : log.format.line(text);
+  const isOld = isDone(backlog, line, isFlow(told) ? told.lastUs : 0);
+  if (!isOld) counts.lines += 1;
+  if (isTlsHandshake(told)) {
+    if (!isOld) counts.other += 1;
+    // A restart reads it again while flows of its time wait. Without flows nothing would ever let go of it.
+    const hasRoom = backlog.waiting.size < 2 * source.flowsMax;
+    if (hasRoom) backlog.waiting.set(line, { placeAt, offset, untilUs: told.lastUs });
+    return told;
+  }
+  if (isOld) return undefined;
+  if (told === 'other') counts.other += 1;
+  else if (!isFlow(told)) leaveOut(entries, log, told.fault);
+  else {
+    backlog.waiting.set(line, { placeAt, offset });
+    return { lastUs: told.lastUs, isLogged: told.isLogged, record: told, log, line };
+  }
+  return undefined;
+};
+
+/** It has been judged, or never will be. */
+export const release = ({ log, line }: LoggedFlow): void => void log.backlog.waiting.delete(line);
+
+export const put = (entries: Entries, entry: Entry): void => {
+  const { handshakes, order, source } = entries;
+  if (isTlsHandshake(entry)) return awaitConnection(handshakes, entry, source.flowsMax);
+  entries.flows += 1;
+  entries.newestUs = Math.max(entries.newestUs, entry.lastUs);
+  if (order.put(entry) === 'taken') return;
+  release(entry);
+  leaveOut(entries, entry.log, LATE);
+};

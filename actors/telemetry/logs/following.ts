@@ -1,0 +1,103 @@
+/** The lines of one log over all its rotations, and how far they have been read. */
+import type { LogConfig } from '../config.ts';
+import type { Reporter } from '../step.ts';
+import { type Backlog, backlogOf, NOTHING_EARLIER, type PlaceAt } from './backlog.ts';
+import { ended, isEnded } from './ended.ts';
+import { eveFormat } from './eve.ts';
+import type { LogFormat } from './format.ts';
+import { growing, pause } from './growing.ts';
+import { type LogLine, logLines } from './lines.ts';
+import { headOf, type LogPosition, type Piece, pieceAfter, placeIn, placeOf } from './rotation.ts';
+import { zeekFormat } from './zeek.ts';
+
+const FORMATS = { zeek: zeekFormat, eve: eveFormat } as const;
+
+export type Log = {
+  readonly path: string;
+  readonly backlog: Backlog;
+  /** Of the file that is read. */
+  format: LogFormat;
+  placeAt: PlaceAt;
+  /** Behind its last line that was read. */
+  end: number;
+  /** That file is the log itself, and will not grow: nothing comes behind it. */
+  isLast: boolean;
+};
+
+export const logOf = (source: LogConfig, path: string, from: LogPosition | undefined): Log => ({
+  path,
+  backlog: backlogOf(from),
+  format: FORMATS[source.kind](),
+  placeAt: () => from && placeIn(from),
+  end: 0,
+  isLast: false,
+});
+
+export type Following = {
+  readonly source: LogConfig;
+  readonly report: Reporter;
+  readonly signal: AbortSignal;
+  /** Between two looks at a log that has nothing new. */
+  readonly everyMs: number;
+};
+
+/** `quiet`: no more has been written yet. `missing`: the log is not there. `fault`: why its file has ended early. */
+export type News =
+  | { readonly kind: 'lines'; readonly lines: Iterable<LogLine> }
+  | { readonly kind: 'quiet' | 'missing' }
+  | { readonly kind: 'fileEnd'; readonly fault?: string | undefined };
+
+async function* whole(log: Log, piece: Piece): AsyncGenerator<News, void, void> {
+  const [file, head, lines] = [ended(piece), headOf(piece.file), logLines(piece.offset)];
+  log.placeAt = (offset) => placeOf(head, offset);
+  for await (const chunk of file.chunks()) yield { kind: 'lines', lines: lines.push(chunk) };
+  yield { kind: 'lines', lines: lines.rest() };
+  log.placeAt = (offset) => placeOf(head, offset, true);
+  yield { kind: 'fileEnd', fault: file.fault() };
+}
+
+async function* written(log: Log, piece: Piece, how: Following): AsyncGenerator<News, void, void> {
+  const [file, lines] = [growing(piece, how.everyMs, how.signal), logLines(piece.offset)];
+  log.placeAt = (offset) => file.place(offset, false);
+  for await (const chunk of file.chunks()) {
+    yield chunk === 'quiet' ? { kind: 'quiet' } : { kind: 'lines', lines: lines.push(chunk) };
+  }
+  if (how.signal.aborted) return;
+  // A copy of a log that was emptied has its last line whole.
+  if (!file.isEmptied()) yield { kind: 'lines', lines: lines.rest() };
+  log.placeAt = (offset) => file.place(offset, !file.isEmptied());
+  yield { kind: 'fileEnd' };
+}
+
+/** Goes to the place where the piece begins to be read. What stands before it may describe the lines to come. */
+const enter = (log: Log, piece: Piece, { source, report }: Following): void => {
+  const { file, offset } = piece;
+  report.log('info', 'reading', { file: file.path, from: offset });
+  log.format = FORMATS[source.kind]();
+  log.end = offset;
+  log.isLast = piece.isCurrent && isEnded(piece, source.follow);
+  if (offset === 0) return;
+  for (const { text } of logLines(0).push(headOf(file))) log.format.header(text ?? '');
+};
+
+const GONE =
+  'the log was rotated, and the file in which reading had stopped is no longer beside it: what came behind is not read';
+
+/** Whoever takes lines moves `log.end` behind each, and takes all of them before he asks for more. */
+export async function* follow(log: Log, how: Following): AsyncGenerator<News, void, void> {
+  const { source, report, signal, everyMs } = how;
+  let isToldLost = false;
+  while (!signal.aborted && !log.isLast) {
+    const { piece, isLost } = pieceAfter(log.path, log.placeAt(log.end));
+    if (isLost) log.backlog.earlier = NOTHING_EARLIER;
+    if (isLost && !isToldLost) report.log('warn', GONE, { log: log.path });
+    isToldLost = isLost && piece === undefined;
+    if (piece === undefined) {
+      yield { kind: 'missing' };
+      await pause(everyMs, signal);
+      continue;
+    }
+    enter(log, piece, how);
+    yield* isEnded(piece, source.follow) ? whole(log, piece) : written(log, piece, how);
+  }
+}
