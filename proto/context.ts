@@ -2,6 +2,8 @@
  * What is known of the two ends of a flow from what happened before it, as bits beside those of CLUE and DOUBT. Tables and routers
  * tell none of it.
  */
+import { FLOW } from './flow-batch.ts';
+
 export const CONTEXT = {
   /** The initiator has a browser: somebody sits there, whose programs have names for their servers. */
   person: 0x01,
@@ -19,4 +21,9 @@ export const CONTEXT = {
   proxy: 0x40,
   /** It comes from a log, which tells a connection when it is over: what else is open between its ends is not known. */
   logged: 0x80,
+  /** Its exporter tells no flags of TCP: those of its vector follow from the sizes of its packets. */
+  presumedFlags: 0x100,
 } as const;
+
+export const hasPresumedFlags = (flows: DataView, row: number): boolean =>
+  (FLOW.get.context(flows, row) & CONTEXT.presumedFlags) !== 0;

@@ -1,5 +1,5 @@
 /** What a flow or a window says of who did what to whom: the facts that an incident is made of. */
-import { CONTEXT } from '#proto/context.ts';
+import { CONTEXT, hasPresumedFlags } from '#proto/context.ts';
 import {
   F,
   FEATURE_NAMES,
@@ -99,7 +99,8 @@ export const flowSubject = (view: DataView, row: number): Subject => {
     ports: port > 0 ? [port] : [],
     protocol: PROTOCOLS[protocol] ?? '',
     isShared: (get.context(view, row) & CONTEXT.shared) !== 0,
-    proof: flowHandshake(view, row) === 'complete' ? PROVEN : UNPROVEN,
+    proof:
+      flowHandshake(view, row) === 'complete' && !hasPresumedFlags(view, row) ? PROVEN : UNPROVEN,
     firstMs: flowFirstMs(view, row),
     lastMs: flowLastMs(view, row),
     flows: 1,
@@ -151,6 +152,7 @@ const protocolOf = (view: DataView, row: number): string => {
 /** Only TCP has handshakes. Probes and logins are facts about TCP, whatever else the window holds. */
 const proofOf = (view: DataView, row: number, protocol: string): Proof => {
   const { get } = WINDOW;
+  if (get.presumedFlags(view, row) === 1) return UNPROVEN;
   const handshakes = get.handshakes(view, row) / Math.max(1, get.flows(view, row));
   return {
     handshakeShare: protocol === 'tcp' ? Math.min(1, handshakes) : 0,
@@ -272,6 +274,7 @@ export const flowFacts = (
     firstUs: FLOW.get.firstUs(view, row),
     lastUs: FLOW.get.lastUs(view, row),
     handshake: flowHandshake(view, row),
+    ...(hasPresumedFlags(view, row) && { presumedFlags: 1 }),
     origin: {
       file: FLOW.get.fileIndex(view, row),
       number: FLOW.get.originNumber(view, row),

@@ -8,7 +8,7 @@
  * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
  * `--sampling`: of a router that looks at one packet of so many. `--quirk`: of one that tells each flow twice, has no-flags, zero-flags or first-flags,
- * or is the nat and does not say so. `--zeek`: as the logs that Zeek writes.
+ * or is the nat and does not say so; or of two-routers on one path, or on two-ways. `--zeek`: as the logs that Zeek writes.
  */
 import { parseArgs } from 'node:util';
 import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';

@@ -17,9 +17,20 @@ const translating: Quirk = (told) => {
   return [{ ...told, record: { ...told.record, addresses } }];
 };
 
+/** Its clock is a little ahead. */
+const bySecond = (told: Export): Export => {
+  const { firstUs, lastUs } = told.record;
+  const record = { ...told.record, firstUs: firstUs + 600_000, lastUs: lastUs + 600_000 };
+  return { ...told, record, atUs: told.atUs + 900_000, isOfSecond: true };
+};
+
 export const ROUTER_QUIRKS = {
   /** Where a packet comes in and where it leaves, each with a cache of its own. */
   twice: (told) => [told, { ...told, atUs: told.atUs + 700_000 }],
+  /** Two routers on one path. */
+  'two-routers': (told) => [told, bySecond(told)],
+  /** What leaves the own network takes another router than what comes in. */
+  'two-ways': (told) => [isPrivate(told.record.addresses.subarray(0, 16)) ? bySecond(told) : told],
   'no-flags': withFlags(undefined),
   'zero-flags': withFlags(0),
   'first-flags': (told) => withFlags(told.firstFlags)(told),

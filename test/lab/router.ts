@@ -17,6 +17,8 @@ export type Export = {
   readonly record: FlowRecord;
   /** Of its first packet alone. */
   readonly firstFlags: number;
+  /** Another router has told it. */
+  readonly isOfSecond?: boolean;
 };
 
 type Entry = {

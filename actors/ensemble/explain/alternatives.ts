@@ -89,6 +89,17 @@ const furtherDoubt = ({ type, engines }: AnomalyPayload): string => {
 
 const presumed = z.object({ subject: z.object({ presumedLogins: z.literal(1) }) });
 
+const flagless = z.object({ subject: z.object({ presumedFlags: z.literal(1) }) });
+
+const doubtOf = (payload: AnomalyPayload, evidence: Json): string => {
+  if (payload.type === 'brute_force' && presumed.safeParse(evidence).success) {
+    return 'flows do not show whether a login was refused';
+  }
+  return flagless.safeParse(evidence).success
+    ? 'flows without TCP flags do not show whether its address was forged'
+    : `its address could be forged or is shared${furtherDoubt(payload)}`;
+};
+
 const otherAddress = (payload: AnomalyPayload, evidence: Json): readonly string[] => {
   const [sure, doubtful] = [answerTo(payload, false), answerTo(payload, true)];
   if (sure === doubtful) return [];
@@ -97,10 +108,7 @@ const otherAddress = (payload: AnomalyPayload, evidence: Json): readonly string[
       `Had the source been one that somebody else could have forged or shares, the answer would have been ${doubtful ?? 'none'} instead of ${sure ?? 'none'}.`,
     ];
   }
-  const why =
-    payload.type === 'brute_force' && presumed.safeParse(evidence).success
-      ? 'flows do not show whether a login was refused'
-      : `its address could be forged or is shared${furtherDoubt(payload)}`;
+  const why = doubtOf(payload, evidence);
   return [
     `The source may be innocent (${why}); else the answer would have been ${sure ?? 'none'}.`,
   ];

@@ -2,6 +2,7 @@
  * What one finished flow adds to the windows, where flows are all there is: at the time of its first packet. Exporters tell
  * flows in the order of their last packets, so there it is that one.
  */
+import { hasPresumedFlags } from '#proto/context.ts';
 import { FLOW, type WindowSide } from '#proto/flow-batch.ts';
 import { delayOf } from '#proto/late-flows.ts';
 import { areAcquainted, RETRY_WEIGHT } from './acquaintances.ts';
@@ -177,6 +178,7 @@ export const observeFlow = (
   const { segment: p, moment } = windows;
   const { turn } = windows.connections;
   p.second = moment.second;
+  if (hasPresumedFlags(columns, row)) windows.presumedSecond = windows.second;
   readFlow(p, turn, columns, row, vectors, facts);
   if (facts.isLogged && p.protocol === TCP) watchBorder(windows.border, p, turn, columns);
   const verdict = verdictOf(windows, columns, turn, facts);

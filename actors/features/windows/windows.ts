@@ -73,6 +73,8 @@ export type Windows = {
   isInMinutes: boolean;
   /** Finished flows are all that the source tells. */
   isOfFlows: boolean;
+  /** The second of the newest flow whose flags were presumed; 0 = none. */
+  presumedSecond: number;
   second: number;
   /** The second in which the first packet was heard; 0 before it. */
   firstSecond: number;
@@ -109,6 +111,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     late: 0,
     isInMinutes: true,
     isOfFlows: false,
+    presumedSecond: 0,
     second: 0,
     firstSecond: 0,
     forgotSecond: 0,
@@ -127,7 +130,7 @@ const forgetAll = (windows: Windows): void => {
   Object.assign(windows.border, newBorder());
   windows.exposed.clear();
   windows.dirty.length = 0;
-  windows.second = windows.firstSecond = windows.forgotSecond = 0;
+  windows.second = windows.firstSecond = windows.forgotSecond = windows.presumedSecond = 0;
   windows.lateRun = 0;
 };
 
@@ -161,6 +164,7 @@ const emitSpan = (
   writeWindow(windows.pendingView, row, host, sums, entropies, spanMs, fromSecond);
   const isPresumed = windows.isOfFlows && sums[C.authSessions]! > 0;
   if (isPresumed) WINDOW.set.presumedLogins(windows.pendingView, row, 1);
+  if (windows.presumedSecond >= fromSecond) WINDOW.set.presumedFlags(windows.pendingView, row, 1);
   windows.pendingCount += 1;
 };
 

@@ -6,7 +6,13 @@ import { newSequence, type Sequence } from './sequence.ts';
 import { newTemplates, type Templates } from './templates.ts';
 
 /** Of connections that both sides took part in: how often both directions were told, and how often one alone. */
-export type Sight = { both: number; one: number; isOneWayTold?: boolean };
+export type Sight = {
+  both: number;
+  one: number;
+  isOneWayTold?: boolean;
+  /** It writes 0 where the flags of TCP belong. */
+  isFlagless?: boolean;
+};
 
 export type Exporter = { readonly name: string; readonly sight: Sight };
 

@@ -36,6 +36,11 @@ export const N = {
   /** Where a NAT has sent it on to: an address of IPv4, and a port. */
   translatedAddress: 22,
   translatedPort: 23,
+  /** Of firewalls: bytes without any headers, what has happened to a connection, and when, in microseconds since 1970. */
+  payloadBytes: 24,
+  backPayloadBytes: 25,
+  event: 26,
+  eventUs: 27,
 } as const;
 const NUMBERS = Object.keys(N).length;
 
@@ -157,13 +162,15 @@ const ELEMENTS: ReadonlyMap<number, Put> = new Map([
   [183, number(N.destinationPort)],
   [226, number(N.translatedAddress)],
   [228, number(N.translatedPort)],
-  [231, number(N.bytes)],
-  [232, number(N.backBytes)],
+  [231, number(N.payloadBytes)],
+  [232, number(N.backPayloadBytes)],
+  [233, number(N.event)],
   [298, number(N.packets)],
   [299, number(N.backPackets)],
   [302, number(N.sampler)],
   [305, number(N.samplingInterval)],
   [306, number(N.samplingSpace)],
+  [323, number(N.eventUs, 1e3)],
 ]);
 
 /** The same elements of the other direction have this enterprise number (RFC 5103). */

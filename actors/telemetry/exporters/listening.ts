@@ -7,13 +7,14 @@ import { type Cidr, contains, formatIp, hostCidr, parseCidr, parseIp } from '#pr
 import type { ExporterConfig, TelemetryConfig } from '../config.ts';
 import { codeOf } from '../files.ts';
 import { isSampled, type Reading, type Reporter, type Step } from '../step.ts';
-import { type Conversations, conversations, tellsOneWay } from './conversations.ts';
+import { type Conversations, conversations } from './conversations.ts';
 import type { Sender } from './domain.ts';
 import { type Inbox, inboxOf } from './inbox.ts';
 import { droppedAt } from './kernel-drops.ts';
 import { decoder } from './packets.ts';
 import type { FlowRecord } from './record.ts';
 import { recordWriter } from './rows.ts';
+import { tellsOneWay } from './sight.ts';
 
 /** What the kernel keeps while we work, where its own limit allows so much. */
 const KERNEL_BYTES = 4 << 20;
@@ -167,7 +168,7 @@ export const exporterReading = (
   collector: Collector,
 ): Reading => {
   const socket = open(source, collector);
-  const { inbox, waiting, now } = collector;
+  const { inbox, waiting, report, now } = collector;
   const closed = new AbortController();
   const rows = recordWriter(batchMax);
   let told = 0;
@@ -183,6 +184,8 @@ export const exporterReading = (
       if (waiting.take((inbox.oldestMs() ?? now()) * 1e3, batchMax, put) > 0) break;
       await sleep(batchDelayMs, undefined, { signal: closed.signal }).catch(() => undefined);
     }
+    const merges = waiting.merges();
+    if (merges > 0) report.emit('exporter_flows_merged', merges);
     const { count, vectors, columns } = rows.take();
     return { batch: { shape: 'rows', count, vectors: bytesOf(vectors), columns }, fileEnd: false };
   };

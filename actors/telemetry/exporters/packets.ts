@@ -16,6 +16,7 @@ import {
   takeUnread,
 } from './domain.ts';
 import { type Cells, N, newCells, translate } from './elements.ts';
+import { completeEvent } from './firewall-events.ts';
 import { clockOf, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Way } from './record.ts';
 import { follow } from './sequence.ts';
@@ -78,11 +79,12 @@ const turned = (addresses: Uint8Array): Uint8Array =>
   Uint8Array.from([...addresses.subarray(16), ...addresses.subarray(0, 16)]);
 
 /**
- * Tells the flow in the cells. Records without packets are events of firewalls, and of no interest. Some exporters sort the ends:
- * then all of it may have gone backward.
+ * Tells the flow in the cells. Records without packets are of connections that have just begun, and are told again. Some exporters sort
+ * the ends: then all of it may have gone backward.
  */
 const flowFrom = ({ domain, clock, cells, told }: Message): void => {
   const { numbers, addresses } = cells;
+  completeEvent(cells);
   const there = wayOf(
     either(numbers[N.packets]!, numbers[N.otherPackets]!),
     either(numbers[N.bytes]!, numbers[N.otherBytes]!),
@@ -119,7 +121,7 @@ const TCP = 6;
 /** No network has so many flows of TCP in a row without any flag. */
 const FLAGLESS_RUN = 1_000;
 const FLAGLESS =
-  'an exporter tells no TCP flags, so no attack over TCP is found in its flows: have it export them (tcpControlBits)';
+  'an exporter tells no TCP flags, so they are presumed from the sizes of packets: have it export them (tcpControlBits) if it can';
 
 /** Tells a flow, and of each domain that it samples, or leaves out the flags. */
 const tell = (record: FlowRecord, domain: Domain, told: Told): void => {

@@ -46,6 +46,8 @@ export type FlowRecord = {
   readonly isSample?: boolean;
   /** The flags of which the source tells whether they were seen, bits of TCP_FLAG; without it all of them. */
   readonly flagsTold?: number | undefined;
+  /** Its exporter tells none: they follow from the sizes of its packets. */
+  readonly areFlagsPresumed?: boolean;
   readonly forward: Way;
   /** Where one record tells of both directions (RFC 5103). */
   readonly backward?: Way | undefined;

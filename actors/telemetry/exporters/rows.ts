@@ -187,6 +187,7 @@ const putColumns = (
   set.closeReason(view, row, CLOSE_REASON);
   set.marks(view, row, marksOf(record, isIp4));
   if (record.isLogged === true) set.context(view, row, CONTEXT.logged);
+  if (record.areFlagsPresumed === true) set.context(view, row, CONTEXT.presumedFlags);
   if (record.isShell === true) set.doubts(view, row, DOUBT.shell);
   if (record.question !== undefined) putQuestion(view, row, record.question);
 };

@@ -51,8 +51,12 @@ const exportedSteps = function* (
   const exported = exportsOf(packets, sampling)
     .flatMap((one) => (quirk === undefined ? [one] : ROUTER_QUIRKS[quirk](one)))
     .sort((a, b) => a.atUs - b.atUs);
-  const isBlind = quirk === 'no-flags' || quirk === 'zero-flags' || quirk === 'nat';
-  const router = { name: 'lab', sight: { both: isBlind ? 0 : 500, one: 0 } };
+  const sight = () => ({
+    both: quirk === 'nat' ? 0 : 500,
+    one: 0,
+    isFlagless: quirk === 'zero-flags',
+  });
+  const routers = ['first', 'second'].map((name) => ({ name, sight: sight() }));
   const waiting = conversations(WAIT_S, exported.length + 1);
   const rows = recordWriter(BATCH_MAX);
   const taken = (): SourceBatch => {
@@ -63,7 +67,8 @@ const exportedSteps = function* (
   for (let nowUs = 0; next < exported.length || waiting.waiting() > 0; nowUs += 1e6) {
     if (waiting.waiting() === 0) nowUs = Math.max(nowUs, exported[next]!.atUs);
     for (; next < exported.length && exported[next]!.atUs <= nowUs; next += 1) {
-      const fate = waiting.put(exported[next]!.record, router);
+      const { record, isOfSecond } = exported[next]!;
+      const fate = waiting.put(record, routers[Number(isOfSecond === true)]!);
       if (fate === 'late' || fate === 'full')
         throw new Error(`a flow of the lab's router is not taken: ${fate}`);
     }

@@ -351,3 +351,11 @@ test('of guesses that flows only presume, it says why nobody is dropped', () => 
   );
   expect(words).toContain('may be innocent (flows do not show whether a login was refused)');
 });
+
+test('of flows without flags, it says why nobody is dropped', () => {
+  const payload = payloadOf({ type: 'dos', src_ip: SOURCE, spoofable: true });
+  const words = JSON.stringify(
+    alternativesOf(payload, { settings, subject: { presumedFlags: 1 } }),
+  );
+  expect(words).toContain('may be innocent (flows without TCP flags');
+});

@@ -279,3 +279,21 @@ test('a flood and a scan whose connections are never closed are found, though Ze
   };
   expect(await threatsOf('zeek', flood)).toEqual(['ddos', 'port_scan']);
 });
+
+describe('a firewall that tells no flags', () => {
+  const flagless = (name: string, variant: number) => {
+    const scenario = { ...scenarioNamed(name), toldBy: 'router', quirk: 'no-flags' } as const;
+    return judgeVariant(scenario, 'development', variant, false);
+  };
+
+  test.each(['vertical-syn', 'syn-flood', 'ssh'])('shows %s', async (name) => {
+    expect((await flagless(name, 1)).rightS).toBeDefined();
+  });
+
+  test('has nobody dropped who would be by flags', async () => {
+    const withFlags = await judged('router', 'silent-connections', 8);
+    expect(withFlags.incidents.map(({ action }) => action)).toContain('drop');
+    const { incidents } = await flagless('silent-connections', 8);
+    expect(new Set(incidents.map(({ action }) => action))).toEqual(new Set(['rate_limit']));
+  });
+});

@@ -1,11 +1,11 @@
-import { expect, test } from 'vitest';
-import { flowFacts } from '#actors/ensemble/subjects.ts';
+import { describe, expect, test } from 'vitest';
+import { flowFacts, flowSubject, isProven } from '#actors/ensemble/subjects.ts';
 import { select } from '#actors/ml/selection.ts';
 import { type Conversations, conversations } from '#actors/telemetry/exporters/conversations.ts';
 import type { Exporter } from '#actors/telemetry/exporters/domain.ts';
 import type { FlowRecord } from '#actors/telemetry/exporters/record.ts';
 import { rowsOf } from '#actors/telemetry/exporters/rows.ts';
-import { F, FLOW, FLOW_MARK, flowHandshake, recordsOf } from '#proto/flow-batch.ts';
+import { F, FLOW, FLOW_MARK, flowHandshake, recordsOf, TCP_FLAG } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
 
 const NOW_S = 1_700_000_000;
@@ -206,4 +206,121 @@ test('a model is not asked about it, and evidence leaves out what was not said',
   const { vector } = flowFacts(recordsOf(columns), 0, vectors);
   expect(vector).toMatchObject({ tot_fwd_pkts: 6, dst_port: 443 });
   expect(vector).not.toHaveProperty('tot_bwd_pkts');
+});
+
+describe('several routers', () => {
+  const named = (name: string): Exporter => ({ ...router(), name });
+  const packetsOf = (told: readonly (readonly [string, FlowRecord])[]) => {
+    const waiting = conversations(20, 100);
+    const routers = new Map(told.map(([name]) => [name, named(name)]));
+    for (const [name, record] of told) waiting.put(record, routers.get(name)!);
+    const flows = taken(waiting, NOW_S + 60, 10);
+    expect(waiting.waiting()).toBe(0);
+    return flows.map(({ forward, backward }) => [forward.packets, backward?.packets]);
+  };
+  const both = (name: string, changes?: Changes) =>
+    [request(4_000, changes), answer(4_000, changes)].map((one) => [name, one] as const);
+
+  test('on one path tell one flow, though their clocks differ', () => {
+    expect(packetsOf([...both('a'), ...both('b', { ago: 2 }), ...both('c')])).toEqual([[6, 6]]);
+  });
+
+  test('tell one flow where each has both directions in one record', () => {
+    const whole = request(4_000, { backward: { packets: 9, bytes: 9_000, flags: 0x1b } });
+    const told = ['a', 'b'].map((name) => [name, whole] as const);
+    expect(packetsOf(told)).toEqual([[6, 9]]);
+  });
+
+  test('of which one stands behind a filter: the one that has seen more counts', () => {
+    const few = request(4_000, { forward: { packets: 1, bytes: 60, flags: 2 } });
+    expect(packetsOf([['a', few], ...both('b')])).toEqual([[6, 6]]);
+    expect(packetsOf([...both('b'), ['a', few]])).toEqual([[6, 6]]);
+  });
+
+  test('tell one direction each, and who began is not taken from their clocks', () => {
+    const waiting = conversations(20, 100);
+    waiting.put(flow(SERVER, CLIENT, [53, 4_000], { protocol: 17, ago: 1 }), named('in'));
+    waiting.put(flow(CLIENT, SERVER, [4_000, 53], { protocol: 17 }), named('out'));
+    expect(taken(waiting, NOW_S + 60, 10)).toMatchObject([
+      { destinationPort: 53, backward: { packets: 6 } },
+    ]);
+    expect([waiting.merges(), waiting.merges()]).toEqual([1, 0]);
+  });
+
+  test('tell two flows where those were at different times, or are samples', () => {
+    expect(packetsOf([...both('a'), ...both('b', { ago: 9 })])).toHaveLength(2);
+    const sample = { sampling: 100 };
+    expect(packetsOf([...both('a', sample), ...both('b', sample)])).toHaveLength(2);
+  });
+});
+
+describe('an exporter without flags', () => {
+  const { syn, ack, psh, rst } = TCP_FLAG;
+  /** The sizes of packets of IPv4, as Linux sends them. */
+  const way = (sizes: readonly number[], flags?: number) => ({
+    forward: { packets: sizes.length, bytes: sizes.reduce((sum, one) => sum + one), flags },
+  });
+  const presumed = (...flows: readonly (readonly [readonly number[], readonly number[]])[]) => {
+    const waiting = conversations(20, 100);
+    const exporter = router();
+    return flows.map(([there, back], k) => {
+      const ago = -100 * k;
+      if (back.length > 0) waiting.put(answer(40_000, { ...way(back), ago }), exporter);
+      waiting.put(request(40_000, { ...way(there), ago }), exporter);
+      const [{ forward, backward }] = taken(waiting, NOW_S + 60 - ago, 10) as [FlowRecord];
+      return [forward.flags, backward?.flags];
+    });
+  };
+  const TALK = [
+    [60, 52, 569, 52, 52],
+    [60, 52, 1_400, 52],
+  ] as const;
+
+  test.each([
+    ['asked in vain', [60, 60, 60], [], [syn, undefined]],
+    ['refused', [60], [40], [syn, rst | ack]],
+    ['left half open', [60], [60, 60, 60], [syn, syn | ack]],
+    ['opened in silence', [60, 52, 52], [60, 52], [syn | ack, syn | ack]],
+    ['used', ...TALK, [syn | ack | psh, syn | ack | psh]],
+    ['kept alive since before the start', [52], [52], [ack, ack]],
+    ['used since before the start', [200], [900], [ack | psh, ack | psh]],
+  ])('tells of a connection that was %s', (_, there, back, flags) => {
+    expect(presumed([there, back])).toEqual([flags]);
+  });
+
+  test('tells the later parts of a connection, which begin nothing', () => {
+    expect(presumed(TALK, TALK, [[40], []]).slice(1)).toEqual([
+      [ack | psh, ack | psh],
+      [ack, undefined],
+    ]);
+  });
+
+  test('is known by an answer without any, where it writes 0', () => {
+    const waiting = conversations(20, 100);
+    const exporter = router();
+    const flagsOf = (ago: number, ...records: readonly FlowRecord[]) => {
+      for (const one of records) waiting.put(one, exporter);
+      return taken(waiting, NOW_S + 60 - ago, 10).map(({ forward }) => forward.flags);
+    };
+    expect(flagsOf(0, request(40_000, way([60], 0)))).toEqual([0]);
+    const later = (sizes: readonly number[]) => ({ ...way(sizes, 0), ago: -100 });
+    const told = [request(40_001, later([60])), answer(40_001, later([40]))];
+    expect(flagsOf(-100, ...told, request(40_002, later([60])))).toEqual([syn, syn]);
+  });
+
+  test('does not make a server a scanner that answers forged SYN without options', () => {
+    const waiting = conversations(20, 100);
+    const exporter = router();
+    waiting.put(flow(SERVER, CLIENT, [8_080, 50_000], way([44])), exporter);
+    waiting.put(flow(CLIENT, SERVER, [50_000, 8_080], way([40])), exporter);
+    expect(taken(waiting, NOW_S + 60, 10)).toMatchObject([{ destinationPort: 8_080 }]);
+  });
+
+  test('proves no address, and the evidence says that its flags are presumed', () => {
+    const waiting = conversations(20, 100);
+    waiting.put(request(40_000, { ...way(TALK[0]), backward: way(TALK[1]).forward }), router());
+    const { view, vector } = rowOf(taken(waiting, NOW_S + 60, 10)[0]!);
+    expect(flowFacts(view, 0, vector)).toMatchObject({ handshake: 'complete', presumedFlags: 1 });
+    expect(isProven('dos', flowSubject(view, 0))).toBe(false);
+  });
 });

@@ -1,0 +1,33 @@
+/** Firewalls tell what has happened to a connection instead of a flow, as Cisco's ASA does (NSEL). Here that becomes one. */
+import { isV4 } from '#proto/ip.ts';
+import { type Cells, N } from './elements.ts';
+
+const TCP = 6;
+/** Of `firewallEvent` at IANA. */
+const DENIED = 3;
+
+const orElse = (numbers: Float64Array, place: number, value: number): void => {
+  if (Number.isNaN(numbers[place])) numbers[place] = value;
+};
+
+/** Fills in what a flow has and an event leaves out. Headers are taken to be without options. */
+export const completeEvent = ({ numbers, addresses }: Cells): void => {
+  const isDenied = numbers[N.event] === DENIED && Number.isNaN(numbers[N.otherPackets]);
+  if (isDenied) {
+    // One packet came, and nothing was answered.
+    orElse(numbers, N.packets, 1);
+    for (const place of [N.payloadBytes, N.backPayloadBytes, N.backPackets])
+      orElse(numbers, place, 0);
+  }
+  if (Number.isNaN(numbers[N.payloadBytes])) return;
+  const headerBytes = (isV4(addresses) ? 20 : 40) + (numbers[N.protocol] === TCP ? 20 : 8);
+  orElse(numbers, N.bytes, numbers[N.payloadBytes]! + numbers[N.packets]! * headerBytes);
+  orElse(
+    numbers,
+    N.backBytes,
+    numbers[N.backPayloadBytes]! + numbers[N.backPackets]! * headerBytes,
+  );
+  if (!Number.isNaN(numbers[N.lastUptime])) return;
+  orElse(numbers, N.lastUs, numbers[N.eventUs]!);
+  if (isDenied) orElse(numbers, N.firstUs, numbers[N.eventUs]!);
+};

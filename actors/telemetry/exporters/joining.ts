@@ -1,0 +1,122 @@
+/** How two records of one conversation become one: its two directions, what a router tells twice, and what two routers tell. */
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { isEchoRequest, isV4 } from '#proto/ip.ts';
+import { hasNoFlags, isRefusal } from './presumed-flags.ts';
+import { asks, type FlowRecord, has, type Way } from './record.ts';
+
+const TCP = 6;
+/** With all the options that TCP has room for. */
+const SYN_BYTES_MAX = { v4: 80, v6: 100 } as const;
+
+/** Whether the source of this record is the lower one of its ends. */
+export const isFromLower = ({ addresses, sourcePort, destinationPort }: FlowRecord): boolean => {
+  for (let i = 0; i < 16; i += 1) {
+    const difference = addresses[i]! - addresses[16 + i]!;
+    if (difference !== 0) return difference < 0;
+  }
+  return sourcePort <= destinationPort;
+};
+
+const isPing = ({ protocol, icmpType }: FlowRecord): boolean => isEchoRequest(protocol, icmpType);
+
+/**
+ * Whether `one` began. Routers count milliseconds, within which many answers come; and of a connection that was cut into
+ * several records the later ones have no beginning. Then it is the one that talks to the lower port, where services are.
+ */
+const isInitiator = (one: FlowRecord, other: FlowRecord, skewUs: number): boolean => {
+  if (hasNoFlags(one) && isRefusal(one, other) !== isRefusal(other, one))
+    return isRefusal(one, other);
+  if (one.protocol === TCP) {
+    if (asks(one) !== asks(other)) return asks(one);
+    if (has(one, TCP_FLAG.syn) !== has(other, TCP_FLAG.syn)) return has(one, TCP_FLAG.syn);
+  }
+  if (isPing(one) !== isPing(other)) return isPing(one);
+  const isMiddle = one.protocol === TCP && !has(one, TCP_FLAG.syn);
+  if (!isMiddle && Math.abs(one.firstUs - other.firstUs) > skewUs)
+    return one.firstUs < other.firstUs;
+  return one.destinationPort <= other.destinationPort;
+};
+
+/**
+ * Some exporters tell the flags of a flow's first packet instead of all. A server that was asked sends nothing but its SYN until the
+ * client has acknowledged that, so where it sent more, the flags of both are incomplete.
+ */
+const hasFirstFlags = (initiator: FlowRecord, responder: FlowRecord): boolean => {
+  const { packets, bytes } = responder.forward;
+  const isAccepted = initiator.protocol === TCP && asks(initiator) && has(responder, TCP_FLAG.syn);
+  if (!isAccepted || initiator.forward.packets < 2) return false;
+  return bytes > packets * SYN_BYTES_MAX[isV4(responder.addresses) ? 'v4' : 'v6'];
+};
+
+const spoken = ({ packets, bytes, flags = 0 }: Way): Way => ({
+  ...{ packets, bytes },
+  flags: flags | TCP_FLAG.ack | TCP_FLAG.psh,
+});
+
+/** `skewUs`: by so much the clocks of both may differ. */
+const joined = (one: FlowRecord, other: FlowRecord, skewUs: number): FlowRecord => {
+  const [initiator, responder] = isInitiator(one, other, skewUs) ? [one, other] : [other, one];
+  const isIncomplete = hasFirstFlags(initiator, responder);
+  return {
+    ...initiator,
+    forward: isIncomplete ? spoken(initiator.forward) : initiator.forward,
+    firstUs: Math.min(one.firstUs, other.firstUs),
+    lastUs: Math.max(one.lastUs, other.lastUs),
+    isTimeUnknown: one.isTimeUnknown || other.isTimeUnknown,
+    sampling: Math.max(one.sampling, other.sampling),
+    backward: isIncomplete ? spoken(responder.forward) : responder.forward,
+  };
+};
+
+/** Packets of one flow and direction are put together for so long: a download is one flow, and not thousands. */
+const SAMPLES_US = 5e6;
+
+const summed = (one: FlowRecord, other: FlowRecord): FlowRecord => ({
+  ...one,
+  lastUs: Math.max(one.lastUs, other.lastUs),
+  forward: {
+    packets: one.forward.packets + other.forward.packets,
+    bytes: one.forward.bytes + other.forward.bytes,
+    flags: (one.forward.flags ?? 0) | (other.forward.flags ?? 0),
+  },
+});
+
+/** Both as one: two directions of a connection, or two packets of one direction; undefined where they are two flows. */
+export const together = (one: FlowRecord, other: FlowRecord): FlowRecord | undefined => {
+  if (other.isSample !== true) {
+    const isHalves = one.backward === undefined && other.backward === undefined;
+    return isHalves && isFromLower(one) !== isFromLower(other) ? joined(one, other, 0) : undefined;
+  }
+  return other.lastUs - one.firstUs < SAMPLES_US ? summed(one, other) : undefined;
+};
+
+/** A packet passes a router within so long. */
+const PASSING_US = 10_000;
+
+/** A router that counts packets where they come in and where they leave tells each direction twice. */
+export const isRepeated = (known: FlowRecord, told: FlowRecord): boolean => {
+  if (told.isSample === true) return false;
+  const way = isFromLower(known) === isFromLower(told) ? known.forward : known.backward;
+  const { packets, bytes } = told.forward;
+  if (way?.packets !== packets || way.bytes !== bytes) return false;
+  return told.firstUs >= known.firstUs - PASSING_US && told.lastUs <= known.lastUs + PASSING_US;
+};
+
+/** Clocks of routers that are set by the network differ by less, and version 9 tells whole seconds. */
+const SKEW_US = 2e6;
+
+const packetsOf = ({ forward, backward }: FlowRecord): number =>
+  forward.packets + (backward?.packets ?? 0);
+
+/**
+ * What two routers have told of one conversation, as one flow; undefined where it was at different times. Routers on one path tell
+ * the same, and the one that has seen more counts. Where answers take another way than questions, each tells one direction.
+ */
+export const merged = (one: FlowRecord, other: FlowRecord): FlowRecord | undefined => {
+  if (one.firstUs > other.lastUs + SKEW_US || other.firstUs > one.lastUs + SKEW_US)
+    return undefined;
+  const isHalves = one.backward === undefined && other.backward === undefined;
+  if (isHalves && isFromLower(one) !== isFromLower(other)) return joined(one, other, SKEW_US);
+  const fuller = packetsOf(one) > packetsOf(other) ? one : other;
+  return { ...fuller, lastUs: Math.max(one.lastUs, other.lastUs) };
+};

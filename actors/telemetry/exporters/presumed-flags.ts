@@ -1,0 +1,120 @@
+/**
+ * Firewalls that export their table of connections tell no flags of TCP. Most of what flags would say follows from the sizes of the
+ * packets, and from whether the conversation was told before.
+ */
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { CLIENT_PORT_FROM, isV4 } from '#proto/ip.ts';
+import type { Sight } from './domain.ts';
+import type { FlowRecord, Way } from './record.ts';
+
+const TCP = 6;
+const { syn: SYN, ack: ACK, psh: PSH, rst: RST } = TCP_FLAG;
+/** Of TCP: without options, as a reset is; with timestamps; and with what systems offer in a SYN. */
+const HEADER_BYTES = { least: 20, usual: 32, offering: 44 } as const;
+
+export const hasNoFlags = ({ protocol, forward, backward }: FlowRecord): boolean =>
+  protocol === TCP && !forward.flags && !backward?.flags;
+
+/** One direction, with the bytes behind the headers of IP. */
+type Sizes = { readonly packets: number; readonly bytes: number };
+
+const NOTHING: Sizes = { packets: 0, bytes: 0 };
+
+const sizesOf = ({ addresses }: FlowRecord, { packets, bytes }: Way | Sizes = NOTHING): Sizes => ({
+  packets,
+  bytes: bytes - packets * (isV4(addresses) ? 20 : 40),
+});
+
+const areAll = ({ packets, bytes }: Sizes, each: number): boolean => bytes === packets * each;
+
+/** Headers alone, and all alike: they may be one SYN, sent again. */
+const isRepeated = ({ packets, bytes }: Sizes): boolean =>
+  bytes <= packets * HEADER_BYTES.offering && bytes % (4 * packets) === 0;
+
+/** Headers do not add up to that: each is a multiple of 4 bytes, and none but the first has more options than timestamps. */
+const hasWords = ({ packets, bytes }: Sizes): boolean =>
+  bytes % 4 !== 0 || bytes > (packets - 1) * HEADER_BYTES.usual + HEADER_BYTES.offering;
+
+const isRefused = (asked: Sizes, answer: Sizes): boolean =>
+  isRepeated(asked) &&
+  areAll(answer, HEADER_BYTES.least) &&
+  (answer.packets === asked.packets || !areAll(asked, HEADER_BYTES.least));
+
+/**
+ * Whether `answer` is a reset of `asked`; both are one direction. A server that answers a forged SYN without options looks the same
+ * with the ends changed, so whoever asks must be at the port of a client.
+ */
+export const isRefusal = (asked: FlowRecord, answer: FlowRecord): boolean =>
+  asked.sourcePort >= CLIENT_PORT_FROM &&
+  isRefused(sizesOf(asked, asked.forward), sizesOf(answer, answer.forward));
+
+type Flags = readonly [forward: number, backward: number];
+
+/** Of a conversation that goes on. */
+const flagsOfRest = (there: Sizes, back: Sizes): Flags => [
+  hasWords(there) ? ACK | PSH : ACK,
+  hasWords(back) ? ACK | PSH : ACK,
+];
+
+/** A handshake, and one segment more of the client. */
+const BEGINNING_PACKETS = 3;
+
+const flagsOfUnanswered = ({ sourcePort, destinationPort }: FlowRecord, there: Sizes): number => {
+  const [rest] = flagsOfRest(there, NOTHING);
+  // Servers reset clients that are idle, and repeat their last segment to those that are gone.
+  if (sourcePort < CLIENT_PORT_FROM && destinationPort >= CLIENT_PORT_FROM) return rest;
+  if (isRepeated(there)) return SYN;
+  return there.packets > BEGINNING_PACKETS ? SYN | rest : rest;
+};
+
+/** Of a conversation that was not told before. It may have begun before the node did. */
+const flagsOfNew = (record: FlowRecord, there: Sizes, back: Sizes): Flags => {
+  if (back.packets === 0) return [flagsOfUnanswered(record, there), 0];
+  if (isRefused(there, back)) return [SYN, RST | ACK];
+  const rest = flagsOfRest(there, back);
+  // Two that ask each other whether they are still there send the same, and a SYN has other options than the segments behind it.
+  if (areAll(there, HEADER_BYTES.usual) && areAll(back, HEADER_BYTES.usual)) return rest;
+  const isAsking = isRepeated(there) && (there.packets === 1 || !areAll(there, HEADER_BYTES.least));
+  if (isAsking && isRepeated(back)) return [SYN, SYN | ACK];
+  const isShort = there.packets < BEGINNING_PACKETS;
+  if (isShort && (hasWords(there) || hasWords(back))) return rest;
+  return [SYN | rest[0], SYN | rest[1]];
+};
+
+/** Connections that are remembered, 4 MiB; the one that shares its place with a newer one is forgotten. */
+const KNOWN_BITS = 20;
+
+/** The same for both directions. It has no seed, so that the same flows are judged alike each time. */
+const nameOf = ({ addresses, sourcePort, destinationPort }: FlowRecord): number => {
+  let [one, other] = [sourcePort, destinationPort];
+  for (let i = 0; i < 16; i += 1) {
+    one = Math.imul(one ^ (addresses[i]! << 16), 0x9e3779b1) ^ (one >>> 13);
+    other = Math.imul(other ^ (addresses[16 + i]! << 16), 0x9e3779b1) ^ (other >>> 13);
+  }
+  return Math.imul(one + other, 0x85ebca6b) | 1;
+};
+
+/** Gives each flow its flags where its exporter tells none, and leaves all others as they are. */
+export const flagPresumer = (): ((record: FlowRecord, sight: Sight) => FlowRecord) => {
+  let known: Int32Array | undefined;
+  return (record, sight) => {
+    const { protocol, sampling, forward, backward } = record;
+    if (protocol !== TCP || sampling > 1) return record;
+    // Some scanners send no flag at all, but nobody answers like that.
+    if (!hasNoFlags(record)) sight.isFlagless = false;
+    else if (backward !== undefined && backward.packets > 0) sight.isFlagless = true;
+    if (forward.flags !== undefined && sight.isFlagless !== true) return record;
+    known ??= new Int32Array(1 << KNOWN_BITS);
+    const name = nameOf(record);
+    const at = name >>> (32 - KNOWN_BITS);
+    const sizes = [sizesOf(record, forward), sizesOf(record, backward)] as const;
+    const [there, back] = known[at] === name ? flagsOfRest(...sizes) : flagsOfNew(record, ...sizes);
+    if (((there | back) & PSH) !== 0) known[at] = name;
+    return {
+      ...record,
+      areFlagsPresumed: true,
+      forward: { ...forward, flags: there },
+      backward: backward && { ...backward, flags: backward.packets === 0 ? 0 : back },
+    };
+  };
+};

@@ -1,0 +1,46 @@
+/** Whether an exporter sees both directions: only then is a flow without an answer one that got none. */
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
+import type { Sight } from './domain.ts';
+import { type FlowRecord, has } from './record.ts';
+
+const TCP = 6;
+
+/** As many connections tell whether an exporter sees both directions, and a twentieth may be lost or take another way. */
+const SIGHT_MIN = 32;
+const SIGHT_MAX = 1_024;
+const BOTH_SHARE_MIN = 0.95;
+
+/** Its sender has had an answer, whether or not that was told: he acknowledges something, and does not just repeat one segment. */
+const wasAnswered = (record: FlowRecord): boolean => {
+  const { flags, packets } = record.forward;
+  if (record.protocol !== TCP) return false;
+  if (flags === undefined) return true;
+  const hasSpoken = has(record, TCP_FLAG.syn) && has(record, TCP_FLAG.psh) && packets > 2;
+  return has(record, TCP_FLAG.ack) && (hasSpoken || packets > SEGMENT_REPEATS_MAX);
+};
+
+/** Who has sent a SYN and gone on got an answer between, so the router must have seen one if it sees answers at all. */
+export const learnSight = (sight: Sight, record: FlowRecord): void => {
+  if (record.sampling > 1 || !has(record, TCP_FLAG.syn) || !wasAnswered(record)) return;
+  if (record.backward === undefined) sight.one += 1;
+  else sight.both += 1;
+  if (sight.both + sight.one < SIGHT_MAX) return;
+  sight.both /= 2;
+  sight.one /= 2;
+};
+
+const seesBoth = ({ both, one }: Sight): boolean =>
+  both + one >= SIGHT_MIN && both >= BOTH_SHARE_MIN * (both + one);
+
+/** It has told so many connections that no accident of its start is the cause. */
+export const tellsOneWay = (sight: Sight): boolean =>
+  sight.one >= SIGHT_MAX / 4 && !seesBoth(sight);
+
+const NOTHING = { packets: 0, bytes: 0, flags: 0 };
+
+/** A flow without the other direction had no answer, if its exporter tells answers; else that is not known. */
+export const finished = (record: FlowRecord, sight: Sight): FlowRecord => {
+  if (record.backward !== undefined || record.sampling > 1) return record;
+  return wasAnswered(record) || !seesBoth(sight) ? record : { ...record, backward: NOTHING };
+};
