@@ -112,6 +112,20 @@ export const noteConnection = (windows: Windows, isBegun: boolean): void => {
   if (isBegun || sourcePort >= CLIENT_PORT_FROM) noteCall(windows, sourceHash, destinationHash);
 };
 
+/**
+ * Where the sensor has lost a part of a handshake, a SYN and the first words of either side show a call. They are no proof of the
+ * client's address, but whoever could forge its SYN here could forge a whole connection.
+ */
+export const noteUnprovenCall = (windows: Windows, turn: Turn): void => {
+  const { sourceHash, destinationHash, payloadBytes, protocol } = windows.segment;
+  const saidBytes = turn.fromInitiator ? turn.initiatorBytes : turn.answerBytes;
+  if (protocol !== TCP || payloadBytes === 0 || saidBytes !== payloadBytes) return;
+  const state = windows.connections.words[turn.at + E.state];
+  if (state !== STATE.unheard && state !== STATE.answered) return;
+  if (turn.fromInitiator) noteCall(windows, sourceHash, destinationHash);
+  else noteCall(windows, destinationHash, sourceHash);
+};
+
 /** The client has called the server within the hour. */
 export const hasCalled = (
   { services, segment }: Windows,
@@ -214,7 +228,12 @@ export const noteLongService = (windows: Windows, turn: Turn): void => {
   acquaint(services, ends, mix(isOfClient ? destinationPort : sourcePort), second);
   // Anybody can play the server of a connection that nobody has seen beginning; only its client's own words count.
   if (isOfClient) noteConnection(windows, state === STATE.complete);
-  else if (turn.settled) acquaint(windows.acquaintances, sourceHash, destinationHash, second);
+  else if (turn.settled) {
+    acquaint(windows.acquaintances, sourceHash, destinationHash, second);
+    // The server goes along with the one segment that was heard before, which is its client's.
+    const isCalled = !turn.fromInitiator && destinationPort >= CLIENT_PORT_FROM;
+    if (isCalled && state === STATE.midstream) noteCall(windows, destinationHash, sourceHash);
+  }
 };
 
 /** Where no answer can be heard, a client that goes on has had one. */

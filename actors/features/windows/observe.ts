@@ -15,6 +15,7 @@ import {
   noteLongService,
   noteService,
   noteSharer,
+  noteUnprovenCall,
 } from './failures.ts';
 import {
   type Host,
@@ -344,6 +345,7 @@ const converse = (
     }
   }
   if (turn.completed) noteConnection(windows, true);
+  else noteUnprovenCall(windows, turn);
   noteLongService(windows, turn);
   if (isRefusalUnasked(p, turn)) return countRefusalUnasked(windows, view);
   if (turn.fromInitiator) countParties(windows, view, sender, receiver, turn);

@@ -1,6 +1,8 @@
 /** A mirror port that is too busy loses packets which their receivers get, and that of a whole VLAN copies them several times. */
 import { expect, test } from 'vitest';
 import { type MirrorFault, mirrored } from '#test/lab/mirror-port.ts';
+import { camera } from '#test/lab/ordinary.ts';
+import { UDP } from '#test/lab/packet.ts';
 import { exchange } from '#test/lab/routines.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
@@ -36,6 +38,32 @@ test.each([1, 2, 3])(
     expect((await judgeVariant(scenario, 'development', variant, false)).incidents).toEqual([]);
   },
 );
+
+/** The packets of its call: SYN, its answer, ACK, the client's words, their ACK, and the server's words. */
+const cameraHeardBy = async (...heard: readonly number[]) => {
+  const make = (scene: Scene): void => {
+    const { packets, inside, beganUs } = scene;
+    camera(scene, beganUs);
+    const all = packets.splice(0);
+    const stream = all.filter(({ protocol }) => protocol === UDP);
+    // So fast that it is not enough for both to know each other.
+    const hurried = stream.map((one, k) => ({ ...one, timeUs: stream[0]!.timeUs + 200 * k }));
+    packets.push(...heard.map((at) => all[at]!), ...hurried);
+    // What flows when the sensor begins is excused anyway.
+    ask(scene, { client: inside(3), server: inside(4), port: 53, atUs: beganUs - 60e6 }, 50, 120);
+  };
+  const scenario = { ...scenarioNamed('rush-hour'), make };
+  return (await judgeVariant(scenario, 'development', 1, false)).incidents;
+};
+
+test.each([[[0, 3]], [[0, 1, 5]], [[2, 5]]])(
+  'a camera is no flood where of its call only the packets %j are heard',
+  async (heard) => expect(await cameraHeardBy(...heard)).toEqual([]),
+);
+
+test('a camera is one where only its own are heard: anybody can play a server', async () => {
+  expect(await cameraHeardBy(1, 4, 5)).not.toEqual([]);
+});
 
 test('checks of health are no C2 where the end of some is lost', async () => {
   expect((await heard('lookalikes', 'loses-5')).incidents).toEqual([]);
