@@ -27,3 +27,6 @@ export const CONTEXT = {
 
 export const hasPresumedFlags = (flows: DataView, row: number): boolean =>
   (FLOW.get.context(flows, row) & CONTEXT.presumedFlags) !== 0;
+
+export const isOfLog = (flows: DataView, row: number): boolean =>
+  (FLOW.get.context(flows, row) & CONTEXT.logged) !== 0;

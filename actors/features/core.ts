@@ -9,6 +9,7 @@ import { ml } from '#actors/ml/protocol.ts';
 import { rules } from '#actors/rules/protocol.ts';
 import { telemetry } from '#actors/telemetry/protocol.ts';
 import { utf8 } from '#proto/bytes.ts';
+import { isOfLog } from '#proto/context.ts';
 import {
   areFinite,
   bytesOf,
@@ -216,7 +217,8 @@ const onRows = (state: State, message: Rows, fx: Fx): void => {
   const flows = { count: message.count, vectors, columns: message.columns };
   handOut(state, message.count > 0 ? [flows] : [], message, fx);
   if (packets > 0) fx.emit('packets', packets);
-  tellDirections(state, fx);
+  // Of flows, only those of logs show it; the collector judges each router by itself.
+  if (message.count > 0 && isOfLog(view, 0)) tellDirections(state, fx);
 };
 
 export const core: Core<FeaturesConfig, State, Self> = {

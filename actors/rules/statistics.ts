@@ -9,12 +9,11 @@ import {
 } from '#proto/flow-batch.ts';
 import { INTRUSIONS, type Intrusion, intrusionsOf } from '#proto/intrusions.ts';
 import { isPrivate } from '#proto/private-networks.ts';
+import { WEB_PORTS } from '#proto/service-ports.ts';
 
 export type WindowStatistic = (view: DataView, row: number) => number;
 /** `vectors`: of the whole batch. */
 export type FlowStatistic = (view: DataView, row: number, vectors: Float32Array) => number;
-
-const WEB_PORTS: ReadonlySet<number> = new Set([80, 443, 8000, 8008, 8080, 8081, 8443, 8888]);
 
 const get = WINDOW.get;
 

@@ -2,10 +2,11 @@
  * What a finished flow says, where flows are all there is. It is put into the words of packets as well (a segment of its initiator,
  * and what that did to the conversation), so that what excuses a packet excuses a flow.
  */
-import { CONTEXT } from '#proto/context.ts';
+import { isOfLog } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake, SPEECH } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
+import { WEB_PORTS } from '#proto/service-ports.ts';
 import { isIcmp, readControl, type Segment } from './segment.ts';
 import { hashAddress } from './sketch.ts';
 import { clearTurn, isWeb, type Turn } from './turn.ts';
@@ -61,8 +62,10 @@ const straysOf = (at: (feature: number) => number, perSecond: number): number =>
     const isReset = at(F.rst_flag_cnt) > 0 && at(F.totlen_bwd_pkts) === 0;
     return syn === 0 && isReset && forward <= SEGMENT_REPEATS_MAX ? forward : 0;
   }
-  // Whatever may have come back: no connection has a FIN without an ACK.
-  if (backward !== 0) return syn === 0 && ack === 0 && at(F.fin_flag_cnt) > 0 ? perSecond : 0;
+  // Whatever may have come back: in a connection, all segments but its SYN and a reset acknowledge something.
+  const isOdd =
+    at(F.fin_flag_cnt) > 0 || (at(F.rst_flag_cnt) === 0 && forward <= SEGMENT_REPEATS_MAX);
+  if (backward !== 0) return syn === 0 && ack === 0 && isOdd ? perSecond : 0;
   // Servers refuse what the exporter has not told, and reset clients that are idle. Floods of resets go to services.
   if (at(F.rst_flag_cnt) > 0 && at(F.dst_port) >= CLIENT_PORT_FROM) return 0;
   if (ack === 0) return syn === 0 ? perSecond : 0;
@@ -91,7 +94,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   // Who never acknowledged anything got nowhere; who did has a connection, though the answers were not told.
   const isOneWay = (marks & FLOW_MARK.oneWay) !== 0;
   const gaveUp = isOneWay && begun && at(F.ack_flag_cnt) === 0;
-  const isLogged = (FLOW.get.context(columns, row) & CONTEXT.logged) !== 0;
+  const isLogged = isOfLog(columns, row);
   const isHalf = isLogged && backward === 0 && begun && at(F.ack_flag_cnt) > 0 && foreBytes > 0;
   const wentOn = isHalf || (isOneWay && begun && at(F.ack_flag_cnt) > 0);
   const isReset = at(F.rst_flag_cnt) > 0;
@@ -130,9 +133,6 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   };
 };
 
-/** No words are known of a flow; at these ports they are those of the web. */
-const WEB_PORTS: ReadonlySet<number> = new Set([80, 443]);
-
 /** Writes the flow as a packet of its initiator into `p`, and how far it came into `turn`. */
 export const readFlow = (
   p: Segment,
@@ -167,6 +167,7 @@ export const readFlow = (
   turn.initiatorBytes = initiatorBytes;
   turn.answerBytes = known(vectors[from + F.totlen_bwd_pkts]!);
   turn.seconds = Math.floor(vectors[from + F.flow_duration]! / 1e6);
+  // No words are known of a flow; at the ports of the web they are taken for its own.
   turn.speech = WEB_PORTS.has(p.destinationPort) ? SPEECH.secret : SPEECH.unseen;
   if ((get.doubts(columns, row) & DOUBT.shell) !== 0) turn.speech = SPEECH.ssh;
   // Where its answers are not told, a web server is taken to have said as much as its client.

@@ -2,9 +2,11 @@
  * Passwords that are guessed so slowly that no minute tells: strangers do so for hours, a try every few seconds or minutes. Who has
  * forgotten to change a password in a program is refused as regularly, but by mail and web services, which are left out.
  */
+
 import { renew } from '#proto/bounded-map.ts';
 import { WINDOW } from '#proto/flow-batch.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
+import { FORGETFUL_PORTS } from '#proto/service-ports.ts';
 import type { Contact } from './contact.ts';
 import { type Home, isHome } from './home.ts';
 
@@ -15,10 +17,6 @@ export type Guesses = Map<string, Refused>;
 
 const HOUR_S = 3_600;
 const MINUTE_S = 60;
-/** Mail and web. */
-const FORGETFUL: ReadonlySet<number> = new Set([
-  ...[25, 80, 110, 143, 443, 465, 587, 993, 995, 5222, 8080, 8443],
-]);
 export const SLOW_GUESSES = 15;
 
 const { get, address, size, offset } = WINDOW;
@@ -34,7 +32,7 @@ export const addGuesses = (
   const minute = get.authSessions(view, row);
   if (minute === 0 || get.spanMs(view, row) !== 1_000 * MINUTE_S) return;
   const port = get.authPort(view, row);
-  if (FORGETFUL.has(port) || isHome(home, address.address(view, row))) return;
+  if (FORGETFUL_PORTS.has(port) || isHome(home, address.address(view, row))) return;
   const key = digitsAt(view, row * size + offset.address);
   const atS = get.lastMs(view, row) / 1000;
   const known = guesses.get(key);

@@ -1,7 +1,9 @@
 /** Logins that an address has refused, or was refused, at one port: over longer than a window has them. */
+
 import { renew } from '#proto/bounded-map.ts';
 import { WINDOW } from '#proto/flow-batch.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
+import { FORGETFUL_PORTS } from '#proto/service-ports.ts';
 
 export type Refusals = {
   /** When counting began, and up to when it has come. */
@@ -12,10 +14,6 @@ export type Refusals = {
 };
 
 const MINUTE_S = 60;
-/** Mail and web, which forgetful programs ask with an old password. */
-const FORGETFUL: ReadonlySet<number> = new Set([
-  ...[25, 80, 110, 143, 443, 465, 587, 993, 995, 5222, 8080, 8443],
-]);
 const { get, size, offset } = WINDOW;
 
 /** Each login is in the windows of a whole minute, and counts by the share of it that has passed since the last one. */
@@ -36,7 +34,7 @@ export const addRefusals = <R extends Refusals>(
   begin: (first: Refusals) => R,
 ): R | undefined => {
   const port = get.authPort(view, row);
-  if (get.spanMs(view, row) !== 1_000 * MINUTE_S || FORGETFUL.has(port)) return undefined;
+  if (get.spanMs(view, row) !== 1_000 * MINUTE_S || FORGETFUL_PORTS.has(port)) return undefined;
   const key = digitsAt(view, row * size + offset.address);
   const atS = get.lastMs(view, row) / 1000;
   const before = known.get(key);

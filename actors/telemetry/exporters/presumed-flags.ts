@@ -100,14 +100,18 @@ export const flagPresumer = (): ((record: FlowRecord, sight: Sight) => FlowRecor
   return (record, sight) => {
     const { protocol, sampling, forward, backward } = record;
     if (protocol !== TCP || sampling > 1) return record;
-    // Some scanners send no flag at all, but nobody answers like that.
-    if (!hasNoFlags(record)) sight.isFlagless = false;
-    else if (backward !== undefined && backward.packets > 0) sight.isFlagless = true;
+    if (!hasNoFlags(record)) {
+      sight.isFlagless = false;
+      return record;
+    }
+    const sizes = [sizesOf(record, forward), sizesOf(record, backward)] as const;
+    // Some scanners send no flag at all, but nobody answers or talks like that.
+    const isTalk = forward.packets > BEGINNING_PACKETS && hasWords(sizes[0]);
+    if (isTalk || sizes[1].packets > 0) sight.isFlagless = true;
     if (forward.flags !== undefined && sight.isFlagless !== true) return record;
     known ??= new Int32Array(1 << KNOWN_BITS);
     const name = nameOf(record);
     const at = name >>> (32 - KNOWN_BITS);
-    const sizes = [sizesOf(record, forward), sizesOf(record, backward)] as const;
     const [there, back] = known[at] === name ? flagsOfRest(...sizes) : flagsOfNew(record, ...sizes);
     if (((there | back) & PSH) !== 0) known[at] = name;
     return {

@@ -297,3 +297,11 @@ describe('a firewall that tells no flags', () => {
     expect(new Set(incidents.map(({ action }) => action))).toEqual(new Set(['rate_limit']));
   });
 });
+
+test('a scan without any flag is found where a router tells only the way in', async () => {
+  const scenario = {
+    ...mirrored(scenarioNamed('vertical-null-slow'), 'in'),
+    toldBy: 'router',
+  } as const;
+  expect((await judgeVariant(scenario, 'development', 17, false)).rightS).toBeDefined();
+});

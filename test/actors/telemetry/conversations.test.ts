@@ -308,6 +308,12 @@ describe('an exporter without flags', () => {
     expect(flagsOf(-100, ...told, request(40_002, later([60])))).toEqual([syn, syn]);
   });
 
+  test('is known by a client that talks without any, where it tells one direction', () => {
+    const waiting = conversations(20, 100);
+    waiting.put(request(40_000, way(TALK[0], 0)), router());
+    expect(taken(waiting, NOW_S + 60, 10)).toMatchObject([{ areFlagsPresumed: true }]);
+  });
+
   test('does not make a server a scanner that answers forged SYN without options', () => {
     const waiting = conversations(20, 100);
     const exporter = router();
