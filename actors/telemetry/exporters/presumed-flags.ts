@@ -99,7 +99,9 @@ export const flagPresumer = (): ((record: FlowRecord, sight: Sight) => FlowRecor
   let known: Int32Array | undefined;
   return (record, sight) => {
     const { protocol, sampling, forward, backward } = record;
-    if (protocol !== TCP || sampling > 1) return record;
+    // Later fragments have neither ports nor flags, whoever tells of them.
+    const isFragment = record.sourcePort === 0 && record.destinationPort === 0;
+    if (protocol !== TCP || sampling > 1 || isFragment) return record;
     if (!hasNoFlags(record)) {
       sight.isFlagless = false;
       return record;

@@ -314,6 +314,12 @@ describe('an exporter without flags', () => {
     expect(taken(waiting, NOW_S + 60, 10)).toMatchObject([{ areFlagsPresumed: true }]);
   });
 
+  test('is not known by later fragments, which never have any', () => {
+    const waiting = conversations(20, 100);
+    waiting.put(flow(CLIENT, SERVER, [0, 0], way([1_500, 1_500, 1_500, 301], 0)), router());
+    expect(taken(waiting, NOW_S + 60, 10)).toMatchObject([{ forward: { flags: 0 } }]);
+  });
+
   test('does not make a server a scanner that answers forged SYN without options', () => {
     const waiting = conversations(20, 100);
     const exporter = router();
