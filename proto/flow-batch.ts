@@ -383,7 +383,7 @@ export const WINDOW = layoutOf({
   clientKinds: 'u8',
   /** 1 where authSessions are known by the sizes of flows alone: nobody has heard a refusal. */
   presumedLogins: 'u8',
-  /** 1 where flags of TCP may be known by the sizes of flows alone: then handshakes prove nobody's address. */
+  /** 1 where handshakes may be known by the sizes of flows alone: then they prove nobody's address. */
   presumedFlags: 'u8',
   /** What the address did to break into others, or does for whoever broke into it: counts by kind (intrusions.ts). */
   intrusions: 'u32',

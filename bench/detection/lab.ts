@@ -8,7 +8,7 @@
  * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
  * `--sampling`: of a router that looks at one packet of so many. `--quirk`: of one that tells each flow twice, has no-flags, zero-flags or first-flags,
- * or is the nat and does not say so; or of two-routers on one path, or on two-ways. `--zeek`: as the logs that Zeek writes.
+ * or is the nat and does not say so; or of two-routers on one path, or on two-ways. `--zeek`, `--eve`: as the logs that Zeek or Suricata writes.
  */
 import { parseArgs } from 'node:util';
 import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';
@@ -63,6 +63,7 @@ const OPTIONS = {
   all: { type: 'boolean', default: false },
   router: { type: 'boolean', default: false },
   zeek: { type: 'boolean', default: false },
+  eve: { type: 'boolean', default: false },
   sampling: { type: 'string', default: '1' },
   mirror: { type: 'string' },
   quirk: { type: 'string' },
@@ -82,7 +83,7 @@ const splitOf = ({ split }: Values): Split => {
 
 /** The scenario as the sensor of the command line gets it. */
 const sensed = (values: Values, scenario: Scenario): Scenario => {
-  const { mirror, router, zeek, quirk } = values;
+  const { mirror, router, zeek, eve, quirk } = values;
   if (mirror !== undefined && !isMirrorFault(mirror)) {
     throw new Error(`--mirror takes one of ${Object.keys(MIRROR_FAULTS).join(', ')}`);
   }
@@ -91,9 +92,11 @@ const sensed = (values: Values, scenario: Scenario): Scenario => {
   }
   const sampling = countOf(values, 'sampling');
   const isRouter = router || sampling > 1 || quirk !== undefined;
-  if (isRouter && zeek)
-    throw new Error('--zeek goes with none of --router, --sampling and --quirk');
-  const toldBy = isRouter ? 'router' : zeek ? 'zeek' : undefined;
+  const tellers = { router: isRouter, zeek, eve };
+  const [toldBy, another] = (['router', 'zeek', 'eve'] as const).filter((one) => tellers[one]);
+  if (another !== undefined) {
+    throw new Error('give one of --zeek, --eve, and --router with its --sampling and --quirk');
+  }
   return {
     ...(mirror === undefined ? scenario : mirrored(scenario, mirror)),
     toldBy,

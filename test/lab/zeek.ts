@@ -124,8 +124,8 @@ const lineOf = (connection: Connection): object => {
 
 const DNS_HEADER_BYTES = 12;
 
-const answerIn = (connection: Connection, packet: LabPacket): object | undefined => {
-  const { protocol, fromPort, text = '', timeUs } = packet;
+/** What a name server answers to, and how, in the words of dns.log. */
+export const questionIn = ({ protocol, fromPort, text = '' }: LabPacket) => {
   if (protocol !== UDP || fromPort !== 53 || text.length <= DNS_HEADER_BYTES) return undefined;
   const labels: string[] = [];
   let at = DNS_HEADER_BYTES;
@@ -133,7 +133,7 @@ const answerIn = (connection: Connection, packet: LabPacket): object | undefined
     labels.push(text.slice(at + 1, at + 1 + text.charCodeAt(at)));
   }
   return {
-    ...{ ts: timeUs / 1e6, ...idOf(connection), trans_id: 1, query: labels.join('.') },
+    query: labels.join('.'),
     qtype: text.charCodeAt(at + 1) * 256 + text.charCodeAt(at + 2),
     rcode: text.charCodeAt(3) & 0x0f,
   };
@@ -166,8 +166,9 @@ export const zeekLogsOf = (packets: readonly LabPacket[]): { readonly [file: str
       connections.push(connection);
     }
     add(connection, packet);
-    const answer = answerIn(connection, packet);
-    if (answer !== undefined) answers.push(answer);
+    const question = questionIn(packet);
+    if (question === undefined) continue;
+    answers.push({ ts: packet.timeUs / 1e6, ...idOf(connection), trans_id: 1, ...question });
   }
   const told = connections.toSorted((a, b) => expiryOf(a) - expiryOf(b));
   return { 'conn.log': jsonLines(told.map(lineOf)), 'dns.log': jsonLines(answers) };

@@ -95,7 +95,9 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const isOneWay = (marks & FLOW_MARK.oneWay) !== 0;
   const gaveUp = isOneWay && begun && at(F.ack_flag_cnt) === 0;
   const isLogged = isOfLog(columns, row);
-  const isHalf = isLogged && backward === 0 && begun && at(F.ack_flag_cnt) > 0 && foreBytes > 0;
+  // Of a connection whose client it does not hear, Suricata tells no beginning.
+  const goesOn = at(F.ack_flag_cnt) > 0 && (begun || forward > SEGMENT_REPEATS_MAX);
+  const isHalf = isLogged && backward === 0 && goesOn && foreBytes > 0;
   const wentOn = isHalf || (isOneWay && begun && at(F.ack_flag_cnt) > 0);
   const isReset = at(F.rst_flag_cnt) > 0;
   const synAck = at(F.syn_flag_cnt) > 1;

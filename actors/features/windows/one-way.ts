@@ -15,10 +15,18 @@ export type Border = {
   /** Hashes of pairs of hosts of which one half was heard since then, up to PAIRS_MIN. */
   readonly halves: Set<number>;
   isOneWay: boolean;
+  /** Until this second no half may have been told yet: a log tells a connection that it has not seen closed after minutes. */
+  unsureUntilS: number;
 };
 
-export const newBorder = (): Border => ({ bothS: 0, halves: new Set(), isOneWay: false });
+export const newBorder = (): Border => ({
+  bothS: 0,
+  halves: new Set(),
+  isOneWay: false,
+  unsureUntilS: 0,
+});
 
+const TCP = 6;
 const PAIRS_MIN = 32;
 /** Halves can be forged; but nobody can keep a sensor from hearing the handshakes of others. */
 const SILENT_MIN_S = 60;
@@ -39,6 +47,15 @@ export const watchBorder = (border: Border, p: Segment, turn: Turn, view: DataVi
   border.isOneWay = halves.size >= PAIRS_MIN && p.second - border.bothS >= SILENT_MIN_S;
 };
 
+/** The timeout of Suricata, which is the longer one, and the minute by which late flows are put off. */
+const TOLD_WITHIN_S = 660;
+
+/** The same of a flow in a log. */
+export const watchLoggedBorder = (border: Border, p: Segment, turn: Turn, view: DataView): void => {
+  border.unsureUntilS ||= p.second + TOLD_WITHIN_S;
+  if (p.protocol === TCP) watchBorder(border, p, turn, view);
+};
+
 /** An answer to the packet in hand would not be heard. */
 export const isUnheard = (border: Border, p: Segment, view: DataView): boolean =>
   border.isOneWay && crosses(p, view);
@@ -54,13 +71,13 @@ export const ASKED_BY_ALL: ReadonlySet<number> = new Set([53, 123, 443]);
 /** A resolver asks dozens of servers before so many connections have shown what the sensor hears. */
 const FIRST_PAIRS_MIN = 2;
 
-const mayBeOneWay = ({ isOneWay, bothS, halves }: Border): boolean =>
-  isOneWay || (bothS === 0 && halves.size >= FIRST_PAIRS_MIN);
+const mayBeOneWay = ({ isOneWay, bothS, halves, unsureUntilS }: Border, second: number): boolean =>
+  isOneWay || (bothS === 0 && (halves.size >= FIRST_PAIRS_MIN || second < unsureUntilS));
 
 /** The datagram in hand is what ordinary clients ask or are answered, and nobody here can know whether it was in vain. */
 export const isHalfOfOrdinary = (border: Border, p: Segment, view: DataView): boolean => {
   if (p.protocol !== UDP || p.payloadBytes === 0) return false;
-  if (!mayBeOneWay(border) || !crosses(p, view)) return false;
+  if (!mayBeOneWay(border, p.second) || !crosses(p, view)) return false;
   const isAnswer = p.sourcePort < CLIENT_PORT_FROM && p.destinationPort >= CLIENT_PORT_FROM;
   return isAnswer || ASKED_BY_ALL.has(p.destinationPort);
 };

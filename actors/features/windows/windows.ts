@@ -73,7 +73,7 @@ export type Windows = {
   isInMinutes: boolean;
   /** Finished flows are all that the source tells. */
   isOfFlows: boolean;
-  /** The second of the newest flow whose flags were presumed; 0 = none. */
+  /** The second of the newest flow whose handshake was only presumed; 0 = none. */
   presumedSecond: number;
   second: number;
   /** The second in which the first packet was heard; 0 before it. */

@@ -47,7 +47,7 @@ export type FlowRecord = {
   /** The flags of which the source tells whether they were seen, bits of TCP_FLAG; without it all of them. */
   readonly flagsTold?: number | undefined;
   /** Its exporter tells none: they follow from the sizes of its packets. */
-  readonly areFlagsPresumed?: boolean;
+  readonly areFlagsPresumed?: boolean | undefined;
   readonly forward: Way;
   /** Where one record tells of both directions (RFC 5103). */
   readonly backward?: Way | undefined;
@@ -86,6 +86,7 @@ export type Said = {
   /** One packet of a flow, and more of them may come. */
   readonly isSample?: boolean;
   readonly flagsTold?: number;
+  readonly areFlagsPresumed?: boolean | undefined;
   readonly forward: Way;
   readonly backward?: Way | undefined;
   readonly isLogged?: boolean;
@@ -124,6 +125,7 @@ export const recordOf = (said: Said, untilUs: number): FlowRecord | undefined =>
     sampling: said.sampling,
     isSample: said.isSample === true,
     flagsTold: said.flagsTold,
+    areFlagsPresumed: said.areFlagsPresumed,
     forward,
     backward,
     isLogged: said.isLogged,

@@ -135,6 +135,10 @@ const marksOf = (record: FlowRecord, isIp4: boolean): number =>
   (record.question === undefined ? 0 : FLOW_MARK.namesOnly) |
   (record.sampling > 1 ? FLOW_MARK.sampled : 0);
 
+const contextOf = ({ isLogged, areFlagsPresumed }: FlowRecord): number =>
+  (isLogged === true ? CONTEXT.logged : 0) |
+  (areFlagsPresumed === true ? CONTEXT.presumedFlags : 0);
+
 const onlyAsks = (record: FlowRecord): boolean =>
   record.protocol === TCP && record.backward === undefined && asks(record);
 
@@ -186,8 +190,7 @@ const putColumns = (
   set.handshake(view, row, HANDSHAKES.indexOf(handshake));
   set.closeReason(view, row, CLOSE_REASON);
   set.marks(view, row, marksOf(record, isIp4));
-  if (record.isLogged === true) set.context(view, row, CONTEXT.logged);
-  if (record.areFlagsPresumed === true) set.context(view, row, CONTEXT.presumedFlags);
+  set.context(view, row, contextOf(record));
   if (record.isShell === true) set.doubts(view, row, DOUBT.shell);
   if (record.question !== undefined) putQuestion(view, row, record.question);
 };

@@ -2,11 +2,9 @@
  * Suricata's EVE log: one event a line, as JSON, of which those of type `flow` tell what has ended, those of type `dns`
  * what was asked, and those of type `tls` how a connection began (docs.suricata.io, output/eve/eve-json-format).
  */
-import type { Way } from '../exporters/record.ts';
+import { flowEventOf, idOf, partOf } from './eve-flow.ts';
 import {
-  type Endpoint,
   type Fields,
-  flowOf,
   type LogFormat,
   microsecondsOf,
   numberOf,
@@ -15,53 +13,6 @@ import {
 } from './format.ts';
 import { questionOf } from './names.ts';
 import { tlsHandshakeOf } from './tls.ts';
-
-const ETHERNET_BYTES = 14;
-const VLAN_BYTES = 4;
-/** A datagram has no less: the headers of IPv4 and UDP. */
-const IP_BYTES_MIN = 28;
-
-const partOf = (fields: Fields, name: string): Fields => {
-  const part = fields[name];
-  return typeof part === 'object' && part !== null ? (part as Fields) : {};
-};
-
-/** All flags of a direction, in two hexadecimal digits. */
-const flagsIn = (text: unknown): number | undefined =>
-  typeof text === 'string' && /^[0-9a-f]{2}$/i.test(text) ? Number.parseInt(text, 16) : undefined;
-
-const wayOf = (event: Fields, to: 'server' | 'client'): Way => {
-  const flow = partOf(event, 'flow');
-  const packets = numberOf(flow[`pkts_to${to}`]);
-  const frames = numberOf(flow[`bytes_to${to}`]);
-  // Suricata counts whole frames. Interfaces without Ethernet have none, which shows where too little would be left.
-  const vlans = Array.isArray(event.vlan) ? event.vlan.length : 0;
-  const bytes = frames - packets * (ETHERNET_BYTES + VLAN_BYTES * vlans);
-  return {
-    packets,
-    bytes: bytes < packets * IP_BYTES_MIN ? frames : bytes,
-    flags: flagsIn(partOf(event, 'tcp')[to === 'server' ? 'tcp_flags_ts' : 'tcp_flags_tc']),
-  };
-};
-
-const idOf = (event: Fields, side: 'src' | 'dest'): Endpoint => ({
-  address: event[`${side}_ip`],
-  port: event[`${side}_port`],
-});
-
-const eventOf = (event: Fields): Told => {
-  const flow = partOf(event, 'flow');
-  return flowOf({
-    client: { ...idOf(event, 'src'), sent: wayOf(event, 'server') },
-    server: { ...idOf(event, 'dest'), sent: wayOf(event, 'client') },
-    protocol: event.proto,
-    icmp: numberOf(event.icmp_type) * 256 + numberOf(event.icmp_code),
-    time: flow.start,
-    firstUs: microsecondsOf(flow.start),
-    lastUs: microsecondsOf(flow.end),
-    services: event.app_proto,
-  });
-};
 
 /** Until version 2 an answer had one event for each of its records. */
 const VERSION_MIN = 2;
@@ -98,7 +49,7 @@ const handshakeOf = (event: Fields): Told => {
 };
 
 const READ: ReadonlyMap<unknown, (event: Fields) => Told> = new Map([
-  ['flow', eventOf],
+  ['flow', flowEventOf],
   ['dns', nameOf],
   ['tls', handshakeOf],
 ]);

@@ -74,6 +74,7 @@ export type Connection = {
   readonly firstUs: number;
   readonly lastUs: number;
   readonly flagsTold?: number;
+  readonly areFlagsPresumed?: boolean;
   /** The protocols that were recognised in it, with commas between them. */
   readonly services: unknown;
 };
@@ -123,6 +124,7 @@ export const flowOf = (connection: Connection): Told => {
       destinationPort: numberOf(to.port),
       isTimeUnknown: false,
       isLogged: true,
+      areFlagsPresumed: connection.areFlagsPresumed,
       isShell: typeof services === 'string' && services.split(',').includes('ssh'),
       sampling: 1,
       forward: from.sent,

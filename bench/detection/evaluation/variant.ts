@@ -14,6 +14,7 @@ import { captureOf, type LabPacket } from '#test/lab/packet.ts';
 import { exportsOf } from '#test/lab/router.ts';
 import { ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
 import { make, type Scenario, type Split } from '#test/lab/scenarios.ts';
+import { eveLogOf } from '#test/lab/suricata.ts';
 import { zeekLogsOf } from '#test/lab/zeek.ts';
 import { expectedOf } from './classes.ts';
 import type { Sighted } from './incidents.ts';
@@ -86,14 +87,18 @@ const STRICT: Reporter = {
   },
 };
 
+const LOGS = { zeek: zeekLogsOf, eve: eveLogOf } as const;
+
 /** Through the reader of logs, with its default settings. */
-const loggedSteps = async function* (packets: readonly LabPacket[]): AsyncGenerator<Step> {
+const loggedSteps = async function* (
+  kind: keyof typeof LOGS,
+  packets: readonly LabPacket[],
+): AsyncGenerator<Step> {
   const folder = mkdtempSync(path.join(tmpdir(), 'cybermesh-lab-'));
   try {
-    for (const [file, text] of Object.entries(zeekLogsOf(packets))) {
-      writeFileSync(path.join(folder, file), text);
-    }
-    const source = { kind: 'zeek', path: path.join(folder, 'conn.log'), follow: false };
+    const logs = Object.entries(LOGS[kind](packets));
+    for (const [file, text] of logs) writeFileSync(path.join(folder, file), text);
+    const source = { kind, path: path.join(folder, logs[0]![0]), follow: false };
     const settings = config.parse({ source });
     const log = settings.source as LogConfig;
     const reading = logReading(log, { rows: 0 }, settings, STRICT, Date.now);
@@ -110,9 +115,10 @@ const loggedSteps = async function* (packets: readonly LabPacket[]): AsyncGenera
 
 const stepsTo = (scenario: Scenario, packets: readonly LabPacket[]): Steps => {
   const { toldBy } = scenario;
+  if (toldBy === 'router') return exportedSteps(packets, scenario);
   // An empty log is refused.
-  if (toldBy === 'zeek' && packets.length > 0) return loggedSteps(packets);
-  return toldBy === 'router' ? exportedSteps(packets, scenario) : stepsOf(captureOf(packets));
+  const isLogged = toldBy !== undefined && packets.length > 0;
+  return isLogged ? loggedSteps(toldBy, packets) : stepsOf(captureOf(packets));
 };
 
 export const judgeVariant = async (

@@ -1,4 +1,4 @@
-/** The lab as a router and the logs of Zeek tell of it: flows without words, in the order of their ends. */
+/** The lab as a router and the logs of Zeek and Suricata tell of it: flows without words, in the order of their ends. */
 import { describe, expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import {
@@ -20,7 +20,7 @@ import { ask, talk } from '#test/lab/talk.ts';
 import { outage, restart } from '#test/lab/troubles.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
-type Teller = 'router' | 'zeek';
+type Teller = 'router' | 'zeek' | 'eve';
 
 const judged = (toldBy: Teller, name: string, variant = 1, make = scenarioNamed(name).make) =>
   judgeVariant({ ...scenarioNamed(name), make, toldBy }, 'development', variant, false);
@@ -148,7 +148,7 @@ const deployment: Habit = (scene, atUs) => {
     exchange(scene, { ...ends, atUs: atUs + i * 500_000 }, 3_673, 3_593);
 };
 
-describe.each<Teller>(['router', 'zeek'])('told by %s', (toldBy) => {
+describe.each<Teller>(['router', 'zeek', 'eve'])('told by %s', (toldBy) => {
   test.each<[string, Habit]>([
     ['traceroutes', traceroute],
     ['checks of hosts that are gone, and were reset after their handshake before', outage],
@@ -218,26 +218,34 @@ test('a slow scan by FIN is found where a router tells one direction', async () 
   expect((await judged('router', 'horizontal-fin-slow', 4)).rightS).toBeDefined();
 });
 
-test('a Zeek that hears only what comes in does not take answers for floods and scans', async () => {
-  const answers: Habit = (scene, atUs) => {
-    const [client, resolver, far] = [scene.inside(20), scene.inside(3), scene.outside()];
-    for (let i = 0; i < 60; i += 1) {
-      const server = i < 40 ? scene.outside() : far;
-      const line = talk(scene, { client, server, port: 443, atUs: atUs + i * 200_000 });
-      line.open();
-      for (let k = 0; k < 10; k += 1) line.say('server', 1_400);
-      line.close('client');
-    }
-    for (let i = 0; i < 900; i += 1) {
-      const ends = { client: resolver, server: scene.outside(), port: 53 };
-      ask(scene, { ...ends, atUs: atUs + 20e6 + i * 3_000 }, 50, 120);
-    }
-  };
-  const scenario = { ...scenarioNamed('coffee-break'), toldBy: 'zeek' } as const;
-  const make = (scene: Scene): void => answers(scene, scene.beganUs);
-  const heard = await judgeVariant(mirrored({ ...scenario, make }, 'in'), 'development', 1, false);
-  expect(heard.incidents).toEqual([]);
-});
+test.each<Teller>(['zeek', 'eve'])(
+  'a log of %s that has only what comes in does not take answers for floods and scans',
+  async (toldBy) => {
+    const answers: Habit = (scene, atUs) => {
+      const [client, resolver, far] = [scene.inside(20), scene.inside(3), scene.outside()];
+      for (let i = 0; i < 60; i += 1) {
+        const server = i < 40 ? scene.outside() : far;
+        const line = talk(scene, { client, server, port: 443, atUs: atUs + i * 200_000 });
+        line.open();
+        for (let k = 0; k < 10; k += 1) line.say('server', 1_400);
+        line.close('client');
+      }
+      for (let i = 0; i < 900; i += 1) {
+        const ends = { client: resolver, server: scene.outside(), port: 53 };
+        ask(scene, { ...ends, atUs: atUs + 20e6 + i * 3_000 }, 50, 120);
+      }
+    };
+    const scenario = { ...scenarioNamed('coffee-break'), toldBy } as const;
+    const make = (scene: Scene): void => answers(scene, scene.beganUs);
+    const heard = await judgeVariant(
+      mirrored({ ...scenario, make }, 'in'),
+      'development',
+      1,
+      false,
+    );
+    expect(heard.incidents).toEqual([]);
+  },
+);
 
 test.each<[string, MirrorFault, Habit]>([
   ['pages that a firewall blocks in part', 'out', withoutTrackers],
@@ -304,4 +312,20 @@ test('a scan without any flag is found where a router tells only the way in', as
     toldBy: 'router',
   } as const;
   expect((await judgeVariant(scenario, 'development', 17, false)).rightS).toBeDefined();
+});
+
+test('a resolver is no scanner while a log of only the way out has told no connection yet', async () => {
+  const make = (scene: Scene): void => {
+    for (let i = 0; i < 40; i += 1) {
+      const ends = { client: scene.inside(3), server: scene.outside(), port: 53 };
+      ask(scene, { ...ends, atUs: scene.beganUs + i * 200_000 }, 50, 120);
+    }
+  };
+  const scenario = mirrored({ ...scenarioNamed('coffee-break'), toldBy: 'zeek', make }, 'out');
+  expect((await judgeVariant(scenario, 'development', 1, false)).incidents).toEqual([]);
+});
+
+test('the hours of a log count once, however late it tells of them', async () => {
+  const { hours } = await judged('eve', 'office-hour');
+  expect(hours).toBeLessThan(1.2);
 });

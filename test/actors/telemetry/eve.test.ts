@@ -97,3 +97,29 @@ test('whatever stands in an event, the format answers', () => {
     { seed: 13, numRuns: 500 },
   );
 });
+
+const counted = (toServer: readonly [number, number], toClient: readonly [number, number]) => ({
+  ...{ ...FLOW.flow, state: 'new', pkts_toserver: toServer[0], bytes_toserver: toServer[1] },
+  ...{ pkts_toclient: toClient[0], bytes_toclient: toClient[1] },
+});
+const flags = (ts: string, tc: string) => ({ tcp_flags_ts: ts, tcp_flags_tc: tc });
+
+test('errors of ICMP that Suricata counts for a flow are no answers', () => {
+  const flow = counted([1, 60], [1, 70]);
+  const datagram = { ...FLOW, proto: 'UDP', tcp: undefined, flow };
+  expect(flowIn(datagram).backward?.packets).toBe(0);
+  expect(flowIn({ ...FLOW, flow, tcp: flags('02', '00') }).backward?.packets).toBe(0);
+  expect(flowIn({ ...datagram, flow: { ...flow, state: 'established' } }).backward?.packets).toBe(
+    1,
+  );
+});
+
+test('of a connection that Suricata has not followed, flags and client are presumed', () => {
+  const fromServer = { ...FLOW, src_port: 443, dest_port: 40_001, tcp: flags('00', '00') };
+  expect(flowIn({ ...fromServer, flow: counted([10, 9_000], [8, 528]) })).toMatchObject({
+    ...{ areFlagsPresumed: true, sourcePort: 40_001 },
+    ...{ forward: { packets: 8, flags: 0x10 }, backward: { packets: 10, flags: 0x18 } },
+  });
+  const probe = flowIn({ ...fromServer, flow: counted([1, 60], [1, 60]) });
+  expect(probe).toMatchObject({ sourcePort: 443, backward: { flags: 0x04 } });
+});

@@ -1,0 +1,151 @@
+/**
+ * What Suricata with its default settings writes of the lab's packets into eve.json: a flow when its timeout has passed, and each
+ * answer of a name server at once. This is a model, by its manual and by logs that its users have published.
+ */
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { formatIp, isV4 } from '#proto/ip.ts';
+import { ICMP, ICMP6, ipBytesOf, type LabPacket, TCP, UDP } from './packet.ts';
+import { jsonLines, questionIn } from './zeek.ts';
+
+const { syn, ack, fin, rst } = TCP_FLAG;
+
+/** `flow-timeouts`, in seconds. */
+const TIMEOUTS = {
+  tcp: { new: 60, established: 600, closed: 60 },
+  other: { new: 30, established: 300, closed: 0 },
+} as const;
+
+const ETHERNET_BYTES = 14;
+/** Shorter frames are padded on the wire. */
+const FRAME_BYTES_MIN = 60;
+const UNREACHABLE = 3;
+
+type Side = { packets: number; bytes: number; flags: number };
+type Flow = {
+  readonly first: LabPacket;
+  readonly toServer: Side;
+  readonly toClient: Side;
+  lastUs: number;
+  state: 'new' | 'established' | 'closed';
+  /** It follows TCP only from a SYN on (`stream.midstream: false`), and knows no flags without that. */
+  isFollowed: boolean;
+  isShell: boolean;
+};
+
+const expiryOf = ({ first, lastUs, state }: Flow): number =>
+  lastUs + 1e6 * TIMEOUTS[first.protocol === TCP ? 'tcp' : 'other'][state];
+
+const isError = ({ protocol, icmpType }: LabPacket): boolean =>
+  protocol === ICMP && icmpType === UNREACHABLE;
+
+const stateAfter = (flow: Flow, packet: LabPacket): Flow['state'] => {
+  const { toServer, toClient, state } = flow;
+  if (isError(packet)) return state;
+  if (packet.protocol !== TCP) return toClient.packets > 0 ? 'established' : state;
+  if (((toServer.flags | toClient.flags) & rst) !== 0) return 'closed';
+  if ((toServer.flags & toClient.flags & fin) !== 0) return 'closed';
+  return (toServer.flags & toClient.flags & ack) === 0 ? state : 'established';
+};
+
+const add = (flow: Flow, packet: LabPacket): void => {
+  const { from, flags = 0, text } = packet;
+  const side = Buffer.compare(from, flow.first.from) === 0 ? flow.toServer : flow.toClient;
+  side.packets += 1;
+  side.bytes += Math.max(FRAME_BYTES_MIN, ETHERNET_BYTES + ipBytesOf(packet));
+  flow.isFollowed ||= (flags & (syn | ack | fin | rst)) === syn;
+  if (flow.isFollowed) side.flags |= flags;
+  flow.isShell ||= flow.isFollowed && text?.startsWith('SSH-') === true;
+  flow.lastUs = packet.timeUs;
+  flow.state = stateAfter(flow, packet);
+};
+
+const timeOf = (timeUs: number): string =>
+  `${new Date(timeUs / 1e3).toISOString().slice(0, 19)}.${`${timeUs % 1e6}`.padStart(6, '0')}+0000`;
+
+const endsOf = ({
+  from,
+  to,
+  fromPort,
+  toPort,
+  protocol,
+  icmpType = 8,
+  icmpCode = 0,
+}: LabPacket) => ({
+  ...{ src_ip: formatIp(from), src_port: fromPort, dest_ip: formatIp(to), dest_port: toPort },
+  proto: String(protocol),
+  ...((protocol === ICMP || protocol === ICMP6) && { icmp_type: icmpType, icmp_code: icmpCode }),
+});
+
+const hexOf = ({ flags }: Side): string => flags.toString(16).padStart(2, '0');
+
+type Event = { readonly atUs: number; readonly line: object };
+
+const eventOf = (flow: Flow): Event => {
+  const { first, toServer, toClient, lastUs, state, isShell } = flow;
+  const atUs = expiryOf(flow);
+  const line = {
+    ...{ timestamp: timeOf(atUs), event_type: 'flow', ...endsOf(first) },
+    ...(isShell && { app_proto: 'ssh' }),
+    flow: {
+      ...{ pkts_toserver: toServer.packets, pkts_toclient: toClient.packets },
+      ...{ bytes_toserver: toServer.bytes, bytes_toclient: toClient.bytes },
+      ...{ start: timeOf(first.timeUs), end: timeOf(lastUs), state },
+    },
+    ...(first.protocol === TCP && {
+      tcp: { tcp_flags_ts: hexOf(toServer), tcp_flags_tc: hexOf(toClient) },
+    }),
+  };
+  return { atUs, line };
+};
+
+const NO_SUCH_NAME = 3;
+
+const answerOf = ({ first }: Flow, packet: LabPacket): Event | undefined => {
+  const question = questionIn(packet);
+  if (question === undefined) return undefined;
+  const { query: rrname, qtype, rcode } = question;
+  const dns = {
+    ...{ version: 2, type: 'answer', rrname, rrtype: String(qtype) },
+    rcode: rcode === NO_SUCH_NAME ? 'NXDOMAIN' : 'NOERROR',
+  };
+  const line = { timestamp: timeOf(packet.timeUs), event_type: 'dns', ...endsOf(first), dns };
+  return { atUs: packet.timeUs, line };
+};
+
+const keyOf = ({ from, to, fromPort = 0, toPort = 0, protocol }: LabPacket): string => {
+  const ends = [String.fromCharCode(...from, fromPort), String.fromCharCode(...to, toPort)];
+  return `${protocol}${ends.sort().join('')}`;
+};
+
+/**
+ * An error of ICMP over IPv4 counts as a packet of the flow that it is about. Those of the lab do not say which: it is the newest one
+ * of datagrams between their hosts.
+ */
+export const eveLogOf = (packets: readonly LabPacket[]): { readonly [file: string]: string } => {
+  const open = new Map<string, Flow>();
+  const newest = new Map<string, Flow>();
+  const flows: Flow[] = [];
+  const answers: Event[] = [];
+  for (const whole of packets.toSorted((a, b) => a.timeUs - b.timeUs)) {
+    if ((whole.fragmentAt ?? 0) > 0) continue;
+    const packet = { ...whole, timeUs: Math.round(whole.timeUs) };
+    const { from, to, timeUs, protocol } = packet;
+    const about = isError(packet) ? newest.get(String.fromCharCode(...to, ...from)) : undefined;
+    let flow = about ?? open.get(keyOf(packet));
+    if (flow === undefined || timeUs >= expiryOf(flow)) {
+      const nothing = { packets: 0, bytes: 0, flags: 0 };
+      flow = {
+        ...{ first: packet, toServer: nothing, toClient: { ...nothing }, lastUs: timeUs },
+        ...{ state: 'new', isFollowed: false, isShell: false },
+      };
+      open.set(keyOf(packet), flow);
+      if (protocol === UDP && isV4(from)) newest.set(String.fromCharCode(...from, ...to), flow);
+      flows.push(flow);
+    }
+    add(flow, packet);
+    const answer = answerOf(flow, packet);
+    if (answer !== undefined) answers.push(answer);
+  }
+  const events = [...flows.map(eventOf), ...answers].sort((a, b) => a.atUs - b.atUs);
+  return { 'eve.json': jsonLines(events.map(({ line }) => line)) };
+};
