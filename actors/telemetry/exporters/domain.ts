@@ -10,8 +10,8 @@ export type Sight = {
   both: number;
   one: number;
   isOneWayTold?: boolean;
-  /** It writes 0 where the flags of TCP belong. */
-  isFlagless?: boolean;
+  /** Which flags of TCP it tells: those of all packets of a flow, of its first one, or none. */
+  flags?: 'all' | 'first' | 'none' | undefined;
 };
 
 export type Exporter = { readonly name: string; readonly sight: Sight };

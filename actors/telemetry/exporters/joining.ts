@@ -1,12 +1,10 @@
 /** How two records of one conversation become one: its two directions, what a router tells twice, and what two routers tell. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { isEchoRequest, isV4 } from '#proto/ip.ts';
+import { isEchoRequest } from '#proto/ip.ts';
 import { hasNoFlags, isRefusal } from './presumed-flags.ts';
-import { asks, type FlowRecord, has, type Way } from './record.ts';
+import { asks, type FlowRecord, has } from './record.ts';
 
 const TCP = 6;
-/** With all the options that TCP has room for. */
-const SYN_BYTES_MAX = { v4: 80, v6: 100 } as const;
 
 /** Whether the source of this record is the lower one of its ends. */
 export const isFromLower = ({ addresses, sourcePort, destinationPort }: FlowRecord): boolean => {
@@ -37,34 +35,16 @@ const isInitiator = (one: FlowRecord, other: FlowRecord, skewUs: number): boolea
   return one.destinationPort <= other.destinationPort;
 };
 
-/**
- * Some exporters tell the flags of a flow's first packet instead of all. A server that was asked sends nothing but its SYN until the
- * client has acknowledged that, so where it sent more, the flags of both are incomplete.
- */
-const hasFirstFlags = (initiator: FlowRecord, responder: FlowRecord): boolean => {
-  const { packets, bytes } = responder.forward;
-  const isAccepted = initiator.protocol === TCP && asks(initiator) && has(responder, TCP_FLAG.syn);
-  if (!isAccepted || initiator.forward.packets < 2) return false;
-  return bytes > packets * SYN_BYTES_MAX[isV4(responder.addresses) ? 'v4' : 'v6'];
-};
-
-const spoken = ({ packets, bytes, flags = 0 }: Way): Way => ({
-  ...{ packets, bytes },
-  flags: flags | TCP_FLAG.ack | TCP_FLAG.psh,
-});
-
 /** `skewUs`: by so much the clocks of both may differ. */
 const joined = (one: FlowRecord, other: FlowRecord, skewUs: number): FlowRecord => {
   const [initiator, responder] = isInitiator(one, other, skewUs) ? [one, other] : [other, one];
-  const isIncomplete = hasFirstFlags(initiator, responder);
   return {
     ...initiator,
-    forward: isIncomplete ? spoken(initiator.forward) : initiator.forward,
     firstUs: Math.min(one.firstUs, other.firstUs),
     lastUs: Math.max(one.lastUs, other.lastUs),
     isTimeUnknown: one.isTimeUnknown || other.isTimeUnknown,
     sampling: Math.max(one.sampling, other.sampling),
-    backward: isIncomplete ? spoken(responder.forward) : responder.forward,
+    backward: responder.forward,
   };
 };
 

@@ -1,16 +1,16 @@
 /**
- * Firewalls that export their table of connections tell no flags of TCP. Most of what flags would say follows from the sizes of the
- * packets, and from whether the conversation was told before.
+ * Firewalls that export their table of connections tell no flags of TCP, and some routers only those of first packets. Most of what
+ * flags would say follows from the sizes of the packets, and from whether the conversation was told before.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, isV4 } from '#proto/ip.ts';
 import type { Sight } from './domain.ts';
-import type { FlowRecord, Way } from './record.ts';
+import { asks, type FlowRecord, has, type Way } from './record.ts';
 
 const TCP = 6;
 const { syn: SYN, ack: ACK, psh: PSH, rst: RST } = TCP_FLAG;
-/** Of TCP: without options, as a reset is; with timestamps; and with what systems offer in a SYN. */
-const HEADER_BYTES = { least: 20, usual: 32, offering: 44 } as const;
+/** Of TCP: without options, as a reset is; with timestamps; with what systems offer in a SYN; and at most. */
+const HEADER_BYTES = { least: 20, usual: 32, offering: 44, most: 60 } as const;
 
 export const hasNoFlags = ({ protocol, forward, backward }: FlowRecord): boolean =>
   protocol === TCP && !forward.flags && !backward?.flags;
@@ -94,33 +94,66 @@ const nameOf = ({ addresses, sourcePort, destinationPort }: FlowRecord): number 
   return Math.imul(one + other, 0x85ebca6b) | 1;
 };
 
-/** Gives each flow its flags where its exporter tells none, and leaves all others as they are. */
+/** A server that was asked sends nothing but its SYN until the client has acknowledged that. So where it sent more, flags are missing. */
+const lacksLaterFlags = (record: FlowRecord): boolean => {
+  if (!asks(record) || record.forward.packets < 2) return false;
+  const { packets, bytes } = sizesOf(record, record.backward);
+  return ((record.backward?.flags ?? 0) & SYN) !== 0 && bytes > packets * HEADER_BYTES.most;
+};
+
+/** What the flow shows of its exporter; undefined where it could be of any. */
+const habitOf = (record: FlowRecord): Sight['flags'] => {
+  if (!hasNoFlags(record)) {
+    if (lacksLaterFlags(record)) return 'first';
+    return has(record, SYN) && has(record, ACK) && has(record, PSH) ? 'all' : undefined;
+  }
+  // Some scanners send no flag at all, but nobody answers or talks like that.
+  const { forward, backward } = record;
+  const isTalk = forward.packets > BEGINNING_PACKETS && hasWords(sizesOf(record, forward));
+  return isTalk || (backward?.packets ?? 0) > 0 ? 'none' : undefined;
+};
+
+const withFlags = (record: FlowRecord, [there, back]: Flags): FlowRecord => {
+  const { forward, backward } = record;
+  const flags = backward?.packets === 0 ? 0 : back | (backward?.flags ?? 0);
+  return {
+    ...record,
+    areFlagsPresumed: true,
+    forward: { ...forward, flags: there | (forward.flags ?? 0) },
+    backward: backward && { ...backward, flags },
+  };
+};
+
+/** Adds those of later packets. */
+const withLaterFlags = (record: FlowRecord): FlowRecord => {
+  const { forward, backward } = record;
+  const isAccepted = asks(record) && ((backward?.flags ?? 0) & SYN) !== 0;
+  if (!isAccepted || forward.packets === 1) return record;
+  const [there, back] = [sizesOf(record, forward), sizesOf(record, backward)];
+  const [flags, backFlags] = flagsOfNew(record, there, back);
+  // Its SYN shows that the server has not refused.
+  return withFlags(record, [flags, backFlags & ~RST]);
+};
+
+/** Gives each flow its flags where its exporter tells none or only the first ones, and leaves all others as they are. */
 export const flagPresumer = (): ((record: FlowRecord, sight: Sight) => FlowRecord) => {
   let known: Int32Array | undefined;
   return (record, sight) => {
     const { protocol, sampling, forward, backward } = record;
+    if (protocol !== TCP || sampling > 1) return record;
     // Later fragments have neither ports nor flags, whoever tells of them.
-    const isFragment = record.sourcePort === 0 && record.destinationPort === 0;
-    if (protocol !== TCP || sampling > 1 || isFragment) return record;
-    if (!hasNoFlags(record)) {
-      sight.isFlagless = false;
-      return record;
+    if (record.sourcePort === 0 && record.destinationPort === 0) {
+      return { ...record, forward: { ...forward, flags: forward.flags ?? 0 } };
     }
-    const sizes = [sizesOf(record, forward), sizesOf(record, backward)] as const;
-    // Some scanners send no flag at all, but nobody answers or talks like that.
-    const isTalk = forward.packets > BEGINNING_PACKETS && hasWords(sizes[0]);
-    if (isTalk || sizes[1].packets > 0) sight.isFlagless = true;
-    if (forward.flags !== undefined && sight.isFlagless !== true) return record;
+    sight.flags = habitOf(record) ?? sight.flags;
+    if (!hasNoFlags(record)) return sight.flags === 'first' ? withLaterFlags(record) : record;
+    if (forward.flags !== undefined && sight.flags !== 'none') return record;
     known ??= new Int32Array(1 << KNOWN_BITS);
     const name = nameOf(record);
     const at = name >>> (32 - KNOWN_BITS);
-    const [there, back] = known[at] === name ? flagsOfRest(...sizes) : flagsOfNew(record, ...sizes);
-    if (((there | back) & PSH) !== 0) known[at] = name;
-    return {
-      ...record,
-      areFlagsPresumed: true,
-      forward: { ...forward, flags: there },
-      backward: backward && { ...backward, flags: backward.packets === 0 ? 0 : back },
-    };
+    const sizes = [sizesOf(record, forward), sizesOf(record, backward)] as const;
+    const flags = known[at] === name ? flagsOfRest(...sizes) : flagsOfNew(record, ...sizes);
+    if (((flags[0] | flags[1]) & PSH) !== 0) known[at] = name;
+    return withFlags(record, flags);
   };
 };

@@ -6,6 +6,7 @@ import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { config, type LogConfig } from '#actors/telemetry/config.ts';
 import type { SourceBatch } from '#actors/telemetry/core.ts';
 import { conversations } from '#actors/telemetry/exporters/conversations.ts';
+import type { Sight } from '#actors/telemetry/exporters/domain.ts';
 import { recordWriter } from '#actors/telemetry/exporters/rows.ts';
 import { logReading } from '#actors/telemetry/logs/reading.ts';
 import type { Reporter, Step } from '#actors/telemetry/step.ts';
@@ -52,11 +53,8 @@ const exportedSteps = function* (
   const exported = exportsOf(packets, sampling)
     .flatMap((one) => (quirk === undefined ? [one] : ROUTER_QUIRKS[quirk](one)))
     .sort((a, b) => a.atUs - b.atUs);
-  const sight = () => ({
-    both: quirk === 'nat' ? 0 : 500,
-    one: 0,
-    isFlagless: quirk === 'zero-flags',
-  });
+  const flags = quirk === 'zero-flags' ? 'none' : quirk === 'first-flags' ? 'first' : 'all';
+  const sight = (): Sight => ({ both: quirk === 'nat' ? 0 : 500, one: 0, flags });
   const routers = ['first', 'second'].map((name) => ({ name, sight: sight() }));
   const waiting = conversations(WAIT_S, exported.length + 1);
   const rows = recordWriter(BATCH_MAX);

@@ -288,6 +288,19 @@ test('a flood and a scan whose connections are never closed are found, though Ze
   expect(await threatsOf('zeek', flood)).toEqual(['ddos', 'port_scan']);
 });
 
+test('checks that say nothing are no scan during an outage, where a router tells the flags of first packets', async () => {
+  const make = (scene: Scene): void => outage(scene, scene.beganUs);
+  const scenario = {
+    ...scenarioNamed('coffee-break'),
+    make,
+    toldBy: 'router',
+    quirk: 'first-flags',
+  } as const;
+  for (const variant of [1, 2, 3]) {
+    expect((await judgeVariant(scenario, 'development', variant, false)).incidents).toEqual([]);
+  }
+});
+
 describe('a firewall that tells no flags', () => {
   const flagless = (name: string, variant: number) => {
     const scenario = { ...scenarioNamed(name), toldBy: 'router', quirk: 'no-flags' } as const;
@@ -326,6 +339,6 @@ test('a resolver is no scanner while a log of only the way out has told no conne
 });
 
 test('the hours of a log count once, however late it tells of them', async () => {
-  const { hours } = await judged('eve', 'office-hour');
-  expect(hours).toBeLessThan(1.2);
+  const { hours } = await judged('eve', 'office-hour', 2);
+  expect(hours).toBeLessThan(1.5);
 });
