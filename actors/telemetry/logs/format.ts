@@ -1,4 +1,5 @@
 /** What every format of log has in common: lines in, flows out. */
+import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
 import { ADDRESSES_BYTES, type FlowRecord, recordOf, type Way } from '../exporters/record.ts';
 
@@ -111,8 +112,9 @@ export const flowOf = (connection: Connection): Told => {
   if (Number.isNaN(protocol)) {
     return { fault: `its protocol is ${quoted(connection.protocol)}, which is not known` };
   }
-  // Where the client was never seen, the other one began as far as anybody knows.
-  const isTurned = client.sent.packets === 0 && isSaid(server.sent);
+  // Where the client was never seen, or has only refused what it had not asked for, the other one began as far as anybody knows.
+  const hasRefused = client.sent.flags === TCP_FLAG.rst && server.sent.packets > 0;
+  const isTurned = (client.sent.packets === 0 || hasRefused) && isSaid(server.sent);
   const [from, to] = isTurned ? [server, client] : [client, server];
   const addresses = addressesOf(from.address, to.address);
   if ('fault' in addresses) return addresses;

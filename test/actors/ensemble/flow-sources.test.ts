@@ -258,6 +258,11 @@ test.each<[string, MirrorFault, Habit]>([
   }
 });
 
+test('whoever resets answers that he has not asked for floods nobody, though Zeek calls him their client', async () => {
+  const { incidents } = await judged('zeek', 'vertical-any', 14);
+  expect(incidents.map(({ threat }) => threat)).toEqual(['port_scan']);
+});
+
 test('guesses at SSH are found at any port where a log has recognised it', async () => {
   expect((await judged('zeek', 'ssh-elsewhere', 2)).rightS).toBeDefined();
 });
