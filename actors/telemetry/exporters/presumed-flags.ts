@@ -3,7 +3,7 @@
  * flags would say follows from the sizes of the packets, and from whether the conversation was told before.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { CLIENT_PORT_FROM, isV4 } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, isV4, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
 import type { Sight } from './domain.ts';
 import { asks, type FlowRecord, has, type Way } from './record.ts';
 
@@ -61,8 +61,14 @@ const BEGINNING_PACKETS = 3;
 
 const flagsOfUnanswered = ({ sourcePort, destinationPort }: FlowRecord, there: Sizes): number => {
   const [rest] = flagsOfRest(there, NOTHING);
+  // Nobody says so much without an answer: this is one half of a connection.
+  if (there.packets >= BEGINNING_PACKETS && hasWords(there) && !isRepeated(there))
+    return SYN | rest;
   // Servers reset clients that are idle, and repeat their last segment to those that are gone.
   if (sourcePort < CLIENT_PORT_FROM && destinationPort >= CLIENT_PORT_FROM) return rest;
+  // So many segments that are all alike acknowledge a download, unless they have the options of a SYN.
+  const isPlain = areAll(there, HEADER_BYTES.least) || areAll(there, HEADER_BYTES.usual);
+  if (isPlain && there.packets > SEGMENT_REPEATS_MAX) return rest;
   if (isRepeated(there)) return SYN;
   return there.packets > BEGINNING_PACKETS ? SYN | rest : rest;
 };

@@ -278,6 +278,8 @@ describe('an exporter without flags', () => {
 
   test.each([
     ['asked in vain', [60, 60, 60], [], [syn, undefined]],
+    ['told in one direction', TALK[0], [], [syn | ack | psh, undefined]],
+    ['a download since before the start', Array(900).fill(52), [], [ack, undefined]],
     ['refused', [60], [40], [syn, rst | ack]],
     ['left half open', [60], [60, 60, 60], [syn, syn | ack]],
     ['opened in silence', [60, 52, 52], [60, 52], [syn | ack, syn | ack]],
