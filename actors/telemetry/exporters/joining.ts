@@ -1,6 +1,6 @@
 /** How two records of one conversation become one: its two directions, what a router tells twice, and what two routers tell. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { isEchoRequest } from '#proto/ip.ts';
+import { CLIENT_PORT_FROM, isEchoRequest } from '#proto/ip.ts';
 import { hasNoFlags, isRefusal } from './presumed-flags.ts';
 import { asks, type FlowRecord, has } from './record.ts';
 
@@ -29,7 +29,10 @@ const isInitiator = (one: FlowRecord, other: FlowRecord, skewUs: number): boolea
     if (has(one, TCP_FLAG.syn) !== has(other, TCP_FLAG.syn)) return has(one, TCP_FLAG.syn);
   }
   if (isPing(one) !== isPing(other)) return isPing(one);
-  const isMiddle = one.protocol === TCP && !has(one, TCP_FLAG.syn);
+  // Without flags any record may be a later one, but two ports of clients tell still less than times do.
+  const areBothHigh = Math.min(one.sourcePort, one.destinationPort) >= CLIENT_PORT_FROM;
+  const isMiddle =
+    one.protocol === TCP && !has(one, TCP_FLAG.syn) && !(areBothHigh && hasNoFlags(one));
   if (!isMiddle && Math.abs(one.firstUs - other.firstUs) > skewUs)
     return one.firstUs < other.firstUs;
   return one.destinationPort <= other.destinationPort;

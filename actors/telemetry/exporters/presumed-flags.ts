@@ -31,9 +31,12 @@ const areAll = ({ packets, bytes }: Sizes, each: number): boolean => bytes === p
 const isRepeated = ({ packets, bytes }: Sizes): boolean =>
   bytes <= packets * HEADER_BYTES.offering && bytes % (4 * packets) === 0;
 
-/** Headers do not add up to that: each is a multiple of 4 bytes, and none but the first has more options than timestamps. */
-const hasWords = ({ packets, bytes }: Sizes): boolean =>
-  bytes % 4 !== 0 || bytes > (packets - 1) * HEADER_BYTES.usual + HEADER_BYTES.offering;
+/** Headers do not add up to that: each is a multiple of 4 bytes, and behind the first all have timestamps or none, but for a reset. */
+const hasWords = ({ packets, bytes }: Sizes): boolean => {
+  const { least, usual, offering } = HEADER_BYTES;
+  if (bytes % 4 !== 0 || bytes > (packets - 1) * usual + offering) return true;
+  return bytes > (packets - 1) * least + offering && bytes < (packets - 1) * usual + least;
+};
 
 const isRefused = (asked: Sizes, answer: Sizes): boolean =>
   isRepeated(asked) &&

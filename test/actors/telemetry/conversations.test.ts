@@ -283,6 +283,12 @@ describe('an exporter without flags', () => {
     ['refused', [60], [40], [syn, rst | ack]],
     ['left half open', [60], [60, 60, 60], [syn, syn | ack]],
     ['opened in silence', [60, 52, 52], [60, 52], [syn | ack, syn | ack]],
+    [
+      'used for a few words by Windows',
+      [52, 40, 40, 40, 40, 84],
+      [52, 40, 40, 40, 60],
+      [syn | ack | psh, syn | ack | psh],
+    ],
     ['used', ...TALK, [syn | ack | psh, syn | ack | psh]],
     ['kept alive since before the start', [52], [52], [ack, ack]],
     ['used since before the start', [200], [900], [ack | psh, ack | psh]],
@@ -320,6 +326,14 @@ describe('an exporter without flags', () => {
     const waiting = conversations(20, 100);
     waiting.put(flow(CLIENT, SERVER, [0, 0], way([1_500, 1_500, 1_500, 301], 0)), router());
     expect(taken(waiting, NOW_S + 60, 10)).toMatchObject([{ forward: { flags: 0 } }]);
+  });
+
+  test('tells by its times who has called a high port', () => {
+    const waiting = conversations(20, 100);
+    const exporter = router();
+    waiting.put(flow(SERVER, CLIENT, [60_000, 40_000], way(TALK[1])), exporter);
+    waiting.put(flow(CLIENT, SERVER, [40_000, 60_000], { ...way(TALK[0]), ago: 1 }), exporter);
+    expect(taken(waiting, NOW_S + 60, 10)).toMatchObject([{ destinationPort: 60_000 }]);
   });
 
   test('does not make a server a scanner that answers forged SYN without options', () => {
