@@ -184,7 +184,8 @@ for (const { name, family, has, needs, lateMs, backend: backendIn } of SIDES) {
       `a dry run over IPv${family} counts what it would have dropped and drops nothing`,
       IN_TURN,
       async () => {
-        await enforce({ target: { ips, direction: 'ingress' }, dryRun: true });
+        // Connections of the test before may still be closing, and their last segments would count.
+        await enforce({ target: { ips, direction: 'ingress', protocols: ['udp'] }, dryRun: true });
         expect(await inward(family)).toBe(SENT);
         const census = await backend.inspect(Date.now());
         expect(census).toMatchObject({ value: { packets: { dry_run: SENT, drop: 0 } } });
