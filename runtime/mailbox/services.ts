@@ -37,6 +37,13 @@ type Subscription = Ticket & {
   inLine: boolean;
 };
 
+/** An actor that is registered, and the incarnation that is. */
+type Listed = { readonly actor: number; readonly incarnation: number };
+
+/** Two listings are the same when the same incarnations are in them. */
+const stateOf = (listed: readonly Listed[]): string =>
+  listed.map(({ actor, incarnation }) => `${actor}:${incarnation}`).join();
+
 export class Services {
   private readonly who: ServiceUser;
   private readonly directory: Directory;
@@ -69,7 +76,7 @@ export class Services {
 
   find(key: ServiceKey, resume: Message): void {
     this.checkUse(key);
-    this.fire(this.filled(key, resume), undefined);
+    this.fire(this.filled(key, resume, this.listed(key)), undefined);
   }
 
   subscribe(key: ServiceKey, resume: Message): void {
@@ -84,8 +91,10 @@ export class Services {
         subscription.inLine = false;
       },
       message: () => {
-        subscription.told = this.state(key);
-        return this.filled(key, resume);
+        // Other threads register meanwhile: what is remembered as told must be what the message says.
+        const listed = this.listed(key);
+        subscription.told = stateOf(listed);
+        return this.filled(key, resume, listed);
       },
     };
     this.subscriptions.set(key.service, subscription);
@@ -102,7 +111,8 @@ export class Services {
   /** Called when actors or registrations have changed. */
   check(): void {
     for (const subscription of this.subscriptions.values()) {
-      if (subscription.inLine || this.state(subscription.key) === subscription.told) continue;
+      if (subscription.inLine || stateOf(this.listed(subscription.key)) === subscription.told)
+        continue;
       subscription.inLine = true;
       this.fire({ kind: '' }, subscription);
     }
@@ -128,7 +138,7 @@ export class Services {
     throw new TypeError(`${this.who.path} does not send to ${service}: name it in \`sends\``);
   }
 
-  private listed({ service }: ServiceKey): readonly number[] {
+  private listed({ service }: ServiceKey): readonly Listed[] {
     const { places, table, words } = this.directory;
     const { offers } = table();
     const offering = offers.flatMap((o) =>
@@ -137,20 +147,14 @@ export class Services {
     const near = new Set(nearestOf(places, this.who.path, offering));
     return offers.flatMap((o, k) => {
       if (o.service !== service || !near.has(o.actor)) return [];
-      const serves = this.directory.serving(o.actor);
-      return serves >= 0 && Atomics.load(words, k) === serves + 1 ? o.actor : [];
+      const incarnation = this.directory.serving(o.actor);
+      const isRegistered = incarnation >= 0 && Atomics.load(words, k) === incarnation + 1;
+      return isRegistered ? { actor: o.actor, incarnation } : [];
     });
   }
 
-  /** Two listings are the same when the same incarnations are in them. */
-  private state(key: ServiceKey): string {
-    return this.listed(key)
-      .map((actor) => `${actor}:${this.directory.serving(actor)}`)
-      .join();
-  }
-
-  private filled(key: ServiceKey, resume: Message): Message {
-    const listing = this.listed(key).map((actor) => this.addressOf(key, actor));
+  private filled(key: ServiceKey, resume: Message, listed: readonly Listed[]): Message {
+    const listing = listed.map(({ actor }) => this.addressOf(key, actor));
     return { ...resume, listing } as Message;
   }
 
