@@ -137,12 +137,14 @@ const copyOf = (record: FlowRecord): FlowRecord => ({
 
 /** Whether another exporter has told the flow in `slot` as well: then its record stands for both, and leaves in its own time. */
 const handOver = ({ flows, newest }: Waiting, slot: number): boolean => {
+  const own = flows.record(slot);
   // Samples of two routers are different packets.
-  if (flows.record(slot).sampling > 1) return false;
-  const [record, exporter] = [copyOf(flows.record(slot)), flows.exporter(slot)];
+  if (own.sampling > 1) return false;
+  const [record, exporter] = [copyOf(own), flows.exporter(slot)];
   const other = newest.find({ record, exporter, isOwn: false, hash: flows.get(slot, W.hash) });
-  if (other === NONE || flows.record(other).sampling > 1) return false;
-  const both = merged(record, flows.record(other));
+  if (other === NONE) return false;
+  const told = flows.record(other);
+  const both = told.sampling > 1 ? undefined : merged(record, told);
   if (both === undefined) return false;
   learnSight(exporter.sight, both);
   flows.replace(other, both);

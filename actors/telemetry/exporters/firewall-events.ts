@@ -1,6 +1,7 @@
 /** Firewalls tell what has happened to a connection instead of a flow, as Cisco's ASA does (NSEL). Here that becomes one. */
 import { isV4 } from '#proto/ip.ts';
 import { type Cells, N } from './elements.ts';
+import { ipHeaderBytes, TCP_HEADER_BYTES, UDP_HEADER_BYTES } from './headers.ts';
 
 const TCP = 6;
 /** Of `firewallEvent` at IANA. */
@@ -20,7 +21,8 @@ export const completeEvent = ({ numbers, addresses }: Cells): void => {
       orElse(numbers, place, 0);
   }
   if (Number.isNaN(numbers[N.payloadBytes])) return;
-  const headerBytes = (isV4(addresses) ? 20 : 40) + (numbers[N.protocol] === TCP ? 20 : 8);
+  const upperBytes = numbers[N.protocol] === TCP ? TCP_HEADER_BYTES.least : UDP_HEADER_BYTES;
+  const headerBytes = ipHeaderBytes(isV4(addresses)) + upperBytes;
   orElse(numbers, N.bytes, numbers[N.payloadBytes]! + numbers[N.packets]! * headerBytes);
   orElse(
     numbers,

@@ -5,12 +5,11 @@
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, isV4, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
 import type { Sight } from './domain.ts';
-import { asks, type FlowRecord, has, type Way } from './record.ts';
+import { ipHeaderBytes, TCP_HEADER_BYTES } from './headers.ts';
+import { asks, type FlowRecord, has, NOTHING_SENT, type Way } from './record.ts';
 
 const TCP = 6;
 const { syn: SYN, ack: ACK, psh: PSH, rst: RST } = TCP_FLAG;
-/** Of TCP: without options, as a reset is; with timestamps; with what systems offer in a SYN; and at most. */
-const HEADER_BYTES = { least: 20, usual: 32, offering: 44, most: 60 } as const;
 
 export const hasNoFlags = ({ protocol, forward, backward }: FlowRecord): boolean =>
   protocol === TCP && !forward.flags && !backward?.flags;
@@ -18,30 +17,28 @@ export const hasNoFlags = ({ protocol, forward, backward }: FlowRecord): boolean
 /** One direction, with the bytes behind the headers of IP. */
 type Sizes = { readonly packets: number; readonly bytes: number };
 
-const NOTHING: Sizes = { packets: 0, bytes: 0 };
-
-const sizesOf = ({ addresses }: FlowRecord, { packets, bytes }: Way | Sizes = NOTHING): Sizes => ({
+const sizesOf = ({ addresses }: FlowRecord, { packets, bytes }: Way = NOTHING_SENT): Sizes => ({
   packets,
-  bytes: bytes - packets * (isV4(addresses) ? 20 : 40),
+  bytes: bytes - packets * ipHeaderBytes(isV4(addresses)),
 });
 
 const areAll = ({ packets, bytes }: Sizes, each: number): boolean => bytes === packets * each;
 
 /** Headers alone, and all alike: they may be one SYN, sent again. */
 const isRepeated = ({ packets, bytes }: Sizes): boolean =>
-  bytes <= packets * HEADER_BYTES.offering && bytes % (4 * packets) === 0;
+  bytes <= packets * TCP_HEADER_BYTES.offering && bytes % (4 * packets) === 0;
 
 /** Headers do not add up to that: each is a multiple of 4 bytes, and behind the first all have timestamps or none, but for a reset. */
 const hasWords = ({ packets, bytes }: Sizes): boolean => {
-  const { least, usual, offering } = HEADER_BYTES;
+  const { least, usual, offering } = TCP_HEADER_BYTES;
   if (bytes % 4 !== 0 || bytes > (packets - 1) * usual + offering) return true;
   return bytes > (packets - 1) * least + offering && bytes < (packets - 1) * usual + least;
 };
 
 const isRefused = (asked: Sizes, answer: Sizes): boolean =>
   isRepeated(asked) &&
-  areAll(answer, HEADER_BYTES.least) &&
-  (answer.packets === asked.packets || !areAll(asked, HEADER_BYTES.least));
+  areAll(answer, TCP_HEADER_BYTES.least) &&
+  (answer.packets === asked.packets || !areAll(asked, TCP_HEADER_BYTES.least));
 
 /**
  * Whether `answer` is a reset of `asked`; both are one direction. A server that answers a forged SYN without options looks the same
@@ -63,14 +60,14 @@ const flagsOfRest = (there: Sizes, back: Sizes): Flags => [
 const BEGINNING_PACKETS = 3;
 
 const flagsOfUnanswered = ({ sourcePort, destinationPort }: FlowRecord, there: Sizes): number => {
-  const [rest] = flagsOfRest(there, NOTHING);
+  const [rest] = flagsOfRest(there, NOTHING_SENT);
   // Nobody says so much without an answer: this is one half of a connection.
   if (there.packets >= BEGINNING_PACKETS && hasWords(there) && !isRepeated(there))
     return SYN | rest;
   // Servers reset clients that are idle, and repeat their last segment to those that are gone.
   if (sourcePort < CLIENT_PORT_FROM && destinationPort >= CLIENT_PORT_FROM) return rest;
   // So many segments that are all alike acknowledge a download, unless they have the options of a SYN.
-  const isPlain = areAll(there, HEADER_BYTES.least) || areAll(there, HEADER_BYTES.usual);
+  const isPlain = areAll(there, TCP_HEADER_BYTES.least) || areAll(there, TCP_HEADER_BYTES.usual);
   if (isPlain && there.packets > SEGMENT_REPEATS_MAX) return rest;
   if (isRepeated(there)) return SYN;
   return there.packets > BEGINNING_PACKETS ? SYN | rest : rest;
@@ -82,8 +79,9 @@ const flagsOfNew = (record: FlowRecord, there: Sizes, back: Sizes): Flags => {
   if (isRefused(there, back)) return [SYN, RST | ACK];
   const rest = flagsOfRest(there, back);
   // Two that ask each other whether they are still there send the same, and a SYN has other options than the segments behind it.
-  if (areAll(there, HEADER_BYTES.usual) && areAll(back, HEADER_BYTES.usual)) return rest;
-  const isAsking = isRepeated(there) && (there.packets === 1 || !areAll(there, HEADER_BYTES.least));
+  if (areAll(there, TCP_HEADER_BYTES.usual) && areAll(back, TCP_HEADER_BYTES.usual)) return rest;
+  const isAsking =
+    isRepeated(there) && (there.packets === 1 || !areAll(there, TCP_HEADER_BYTES.least));
   if (isAsking && isRepeated(back)) return [SYN, SYN | ACK];
   const isShort = there.packets < BEGINNING_PACKETS;
   if (isShort && (hasWords(there) || hasWords(back))) return rest;
@@ -107,7 +105,7 @@ const nameOf = ({ addresses, sourcePort, destinationPort }: FlowRecord): number 
 const lacksLaterFlags = (record: FlowRecord): boolean => {
   if (!asks(record) || record.forward.packets < 2) return false;
   const { packets, bytes } = sizesOf(record, record.backward);
-  return ((record.backward?.flags ?? 0) & SYN) !== 0 && bytes > packets * HEADER_BYTES.most;
+  return ((record.backward?.flags ?? 0) & SYN) !== 0 && bytes > packets * TCP_HEADER_BYTES.most;
 };
 
 /** What the flow shows of its exporter; undefined where it could be of any. */

@@ -12,6 +12,8 @@ export type Way = {
   readonly payloadBytes?: number;
 };
 
+export const NOTHING_SENT: Way = { packets: 0, bytes: 0, flags: 0 };
+
 /** A question to a name server (DNS), as FLOW has it. */
 export type Question = {
   readonly domainHead: number;

@@ -15,13 +15,11 @@ import {
 } from '#proto/flow-batch.ts';
 import { isV4 } from '#proto/ip.ts';
 import { handshakeOf, type RowBatch } from '../flows/rows.ts';
+import { ipHeaderBytes, TCP_HEADER_BYTES, UDP_HEADER_BYTES } from './headers.ts';
 import { asks, type FlowRecord, type Question, type Way } from './record.ts';
 
 const TCP = 6;
 const UDP = 17;
-const IP_HEADER_BYTES = { v4: 20, v6: 40 } as const;
-const TCP_HEADER_BYTES = { least: 20, usual: 32, most: 60 } as const;
-const UDP_HEADER_BYTES = 8;
 
 type Sizes = { readonly header: number; readonly payload: number };
 const UNKNOWN: Sizes = { header: Number.NaN, payload: Number.NaN };
@@ -31,9 +29,9 @@ const UNKNOWN: Sizes = { header: Number.NaN, payload: Number.NaN };
  * writes data marks its end with PSH (RFC 9293, 3.9.1.2): without it, what headers can explain is headers. What they might
  * just explain stays open.
  */
-const sizesOf = (way: Way, protocol: number, ipHeaderBytes: number): Sizes => {
+const sizesOf = (way: Way, protocol: number, eachIpHeader: number): Sizes => {
   const { packets, bytes, flags } = way;
-  const rest = bytes - packets * ipHeaderBytes;
+  const rest = bytes - packets * eachIpHeader;
   if (rest < 0) return UNKNOWN;
   // More than there is was counted by sequence numbers, of packets that nobody saw.
   const said = way.payloadBytes;
@@ -88,7 +86,7 @@ const putVector = (
   vectors: Float32Array,
   o: number,
   record: FlowRecord,
-  ipHeaderBytes: number,
+  eachIpHeader: number,
 ): void => {
   const { forward, backward, protocol } = record;
   const durationUs = record.lastUs - record.firstUs;
@@ -100,7 +98,7 @@ const putVector = (
   vectors[o + F.protocol] = protocol;
   if (record.question !== undefined) return;
   vectors[o + F.flow_duration] = durationUs;
-  const fore = sizesOf(forward, protocol, ipHeaderBytes);
+  const fore = sizesOf(forward, protocol, eachIpHeader);
   const foreMean = per(fore.payload, forward.packets);
   vectors[o + F.tot_fwd_pkts] = forward.packets;
   vectors[o + F.totlen_fwd_pkts] = fore.payload;
@@ -110,7 +108,7 @@ const putVector = (
   vectors[o + F.fwd_pkts_s] = per(forward.packets, seconds);
   putFlags(vectors, o, record);
   if (backward === undefined) return;
-  const back = sizesOf(backward, protocol, ipHeaderBytes);
+  const back = sizesOf(backward, protocol, eachIpHeader);
   const backMean = per(back.payload, backward.packets);
   const packets = forward.packets + backward.packets;
   const payload = fore.payload + back.payload;
@@ -211,12 +209,7 @@ export const recordWriter = (countMax: number): RecordWriter => {
   return {
     put: (record, number) => {
       const isIp4 = isV4(record.addresses);
-      putVector(
-        vectors,
-        count * FEATURE_COUNT,
-        record,
-        isIp4 ? IP_HEADER_BYTES.v4 : IP_HEADER_BYTES.v6,
-      );
+      putVector(vectors, count * FEATURE_COUNT, record, ipHeaderBytes(isIp4));
       putColumns(columns, view, count, record, vectors, isIp4);
       FLOW.set.originNumber(view, count, number);
       count += 1;

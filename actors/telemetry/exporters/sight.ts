@@ -2,7 +2,7 @@
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
 import type { Sight } from './domain.ts';
-import { type FlowRecord, has } from './record.ts';
+import { type FlowRecord, has, NOTHING_SENT } from './record.ts';
 
 const TCP = 6;
 
@@ -37,10 +37,8 @@ const seesBoth = ({ both, one }: Sight): boolean =>
 export const tellsOneWay = (sight: Sight): boolean =>
   sight.one >= SIGHT_MAX / 4 && !seesBoth(sight);
 
-const NOTHING = { packets: 0, bytes: 0, flags: 0 };
-
 /** A flow without the other direction had no answer, if its exporter tells answers; else that is not known. */
 export const finished = (record: FlowRecord, sight: Sight): FlowRecord => {
   if (record.backward !== undefined || record.sampling > 1) return record;
-  return wasAnswered(record) || !seesBoth(sight) ? record : { ...record, backward: NOTHING };
+  return wasAnswered(record) || !seesBoth(sight) ? record : { ...record, backward: NOTHING_SENT };
 };

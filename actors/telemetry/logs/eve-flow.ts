@@ -1,6 +1,7 @@
 /** An event of type `flow` in Suricata's log. Its counters and flags say less than they seem to, and are put right here. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import type { Way } from '../exporters/record.ts';
+import { ipHeaderBytes, TCP_HEADER_BYTES } from '../exporters/headers.ts';
+import { NOTHING_SENT, type Way } from '../exporters/record.ts';
 import {
   type End,
   type Endpoint,
@@ -56,10 +57,10 @@ const hasOnlyErrors = (event: Fields, protocol: number, { client, server }: Ends
 };
 
 /** Behind the header of IP: a reset with the padding of a short frame, and a header with timestamps. */
-const TCP_BYTES = { bare: 26, usual: 32 } as const;
+const TCP_BYTES = { bare: 26, usual: TCP_HEADER_BYTES.usual } as const;
 
 const hasAtMost = ({ address, sent }: End, each: number): boolean =>
-  sent.bytes <= sent.packets * (each + (String(address).includes(':') ? 40 : 20));
+  sent.bytes <= sent.packets * (each + ipHeaderBytes(!String(address).includes(':')));
 
 const withFlags = (end: End, flags: number): End => ({
   ...end,
@@ -84,8 +85,6 @@ const unfollowed = ({ client, server }: Ends): Ends => {
   return { client: goingOn(higher), server: goingOn(lower) };
 };
 
-const NOTHING: Way = { packets: 0, bytes: 0, flags: 0 };
-
 export const flowEventOf = (event: Fields): Told => {
   const flow = partOf(event, 'flow');
   const client = { ...idOf(event, 'src'), sent: wayOf(event, 'server') };
@@ -93,7 +92,7 @@ export const flowEventOf = (event: Fields): Told => {
   const protocol = protocolOf(event.proto, client.address);
   const areFlagsPresumed = protocol === TCP && client.sent.flags === 0 && server.sent.flags === 0;
   const isInVain = server.sent.packets > 0 && hasOnlyErrors(event, protocol, { client, server });
-  const ends = { client, server: isInVain ? { ...server, sent: NOTHING } : server };
+  const ends = { client, server: isInVain ? { ...server, sent: NOTHING_SENT } : server };
   return flowOf({
     ...(areFlagsPresumed ? unfollowed(ends) : ends),
     areFlagsPresumed,
