@@ -2,7 +2,7 @@
  * One reading of one source: batches for as long as there are any. Everything here touches the
  * world.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pause } from '#native/pause.ts';
 import { captureSteps } from './capture/file-reading.ts';
 import type { SyntheticConfig, TelemetryConfig } from './config.ts';
 import type { SourceBatch } from './core.ts';
@@ -61,7 +61,7 @@ export const syntheticReading = (
       if (!isFull) {
         const waitMs = givenMs + config.batchDelayMs - now();
         if (waitMs > 0) {
-          await sleep(waitMs, undefined, { signal: aborted.signal }).catch(() => undefined);
+          await pause(waitMs, aborted.signal);
         }
       }
       const atMs = now();

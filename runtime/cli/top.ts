@@ -1,5 +1,5 @@
 /** `top`: a live table of actors; where output is no terminal, one table. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pause } from '#native/pause.ts';
 import { openScreen } from '#runtime/live/screen.ts';
 import type { Numbers } from '#runtime/live/top-numbers.ts';
 import { SORT_KEYS, type SortKey, topLines, topRows } from '#runtime/live/top-view.ts';
@@ -89,7 +89,7 @@ const interactive = async (
       before = now;
       now = next;
       draw();
-      await sleep(everyMs, undefined, { signal: over }).catch(() => {}); // a key ends it
+      await pause(everyMs, over);
     }
   } finally {
     deafen();
@@ -105,7 +105,7 @@ const once = async (
   everyMs: number,
 ): Promise<number> => {
   const before = await node.numbers();
-  await sleep(everyMs, undefined, { signal }).catch(() => {}); // Ctrl-C: with what there is
+  await pause(everyMs, signal);
   const now = await node.numbers();
   const size = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY };
   if (io.json) {

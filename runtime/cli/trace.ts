@@ -1,5 +1,5 @@
 /** `trace`: messages between actors as they pass, and the tree of cause and consequence of one of them. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pause } from '#native/pause.ts';
 import type { Shown, TapWish, TraceSummary } from '#runtime/trace/sightings.ts';
 import { millis, traceTrees, treeText } from '#runtime/trace/tree.ts';
 import { type Parsed, readDuration } from './arguments.ts';
@@ -113,7 +113,7 @@ const follow = async (asking: Asking, { wish, max, forMs }: Wanted): Promise<num
     if (io.json) kept.push(...lines);
     else if (lines.length > 0) io.out(lines.map(lineOf).join('\n'));
     if (isOver) break;
-    if (shown < max) await sleep(POLL_MS, undefined, { signal }).catch(() => {}); // Ctrl-C ends it
+    if (shown < max) await pause(POLL_MS, signal);
   }
   await unlessLeft(taps.close(), signal, LAST_WORDS_MS);
   if (io.json) io.out(JSON.stringify({ messages: kept, leftOut }));

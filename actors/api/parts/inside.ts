@@ -3,8 +3,8 @@
  * the control socket of the node, which only its owner can open.
  */
 import type { ServerResponse } from 'node:http';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { FastifyInstance, FastifyReply } from 'fastify';
+import { pause } from '#native/pause.ts';
 import type { ControlClient } from '#runtime/control/control.ts';
 import { ProblemError } from '../http/conventions.ts';
 import { SENT, serve } from '../http/serving.ts';
@@ -160,7 +160,7 @@ const pass = async ({ call }: Control, tap: number, raw: ServerResponse): Promis
       if (reading.lines.length > 0 && !raw.writableNeedDrain) {
         raw.write(`event: messages\ndata: ${JSON.stringify(reading)}\n\n`);
       }
-      await sleep(READ_PAUSE_MS, undefined, { signal: left.signal }).catch(() => {});
+      await pause(READ_PAUSE_MS, left.signal);
     }
   } catch {
     raw.destroy(); // the headers are sent: all that is left to say is that it is over

@@ -6,8 +6,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { pause } from '#native/pause.ts';
 import { SOURCE_ENDED } from '#runtime/cli/session.ts';
 import type { Member } from './plan.ts';
 
@@ -87,7 +87,7 @@ const heardOut = async (child: ChildProcess): Promise<void> => {
   const heard = new AbortController();
   child.once('close', () => heard.abort());
   await ended(child);
-  await sleep(LAST_LINES_MS, undefined, { signal: heard.signal }).catch(() => undefined);
+  await pause(LAST_LINES_MS, heard.signal);
 };
 
 const end = async (child: ChildProcess): Promise<void> => {
@@ -131,7 +131,7 @@ export const startProcesses = (
       if (!isReady(name)) return fail(`${name} ended with ${how} before it was ready`);
       if (performance.now() - startedMs > STEADY_MS) pauseMs = AGAIN_FIRST_MS;
       say(name, `ended with ${how}; it is started again in ${pauseMs / 1000} s`);
-      await sleep(pauseMs, undefined, { signal: wake.signal }).catch(() => undefined);
+      await pause(pauseMs, wake.signal);
       pauseMs = Math.min(2 * pauseMs, AGAIN_LAST_MS);
     }
   };

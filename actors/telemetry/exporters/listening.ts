@@ -1,7 +1,7 @@
 /** Flows that routers and switches send to a UDP port, as they come. */
 import { createSocket, type RemoteInfo } from 'node:dgram';
 import type { AddressInfo } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pause } from '#native/pause.ts';
 import { bytesOf } from '#proto/flow-batch.ts';
 import { type Cidr, contains, formatIp, hostCidr, parseCidr, parseIp } from '#proto/ip.ts';
 import type { ExporterConfig, TelemetryConfig } from '../config.ts';
@@ -182,7 +182,7 @@ export const exporterReading = (
       if (fault !== undefined) throw new Error(fault);
       // What waits to be read may tell the other directions of flows that would leave now.
       if (waiting.take((inbox.oldestMs() ?? now()) * 1e3, batchMax, put) > 0) break;
-      await sleep(batchDelayMs, undefined, { signal: closed.signal }).catch(() => undefined);
+      await pause(batchDelayMs, closed.signal);
     }
     const merges = waiting.merges();
     if (merges > 0) report.emit('exporter_flows_merged', merges);

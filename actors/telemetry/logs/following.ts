@@ -1,11 +1,12 @@
 /** The lines of one log over all its rotations, and how far they have been read. */
+import { pause } from '#native/pause.ts';
 import type { LogConfig } from '../config.ts';
 import type { Reporter } from '../step.ts';
 import { type Backlog, backlogOf, NOTHING_EARLIER, type PlaceAt } from './backlog.ts';
 import { ended, isEnded } from './ended.ts';
 import { eveFormat } from './eve.ts';
 import type { LogFormat } from './format.ts';
-import { growing, pause } from './growing.ts';
+import { growing } from './growing.ts';
 import { type LogLine, logLines } from './lines.ts';
 import { headOf, type LogPosition, type Piece, pieceAfter, placeIn, placeOf } from './rotation.ts';
 import { zeekFormat } from './zeek.ts';

@@ -1,6 +1,6 @@
 /** The bytes of a log that another program writes, until it has been rotated. */
 import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pause } from '#native/pause.ts';
 import { isPlaceIn, type LogPlace, type Piece, placeOf } from './rotation.ts';
 
 const CHUNK_BYTES = 1 << 18;
@@ -23,11 +23,6 @@ const readAt = (descriptor: number, at: number, bytes: number): Uint8Array => {
 const isReplaced = (descriptor: number, log: string): boolean => {
   const [own, now] = [fstatSync(descriptor), statSync(log, { throwIfNoEntry: false })];
   return now !== undefined && now.size > 0 && (now.ino !== own.ino || now.dev !== own.dev);
-};
-
-/** Until the next look at a log, or until reading is closed. */
-export const pause = async (ms: number, signal: AbortSignal): Promise<void> => {
-  if (ms > 0) await sleep(ms, undefined, { signal }).catch(() => undefined); // closed
 };
 
 export const growing = (piece: Piece, everyMs: number, signal: AbortSignal): Growing => {

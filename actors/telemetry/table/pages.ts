@@ -1,6 +1,7 @@
 /** Pages of a table, one after the other, from a server that may go and come back. Memory: two pages. */
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import pg from 'pg';
+import { pause } from '#native/pause.ts';
 import { connectionTo, explainFault, type Remedies } from '#native/postgres.ts';
 import type { PostgresConfig } from '../config.ts';
 import { type Columns, columnsOf } from '../flows/columns.ts';
@@ -109,7 +110,7 @@ export const openPages = (source: PostgresConfig, report: Reporter): Pages => {
     const pauseMs = Math.min(RETRY_FIRST_MS * 2 ** failures, RETRY_LAST_MS);
     failures += 1;
     const { signal } = aborted;
-    await sleep(pauseMs, undefined, { signal }).catch(() => undefined); // closed
+    await pause(pauseMs, signal);
   };
   const page = async (after: string | undefined, rowsMax: number): Promise<Page> => {
     open ??= await connect(source, drop);

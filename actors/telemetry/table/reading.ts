@@ -3,7 +3,7 @@
  * its own behind which the position is durable. Segments begin and end at the same keys whoever reads them, so one that a crash has
  * cut off comes again byte for byte. One that grows is a stream, so that what the engines remember is never cut off.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pause } from '#native/pause.ts';
 import { bytesOf } from '#proto/flow-batch.ts';
 import type { PostgresConfig } from '../config.ts';
 import { type LabelTable, type RowWriter, rowWriter } from '../flows/rows.ts';
@@ -70,7 +70,7 @@ const stepOf = ({ writer, mark }: Segment, fileEnd: boolean, end: boolean): Step
 
 const waitForMore = async ({ source, closed }: Segment): Promise<void> => {
   const { signal } = closed;
-  await sleep(source.pollMs, undefined, { signal }).catch(() => undefined); // closed
+  await pause(source.pollMs, signal);
 };
 
 type Asked = { readonly rows: number; readonly page: Promise<Page | undefined> };

@@ -2,7 +2,7 @@
  * A topic of flow records without an end. Partitions are read together in the order of their flows; what has been judged is
  * behind the durable position, whatever still waits.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { pause } from '#native/pause.ts';
 import { bytesOf, FEATURE_COUNT, FLOW } from '#proto/flow-batch.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { KafkaRefusal } from '#runtime/bus/kafka/faults.ts';
@@ -160,7 +160,7 @@ async function* steps(
       quietMs = isNews ? 0 : now() - newsMs;
       if (isNews) continue;
     }
-    await sleep(settings.batchDelayMs, undefined, { signal }).catch(() => undefined); // closed
+    await pause(settings.batchDelayMs, signal);
   }
 }
 

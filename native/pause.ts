@@ -1,0 +1,11 @@
+/** A wait that can be called off. */
+import { setTimeout as sleep } from 'node:timers/promises';
+
+/** Resolves after `ms`, or as soon as `signal` is aborted. The caller tells which of both it was by the signal. */
+export const pause = async (ms: number, signal: AbortSignal | undefined): Promise<void> => {
+  try {
+    await sleep(ms, undefined, { signal });
+  } catch (fault) {
+    if (signal?.aborted !== true) throw fault;
+  }
+};
