@@ -59,7 +59,7 @@ const typeSentence = (
 ): string => {
   const name = String(issue.path.at(-1) ?? '');
   const value = valueAt(node, issue.path);
-  const about = descriptionAt(shape, issue.path);
+  const about = descriptionAt(shape, issue.path, plain(node));
   const expected = WORDS[issue.expected] ?? issue.expected;
   if (value === undefined) {
     return `is required: ${expected}${about === undefined ? '' : ` (${about})`}`;
@@ -95,7 +95,7 @@ const unionProblems = (issue: Issue & { code: 'invalid_union' }, context: Contex
     .map((issues) => ({ issues, depth: Math.max(0, ...issues.map((one) => one.path.length)) }))
     .sort((a, b) => b.depth - a.depth || a.issues.length - b.issues.length)[0];
   if (best === undefined || best.depth === 0) {
-    const about = descriptionAt(context.shape, issue.path);
+    const about = descriptionAt(context.shape, issue.path, plain(context.node));
     const value = shown(valueAt(context.node, issue.path));
     const known = constantsAt(context.shape, issue.path);
     // Descriptions begin as sentences do.
@@ -121,7 +121,7 @@ const problemsOf = (issue: Issue, context: Context): Problem[] => {
       return issue.keys.map((key) => ({
         at: keyPlace(context.node, issue.path, key),
         path: joined(context.path, [...issue.path, key]),
-        message: unknownKey(key, keysAt(context.shape, issue.path)),
+        message: unknownKey(key, keysAt(context.shape, issue.path, plain(context.node))),
       }));
     case 'invalid_type':
       return [at(context, issue.path, typeSentence(issue, context))];
@@ -135,7 +135,7 @@ const problemsOf = (issue: Issue, context: Context): Problem[] => {
       return [at(context, issue.path, `${wanted}, got ${shown(value)}${hint}`)];
     }
     default: {
-      const about = descriptionAt(context.shape, issue.path);
+      const about = descriptionAt(context.shape, issue.path, plain(context.node));
       const tail = about === undefined ? '' : ` (${about})`;
       const got = `, got ${shown(valueAt(context.node, issue.path))}`;
       return [at(context, issue.path, `${issue.message}${got}${tail}`)];

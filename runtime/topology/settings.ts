@@ -2,7 +2,7 @@
  * Reads `--set path=value` and variables such as `CYBERMESH_PATH=value`, and finds the setting that
  * a name means.
  */
-import { parse } from 'yaml';
+import { parseDocument } from 'yaml';
 import { err, ok, type Result } from '#proto/result.ts';
 import { type Entry, get, type Located, locate } from './document.ts';
 import { unknownKey } from './issues.ts';
@@ -73,11 +73,15 @@ export const matching = (
   known.find((name) => name === segment) ??
   (caseless ? known.find((name) => squash(name) === squash(segment)) : undefined);
 
+/** A value as YAML reads it. What is no clean YAML stays the text that it is, so that a message can quote it. */
 const written = (raw: string, textual: boolean): unknown => {
-  if (textual) return raw;
+  if (textual || raw === '') return raw;
+  const document = parseDocument(raw, { logLevel: 'error' });
+  if (document.errors.length > 0 || document.warnings.length > 0) return raw;
   try {
-    return parse(raw) ?? (raw === '' ? '' : null);
+    return document.toJS();
   } catch {
+    // An alias names no anchor.
     return raw;
   }
 };

@@ -52,11 +52,29 @@ const flatten = (root: Shape, shape: Shape, depth = 0): Shape[] => {
   return [shape, ...nested.flatMap((part) => flatten(root, part, depth + 1))];
 };
 
-/** Every alternative that may stand at `path`. */
-export const shapesAt = (root: Shape, path: readonly PropertyKey[]): readonly Shape[] => {
-  let here = flatten(root, root);
+const partOf = (value: unknown, step: PropertyKey): unknown =>
+  typeof value === 'object' && value !== null ? Reflect.get(value, step) : undefined;
+
+/** The alternatives that `value` has chosen by a constant, such as its `kind`. All of them where it has chosen none. */
+const chosenBy = (value: unknown, shapes: readonly Shape[]): readonly Shape[] => {
+  const isChosen = ({ properties = {} }: Shape): boolean =>
+    Object.entries(properties).some(
+      ([key, part]) => part.const !== undefined && part.const === partOf(value, key),
+    );
+  if (!shapes.some(isChosen)) return shapes;
+  return shapes.filter((shape) => shape.properties === undefined || isChosen(shape));
+};
+
+/** Every alternative that may stand at `path`. With what a user has `written`, only those of the kinds that it names. */
+const shapesAt = (
+  root: Shape,
+  path: readonly PropertyKey[],
+  written?: unknown,
+): readonly Shape[] => {
+  let value = written;
+  let here = chosenBy(value, flatten(root, root));
   for (const step of path) {
-    here = here.flatMap((shape) => {
+    const inner = here.flatMap((shape) => {
       const extra = shape.additionalProperties;
       const item = shape.items;
       const next =
@@ -65,13 +83,19 @@ export const shapesAt = (root: Shape, path: readonly PropertyKey[]): readonly Sh
           : (shape.properties?.[String(step)] ?? (typeof extra === 'object' ? extra : undefined));
       return next === undefined ? [] : flatten(root, next);
     });
+    value = partOf(value, step);
+    here = chosenBy(value, inner);
   }
   return here;
 };
 
 /** The names of the settings at `path`, without repeats. */
-export const keysAt = (root: Shape, path: readonly PropertyKey[]): readonly string[] => [
-  ...new Set(shapesAt(root, path).flatMap((shape) => Object.keys(shape.properties ?? {}))),
+export const keysAt = (
+  root: Shape,
+  path: readonly PropertyKey[],
+  written?: unknown,
+): readonly string[] => [
+  ...new Set(shapesAt(root, path, written).flatMap((shape) => Object.keys(shape.properties ?? {}))),
 ];
 
 /** True when any key may stand at `path` (a map with free keys, or anything at all). */
@@ -90,8 +114,12 @@ export const isTextAt = (root: Shape, path: readonly PropertyKey[]): boolean => 
   return types.length > 0 && types.every((type) => type === 'string');
 };
 
-export const descriptionAt = (root: Shape, path: readonly PropertyKey[]): string | undefined =>
-  shapesAt(root, path).find((shape) => shape.description !== undefined)?.description;
+export const descriptionAt = (
+  root: Shape,
+  path: readonly PropertyKey[],
+  written: unknown,
+): string | undefined =>
+  shapesAt(root, path, written).find((shape) => shape.description !== undefined)?.description;
 
 /** The constants that may stand at `path` (one-of, or the discriminators of a union). */
 export const constantsAt = (root: Shape, path: readonly PropertyKey[]): readonly string[] => [

@@ -86,6 +86,15 @@ test('text that looks like a number stays text where text is expected', async ()
   expect(all['v1.main']).toMatchObject({ name: '007', timeoutMs: 700 });
 });
 
+test.each(['!5', '*5', '[5'])(
+  'the flag %s is no YAML, and is quoted as it was written',
+  async (raw) => {
+    const set = [`a.config.timeoutMs=${raw}`];
+    const [message] = await messages('    - { name: a, actor: worker }', { set });
+    expect(message).toContain(`got "${raw}"`);
+  },
+);
+
 test('a section belongs to the actor that reads it, and bus.config names the actor', async () => {
   const section = await configs({ set: ['bus.retentionMs=5'] });
   expect(section.bus).toEqual({ driver: 'embedded', retentionMs: 5 });
@@ -153,6 +162,17 @@ test('every error is reported at once, in the order of the file', async () => {
 test('a key with the wrong unit leads to the right one', async () => {
   expect(await messages('    - { name: a, actor: worker, config: { timeoutS: 1 } }')).toEqual([
     't.yaml:4:43 a.config.timeoutS: unknown key; did you mean timeoutMs (milliseconds)?',
+  ]);
+});
+
+test('a message speaks of the kind that was chosen, and not of another with the same key', async () => {
+  const source = (text: string) =>
+    messages(`    - { name: a, actor: source, config: { source: ${text} } }`);
+  expect(await source('{ kind: log }')).toEqual([
+    't.yaml:4:51 a.config.source.path: is required: a text (growing log)',
+  ]);
+  expect(await source('{ kind: log, path: a, seed: 1 }')).toEqual([
+    't.yaml:4:73 a.config.source.seed: unknown key; known here: kind, path',
   ]);
 });
 

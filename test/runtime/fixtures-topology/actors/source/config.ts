@@ -5,6 +5,7 @@ export const config = z.strictObject({
     .discriminatedUnion('kind', [
       z.strictObject({ kind: z.literal('synthetic'), seed: z.int().default(1) }),
       z.strictObject({ kind: z.literal('pcap'), path: z.string().describe('capture file') }),
+      z.strictObject({ kind: z.literal('log'), path: z.string().describe('growing log') }),
       z.strictObject({ kind: z.literal('none') }),
     ])
     .prefault({ kind: 'synthetic' })
