@@ -2,16 +2,18 @@
  * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
  * is right.
  *
- *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--zeek] [part of a name ...]
+ *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--timeouts kind] [--zeek] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
  * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
  * `--sampling`: of a router that looks at one packet of so many. `--quirk`: of one that tells each flow twice, has no-flags, zero-flags or first-flags,
- * or is the nat and does not say so; or of two-routers on one path, or on two-ways. `--zeek`, `--eve`: as the logs that Zeek or Suricata writes.
+ * or is the nat and does not say so; or of two-routers on one path, or on two-ways. `--timeouts`: of one that tells silent flows late: idle-30,
+ * idle-60, or as fprobe or softflowd do by default. `--zeek`, `--eve`: as the logs that Zeek or Suricata writes.
  */
 import { parseArgs } from 'node:util';
 import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';
+import { TIMEOUTS, type Timeouts } from '#test/lab/router.ts';
 import { isRouterQuirk, ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
 import { SCENARIOS, type Scenario, SPLITS, type Split } from '#test/lab/scenarios.ts';
 import { markdown } from '../kit/markdown.ts';
@@ -67,6 +69,7 @@ const OPTIONS = {
   sampling: { type: 'string', default: '1' },
   mirror: { type: 'string' },
   quirk: { type: 'string' },
+  timeouts: { type: 'string' },
 } as const;
 
 type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
@@ -81,6 +84,12 @@ const splitOf = ({ split }: Values): Split => {
   throw new Error(`--split takes one of ${Object.keys(SPLITS).join(', ')}`);
 };
 
+const timeoutsOf = ({ timeouts }: Values): Timeouts | undefined => {
+  if (timeouts === undefined) return undefined;
+  if (Object.hasOwn(TIMEOUTS, timeouts)) return TIMEOUTS[timeouts as keyof typeof TIMEOUTS];
+  throw new Error(`--timeouts takes one of ${Object.keys(TIMEOUTS).join(', ')}`);
+};
+
 /** The scenario as the sensor of the command line gets it. */
 const sensed = (values: Values, scenario: Scenario): Scenario => {
   const { mirror, router, zeek, eve, quirk } = values;
@@ -91,17 +100,21 @@ const sensed = (values: Values, scenario: Scenario): Scenario => {
     throw new Error(`--quirk takes one of ${Object.keys(ROUTER_QUIRKS).join(', ')}`);
   }
   const sampling = countOf(values, 'sampling');
-  const isRouter = router || sampling > 1 || quirk !== undefined;
+  const timeouts = timeoutsOf(values);
+  const isRouter = router || sampling > 1 || quirk !== undefined || timeouts !== undefined;
   const tellers = { router: isRouter, zeek, eve };
   const [toldBy, another] = (['router', 'zeek', 'eve'] as const).filter((one) => tellers[one]);
   if (another !== undefined) {
-    throw new Error('give one of --zeek, --eve, and --router with its --sampling and --quirk');
+    throw new Error(
+      'give one of --zeek, --eve, and --router with its --sampling, --quirk and --timeouts',
+    );
   }
   return {
     ...(mirror === undefined ? scenario : mirrored(scenario, mirror)),
     toldBy,
     sampling,
     quirk,
+    timeouts,
   };
 };
 

@@ -18,6 +18,7 @@ import {
 } from './orders.ts';
 import { browse, HABITS, monitoring, resolve } from './ordinary.ts';
 import { captureOf, type LabPacket } from './packet.ts';
+import type { Timeouts } from './router.ts';
 import type { RouterQuirk } from './router-quirks.ts';
 import { routines } from './routines.ts';
 import { type Probe, protocolScan, scan, webScan } from './scans.ts';
@@ -40,6 +41,7 @@ export type Scenario = {
   /** That router looks at one packet of so many. */
   readonly sampling?: number;
   readonly quirk?: RouterQuirk | undefined;
+  readonly timeouts?: Timeouts | undefined;
   /** The right incident names the source and no target: there are many, or the target is a bystander. */
   readonly ofSource?: boolean;
 };

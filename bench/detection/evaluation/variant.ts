@@ -48,9 +48,9 @@ const WAIT_S = 20;
 /** Through the collector, second by second. It has heard this router before, and knows whether it can be trusted with both directions. */
 const exportedSteps = function* (
   packets: readonly LabPacket[],
-  { sampling = 1, quirk }: Scenario,
+  { sampling = 1, quirk, timeouts }: Scenario,
 ): Generator<Step, void, void> {
-  const exported = exportsOf(packets, sampling)
+  const exported = exportsOf(packets, sampling, timeouts)
     .flatMap((one) => (quirk === undefined ? [one] : ROUTER_QUIRKS[quirk](one)))
     .sort((a, b) => a.atUs - b.atUs);
   const flags = quirk === 'zero-flags' ? 'none' : quirk === 'first-flags' ? 'first' : 'all';
@@ -65,14 +65,15 @@ const exportedSteps = function* (
   let next = 0;
   for (let nowUs = 0; next < exported.length || waiting.waiting() > 0; nowUs += 1e6) {
     if (waiting.waiting() === 0) nowUs = Math.max(nowUs, exported[next]!.atUs);
+    while (waiting.take(nowUs, BATCH_MAX, (record) => rows.put(record, 1)) > 0) {
+      yield { batch: taken(), fileEnd: false };
+    }
     for (; next < exported.length && exported[next]!.atUs <= nowUs; next += 1) {
       const { record, isOfSecond } = exported[next]!;
       const fate = waiting.put(record, routers[Number(isOfSecond === true)]!);
-      if (fate === 'late' || fate === 'full')
+      // Connections that nobody has closed stay with some routers for longer than anything waits for them.
+      if ((fate === 'late' && timeouts === undefined) || fate === 'full')
         throw new Error(`a flow of the lab's router is not taken: ${fate}`);
-    }
-    while (waiting.take(nowUs, BATCH_MAX, (record) => rows.put(record, 1)) > 0) {
-      yield { batch: taken(), fileEnd: false };
     }
   }
   yield { batch: taken(), fileEnd: true };
