@@ -2,6 +2,7 @@
  * What is remembered of those who send: of each exporter, and of each of its observation domains (a line card, say), which
  * number their templates and packets by themselves. All of it is bounded; who was silent longest gives way.
  */
+import { newScale, type Scale } from './scaled-counts.ts';
 import { newSequence, type Sequence } from './sequence.ts';
 import { newTemplates, type Templates } from './templates.ts';
 
@@ -37,6 +38,7 @@ export type Domain = {
   readonly sequence: Sequence;
   /** One packet of so many, by the number of the sampler; 0 is the one that has none. */
   readonly samplings: Map<number, number>;
+  readonly scale: Scale;
   unread: Unread[];
   uptimeMs: number | undefined;
   /** When the exporter started, where it says so by an option. */
@@ -111,7 +113,7 @@ export const domainOf = (
   const name = `${address} port ${port} ${protocol} domain ${id}`;
   const { entry, gone } = renewed(domains.byName, name, DOMAINS_MAX, () => ({
     ...{ exporter, name, sender, protocol, id, templates: newTemplates(), sequence: newSequence() },
-    ...{ samplings: new Map<number, number>(), unread: [], uptimeMs: undefined },
+    ...{ samplings: new Map<number, number>(), scale: newScale(), unread: [], uptimeMs: undefined },
     ...{ bootUs: undefined, isClockTold: false, isSamplingTold: false, flagless: 0 },
   }));
   if (gone !== undefined) forgetUnread(domains, gone);

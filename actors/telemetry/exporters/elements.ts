@@ -86,10 +86,11 @@ const number =
   };
 
 const NTP_EPOCH_S = 2_208_988_800;
-/** Seconds since 1900 and a fraction of 2^32 (RFC 7011, 6.1.9). */
+/** Seconds since 1900 and a fraction of 2^32 (RFC 7011, 6.1.9). pmacct writes seconds since 1970 and microseconds, in 8 bytes each. */
 const ntp =
   (place: number): Put =>
   ({ numbers }, view, at, length) => {
+    if (length === 16) numbers[place] = unsigned(view, at, 8) * 1e6 + unsigned(view, at + 8, 8);
     if (length !== 8) return;
     const seconds = view.getUint32(at, false) - NTP_EPOCH_S;
     numbers[place] = (seconds + view.getUint32(at + 4, false) / 2 ** 32) * 1e6;

@@ -19,6 +19,7 @@ import { type Cells, N, newCells, translate } from './elements.ts';
 import { completeEvent } from './firewall-events.ts';
 import { clockOf, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Way } from './record.ts';
+import { unscaled } from './scaled-counts.ts';
 import { follow } from './sequence.ts';
 import { datagramOf, type SampleReader, sampleReader } from './sflow.ts';
 import { learnTemplates, newTemplates, readRecord, type Template } from './templates.ts';
@@ -113,8 +114,10 @@ const flowFrom = ({ domain, clock, cells, told }: Message): void => {
     },
     untilOf(clock),
   );
+  // Open vSwitch is known by its way to say times. Equal counts of other exporters are a flood of equal flows.
+  const mayBeScaled = !Number.isNaN(numbers[N.firstAgoUs]);
   if (record === undefined) told.count('exporter_records_malformed', 1);
-  else tell(record, domain, told);
+  else tell(mayBeScaled ? unscaled(domain.scale, record) : record, domain, told);
 };
 
 const TCP = 6;

@@ -35,6 +35,7 @@ export const follow = (
   const ahead = step - (sequence.isInclusive ? count : last.count);
   if (step <= 0 && step >= -OVERTAKEN_MAX) return 0;
   sequence.last = next;
-  if (ahead < 0) return 'restarted';
-  return ahead > JUMP_MAX ? 0 : ahead;
+  if (step < 0) return 'restarted';
+  // A step may be short: softflowd does not count its records of options.
+  return ahead > JUMP_MAX ? 0 : Math.max(0, ahead);
 };

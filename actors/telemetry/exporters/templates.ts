@@ -13,9 +13,9 @@ export type Template = {
 /** A length that each record says for itself (RFC 7011, 7). */
 const VARIABLE = 0xffff;
 const ENTERPRISE_BIT = 0x8000;
-/** Routers have a few dozen templates of a few dozen fields. */
+/** Routers have a few templates of a few dozen fields. Open vSwitch announces 89, of which 1,800 fields are kept. */
 const FIELDS_MAX = 256;
-const TEMPLATES_MAX = 128;
+const TEMPLATES_MAX = 256;
 const ALL_FIELDS_MAX = 4_096;
 const FIRST_DATA_SET = 256;
 
@@ -68,6 +68,19 @@ const fieldsAt = (view: DataView, at: number, end: number, count: number, isIpfi
 const withoutScopes = (fields: readonly Field[], scopes: number): readonly Field[] =>
   fields.map((field, index) => (index < scopes ? { ...field, put: undefined } : field));
 
+/** Neighbours that say nothing of ours are skipped as one field, unless one of them has a variable length. */
+const compacted = (fields: readonly Field[]): readonly Field[] => {
+  const kept: Field[] = [];
+  for (const field of fields) {
+    const before = kept.at(-1);
+    const length = (before?.length ?? VARIABLE) + field.length;
+    if (length < VARIABLE && before?.put === undefined && field.put === undefined) {
+      kept[kept.length - 1] = { put: undefined, length };
+    } else kept.push(field);
+  }
+  return kept;
+};
+
 type Head = { readonly id: number; readonly count: number; readonly scopes: number };
 
 const headAt = (view: DataView, at: number, isOptions: boolean, isIpfix: boolean): Head => {
@@ -111,7 +124,7 @@ export const learnTemplates = (
     if (head.id < FIRST_DATA_SET || !Number.isInteger(head.count)) return false;
     const found = fieldsAt(view, at + headBytes, end, head.count, isIpfix);
     if (found === undefined) return false;
-    const fields = withoutScopes(found.fields, head.scopes);
+    const fields = compacted(withoutScopes(found.fields, head.scopes));
     remember(templates, head.id, { fields, bytesMin: found.bytesMin, isOptions });
     learned(head.id);
     at = found.next;

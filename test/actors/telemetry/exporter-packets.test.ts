@@ -138,8 +138,8 @@ test('who announces templates and domains without end is remembered in bounds', 
     read(packet9({ ...HEAD, domain }, data(id, FIELDS, FLOW)));
     return flows.length > before;
   };
-  for (let id = 256; id < 656; id++) announce(1, id);
-  expect([256, 500, 655].map((id) => isKnown(1, id))).toEqual([false, false, true]);
+  for (let id = 256; id < 856; id++) announce(1, id);
+  expect([256, 500, 855].map((id) => isKnown(1, id))).toEqual([false, false, true]);
   // Who was heard last stays.
   for (let domain = 2; domain < 600; domain++) announce(domain, 256);
   expect([1, 2, 599].map((domain) => isKnown(domain, 256))).toEqual([false, false, true]);
@@ -282,7 +282,7 @@ test('lost packets and records are counted by their sequence numbers, round thei
 });
 
 test('numbers that include the records of their own packet are no loss, and a gap in them is', () => {
-  const { read, counters } = reader();
+  const { read, counters, said } = reader();
   const send = (sequence: number, count: number): void =>
     read(packet5({ ...HEAD, sequence }, Array(count).fill(FLOW5)));
   for (const [sequence, count] of [
@@ -290,10 +290,12 @@ test('numbers that include the records of their own packet are no loss, and a ga
     [8, 3],
     [15, 7],
     [17, 2],
+    // One of its records is not counted.
+    [22, 6],
   ] as const)
     send(sequence, count);
-  expect(counters.exporter_records_lost).toBeUndefined();
-  send(25, 4);
+  expect([counters.exporter_records_lost, said]).toEqual([undefined, []]);
+  send(30, 4);
   expect(counters.exporter_records_lost).toBe(4);
 });
 

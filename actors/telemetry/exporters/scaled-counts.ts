@@ -1,0 +1,41 @@
+/**
+ * For IPFIX, Open vSwitch looks at one packet of so many, multiplies what it counts by that, and does not say so. One datagram that
+ * it meets by chance would be a flood. It shows in the counts of packets, which all have that divisor.
+ */
+import type { FlowRecord, Way } from './record.ts';
+
+export type Scale = {
+  /** The greatest one of all counts so far; 0 before the first. */
+  divisor: number;
+  /** A record has had several packets in no time at all, so the divisor is no accident. */
+  isShown: boolean;
+};
+export const newScale = (): Scale => ({ divisor: 0, isShown: false });
+
+/** Flows of two or four packets often follow each other, and so small a factor makes no flood. */
+const DIVISOR_MIN = 8;
+
+const divisorOf = (one: number, other: number): number =>
+  other === 0 ? one : divisorOf(other, one % other);
+
+const divided = (way: Way, by: number): Way => ({
+  ...way,
+  packets: way.packets / by,
+  bytes: Math.round(way.bytes / by),
+});
+
+/** The record with what its exporter has really seen. One count without the divisor shows for good that nothing is multiplied. */
+export const unscaled = (scale: Scale, record: FlowRecord): FlowRecord => {
+  if (scale.divisor === 1 || record.sampling > 1) return record;
+  const { forward, backward, firstUs, lastUs } = record;
+  const sampling = divisorOf(divisorOf(scale.divisor, forward.packets), backward?.packets ?? 0);
+  scale.divisor = sampling < DIVISOR_MIN ? 1 : sampling;
+  scale.isShown ||= firstUs === lastUs;
+  if (scale.divisor === 1 || !scale.isShown) return record;
+  return {
+    ...record,
+    sampling,
+    forward: divided(forward, sampling),
+    backward: backward && divided(backward, sampling),
+  };
+};
