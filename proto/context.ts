@@ -23,10 +23,16 @@ export const CONTEXT = {
   logged: 0x80,
   /** Its exporter tells no flags of TCP: those of its vector follow from the sizes of its packets. */
   presumedFlags: 0x100,
+  /** Its exporter has told it minutes after its end, and has not told yet what is still open between its ends. */
+  toldLate: 0x200,
 } as const;
 
 export const hasPresumedFlags = (flows: DataView, row: number): boolean =>
   (FLOW.get.context(flows, row) & CONTEXT.presumedFlags) !== 0;
+
+/** Whoever tells of it says nothing of connections that are open. */
+export const hidesOpenConnections = (flows: DataView, row: number): boolean =>
+  (FLOW.get.context(flows, row) & (CONTEXT.logged | CONTEXT.toldLate)) !== 0;
 
 export const isOfLog = (flows: DataView, row: number): boolean =>
   (FLOW.get.context(flows, row) & CONTEXT.logged) !== 0;

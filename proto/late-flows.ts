@@ -1,10 +1,10 @@
 /**
- * Zeek and Suricata tell a connection that nobody has closed after minutes of silence, when the flows of its time have long been judged.
+ * Logs and many exporters tell a flow that nobody has closed after minutes of silence, when the flows of its time have long been judged.
  * Half-open connections of a flood are among these. Such a flow is counted whole minutes later, so that many of them keep their pace.
  */
 
 const STEP_S = 60;
-/** Zeek waits five minutes and Suricata ten. What is older belongs to another time. */
+/** Zeek and softflowd wait five minutes, and Suricata ten. What is older belongs to another time. */
 const LATE_MAX_S = 900;
 
 /** Seconds by which a flow that ended in `second` is put off, when those before `nextSecond` have been counted; undefined: too late. */

@@ -135,7 +135,9 @@ const netflow = z
       .min(1)
       .max(600)
       .default(20)
-      .describe('A flow waits so long after its last packet for its other direction, s'),
+      .describe(
+        'A flow waits so long after its last packet for its other direction, s; longer where exporters tell it later',
+      ),
     flowsMax: z
       .int()
       .min(1_000)

@@ -2,7 +2,7 @@
  * What a finished flow says, where flows are all there is. It is put into the words of packets as well (a segment of its initiator,
  * and what that did to the conversation), so that what excuses a packet excuses a flow.
  */
-import { isOfLog } from '#proto/context.ts';
+import { hidesOpenConnections, isOfLog } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake, SPEECH } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
@@ -24,8 +24,9 @@ export type Facts = {
   readonly perSecond: number;
   readonly seconds: number;
   readonly isExported: boolean;
-  /** A log tells it, which says nothing of connections that are still open. */
   readonly isLogged: boolean;
+  /** A log tells it, or an exporter with long timeouts: they say nothing of connections that are still open. */
+  readonly isOpenUntold: boolean;
   /** Its log says that nothing came back, but nobody speaks before he was answered: the sensor hears one direction. */
   readonly isHalf: boolean;
   /**
@@ -120,6 +121,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     seconds,
     isExported,
     isLogged,
+    isOpenUntold: hidesOpenConnections(columns, row),
     isHalf,
     strays,
     novelty,

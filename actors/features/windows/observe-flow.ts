@@ -155,11 +155,14 @@ const hostOf = (
   return host;
 };
 
+/** A flow of which two routers have told ends a little later than its place in the order says. Those behind it are not late. */
+const DISORDER_S = 5;
+
 /** When the flow counts, Unix us. */
 const timeOf = (windows: Windows, columns: DataView, row: number, facts: Facts): number => {
   if (!facts.isExported) return FLOW.get.firstUs(columns, row);
   const lastUs = FLOW.get.lastUs(columns, row);
-  const delayS = facts.isLogged ? delayOf(Math.floor(lastUs / 1e6), windows.second) : 0;
+  const delayS = delayOf(Math.floor(lastUs / 1e6), windows.second - DISORDER_S);
   return lastUs + (delayS ?? 0) * 1e6;
 };
 

@@ -46,11 +46,11 @@ const STREAM_MIN_S = 2;
 /** Telephones send a datagram every 20 to 40 ms. */
 const STREAM_PER_SECOND_MIN = 24;
 
-/** The connection that has asked for a stream stays open at least as long, so a log has not told it yet. Its ends may know each other. */
-const weightOfLogged = ({ segment: p }: Windows, view: DataView, facts: Facts): number => {
+/** The connection that has asked for a stream stays open at least as long, so it may not have been told yet. Its ends may know each other. */
+const weightOfStream = ({ segment: p }: Windows, view: DataView, facts: Facts): number => {
   const isAgreed = Math.min(p.sourcePort, p.destinationPort) >= STREAM_PORT_MIN;
   const isSteady = facts.seconds >= STREAM_MIN_S && facts.perSecond >= STREAM_PER_SECOND_MIN;
-  if (!facts.isLogged || !isAgreed || !isSteady) return 1;
+  if (!facts.isOpenUntold || !isAgreed || !isSteady) return 1;
   return isOneHouse(view, p.sourceAt, p.destinationAt) ? CALLED_WEIGHT : ACQUAINTED_WEIGHT;
 };
 
@@ -69,7 +69,7 @@ export const weighFlow = (windows: Windows, view: DataView, turn: Turn, facts: F
     return 0;
   }
   const weight = weightOfEnds(windows, view, turn);
-  const lightest = Math.min(weight, weightOfLogged(windows, view, facts));
+  const lightest = Math.min(weight, weightOfStream(windows, view, facts));
   if (!facts.isExported || facts.seconds < PIECE_MIN_S) return lightest * facts.perSecond;
   // A stream goes on for days, and the call for it would be forgotten after an hour.
   if (weight === CALLED_WEIGHT) noteCall(windows, p.destinationHash, p.sourceHash);

@@ -1,22 +1,30 @@
 /**
  * Flows wait here until both of their directions have been told, and leave in the order of their last packets: routers tell
- * one that was closed at once, and one that fell silent only after their timeout. Bounded by time and by number.
+ * one that was closed at once, and one that fell silent only after their timeout. One that is told when those of its time have
+ * left takes a later turn. Bounded by time and by number.
  */
 import { randomInt } from 'node:crypto';
+import { delayOf } from '#proto/late-flows.ts';
 import type { Exporter } from './domain.ts';
 import { isFromLower, isRepeated, merged, together } from './joining.ts';
+import { lateness } from './lateness.ts';
 import { flagPresumer } from './presumed-flags.ts';
-import type { FlowRecord } from './record.ts';
+import { type FlowRecord, isControlReport } from './record.ts';
 import { finished, learnSight } from './sight.ts';
 import { NONE, slotIndex } from './slot-index.ts';
 import { W, type WaitingFlows, waitingFlows } from './waiting-flows.ts';
 
 export type Conversations = {
-  /** `late`: those of its time have left already; `full`: too many wait; `repeated`: the exporter has told it before. */
-  put(record: FlowRecord, exporter: Exporter): 'taken' | 'late' | 'full' | 'repeated';
+  /**
+   * `delayed`: it is taken, but those of its time have left already. Left out are `late`: that was too long ago; `full`: too many
+   * wait; `repeated`: the exporter has told it before.
+   */
+  put(record: FlowRecord, exporter: Exporter): 'taken' | 'delayed' | 'late' | 'full' | 'repeated';
   /** Shows those whose time has come, at most so many, and says how many. A record is good until the next one is shown. */
   take(nowUs: number, countMax: number, see: (record: FlowRecord) => void): number;
   waiting(): number;
+  /** How long flows wait after their last packets by now, s. */
+  waitS(): number;
   /** Flows that have been merged into what another exporter told of them, since this was last asked. */
   merges(): number;
 };
@@ -31,7 +39,12 @@ type Sought = {
   readonly hash: number;
 };
 
-const secondOf = ({ lastUs }: FlowRecord): number => Math.floor(lastUs / 1e6);
+/** The second with which it leaves if it is told in time. Errors of ICMP come behind all flows that can have caused them. */
+const secondOf = (record: FlowRecord): number =>
+  Math.floor(record.lastUs / 1e6) + (isControlReport(record) ? 1 : 0);
+
+/** An exporter that keeps flows for minutes keeps open connections for an hour. */
+const LONG_DELAY_S = 120;
 
 /** Attackers choose addresses and ports, and must not know which of them have the same hash. No result depends on it. */
 const SEED = randomInt(2 ** 30);
@@ -102,6 +115,7 @@ type Waiting = {
   readonly presume: ReturnType<typeof flagPresumer>;
   count: number;
   merges: number;
+  waitS: number;
   /** The first second that has not left. */
   next: number;
   /** The exporter that has told all flows so far; none once there are several. */
@@ -123,7 +137,9 @@ const join = (all: Waiting, slot: number, record: FlowRecord): 'taken' | 'repeat
   const both = together(known, record);
   if (both === undefined) return undefined;
   flows.replace(slot, both);
-  if (secondOf(record) > flows.get(slot, W.second)) queue(all, slot, secondOf(record));
+  const [before, second] = [flows.get(slot, W.second), secondOf(both)];
+  const turn = second + (delayOf(second, before) ?? 0);
+  if (turn > before) queue(all, slot, turn);
   return 'taken';
 };
 
@@ -163,7 +179,8 @@ const leave = (all: Waiting, slot: number, see: (record: FlowRecord) => void): b
   const { sight } = flows.exporter(slot);
   const record = all.presume(flows.record(slot), sight);
   learnSight(sight, record);
-  see(finished(record, sight));
+  const isToldLate = all.waitS + flows.get(slot, W.second) - secondOf(record) >= LONG_DELAY_S;
+  see(finished(isToldLate ? { ...record, isToldLate } : record, sight));
   return true;
 };
 
@@ -191,16 +208,23 @@ const take = (
   return taken;
 };
 
-/** `waitS`: after its last packet, until when a flow may be told. */
+/** A late flow waits so long at least: exporters look through their caches every few seconds, and its other direction may come then. */
+const MEETING_S = 6;
+
+/** `waitS`: so long a flow waits after its last packet, or longer where exporters need that. */
 export const conversations = (waitS: number, waitingMax: number): Conversations => {
   const flows = waitingFlows();
   const newest = newestOf(flows, waitingMax);
+  const told = lateness(waitS);
   const all: Waiting = {
     ...{ flows, newest, bySecond: new Map(), presume: flagPresumer() },
-    ...{ count: 0, merges: 0, next: 0, only: '' },
+    ...{ count: 0, merges: 0, waitS, next: 0, only: '' },
   };
   const put: Conversations['put'] = (record, exporter) => {
-    if (secondOf(record) < all.next) return 'late';
+    const second = secondOf(record);
+    told.note(second);
+    const delayS = second < all.next ? delayOf(second, all.next + MEETING_S) : 0;
+    if (delayS === undefined) return 'late';
     if (all.only !== exporter.name) all.only = all.only === '' ? exporter.name : undefined;
     const hash = hashOf(record);
     const other = newest.find({ record, exporter, isOwn: true, hash });
@@ -211,13 +235,18 @@ export const conversations = (waitS: number, waitingMax: number): Conversations 
     const slot = flows.add(record, exporter);
     if (other !== NONE) newest.remove(other);
     newest.add(slot, hash);
-    queue(all, slot, secondOf(record));
-    return 'taken';
+    queue(all, slot, second + delayS);
+    return delayS > 0 ? 'delayed' : 'taken';
   };
   return {
     put,
-    take: (nowUs, countMax, see) => take(all, Math.floor(nowUs / 1e6) - waitS, countMax, see),
+    take: (nowUs, countMax, see) => {
+      const nowS = Math.floor(nowUs / 1e6);
+      all.waitS = told.waitAt(nowS);
+      return take(all, nowS - all.waitS, countMax, see);
+    },
     waiting: () => all.count,
+    waitS: () => all.waitS,
     merges: () => {
       const { merges } = all;
       all.merges = 0;

@@ -70,7 +70,7 @@ export const collectorOf = (
       }
       if (fate === 'taken') return;
       report.emit(`exporter_flows_${fate}`, 1);
-      if (fate !== 'repeated') say(fate === 'full' ? FULL : LATE, exporter.name);
+      if (fate === 'full' || fate === 'late') say(fate === 'full' ? FULL : LATE, exporter.name);
     },
   });
   const inbox = inboxOf<Packet>(
@@ -85,8 +85,11 @@ const ONE_WAY =
   'and where it is the NAT, export the translated addresses (postNATDestinationIPv4Address)';
 const FULL = 'more flows wait than source.flowsMax allows: some are left out';
 const LATE =
-  'flows are left out that were told too late after their last packet: ' +
-  'give the exporter a shorter inactive timeout, or raise source.waitS';
+  'flows are left out that were told more than a quarter of an hour after their last packet: ' +
+  'give the exporter shorter timeouts';
+const SLOW =
+  'exporters tell flows late, so these wait longer than source.waitS and attacks are found later: ' +
+  'give them an inactive timeout of 15 seconds';
 
 /** Keeps packets of the senders that the settings allow. */
 const receiving = (source: ExporterConfig, { inbox, report, now }: Collector) => {
@@ -161,6 +164,9 @@ const open = (source: ExporterConfig, collector: Collector) => {
   return { fault: () => fault, close };
 };
 
+/** The log says when flows wait so many times as long as it has said before. */
+const WAIT_GROWTH_TOLD = 1.25;
+
 /** Never ends. */
 export const exporterReading = (
   source: ExporterConfig,
@@ -176,8 +182,15 @@ export const exporterReading = (
     told += 1;
     rows.put(record, told);
   };
+  let longestS = source.waitS;
+  const tellWait = (): void => {
+    if (waiting.waitS() < longestS * WAIT_GROWTH_TOLD) return;
+    longestS = waiting.waitS();
+    report.log('warn', SLOW, { waitS: longestS });
+  };
   const next = async (): Promise<Step> => {
     while (!closed.signal.aborted) {
+      tellWait();
       const fault = socket.fault();
       if (fault !== undefined) throw new Error(fault);
       // What waits to be read may tell the other directions of flows that would leave now.

@@ -55,6 +55,8 @@ export type FlowRecord = {
   readonly backward?: Way | undefined;
   /** A log tells it, when it is over. */
   readonly isLogged?: boolean | undefined;
+  /** Its exporter has told it minutes after its last packet. */
+  readonly isToldLate?: boolean | undefined;
   /** That log has recognised SSH in it, at whatever port. */
   readonly isShell?: boolean | undefined;
   /** Of a log of names: packets and bytes are then what it takes at least to ask and to answer. */
@@ -72,6 +74,10 @@ export const ADDRESSES_BYTES = 32;
 
 const ICMP: ReadonlySet<number> = new Set([1, 58]);
 const PACKETS_MAX = 0xffff_ffff;
+
+/** It says that a packet could not be delivered (RFC 792, RFC 4443). */
+export const isControlReport = ({ protocol, icmpType }: FlowRecord): boolean =>
+  protocol === 1 ? icmpType === 3 || icmpType === 11 : protocol === 58 && icmpType < 128;
 
 /** What a record says, NaN or undefined where it does not. */
 export type Said = {

@@ -133,8 +133,9 @@ const marksOf = (record: FlowRecord, isIp4: boolean): number =>
   (record.question === undefined ? 0 : FLOW_MARK.namesOnly) |
   (record.sampling > 1 ? FLOW_MARK.sampled : 0);
 
-const contextOf = ({ isLogged, areFlagsPresumed }: FlowRecord): number =>
+const contextOf = ({ isLogged, isToldLate, areFlagsPresumed }: FlowRecord): number =>
   (isLogged === true ? CONTEXT.logged : 0) |
+  (isToldLate === true ? CONTEXT.toldLate : 0) |
   (areFlagsPresumed === true ? CONTEXT.presumedFlags : 0);
 
 const onlyAsks = (record: FlowRecord): boolean =>

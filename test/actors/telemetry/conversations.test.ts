@@ -140,8 +140,6 @@ test('flows leave in the order of their last packets, though those closed are to
   }
   expect(ports).toEqual([5_018, 5_015, 5_007, 5_003, 5_001]);
   expect(waiting.waiting()).toBe(0);
-  // Its time has left: it would come behind those that are newer.
-  expect(waiting.put(request(1, { ago: 3 }), exporter)).toBe('late');
 });
 
 test('a flow leaves by the last packet of either direction, and once', () => {

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { config, type ExporterConfig } from '#actors/telemetry/config.ts';
 import { collectorOf } from '#actors/telemetry/exporters/listening.ts';
 import { FLOW, FLOW_MARK, recordsOf } from '#proto/flow-batch.ts';
-import { packet5 } from '#test/kit/traffic/exporter-packets.ts';
+import { type Flow5, packet5 } from '#test/kit/traffic/exporter-packets.ts';
 import { addressText } from '#test/kit/traffic/metering.ts';
 import { type ReadBatch, telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
 
@@ -39,9 +39,9 @@ const opened = async (settings: object) => {
   const listening = (): string | undefined => reader.log.find((line) => line.includes('waiting'));
   await expect.poll(listening).toBeDefined();
   const port = Number(/"port":(\d+)/.exec(listening() ?? '')?.[1]);
-  const send = (): void => {
+  const send = (flows: readonly Flow5[] = [FLOW5]): void => {
     const seconds = Math.floor(Date.now() / 1e3);
-    socket.send(packet5({ seconds, uptimeMs: 100_000 }, [FLOW5]), port, '127.0.0.1');
+    socket.send(packet5({ seconds, uptimeMs: 100_000 }, flows), port, '127.0.0.1');
   };
   return { reader, rows, reading, send };
 };
@@ -56,6 +56,18 @@ test('what an exporter sends to the port becomes a row', async () => {
   expect(batch.count).toBe(1);
   expect(addressText(FLOW.address.source(view, 0))).toBe('198.51.100.7');
   expect(FLOW.get.marks(view, 0)).toBe(FLOW_MARK.exported | FLOW_MARK.oneWay);
+});
+
+test('flows that are told late are counted, and the log says that all wait longer', async () => {
+  const { reader, send } = await opened({});
+  const flows = Array.from({ length: 30 }, (_, k) => ({
+    ...FLOW5,
+    ports: [2_000 + k, 443] as const,
+    uptimes: [59_000, 60_000] as const,
+  }));
+  send(flows);
+  await expect.poll(() => reader.log.join('\n')).toMatch(/exporters tell flows late.*"waitS":\d\d/);
+  expect(reader.counters.exporter_flows_delayed).toBe(30);
 });
 
 test('an exporter that tells one direction only is named, once', async () => {

@@ -1,0 +1,64 @@
+/**
+ * How long flows have to wait, learned from how late they are told. A router tells the direction of a connection that was reset
+ * at once, and the other one after its inactive timeout: both meet only if the first one waits for as long.
+ */
+
+/** Covers the inactive timeouts of routers, which go up to a minute. */
+const MIXED_S_MAX = 75;
+/**
+ * Covers softflowd and pmacct, which take five minutes and look once a minute. Flows wait so long only where hardly any is told
+ * sooner: whoever leaves connections idle must not be able to delay everything else.
+ */
+const SLOW_S_MAX = 420;
+/** So few flows are not waited for, and take a later turn. */
+const SHARE_MIN = 0.05;
+/** Fewer say nothing of an exporter. */
+const FLOWS_MIN = 16;
+/** Exporters count in whole seconds, and look through their caches only now and then. */
+const MARGIN_S = 2;
+/** What was told before counts half after so long. */
+const HALF_LIFE_S = 120;
+
+export type Lateness = {
+  /** A flow has just been told whose last packet was in this second. */
+  note(second: number): void;
+  /** How long flows wait at this time, s. */
+  waitAt(nowS: number): number;
+};
+
+const sumOf = (counts: Float64Array): number => counts.reduce((sum, count) => sum + count, 0);
+
+/** The seconds within which nearly all of these flows were told. */
+const coveringOf = (counts: Float64Array): number => {
+  const spared = Math.max(FLOWS_MIN, SHARE_MIN * sumOf(counts));
+  let later = 0;
+  for (let lateS = counts.length - 1; lateS > 0; lateS -= 1) {
+    later += counts[lateS]!;
+    if (later > spared) return lateS + MARGIN_S;
+  }
+  return 0;
+};
+
+/** `leastS`: the wait of the settings. */
+export const lateness = (leastS: number): Lateness => {
+  /** Flows by the seconds after which they were told. */
+  const counts = new Float64Array(SLOW_S_MAX + 1);
+  const soon = counts.subarray(0, MIXED_S_MAX + 1);
+  let clockS = 0;
+  let waitS = leastS;
+  return {
+    note: (second) => {
+      const lateS = Math.max(0, clockS - second);
+      if (lateS <= SLOW_S_MAX) counts[lateS]! += 1;
+    },
+    waitAt: (nowS) => {
+      if (nowS === clockS) return waitS;
+      const kept = 0.5 ** (Math.max(0, nowS - clockS) / HALF_LIFE_S);
+      for (let i = 0; i < counts.length; i += 1) counts[i]! *= kept;
+      clockS = nowS;
+      const isSlow = sumOf(soon) < SHARE_MIN * sumOf(counts);
+      waitS = Math.max(leastS, coveringOf(isSlow ? counts : soon));
+      return waitS;
+    },
+  };
+};
