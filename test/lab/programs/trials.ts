@@ -7,16 +7,20 @@ import { type Split, seedOf } from '../scenarios.ts';
 import { ATTACK_TRIALS } from './attacks.ts';
 import { CHORE_TRIALS } from './chores.ts';
 import { FORGED_TRIALS } from './forged.ts';
+import { TOOL_TRIALS } from './load-tools.ts';
 import { LOGIN_TRIALS } from './logins.ts';
 import { RECORDER_PROGRAMS, record } from './recorder.ts';
 import { SHARED_TRIALS } from './shared-addresses.ts';
 import { newSite } from './site.ts';
 import type { Trial } from './trial.ts';
+import { TUNNEL_TRIALS } from './tunnels.ts';
 
 export const TRIALS: readonly Trial[] = [
   ...LOGIN_TRIALS,
   ...ATTACK_TRIALS,
   ...FORGED_TRIALS,
+  ...TOOL_TRIALS,
+  ...TUNNEL_TRIALS,
   ...SHARED_TRIALS,
   ...CHORE_TRIALS,
 ];
