@@ -18,6 +18,8 @@ const FLOWS_MIN = 16;
 const MARGIN_S = 2;
 /** What was told before counts half after so long. */
 const HALF_LIFE_S = 120;
+/** A wait that was needed stays for so long: in a flood of resets, which are told at once, all other flows are few. */
+const KEPT_S = 600;
 
 export type Lateness = {
   /** A flow has just been told whose last packet was in this second. */
@@ -46,6 +48,7 @@ export const lateness = (leastS: number): Lateness => {
   const soon = counts.subarray(0, MIXED_S_MAX + 1);
   let clockS = 0;
   let waitS = leastS;
+  let neededAtS = 0;
   return {
     note: (second) => {
       const lateS = Math.max(0, clockS - second);
@@ -57,7 +60,8 @@ export const lateness = (leastS: number): Lateness => {
       for (let i = 0; i < counts.length; i += 1) counts[i]! *= kept;
       clockS = nowS;
       const isSlow = sumOf(soon) < SHARE_MIN * sumOf(counts);
-      waitS = Math.max(leastS, coveringOf(isSlow ? counts : soon));
+      const wantedS = Math.max(leastS, coveringOf(isSlow ? counts : soon));
+      if (wantedS >= waitS || nowS >= neededAtS + KEPT_S) [waitS, neededAtS] = [wantedS, nowS];
       return waitS;
     },
   };

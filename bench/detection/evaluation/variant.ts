@@ -11,10 +11,11 @@ import { recordWriter } from '#actors/telemetry/exporters/rows.ts';
 import { logReading } from '#actors/telemetry/logs/reading.ts';
 import type { Reporter, Step } from '#actors/telemetry/step.ts';
 import { BATCH_MAX, bytesOf } from '#proto/flow-batch.ts';
-import { captureOf, type LabPacket } from '#test/lab/packet.ts';
+import { captureOf, type LabPacket, UDP } from '#test/lab/packet.ts';
 import { exportsOf } from '#test/lab/router.ts';
 import { ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
 import { make, type Scenario, type Split } from '#test/lab/scenarios.ts';
+import { address } from '#test/lab/scene.ts';
 import { eveLogOf } from '#test/lab/suricata.ts';
 import { zeekLogsOf } from '#test/lab/zeek.ts';
 import { expectedOf } from './classes.ts';
@@ -45,12 +46,31 @@ const stepsOf = function* (capture: Uint8Array): Generator<Step, void, void> {
 /** As the collector of a node has it by default. */
 const WAIT_S = 20;
 
+const PRELUDE_S = 480;
+
+/** One answered question a second before the packets, from which the collector learns how late a router tells. */
+const preludeOf = (packets: readonly LabPacket[]): readonly LabPacket[] => {
+  const beganUs = packets.reduce((first, { timeUs }) => Math.min(first, timeUs), Infinity);
+  const [client, server] = [address('192.168.250.2'), address('192.168.250.1')];
+  return Array.from({ length: packets.length === 0 ? 0 : PRELUDE_S }, (_, k) => {
+    const [alike, port] = [
+      { timeUs: beganUs - (k + 1) * 1e6, protocol: UDP, payload: 40 },
+      40_000 + k,
+    ];
+    return [
+      { ...alike, from: client, to: server, fromPort: port, toPort: 53 },
+      { ...alike, from: server, to: client, fromPort: 53, toPort: port },
+    ];
+  }).flat();
+};
+
 /** Through the collector, second by second. It has heard this router before, and knows whether it can be trusted with both directions. */
 const exportedSteps = function* (
   packets: readonly LabPacket[],
   { sampling = 1, quirk, timeouts }: Scenario,
 ): Generator<Step, void, void> {
-  const exported = exportsOf(packets, sampling, timeouts)
+  const passed = timeouts === undefined ? packets : [...preludeOf(packets), ...packets];
+  const exported = exportsOf(passed, sampling, timeouts)
     .flatMap((one) => (quirk === undefined ? [one] : ROUTER_QUIRKS[quirk](one)))
     .sort((a, b) => a.atUs - b.atUs);
   const flags = quirk === 'zero-flags' ? 'none' : quirk === 'first-flags' ? 'first' : 'all';

@@ -87,8 +87,12 @@ describe('how long flows wait', () => {
     expect(waitAfter([60, ages])).toBe(waitS);
   });
 
+  test('as long as before during a flood that is told at once', () => {
+    expect(waitAfter([60, [1, 60]], [300, many(500, 1)])).toBe(62);
+  });
+
   test('as the settings say again, some minutes after the router has been set right', () => {
-    expect(waitAfter([600, [1, 60]], [600, [1, 15]])).toBe(20);
+    expect(waitAfter([600, [1, 60]], [1_200, [1, 15]])).toBe(20);
   });
 });
 
