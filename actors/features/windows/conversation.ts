@@ -28,6 +28,13 @@ export const STATE = {
   left: 12,
 } as const;
 
+export const WAIT = {
+  none: 0,
+  stalled: 1,
+  /** Not yet, and the last words were those with which a web server has refused a request. */
+  refused: 2,
+} as const;
+
 /**
  * Words of a conversation: one line of the cache, so that a packet waits for memory once.
  */
@@ -47,8 +54,8 @@ export const E = {
   speech: 6,
   /** What the responder has said since the initiator spoke, bytes. */
   answered: 7,
-  /** Whether the initiator made it wait. */
-  isStalled: 8,
+  /** Whether the initiator made it wait, of WAIT. */
+  wait: 8,
   /** Logins that were refused, up to 255. */
   refusals: 9,
   /** Of SSH, the responder's smallest segment since it has keys, up to SMALL_BYTES; 0 once somebody got in, or may have. */

@@ -1,7 +1,7 @@
 /** One more segment of a TCP conversation that the table knows. */
 import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
-import { type Connections, E, STATE } from './conversation.ts';
+import { type Connections, E, STATE, WAIT } from './conversation.ts';
 import type { Segment } from './segment.ts';
 
 const { syn, ack, rst, fin } = TCP_FLAG;
@@ -166,7 +166,7 @@ const isDripping = (table: Connections, at: number, p: Segment): boolean =>
   p.payloadBytes > 0 &&
   p.payloadBytes <= WORD_BYTES_MAX &&
   table.words[at + E.state] === STATE.complete &&
-  table.words[at + E.isStalled] === 0 &&
+  table.words[at + E.wait] === WAIT.none &&
   table.words[at + E.speech] === SPEECH.secret &&
   table.words[at + E.answered] === 0 &&
   table.words[at + E.bytes]! <= BEGINNING_BYTES_MAX;
@@ -174,16 +174,31 @@ const isDripping = (table: Connections, at: number, p: Segment): boolean =>
 /** A capture that began in the middle of it has one header after the other, and no request. */
 const isEndlessHeader = (table: Connections, at: number, p: Segment): boolean =>
   table.words[at + E.state] === STATE.midstream &&
-  table.words[at + E.isStalled] === 0 &&
+  table.words[at + E.wait] === WAIT.none &&
   table.words[at + E.answerBytes] === 0 &&
   table.turn.idleSeconds >= SILENCE_MIN_S &&
   p.speech === SPEECH.other &&
   (p.webMarks & PACKET_MARK.parts) !== 0;
 
+/** nginx refuses a form before it has all of it, and waits for the rest all the same. Honest clients stop, or ask anew. */
+const goesOnRefused = (table: Connections, at: number, p: Segment): boolean =>
+  table.words[at + E.wait] === WAIT.refused &&
+  table.turn.idleSeconds >= SILENCE_MIN_S &&
+  p.payloadBytes > 0 &&
+  p.payloadBytes <= WORD_BYTES_MAX &&
+  p.speech !== SPEECH.webRequest;
+
+/** The rest of a page that tells of an error changes nothing. */
+const noteRefusal = ({ words, turn }: Connections, at: number, p: Segment): void => {
+  if (words[at + E.wait] === WAIT.stalled) return;
+  if (turn.fromInitiator) words[at + E.wait] = WAIT.none;
+  else if (p.speech === SPEECH.webError) words[at + E.wait] = WAIT.refused;
+};
+
 /** A request that goes on after a pause before anybody could answer it, or a client that reads nothing (window 0). */
 const isStalling = (table: Connections, at: number, p: Segment): boolean => {
   if (isDripping(table, at, p) || isEndlessHeader(table, at, p)) return true;
-  if (table.words[at + E.state] !== STATE.complete || table.words[at + E.isStalled] === 1)
+  if (table.words[at + E.state] !== STATE.complete || table.words[at + E.wait] === WAIT.stalled)
     return false;
   const bytes = table.words[at + E.bytes]!;
   const isEndless =
@@ -192,7 +207,8 @@ const isStalling = (table: Connections, at: number, p: Segment): boolean => {
     bytes <= BEGINNING_BYTES_MAX &&
     table.words[at + E.answerBytes] === 0 &&
     table.turn.idleSeconds >= SILENCE_MIN_S;
-  return isEndless || (p.windowBytes === 0 && table.words[at + E.answerBytes]! > 0);
+  if (isEndless || goesOnRefused(table, at, p)) return true;
+  return p.windowBytes === 0 && table.words[at + E.answerBytes]! > 0;
 };
 
 const REFUSALS_MAX = 255;
@@ -255,6 +271,7 @@ const isRefusal = (
 const listen = (table: Connections, at: number, p: Segment): void => {
   if (p.payloadBytes === 0) return;
   const { turn } = table;
+  noteRefusal(table, at, p);
   const known = table.words[at + E.speech]!;
   if (known <= SPEECH.refusal && p.speech > SPEECH.unseen) table.words[at + E.speech] = p.speech;
   if (turn.fromInitiator) {
@@ -341,7 +358,7 @@ export const followTcp = (
   turn.stray ||= isUnheeded(table, at, p);
   if (turn.fromInitiator && isStalling(table, at, p)) {
     turn.stalled = true;
-    table.words[at + E.isStalled] = 1;
+    table.words[at + E.wait] = WAIT.stalled;
   }
   overhear(table, at, p);
   if (!turn.fromInitiator) heedGap(table, at, p);

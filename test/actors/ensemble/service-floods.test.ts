@@ -69,3 +69,27 @@ test.each([
   });
   expect(threats).toEqual([]);
 });
+
+test.each([
+  ['a form that its server has refused', 'HTTP/1.1 405 Not Allowed', '&a=b', ['dos']],
+  ['a socket of a page', 'HTTP/1.1 101 Switching Protocols', '\x89\x80', []],
+  ['a check of a page that is missing', 'HTTP/1.1 404 Not Found', 'HEAD / HTTP/1.1', []],
+])(
+  'a hundred connections that say a word now and then, each %s',
+  async (_, answer, word, threats) => {
+    const found = await threatsOf((scene) => {
+      const ends = { client: scene.outside(), server: scene.inside(9), port: 80 };
+      for (let i = 0; i < 100; i += 1) {
+        const line = talk(scene, { ...ends, atUs: scene.beganUs + i * 20_000 });
+        line.open();
+        line.say('client', 330, 'POST / HTTP/1.1');
+        line.say('server', 300, answer);
+        for (let k = 0; k < 4; k += 1) {
+          line.wait(4e6);
+          line.say('client', 40, word);
+        }
+      }
+    });
+    expect([...new Set(found)]).toEqual(threats);
+  },
+);
