@@ -2,7 +2,7 @@
  * Who began a conversation, and how far it came: a bounded, set-associative table over packets. What it forgets
  * counts as new; a forgotten handshake is never completed, so its counts are lower bounds.
  */
-import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Connections, E, ENTRY_WORDS, STATE } from './conversation.ts';
 import { isIcmp, type Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
@@ -143,6 +143,12 @@ const logIn = (table: Connections, at: number, p: Segment): void => {
   words[at + E.login] = turn.fromInitiator ? p.clientHash : 0;
 };
 
+/** A session of SSH whose responder was heard, and has not come further than to show its keys. */
+const isBeforeLogin = ({ words }: Connections, at: number): boolean =>
+  words[at + E.speech] === SPEECH.ssh &&
+  words[at + E.answerNext] !== 0 &&
+  words[at + E.isKeyed] === 0;
+
 /** Follows one packet; the returned turn is valid until the next call. */
 export const follow = (table: Connections, p: Segment): Turn => {
   const { turn } = table;
@@ -175,6 +181,7 @@ export const follow = (table: Connections, p: Segment): Turn => {
     turn.speech = table.words[at + E.speech]!;
     turn.gotIn = table.words[at + E.smallest] === 0;
     turn.refusals = table.words[at + E.refusals]!;
+    turn.isBeforeLogin = turn.closed && isBeforeLogin(table, at);
     turn.seconds = p.second - table.words[at + E.firstSecond]!;
     return turn;
   }

@@ -62,6 +62,8 @@ export const E = {
   smallest: 10,
   /** Hash of the newest web request. */
   request: 11,
+  /** The same word of SSH: 1 once the responder has said something short after its greeting, as it does only under its keys. */
+  isKeyed: 11,
   /** The same word of datagrams, in `weights`: the least that one of them has weighed; 0 = none yet. */
   lightest: 11,
   firstSecond: 12,

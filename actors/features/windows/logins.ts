@@ -34,7 +34,7 @@ const isFailedLogin = (windows: Windows, turn: Turn, servicePort: number): boole
   const { authSessionBytesMax, authSessionSecondsMax } = windows.settings;
   const { closed, initiatorBytes, answerBytes, seconds, speech, gotIn } = turn;
   if (!closed || initiatorBytes === 0 || initiatorBytes > authSessionBytesMax) return false;
-  if (seconds > authSessionSecondsMax || gotIn) return false;
+  if (seconds > authSessionSecondsMax || gotIn || turn.isBeforeLogin) return false;
   if (speech === SPEECH.ssh) {
     return initiatorBytes >= SSH_KEYS_BYTES_MIN && answerBytes <= SSH_ANSWER_BYTES_MAX;
   }

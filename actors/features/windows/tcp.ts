@@ -224,7 +224,9 @@ const LOGIN_BYTES_MAX = 128;
  * and a success a single one (RFC 4252, 5.1). So whoever got in was sent less than anything before it.
  */
 const heedLogin = (table: Connections, at: number, bytes: number, isTurn: boolean): void => {
-  if (table.words[at + E.answerBytes]! < KEYS_BYTES_MIN || bytes > LOGIN_BYTES_MAX) return;
+  const before = table.words[at + E.answerBytes]!;
+  if (isTurn && before > 0 && bytes <= LOGIN_BYTES_MAX) table.words[at + E.isKeyed] = 1;
+  if (before < KEYS_BYTES_MIN || bytes > LOGIN_BYTES_MAX) return;
   const refusals = table.words[at + E.refusals]!;
   // Before its first answer, a short segment is the end of its proof, or the word with which it changes its keys.
   if (!isTurn && refusals === 0) return;

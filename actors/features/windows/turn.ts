@@ -60,6 +60,8 @@ export type Turn = {
   helloBytes: number;
   /** Of SSH: its login succeeded. Of any: it may have, in words that the sensor has lost. */
   gotIn: boolean;
+  /** Of SSH that was closed: nobody can have tried a password, since it has ended while keys were exchanged. */
+  isBeforeLogin: boolean;
   /** Logins that the conversation has had refused so far; of SSH, small answers under its keys. */
   refusals: number;
   /** What the conversation speaks, of SPEECH. */
@@ -99,6 +101,7 @@ export const newTurn = (): Turn => ({
   answerBytes: 0,
   helloBytes: 0,
   gotIn: false,
+  isBeforeLogin: false,
   refusals: 0,
   speech: 0,
   seconds: 0,
@@ -108,7 +111,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.began = turn.attempt = turn.answered = turn.completed = false;
   turn.refused = turn.closed = turn.probed = turn.unanswered = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
-  turn.stalled = turn.isSwollen = turn.gotIn = turn.isSentToLogin = false;
+  turn.stalled = turn.isSwollen = turn.gotIn = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;

@@ -156,3 +156,27 @@ test.each([
   expect(await incidentsOf(sshSessions(keys, refusal))).toMatchObject([{ threat: 'brute_force' }]);
   expect(await incidentsOf(sshSessions(keys, success))).toEqual([]);
 });
+
+test('whoever asks an SSH server for its keys guesses nothing', async () => {
+  const incidents = await incidentsOf((scene) => {
+    const ends = { client: scene.outside(), server: scene.inside(20), port: 22 };
+    // The sizes of ssh-keyscan 9.2, which asks for five kinds of keys at once. The server has one of them.
+    for (let i = 0; i < 20; i += 1) {
+      const line = talk(scene, { ...ends, atUs: scene.beganUs + i * 100_000 });
+      line.open();
+      line.say('server', 41, 'SSH-2.0-');
+      line.say('client', 25, 'SSH-2.0-');
+      for (const side of i % 2 === 0
+        ? (['client', 'server'] as const)
+        : (['server', 'client'] as const)) {
+        line.say(side, 1_088);
+      }
+      if (i % 5 === 0) {
+        line.say('client', 1_208);
+        line.say('server', 1_248);
+      }
+      line.close('client');
+    }
+  });
+  expect(incidents).toEqual([]);
+});
