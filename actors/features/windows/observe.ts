@@ -17,6 +17,7 @@ import {
   noteSharer,
   noteUnprovenCall,
 } from './failures.ts';
+import { countFragment, expectFragments } from './fragments.ts';
 import {
   type Host,
   isNewRefusal,
@@ -61,9 +62,6 @@ export const isGroup = (view: DataView, offset: number): boolean => {
   return isV4 && view.getUint8(offset + 12) >= 224;
 };
 
-/** Parts of datagrams that overlap or are too long are made to bring their receiver down, and few are enough. */
-const ABSURD_WEIGHT = 20;
-
 /** `isQuestion`: the packet asks for a name. */
 const countVolume = (host: Host, p: Segment, isQuestion: boolean): void => {
   const { protocol, ipBytes } = p;
@@ -79,10 +77,6 @@ const countVolume = (host: Host, p: Segment, isQuestion: boolean): void => {
     plus(host, C.udpBytes, ipBytes);
     if (isQuestion) plus(host, C.questions);
   } else if (!isIcmp(protocol)) plus(host, C.otherPackets);
-  if (p.isLaterFragment && !p.isCut) {
-    plus(host, C.fragments, (p.webMarks & PACKET_MARK.parts) === 0 ? 1 : ABSURD_WEIGHT);
-    plus(host, C.reflectedBytes, ipBytes);
-  }
   weigh(host.numbers, host.at, LENGTH_CLASSES, Math.min(HISTOGRAM_BINS - 1, ipBytes >>> 6));
 };
 
@@ -344,6 +338,7 @@ const converse = (
       plus(receiver, C.reflectedBytes, p.ipBytes);
     }
   }
+  if (p.isFragment) expectFragments(windows, view, turn);
   if (turn.completed) noteConnection(windows, true);
   else noteUnprovenCall(windows, turn);
   noteLongService(windows, turn);
@@ -383,7 +378,10 @@ export const observePacket = (windows: Windows, view: DataView, row: number): vo
       plus(receiver, C.icmpPackets);
       countSender(receiver, p, view);
     }
-  } else if (receiver !== undefined) countSender(receiver, p, view);
+  } else {
+    if (!p.isCut) countFragment(windows, sender, receiver);
+    if (receiver !== undefined) countSender(receiver, p, view);
+  }
   if (sender !== undefined) burst(windows, sender);
   if (receiver !== undefined) burst(windows, receiver);
 };

@@ -29,6 +29,8 @@ export type Segment = {
   echoAnswer: boolean;
   /** An ICMP message about another packet (unreachable, time exceeded, redirect), which begins nothing. */
   isReport: boolean;
+  /** Any part of a datagram, the first one included. */
+  isFragment: boolean;
   isLaterFragment: boolean;
   /** Of the header of TCP or UDP there is only a part. */
   isCut: boolean;
@@ -60,6 +62,7 @@ export const newSegment = (): Segment => ({
   echoRequest: false,
   echoAnswer: false,
   isReport: false,
+  isFragment: false,
   isLaterFragment: false,
   isCut: false,
   asksHome: false,
@@ -114,6 +117,7 @@ export const readSegment = (p: Segment, view: DataView, row: number, second: num
   p.clientHash = view.getUint32(at + P.clientHash, true);
   p.ttl = view.getUint8(at + P.ttl);
   const marks = view.getUint8(at + P.marks);
+  p.isFragment = (marks & PACKET_MARK.fragment) !== 0;
   p.isLaterFragment = (marks & PACKET_MARK.laterFragment) !== 0;
   p.asksHome = (marks & PACKET_MARK.homePage) !== 0;
   p.webMarks = marks & WEB_MARKS;

@@ -26,6 +26,7 @@ import {
   sumRing,
 } from './counters.ts';
 import type { Exposed } from './exposed.ts';
+import { type Fragments, forgetFragments, newFragments } from './fragments.ts';
 import { type History, remember } from './history.ts';
 import { fade, gainWeight, type Host } from './host.ts';
 import { clearHostTable, find, forget, type HostTable, newHostTable, touch } from './host-table.ts';
@@ -52,6 +53,7 @@ export type Windows = {
   readonly acquaintances: Acquaintances;
   /** The same of a client and a service that has answered it: the hash of both addresses, and that of the port. */
   readonly services: Acquaintances;
+  readonly fragments: Fragments;
   readonly uplink: Uplink;
   readonly border: Border;
   readonly exposed: Exposed;
@@ -96,6 +98,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     connections: newConnections(settings.connectionsMax),
     acquaintances: newAcquaintances(),
     services: newAcquaintances(),
+    fragments: newFragments(),
     uplink: newUplink(),
     border: newBorder(),
     exposed: new Map(),
@@ -126,6 +129,7 @@ const forgetAll = (windows: Windows): void => {
   clearConnections(windows.connections);
   forgetAcquaintances(windows.acquaintances);
   forgetAcquaintances(windows.services);
+  forgetFragments(windows.fragments);
   Object.assign(windows.uplink, { answeredS: 0 }).waiting.clear();
   Object.assign(windows.border, newBorder());
   windows.exposed.clear();
