@@ -70,10 +70,18 @@ const isRefusedByOracle = (view: DataView, at: number, end: number): boolean =>
   view.getUint8(at + 4) === ORACLE_DATA &&
   lettersAt(view, at, end, ORACLE_BYTES).includes('ORA-01017');
 
+const NO_PASSWORD = 'password: NO)';
+
+/** The last words with which MySQL refuses a check of its health. */
+const lacksPassword = (view: DataView, at: number, end: number): boolean =>
+  end - at > NO_PASSWORD.length &&
+  text(view, end - NO_PASSWORD.length, NO_PASSWORD.length) === NO_PASSWORD;
+
 /** Refusals of services that speak no text. */
-const isBinaryRefusal = (view: DataView, at: number, bytes: number): boolean => {
+const isBinaryRefusal = (view: DataView, at: number, end: number): boolean => {
+  const bytes = Math.min(WORDS_BYTES, end - at);
   if (bytes >= 7 && view.getUint8(at + 4) === 0xff && view.getUint8(at + 3) <= 2) {
-    return view.getUint16(at + 5, true) === MYSQL_ACCESS_DENIED;
+    return view.getUint16(at + 5, true) === MYSQL_ACCESS_DENIED && !lacksPassword(view, at, end);
   }
   // NetBIOS length, then FE 'SMB', and the status eight bytes into the header (MS-SMB2 2.2.1).
   if (bytes >= 16 && view.getUint32(at + 4) === SMB2) {
@@ -146,7 +154,7 @@ export const speechAt = (view: DataView, at: number, end: number): number => {
   if (first === TPKT && second === 0) {
     return isDesktop(view, at, bytes) ? SPEECH.desktop : SPEECH.secret;
   }
-  if (isBinaryRefusal(view, at, bytes)) return SPEECH.refusal;
+  if (isBinaryRefusal(view, at, end)) return SPEECH.refusal;
   if (first === BER.sequence && bindResultAt(view, at, at + bytes) === 0) return SPEECH.welcome;
   // Over TCP a message of Kerberos has its length before it.
   if (first === 0 && isRefusedTicket(view, at + 4, end)) return SPEECH.refusal;

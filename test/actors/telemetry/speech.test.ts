@@ -73,6 +73,14 @@ test('what is said otherwise is no refusal', () => {
   expect(said('')).toBe(SPEECH.unseen);
 });
 
+test('whoever brings no password to MySQL, as checks of its health do, has guessed none', () => {
+  const denied = (brought: string): number =>
+    said(
+      `\x4b\0\0\x02\xff\x15\x04#28000Access denied for user 'a'@'b' (using password: ${brought})`,
+    );
+  expect([denied('YES'), denied('NO')]).toEqual([SPEECH.refusal, SPEECH.other]);
+});
+
 test('machines that share updates are known by their first word', () => {
   expect(said('\x0eSwarm protocol\0\0\0\0')).toBe(SPEECH.updates);
   expect(said('\x0eSwarm')).toBe(SPEECH.other);
