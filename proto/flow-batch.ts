@@ -340,7 +340,7 @@ export const WINDOW = layoutOf({
   pages: 'u32',
   /** Connections over TLS that ended when hardly more than keys had been exchanged. */
   bareKeys: 'u32',
-  /** Answers that there is no such name (DNS): those that the address gave. */
+  /** Answers that there is no such name (DNS): those that the address gave, once an hour for each name. */
   lostNames: 'u32',
   /** Connections that the responder has closed, and whose initiator has never taken notice of it. */
   abandoned: 'u32',

@@ -4,7 +4,7 @@ import { UDP } from './packet.ts';
 import { ephemeral, type Scene, spread } from './scene.ts';
 import type { Ends } from './talk.ts';
 
-const TYPE = { a: 1, null: 10, mx: 15, txt: 16, aaaa: 28, cname: 5 } as const;
+export const TYPE = { a: 1, null: 10, mx: 15, txt: 16, aaaa: 28, cname: 5 } as const;
 
 const word = (value: number): string => String.fromCharCode((value >> 8) & 0xff, value & 0xff);
 

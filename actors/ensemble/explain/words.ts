@@ -47,7 +47,7 @@ const STATISTICS: { readonly [name: string]: string } = {
   homeRequests: 'requests for the home page of a web server',
   pages: 'web pages handed out',
   bareKeys: 'connections over TLS in which hardly more than keys was exchanged',
-  lostNames: 'questions for names that do not exist',
+  lostNames: 'questions for new names that do not exist',
   heldConnections: 'connections kept open in which nothing was said',
   silentConnections: 'connections completed in which nothing was said',
   questions: 'questions for names',

@@ -29,6 +29,7 @@ import {
 import { heedCallout, heedIntrusion } from './intrusions.ts';
 import { noteArrival, openPool } from './leases.ts';
 import { countLogins } from './logins.ts';
+import { isNewlyLost } from './lost-names.ts';
 import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { expectReport, unexpectedOf } from './reports.ts';
@@ -42,10 +43,6 @@ import { advance, burst, open, type Windows } from './windows.ts';
 const TCP = 6;
 const UDP = 17;
 const DHCP_SERVER = 67;
-
-const isLostName = (view: DataView, row: number): boolean =>
-  (PACKET.get.question(view, row) & (QUESTION.answer | QUESTION.noSuchName)) ===
-  (QUESTION.answer | QUESTION.noSuchName);
 
 const isAnswer = (view: DataView, row: number): boolean =>
   (PACKET.get.question(view, row) & QUESTION.answer) !== 0;
@@ -327,7 +324,7 @@ const converse = (
     turn.unheard = weighDatagram(windows, view, turn);
     noteFileWish(windows);
     if (isAnswer(view, row)) noteNames(windows);
-    if (isLostName(view, row)) {
+    if (isNewlyLost(windows, view, row)) {
       const server = senderAsTarget(windows, view);
       if (server !== undefined) plus(server, C.lostNames);
     }

@@ -53,6 +53,8 @@ export type Windows = {
   readonly acquaintances: Acquaintances;
   /** The same of a client and a service that has answered it: the hash of both addresses, and that of the port. */
   readonly services: Acquaintances;
+  /** The same of a name server and a name of which it has said that there is none. */
+  readonly lostNames: Acquaintances;
   readonly fragments: Fragments;
   readonly uplink: Uplink;
   readonly border: Border;
@@ -98,6 +100,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     connections: newConnections(settings.connectionsMax),
     acquaintances: newAcquaintances(),
     services: newAcquaintances(),
+    lostNames: newAcquaintances(),
     fragments: newFragments(),
     uplink: newUplink(),
     border: newBorder(),
@@ -129,6 +132,7 @@ const forgetAll = (windows: Windows): void => {
   clearConnections(windows.connections);
   forgetAcquaintances(windows.acquaintances);
   forgetAcquaintances(windows.services);
+  forgetAcquaintances(windows.lostNames);
   forgetFragments(windows.fragments);
   Object.assign(windows.uplink, { answeredS: 0 }).waiting.clear();
   Object.assign(windows.border, newBorder());

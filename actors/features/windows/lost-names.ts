@@ -1,0 +1,25 @@
+/**
+ * A flood of questions makes its names up, so that no cache has them. Honest clients ask for the same missing ones again and again:
+ * a pod of Kubernetes tries each name below three domains before the right one.
+ */
+import { PACKET, QUESTION } from '#proto/flow-batch.ts';
+import { acquaint, areAcquainted } from './acquaintances.ts';
+import { pair } from './sketch.ts';
+import type { Windows } from './windows.ts';
+
+const NO_SUCH_NAME = QUESTION.answer | QUESTION.noSuchName;
+
+/** Packet `row` says that there is no such name, and its sender has not said that of this name within the hour. */
+export const isNewlyLost = (
+  { lostNames, segment }: Windows,
+  view: DataView,
+  row: number,
+): boolean => {
+  const { get } = PACKET;
+  if ((get.question(view, row) & NO_SUCH_NAME) !== NO_SUCH_NAME) return false;
+  const { sourceHash, nameHash, second } = segment;
+  const name = pair(pair(get.domainHead(view, row), get.domainTail(view, row)), nameHash);
+  if (areAcquainted(lostNames, sourceHash, name, second)) return false;
+  acquaint(lostNames, sourceHash, name, second);
+  return true;
+};
