@@ -9,3 +9,8 @@ export const WEB_PORTS: ReadonlySet<number> = new Set([
 export const FORGETFUL_PORTS: ReadonlySet<number> = new Set([
   ...[25, 80, 110, 143, 443, 465, 587, 993, 995, 5222, 8080, 8443],
 ]);
+
+/** Where lines of logs and figures are taken over TCP without any answer: syslog, Graphite, OpenTSDB, Fluentd, Telegraf, StatsD, GELF. */
+export const LINE_PORTS: ReadonlySet<number> = new Set([
+  514, 601, 1514, 2003, 2004, 4242, 5140, 5170, 8094, 8125, 12201, 24224,
+]);

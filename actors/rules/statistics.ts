@@ -9,7 +9,7 @@ import {
 } from '#proto/flow-batch.ts';
 import { INTRUSIONS, type Intrusion, intrusionsOf } from '#proto/intrusions.ts';
 import { isPrivate } from '#proto/private-networks.ts';
-import { WEB_PORTS } from '#proto/service-ports.ts';
+import { LINE_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
 
 export type WindowStatistic = (view: DataView, row: number) => number;
 /** `vectors`: of the whole batch. */
@@ -245,6 +245,8 @@ export const WINDOW_STATISTICS: ReadonlyMap<string, WindowStatistic> = new Map([
 const flowDerived: { readonly [name: string]: FlowStatistic } = {
   /** 1 where the handshake was completed. */
   handshake: (view, row) => (flowHandshake(view, row) === HANDSHAKES[2] ? 1 : 0),
+  /** 1 where it goes to a port at which lines of logs or figures are taken. */
+  isToCollector: (view, row) => Number(LINE_PORTS.has(FLOW.get.destinationPort(view, row))),
   packets: (view, row) => FLOW.get.packets(view, row),
   bytes: (view, row) => FLOW.get.bytes(view, row),
 };

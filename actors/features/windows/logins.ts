@@ -61,6 +61,12 @@ export const noteTransfer = ({ services, segment: p }: Windows, turn: Turn): voi
   acquaint(services, pairOfEquals(p.sourceHash, p.destinationHash), TRANSFERRED, p.second);
 };
 
+/** Who tries a password says so much at least. A monitor reads the greeting, and takes its leave. */
+const SAID_BYTES_MIN: ReadonlyMap<number, number> = new Map([
+  [SSH, SSH_KEYS_BYTES_MIN],
+  [FTP, 'USER a\r\nPASS b\r\n'.length],
+]);
+
 /** Whether the flow in hand looks like a login that failed, by its sizes and times alone: how much it tells, 0..1. */
 export const failedSessions = (windows: Windows, view: DataView, turn: Turn): number => {
   const { services, segment: p } = windows;
@@ -68,6 +74,7 @@ export const failedSessions = (windows: Windows, view: DataView, turn: Turn): nu
   if (turn.answerBytes === 0 || !isFailedLogin(windows, turn, port)) return 0;
   if (turn.answerBytes > (port === DESKTOP ? DESKTOP_ANSWER_BYTES_MAX : SSH_ANSWER_BYTES_MAX))
     return 0;
+  if (turn.initiatorBytes < (SAID_BYTES_MIN.get(port) ?? 0)) return 0;
   const ends = pairOfEquals(p.sourceHash, p.destinationHash);
   if (port === FTP && areAcquainted(services, ends, TRANSFERRED, p.second)) return 0;
   const isQuick = (port === SSH || turn.speech === SPEECH.ssh) && turn.seconds === 0;

@@ -3,6 +3,7 @@ import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
 import { type Connections, E, STATE, WAIT } from './conversation.ts';
 import type { Segment } from './segment.ts';
+import { isStalling, noteRefusal } from './stalls.ts';
 
 const { syn, ack, rst, fin } = TCP_FLAG;
 
@@ -150,65 +151,6 @@ const overhear = (table: Connections, at: number, p: Segment): void => {
     ? table.words[at + E.answered]! + said - table.words[of]!
     : 0;
   table.words[of] = said;
-};
-
-/** So long a server waits for the rest of a request, whose beginning is no longer than this. */
-const SILENCE_MIN_S = 3;
-const BEGINNING_BYTES_MAX = 4_096;
-
-const WORD_BYTES_MAX = 100;
-const TLS_WEB: ReadonlySet<number> = new Set([443, 8443]);
-
-/** Over TLS as well: after a pause somebody adds a word to what has had no answer yet. */
-const isDripping = (table: Connections, at: number, p: Segment): boolean =>
-  table.turn.idleSeconds >= SILENCE_MIN_S &&
-  TLS_WEB.has(p.destinationPort) &&
-  p.payloadBytes > 0 &&
-  p.payloadBytes <= WORD_BYTES_MAX &&
-  table.words[at + E.state] === STATE.complete &&
-  table.words[at + E.wait] === WAIT.none &&
-  table.words[at + E.speech] === SPEECH.secret &&
-  table.words[at + E.answered] === 0 &&
-  table.words[at + E.bytes]! <= BEGINNING_BYTES_MAX;
-
-/** A capture that began in the middle of it has one header after the other, and no request. */
-const isEndlessHeader = (table: Connections, at: number, p: Segment): boolean =>
-  table.words[at + E.state] === STATE.midstream &&
-  table.words[at + E.wait] === WAIT.none &&
-  table.words[at + E.answerBytes] === 0 &&
-  table.turn.idleSeconds >= SILENCE_MIN_S &&
-  p.speech === SPEECH.other &&
-  (p.webMarks & PACKET_MARK.parts) !== 0;
-
-/** nginx refuses a form before it has all of it, and waits for the rest all the same. Honest clients stop, or ask anew. */
-const goesOnRefused = (table: Connections, at: number, p: Segment): boolean =>
-  table.words[at + E.wait] === WAIT.refused &&
-  table.turn.idleSeconds >= SILENCE_MIN_S &&
-  p.payloadBytes > 0 &&
-  p.payloadBytes <= WORD_BYTES_MAX &&
-  p.speech !== SPEECH.webRequest;
-
-/** The rest of a page that tells of an error changes nothing. */
-const noteRefusal = ({ words, turn }: Connections, at: number, p: Segment): void => {
-  if (words[at + E.wait] === WAIT.stalled) return;
-  if (turn.fromInitiator) words[at + E.wait] = WAIT.none;
-  else if (p.speech === SPEECH.webError) words[at + E.wait] = WAIT.refused;
-};
-
-/** A request that goes on after a pause before anybody could answer it, or a client that reads nothing (window 0). */
-const isStalling = (table: Connections, at: number, p: Segment): boolean => {
-  if (isDripping(table, at, p) || isEndlessHeader(table, at, p)) return true;
-  if (table.words[at + E.state] !== STATE.complete || table.words[at + E.wait] === WAIT.stalled)
-    return false;
-  const bytes = table.words[at + E.bytes]!;
-  const isEndless =
-    p.payloadBytes > 0 &&
-    bytes > 0 &&
-    bytes <= BEGINNING_BYTES_MAX &&
-    table.words[at + E.answerBytes] === 0 &&
-    table.turn.idleSeconds >= SILENCE_MIN_S;
-  if (isEndless || goesOnRefused(table, at, p)) return true;
-  return p.windowBytes === 0 && table.words[at + E.answerBytes]! > 0;
 };
 
 const REFUSALS_MAX = 255;

@@ -1,0 +1,99 @@
+/** Honest clients that keep a server waiting or ask it in vain, beside attackers who do nearly the same. */
+import { expect, test } from 'vitest';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { lookUp, TYPE } from '#test/lab/names.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
+import type { Scene } from '#test/lab/scene.ts';
+import { type Talk, talk } from '#test/lab/talk.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
+  const scenario = { ...scenarioNamed('coffee-break'), make };
+  const { incidents } = await judgeVariant(scenario, 'development', 1, false);
+  return [...new Set(incidents.map(({ threat }) => threat))];
+};
+
+/** Forty connections of one address to one port. */
+const forty = (port: number, use: (line: Talk, scene: Scene) => void) =>
+  threatsOf((scene) => {
+    const ends = { client: scene.outside(), server: scene.inside(9), port };
+    for (let i = 0; i < 40; i += 1) {
+      const line = talk(scene, { ...ends, atUs: scene.beganUs + i * 100_000, tripUs: 900 });
+      line.open();
+      use(line, scene);
+    }
+  });
+
+test.each([
+  ['figures for Graphite', 2_003, 'app.cpu 1 1798300000', []],
+  ['a request at an odd port', 2_003, 'GET / HTTP/1.1', ['dos']],
+  ['anything at a port of the web', 80, 'G', ['dos']],
+])('%s, a line now and then that gets no answer', async (_, port, words, threats) => {
+  const found = await forty(port, (line) => {
+    for (let k = 0; k < 3; k += 1) {
+      line.say('client', 30, k === 0 ? words : 'more');
+      line.wait(5e6);
+    }
+  });
+  expect(found).toEqual(threats);
+});
+
+test.each([
+  ['with a tiny buffer', 1_000, 0, ['dos']],
+  ['with the usual buffer, and nothing more', 130_000, 0, ['dos']],
+  ['at their own pace', 130_000, 100_000, []],
+])('clients that fill their windows %s', async (_, firstBytes, laterBytes, threats) => {
+  const found = await forty(80, (line, { packets }) => {
+    line.say('client', 200, 'GET /film HTTP/1.1');
+    line.say('server', firstBytes, 'HTTP/1.1 200 OK');
+    for (let k = 0; k < 4; k += 1) {
+      const full = { ...packets.at(-1)!, flags: TCP_FLAG.ack, window: 0 };
+      packets.push({ ...full, timeUs: Math.round(line.nowUs()) });
+      line.wait(2.5e6);
+      line.say('server', laterBytes);
+    }
+  });
+  expect(found).toEqual(threats);
+});
+
+const NO_SUCH_NAME = 0;
+
+test.each([
+  ['the same few', (i: number) => `api${i % 9}.example.svc.cluster.local`, []],
+  ['ever new ones', (i: number) => `x${i}.example.net`, ['dos']],
+  ['ever new domains', (i: number) => `x${i}.net`, ['dos']],
+])('500 questions a second for names that do not exist: %s', async (_, nameOf, threats) => {
+  const found = await threatsOf((scene) => {
+    const ends = { client: scene.inside(30), server: scene.inside(9), port: 53 };
+    for (let i = 0; i < 2_000; i += 1) {
+      lookUp(scene, { ...ends, atUs: scene.beganUs + i * 2_000 }, nameOf(i), TYPE.a, NO_SUCH_NAME);
+    }
+  });
+  expect(found.filter((threat) => threat === 'dos')).toEqual(threats);
+});
+
+test.each([
+  ['SSH', 22, 'SSH-2.0-check_ssh_2.3.3\r\n'],
+  ['FTP', 21, 'QUIT\r\n'],
+])(
+  'a monitor that greets servers of %s guesses nothing in the flows of a router',
+  async (_, port, words) => {
+    const make = (scene: Scene): void => {
+      const client = scene.outside();
+      for (let i = 0; i < 40; i += 1) {
+        const line = talk(scene, {
+          client,
+          server: scene.inside(9 + (i % 4)),
+          port,
+          atUs: scene.beganUs + i * 1e6,
+        });
+        line.open();
+        line.say('server', 41);
+        line.say('client', words.length, words);
+        line.close('client');
+      }
+    };
+    const scenario = { ...scenarioNamed('coffee-break'), make, toldBy: 'router' } as const;
+    expect((await judgeVariant(scenario, 'development', 1, false)).incidents).toEqual([]);
+  },
+);
