@@ -17,7 +17,7 @@ import {
 import { type Host, SERVER, type Site } from './site.ts';
 import { madeUp, repeat, type Trial } from './trial.ts';
 
-const chore = (
+export const chore = (
   name: string,
   clients: readonly string[],
   services: readonly Service[],

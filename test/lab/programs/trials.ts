@@ -14,6 +14,7 @@ import { SHARED_TRIALS } from './shared-addresses.ts';
 import { newSite } from './site.ts';
 import type { Trial } from './trial.ts';
 import { TUNNEL_TRIALS } from './tunnels.ts';
+import { UPKEEP_TRIALS } from './upkeep.ts';
 
 export const TRIALS: readonly Trial[] = [
   ...LOGIN_TRIALS,
@@ -23,6 +24,7 @@ export const TRIALS: readonly Trial[] = [
   ...TUNNEL_TRIALS,
   ...SHARED_TRIALS,
   ...CHORE_TRIALS,
+  ...UPKEEP_TRIALS,
 ];
 
 /** The programs that a trial needs and this machine lacks. */

@@ -1,0 +1,59 @@
+/** What those who look after servers do, and their programs. Each of these is much like an attack. */
+import { chore } from './chores.ts';
+import { DOMAIN, dnsmasq, http, mariadb, openssh, write } from './services.ts';
+import { SERVER } from './site.ts';
+import { repeat, type Trial } from './trial.ts';
+
+/** A build server learns the keys of the server to which it deploys. */
+const keys = chore('host-keys', ['ssh-keyscan'], [openssh], (site) => {
+  const host = site.host('outside');
+  return () =>
+    repeat(site, { times: 4, lanes: 1, pauseMs: 2_000 }, () =>
+      host.succeed(['ssh-keyscan', SERVER]),
+    );
+});
+
+/** Without a password the server refuses it, which shows that it is up. */
+const health = chore('database-health', ['mysqladmin'], [mariadb], (site) => {
+  const host = site.host('inside');
+  const words = ['mysqladmin', '--no-defaults', '-h', SERVER, 'ping'];
+  return () => repeat(site, { times: 20, lanes: 1, pauseMs: 2_000 }, () => host.succeed(words));
+});
+
+/** Somebody tries whether large packets get through. */
+const largePings = chore('large-pings', [], [], (site) => {
+  const host = site.host(site.rng.pick(['inside', 'outside']));
+  return () =>
+    host.succeed(['ping', '-q', '-c', '12', '-s', `${site.rng.between(50_000, 65_000)}`, SERVER]);
+});
+
+const FILM_BYTES = 1 << 20;
+const VIEWERS = 40;
+
+/** A proxy passes on films as fast as its visitors watch them. */
+const films = chore('slow-readers', ['wget'], [http], (site) => {
+  write(site, 'www/film', Buffer.alloc(FILM_BYTES));
+  const host = site.host('inside');
+  const words = ['wget', '-q', '-O', '/dev/null', '--limit-rate=100k', `http://${SERVER}/film`];
+  return () =>
+    repeat(site, { times: VIEWERS, lanes: VIEWERS, pauseMs: 0 }, () => host.succeed(words));
+});
+
+const SEARCHED = ['default.svc.cluster.local', 'svc.cluster.local', 'cluster.local'];
+
+/** The pods of a node of Kubernetes try each name below three domains first, for both families of addresses. */
+const searchList = chore('search-list', ['dnsperf'], [dnsmasq], (site) => {
+  const host = site.host('inside');
+  const names = Array.from({ length: site.rng.between(3, 20) }, (_, k) => `api${k}.www.${DOMAIN}`);
+  const lines = names.flatMap((name) => [
+    ...SEARCHED.flatMap((domain) => [`${name}.${domain} A\n`, `${name}.${domain} AAAA\n`]),
+    `${name} A\n`,
+  ]);
+  const file = write(site, 'questions', lines.join(''));
+  return () =>
+    host.succeed(['dnsperf', '-s', SERVER, '-d', file, '-Q', '450', '-c', '20', '-l', '5']);
+});
+
+export const UPKEEP_TRIALS: readonly Trial[] = [keys, health, largePings, films, searchList].map(
+  (trial) => ({ ...trial, name: `upkeep-${trial.name}` }),
+);
