@@ -125,6 +125,8 @@ export const SPEECH = {
   denial: 10,
   /** Machines hand each other parts of an update (Delivery Optimization of Windows). */
   updates: 11,
+  /** A server turns down a command, in words that speak of no login: a refusal only where that brought a password. */
+  error: 12,
 } as const;
 
 export const TCP_FLAG = {

@@ -217,7 +217,8 @@ const listen = (table: Connections, at: number, p: Segment): void => {
   const { turn } = table;
   noteRefusal(table, at, p);
   const known = table.words[at + E.speech]!;
-  if (known <= SPEECH.refusal && p.speech > SPEECH.unseen) table.words[at + E.speech] = p.speech;
+  const isTelling = p.speech > SPEECH.unseen && p.speech !== SPEECH.error;
+  if (known <= SPEECH.refusal && isTelling) table.words[at + E.speech] = p.speech;
   if (turn.fromInitiator) {
     turn.readBytes = table.words[at + E.answered]!;
     turn.asked = turn.readBytes > 0 || table.words[at + E.bytes]! === 0;
@@ -255,7 +256,8 @@ const listen = (table: Connections, at: number, p: Segment): void => {
   if ((p.clientHash !== 0 || isBack) && (login & LOGIN_IN_HEADER) === 0) turn.refusedForm = login;
   table.words[at + E.login] = 0;
   const refusals = table.words[at + E.refusals]!;
-  if (isRefusal(p, table.words[at + E.answerBytes]!, isTurn, isOfProxy)) {
+  const isTurnedDown = p.speech === SPEECH.error && login !== 0;
+  if (isTurnedDown || isRefusal(p, table.words[at + E.answerBytes]!, isTurn, isOfProxy)) {
     // Whoever brings no password to a web server is only told that he needs one, or a new ticket.
     if (login === 0 && known === SPEECH.webRequest) return;
     turn.refusedLogins = 1;

@@ -1,6 +1,6 @@
 /**
  * Files on shares that get another ending behind their own, as programs leave them that take data hostage. People who put a file aside
- * call it a copy, and programs that are not done with one say so.
+ * call it a copy, and programs say whether they are done with one.
  */
 import { lettersAt } from './letters.ts';
 import { SMB2, SMB2_COMMAND_AT } from './smb.ts';
@@ -12,7 +12,7 @@ const OF_FILE = 0x010a;
 const NAME_AT = 4 + 64 + 32 + 20;
 const NAME_BYTES = 520;
 const LOCKED =
-  /\.(?:docx?|xlsx?|pptx?|pdf|jpe?g|png|txt|csv|rtf|odt|ods|dwg|mdb|accdb|pst|sql|zip|mp[34]|psd)\.(?!bak|old|orig|te?mp|part|copy|save|gz|zip|xz|lnk|crdownload|download|\d)[\w-]{2,24}$/i;
+  /\.(?:docx?|xlsx?|pptx?|pdf|jpe?g|png|txt|csv|rtf|odt|ods|dwg|mdb|accdb|pst|sql|zip|mp[34]|psd)\.(?!bak|old|orig|te?mp|part|copy|save|gz|zip|xz|lnk|done|processed|imported|sent|err|failed|crdownload|download|\d)[\w-]{2,24}$/i;
 
 /** Whether the payload at `at` gives a file such a name; the capture kept it up to `end`. */
 export const isLockedAt = (view: DataView, at: number, end: number): boolean => {

@@ -153,7 +153,7 @@ const isDocument = (view: DataView, at: number, end: number): boolean => {
  * nothing but the client was captured.
  */
 const PASSWORD =
-  /^(?:PASS|AUTHINFO PASS|AUTH PLAIN|AUTH|\w{1,12} LOGIN|\w{1,12} AUTHENTICATE PLAIN) ([^\r\n]{3,100})\r?\n/i;
+  /^(?:PASS|AUTHINFO PASS|AUTH PLAIN|AUTH(?! (?:TLS|SSL|GSSAPI|KERBEROS))|\w{1,12} LOGIN|\w{1,12} AUTHENTICATE PLAIN) ([^\r\n]{3,100})\r?\n/i;
 const PACKED =
   /^(?=[^\r]*[a-z])(?=[^\r]*[A-Z])((?:[\w+/]{4}){1,20}(?:[\w+/]{2}==|[\w+/]{3}=)?)\r\n$/;
 const LINE_BYTES_MAX = 120;

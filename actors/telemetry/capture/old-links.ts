@@ -17,6 +17,9 @@ const STORES =
 const PACKAGE =
   /^\w{3,4} (?:\/[^/? ]+){4,}\.(?:pom|jar|aar|module|sha1|sha256|md5|asc|xz|bz2|deb|rpm|whl|nupkg|gem|crate|tgz)(?:\?[^ ]*)? HTTP/;
 
+/** Caches of compilers and stores of packages name things by a hash of their content, and most are not there yet. */
+const HASHED = /^(?:GET|HEAD) [^? ]{0,400}[/:](?=[a-z]{0,31}\d)[a-z\d]{28,128}(?:\.\w{1,12})?[? ]/;
+
 /** What stands on a page, which asks for it. */
 const ON_A_PAGE =
   /^(?:GET|HEAD) [^? ]{1,400}\.(?:jpe?g|png|gif|ico|svg|webp|css|js|map|woff2?|ttf|mp[34])[? ]/i;
@@ -25,6 +28,6 @@ const ON_A_PAGE =
 export const mayBeGone = (request: string): boolean => {
   const [, agent = ''] = AGENT.exec(request) ?? [];
   if (SCANNERS.test(agent)) return false;
-  if (ON_A_PAGE.test(request) || PACKAGE.test(request)) return true;
+  if (ON_A_PAGE.test(request) || PACKAGE.test(request) || HASHED.test(request)) return true;
   return [CRAWLER, CHECKS, STORES, APPLICATIONS].some((kind) => kind.test(agent));
 };

@@ -19,7 +19,12 @@ const TPKT = 0x03;
  * servers, CVS and Subversion.
  */
 const REFUSALS =
-  /^(?:530[ -]|430[ -]|53[45][ -]|-ERR|-WRONGPASS|(?:HTTP|RTSP)\/1\.[01] 401|@ERROR: auth|<failure xmlns=|48[12] Auth|:\S{1,25} 464 |error id=520 |I HATE YOU\n|\( failure \( \d|[\w.]{1,12} NO |[\r\n\0]*(?:% ?)?(?:Login (?:incorrect|failed|invalid)|Authentication failed|Access denied|Bad password|(?:Incorrect|Invalid|Wrong) (?:login|password|user)|Password incorrect))/i;
+  /^(?:430[ -]|535[ -]|-WRONGPASS|(?:HTTP|RTSP)\/1\.[01] 401|@ERROR: auth|<failure xmlns=|48[12] Auth|:\S{1,25} 464 |error id=520 |I HATE YOU\n|\( failure \( \d|[\r\n\0]*(?:% ?)?(?:Login (?:incorrect|failed|invalid)|Authentication failed|Access denied|Bad password|(?:Incorrect|Invalid|Wrong) (?:login|password|user)|Password incorrect))/i;
+/** The same servers say so of any command: that TLS is not there, or a mailbox. Their words may tell that it was a login. */
+const ERROR = /^(?:53[04][ -]|-ERR|[\w.]{1,12} NO )/;
+const OF_LOGIN =
+  /\[AUTH|(?:log-?[io]n|auth\w*|password) (?:fail|incorrect|auth|error|unsucc)|(?:invalid|bad|wrong|incorrect) (?:log|user|pass|cred)|cannot log|access denied/i;
+const ERROR_BYTES = 80;
 /** Not those that ask for patience: whoever comes too often asks for the right thing. */
 const WEB_ERROR = /^HTTP\/1\.[01] (?:4(?!01|07|08|29)|501|505)/;
 const REQUEST =
@@ -164,6 +169,9 @@ export const speechAt = (view: DataView, at: number, end: number): number => {
   const words = text(view, at, bytes);
   if (words.startsWith('SSH-')) return SPEECH.ssh;
   if (REFUSALS.test(words)) return SPEECH.refusal;
+  if (ERROR.test(words)) {
+    return OF_LOGIN.test(lettersAt(view, at, end, ERROR_BYTES)) ? SPEECH.refusal : SPEECH.error;
+  }
   if (WEB_ERROR.test(words)) return SPEECH.webError;
   // Cameras ask for a password as web servers do (RFC 7826, 19).
   if (words.startsWith('HTTP/1.') || words.startsWith('RTSP/1.0 2')) return SPEECH.webAnswer;

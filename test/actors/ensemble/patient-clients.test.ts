@@ -97,3 +97,59 @@ test.each([
     expect((await judgeVariant(scenario, 'development', 1, false)).incidents).toEqual([]);
   },
 );
+
+test.each([
+  ['FTP that has no TLS', 21, () => 'AUTH TLS', '530 Please login with USER and PASS.', []],
+  [
+    'an older Redis',
+    6_379,
+    () => 'CLIENT SETINFO LIB-VER 5',
+    "-ERR unknown subcommand 'SETINFO'.",
+    [],
+  ],
+  [
+    'a mailbox that is gone',
+    143,
+    () => 'a2 STATUS Junk (MESSAGES)',
+    "a2 NO Mailbox doesn't exist",
+    [],
+  ],
+  ['a mail that is gone', 110, () => 'RETR 1', "-ERR There's no message 1.", []],
+  [
+    'a relay that wants TLS',
+    587,
+    () => 'MAIL FROM:<a@b>',
+    '530 5.7.0 Must issue a STARTTLS command first',
+    [],
+  ],
+  [
+    'a password, without a word of why',
+    110,
+    (i: number) => `PASS secret${i}`,
+    '-ERR',
+    ['brute_force'],
+  ],
+  [
+    'a password at FTP',
+    21,
+    (i: number) => `PASS secret${i}`,
+    '530 Not logged in.',
+    ['brute_force'],
+  ],
+  ['a password that was not heard', 6_379, () => '*2', '-ERR invalid password', ['brute_force']],
+])(
+  'a command that is turned down once a second: %s',
+  async (_, port, commandOf, answer, threats) => {
+    const found = await threatsOf((scene) => {
+      const ends = { client: scene.outside(), server: scene.inside(9), port };
+      for (let i = 0; i < 20; i += 1) {
+        const line = talk(scene, { ...ends, atUs: scene.beganUs + i * 1e6 });
+        line.open();
+        line.say('client', commandOf(i).length + 2, `${commandOf(i)}\r\n`);
+        line.say('server', answer.length + 2, `${answer}\r\n`);
+        line.close('client');
+      }
+    });
+    expect(found).toEqual(threats);
+  },
+);

@@ -10,6 +10,8 @@ test.each([
   asked('/simple/left-pad/', 'pip/21.0 {"ci":null}'),
   asked('/releases/org/some/thing/1.2/thing-1.2.pom'),
   asked('/ubuntu/dists/focal/main/i18n/Translation-de.xz'),
+  asked('/d2019spfou0f0j60mqvji09hnhic1dmrs', 'ccache/4.7.5'),
+  asked('/w2kuac4hrpxsotaquwusnmr2646vsvot.narinfo'),
   asked('/media/blue-chair.jpg'),
   asked('/static/js/menu.js.map?v=3'),
 ])('may be gone: %j', (request) => {
@@ -20,6 +22,7 @@ test.each([
   asked('/phpmyadmin/index.php'),
   asked('/backup.tar.gz'),
   asked('/admin'),
+  asked('/administratorpanelloginformbackup.php'),
   asked('/.env', 'curl/7.68.0'),
   asked(
     '/admin',
