@@ -15,6 +15,8 @@ const SIP_BYTES = 1_024;
 /** The answer to a challenge; the first request of a telephone has none, and is always refused. */
 const CREDENTIALS = /\r\n(?:Proxy-)?Authorization:[^\r\n]*\bresponse="?(\w{8,64})/i;
 const SIP_REFUSAL = /^SIP\/2\.0 40[1347] /;
+/** The password was right, and only the challenge too old (RFC 7616, 3.3): so it is each time that a telephone registers again. */
+const STALE = /\bstale="?true/i;
 
 const AS_REQUEST = 0x6a;
 const ERROR = 0x7e;
@@ -73,7 +75,7 @@ export const datagramLoginAt = (view: DataView, at: number, end: number): number
   if (first === SEQUENCE) return communityAt(view, at, end);
   if (view.getUint32(at) === BOARD_HEAD) return boardLoginAt(view, at, end);
   const text = lettersAt(view, at, end, SIP_BYTES);
-  if (SIP_REFUSAL.test(text)) return 1;
+  if (SIP_REFUSAL.test(text)) return STALE.test(text) ? 0 : 1;
   const response = CREDENTIALS.exec(text)?.[1];
   return response === undefined ? 0 : hashOfLetters(response);
 };

@@ -19,9 +19,9 @@ const TPKT = 0x03;
  * servers, CVS and Subversion.
  */
 const REFUSALS =
-  /^(?:430[ -]|535[ -]|-WRONGPASS|(?:HTTP|RTSP)\/1\.[01] 401|@ERROR: auth|<failure xmlns=|48[12] Auth|:\S{1,25} 464 |error id=520 |I HATE YOU\n|\( failure \( \d|[\r\n\0]*(?:% ?)?(?:Login (?:incorrect|failed|invalid)|Authentication failed|Access denied|Bad password|(?:Incorrect|Invalid|Wrong) (?:login|password|user)|Password incorrect))/i;
+  /^(?:535[ -]|-WRONGPASS|(?:HTTP|RTSP)\/1\.[01] 401|@ERROR: auth|<failure xmlns=|48[12] Auth|:\S{1,25} 464 |error id=520 |I HATE YOU\n|\( failure \( \d|[\r\n\0]*(?:% ?)?(?:Login (?:incorrect|failed|invalid)|Authentication failed|Access denied|Bad password|(?:Incorrect|Invalid|Wrong) (?:login|password|user)|Password incorrect))/i;
 /** The same servers say so of any command: that TLS is not there, or a mailbox. Their words may tell that it was a login. */
-const ERROR = /^(?:53[04][ -]|-ERR|[\w.]{1,12} NO )/;
+const ERROR = /^(?:(?:430|53[04])[ -]|-ERR|[\w.]{1,12} NO )/;
 const OF_LOGIN =
   /\[AUTH|(?:log-?[io]n|auth\w*|password) (?:fail|incorrect|auth|error|unsucc)|(?:invalid|bad|wrong|incorrect) (?:log|user|pass|cred)|cannot log|access denied/i;
 const ERROR_BYTES = 80;
@@ -75,6 +75,9 @@ const isRefusedByOracle = (view: DataView, at: number, end: number): boolean =>
   view.getUint8(at + 4) === ORACLE_DATA &&
   lettersAt(view, at, end, ORACLE_BYTES).includes('ORA-01017');
 
+/** Its code is not of the class of logins: a server that stops says so to every connection, and one that starts to every attempt. */
+const OTHER_FATE = /\0C(?!28)[\dA-Z]{2}/;
+
 const NO_PASSWORD = 'password: NO)';
 
 /** The last words with which MySQL refuses a check of its health. */
@@ -105,7 +108,8 @@ const isBinaryRefusal = (view: DataView, at: number, end: number): boolean => {
   }
   if (bytes === 4) return MQTT_REFUSALS.has(view.getUint32(at));
   // An ErrorResponse of PostgreSQL is a letter, a length and its severity.
-  return bytes >= 13 && view.getUint8(at) === 0x45 && text(view, at + 5, 6) === 'SFATAL';
+  if (bytes < 13 || view.getUint8(at) !== 0x45 || text(view, at + 5, 6) !== 'SFATAL') return false;
+  return !OTHER_FATE.test(text(view, at + 5, bytes - 5));
 };
 
 const text = (view: DataView, at: number, bytes: number): string => {

@@ -20,6 +20,7 @@ test('a telephone tries a password where it answers a challenge', () => {
   expect(loginOf('REGISTER sip:a SIP/2.0\r\nCSeq: 1 REGISTER\r\n\r\n')).toBe(0);
   expect(loginOf('SIP/2.0 401 Unauthorized\r\n')).toBe(1);
   expect(loginOf('SIP/2.0 200 OK\r\n')).toBe(0);
+  expect(loginOf('SIP/2.0 401 Unauthorized\r\nWWW-Authenticate: Digest stale=true\r\n')).toBe(0);
 });
 
 /** A KRB-ERROR with this code, as Windows sends it. */

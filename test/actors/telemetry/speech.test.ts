@@ -73,6 +73,14 @@ test('what is said otherwise is no refusal', () => {
   expect(said('')).toBe(SPEECH.unseen);
 });
 
+test.each([
+  ['PostgreSQL stops', 'E\0\0\0\x74SFATAL\0VFATAL\0C57P01\0Mterminating connection'],
+  ['PostgreSQL is full', 'E\0\0\0\x55SFATAL\0C53300\0Msorry, too many clients already'],
+  ['a news server has lost an article', '430 No such article\r\n'],
+])('no refusal of a login: %s', (_, words) => {
+  expect(said(words)).not.toBe(SPEECH.refusal);
+});
+
 test('whoever brings no password to MySQL, as checks of its health do, has guessed none', () => {
   const denied = (brought: string): number =>
     said(

@@ -1,6 +1,19 @@
 /** What those who look after servers do, and their programs. Each of these is much like an attack. */
+import { until } from '#test/kit/actors/system.ts';
+import { programOf } from '#test/kit/machine/programs.ts';
 import { chore } from './chores.ts';
-import { DOMAIN, dnsmasq, http, mariadb, openssh, write } from './services.ts';
+import {
+  DOMAIN,
+  dnsmasq,
+  http,
+  mariadb,
+  openssh,
+  PASSWORD,
+  postgres,
+  USER,
+  vsftpd,
+  write,
+} from './services.ts';
 import { SERVER } from './site.ts';
 import { repeat, type Trial } from './trial.ts';
 
@@ -54,6 +67,38 @@ const searchList = chore('search-list', ['dnsperf'], [dnsmasq], (site) => {
     host.succeed(['dnsperf', '-s', SERVER, '-d', file, '-Q', '450', '-c', '20', '-l', '5']);
 });
 
-export const UPKEEP_TRIALS: readonly Trial[] = [keys, health, largePings, films, searchList].map(
-  (trial) => ({ ...trial, name: `upkeep-${trial.name}` }),
-);
+const POOL = 40;
+
+/** The server ends all connections of a pool, as it does when it stops. */
+const pool = chore('ended-pool', ['psql'], [postgres], (site) => {
+  const host = site.host('inside');
+  const psql = [programOf('psql')!, '-h', SERVER, '-U', USER, '-d', 'postgres', '-tc'];
+  const password = { PGPASSWORD: PASSWORD };
+  const ofIdle = (what: string): Promise<string> =>
+    host.succeed([...psql, `select ${what} from pg_stat_activity where state = 'idle'`], password);
+  const untilIdle = (count: number) =>
+    until(async () => Number(await ofIdle('count(*)')) === count, undefined, 500);
+  return async () => {
+    for (let k = 0; k < POOL; k += 1) host.start([...psql, '\\! sleep infinity'], password);
+    await untilIdle(POOL);
+    await ofIdle('pg_terminate_backend(pid)');
+    await untilIdle(0);
+  };
+});
+
+/** Each call asks for TLS first, which this server does not have. */
+const files = chore('ftp-without-tls', ['curl'], [vsftpd], (site) => {
+  const host = site.host('outside');
+  const words = ['curl', '-qsS', '--ssl', `ftp://${SERVER}/prices.csv`];
+  return () => repeat(site, { times: 20, lanes: 1, pauseMs: 1_000 }, () => host.succeed(words));
+});
+
+export const UPKEEP_TRIALS: readonly Trial[] = [
+  keys,
+  health,
+  largePings,
+  films,
+  searchList,
+  pool,
+  files,
+].map((trial) => ({ ...trial, name: `upkeep-${trial.name}` }));
