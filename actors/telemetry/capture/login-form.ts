@@ -14,7 +14,8 @@ const ODDITIES = intrusionCode('oddities');
 /** A browser's headers and a short form behind them. */
 const REQUEST_BYTES = 1_460;
 
-const HAS_PASSWORD = /pass|pwd|psw/i;
+/** Not passengers, passports, and what is passed or bypassed. */
+const HAS_PASSWORD = /(?<!by|com|over)pass(?!enger|port|age|ive|ed\b|thr)|pwd|psw/i;
 const FIELD = /([\w.%[\]-]{1,60})=([^&\s]{1,128})/g;
 const OF_LOGIN = /pass|pwd|psw|user|login|^log$|name|mail|uid|usr/i;
 
@@ -44,9 +45,13 @@ const FOR_PAGE = /\r\nAuthorization: Basic ([\w+/]{4,200})/i;
 /** Others change with each request, even where the password is the same; and headers may end in another segment. */
 const CHANGES = /\r\nAuthorization: (?:Digest|NTLM|Negotiate) /i;
 
+/** A token that has run out is refused, however long the headers are, and nobody has guessed it. */
+const HAS_TOKEN = /\r\nAuthorization: Bearer /i;
+
 const ofHeader = (request: string): number => {
   const [, credentials] = FOR_PAGE.exec(request) ?? [];
   if (credentials !== undefined) return (hashOfLetters(credentials) | LOGIN_IN_HEADER) >>> 0;
+  if (HAS_TOKEN.test(request)) return 0;
   return CHANGES.test(request) || !request.includes('\r\n\r\n') ? UNKNOWN_LOGIN : 0;
 };
 

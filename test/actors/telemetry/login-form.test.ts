@@ -35,6 +35,8 @@ test.each([
   ['a search', post('q=forgotten+password')],
   ['a form without a password', post('username=a&city=b')],
   ['a page about passwords', 'GET /password?step=2 HTTP/1.1\r\nCookie: pass=1\r\n\r\n'],
+  ['a search for flights', post('name=anna&passengers=2&bypassCache=1')],
+  ['a token among long headers', 'GET / HTTP/1.1\r\nAuthorization: Bearer abc\r\nCookie: a'],
   ['text', 'Dear all, the password=secret is no longer valid'],
 ])('no login: %s', (_, text) => {
   expect(loginOf(text)).toBe(0);
