@@ -2,11 +2,12 @@
  * Who began a conversation, and how far it came: a bounded, set-associative table over packets. What it forgets
  * counts as new; a forgotten handshake is never completed, so its counts are lower bounds.
  */
-import { SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Connections, E, ENTRY_WORDS, STATE } from './conversation.ts';
 import { isIcmp, type Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
-import { followTcp, SMALL_BYTES } from './tcp.ts';
+import { isBeforeLogin, SMALL_BYTES } from './ssh-logins.ts';
+import { followTcp } from './tcp.ts';
 import { clearTurn, newTurn, type Turn } from './turn.ts';
 
 const WAYS = 4;
@@ -142,12 +143,6 @@ const logIn = (table: Connections, at: number, p: Segment): void => {
   if (!turn.fromInitiator && p.clientHash === REFUSED) turn.refusedForm = words[at + E.login]!;
   words[at + E.login] = turn.fromInitiator ? p.clientHash : 0;
 };
-
-/** A session of SSH whose responder was heard, and has not come further than to show its keys. */
-const isBeforeLogin = ({ words }: Connections, at: number): boolean =>
-  words[at + E.speech] === SPEECH.ssh &&
-  words[at + E.answerNext] !== 0 &&
-  words[at + E.isKeyed] === 0;
 
 /** Follows one packet; the returned turn is valid until the next call. */
 export const follow = (table: Connections, p: Segment): Turn => {

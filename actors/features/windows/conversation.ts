@@ -33,6 +33,8 @@ export const WAIT = {
   stalled: 1,
   /** Not yet, and the last words were those with which a web server has refused a request. */
   refused: 2,
+  /** By its newest words, which may still be answered. */
+  suspected: 3,
 } as const;
 
 /**
@@ -56,14 +58,14 @@ export const E = {
   answered: 7,
   /** Whether the initiator made it wait, of WAIT. */
   wait: 8,
-  /** Logins that were refused, up to 255. */
+  /** Logins that were refused, up to REFUSALS_MAX. */
   refusals: 9,
   /** Of SSH, the responder's smallest segment since it has keys, up to SMALL_BYTES; 0 once somebody got in, or may have. */
   smallest: 10,
   /** Hash of the newest web request. */
   request: 11,
-  /** The same word of SSH: 1 once the responder has said something short after its greeting, as it does only under its keys. */
-  isKeyed: 11,
+  /** The same word of SSH: the responder's shortest answer under its keys, with all of its segments; 0 = none yet. */
+  shortestAnswer: 11,
   /** The same word of datagrams, in `weights`: the least that one of them has weighed; 0 = none yet. */
   lightest: 11,
   firstSecond: 12,
@@ -77,6 +79,7 @@ export const E = {
   hello: 15,
 } as const;
 export const ENTRY_WORDS = 16;
+export const REFUSALS_MAX = 255;
 
 export type Connections = {
   readonly sets: number;

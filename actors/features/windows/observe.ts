@@ -140,6 +140,8 @@ const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort: number
   if (turn.isSwollen) plus(host, C.swollenEchoes);
   if (turn.stalled) plus(host, C.stalls);
   if (isSlowRequest(windows, turn)) plus(host, C.slowRequests);
+  if (turn.resumed) plus(host, C.stalls, -1);
+  if (turn.resumed && isWeb(turn)) plus(host, C.slowRequests, -1);
   if (turn.pages !== 0) plus(host, C.pages, turn.pages);
   if (turn.abandoned !== 0) plus(host, C.abandoned, turn.abandoned);
   if (isBare(turn)) plus(host, C.bareKeys);
@@ -227,6 +229,7 @@ const isEventful = (turn: Turn): boolean =>
   turn.closed ||
   turn.probed ||
   turn.settled ||
+  turn.resumed ||
   turn.refusedLogins !== 0 ||
   turn.refusedRequest !== 0 ||
   turn.refusedForm !== 0 ||

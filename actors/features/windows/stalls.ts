@@ -40,10 +40,18 @@ const goesOnRefused = (table: Connections, at: number, p: Segment): boolean =>
   p.payloadBytes <= WORD_BYTES_MAX &&
   p.speech !== SPEECH.webRequest;
 
-/** The rest of a page that tells of an error changes nothing. */
-export const noteRefusal = ({ words, turn }: Connections, at: number, p: Segment): void => {
-  if (words[at + E.wait] === WAIT.stalled) return;
-  if (turn.fromInitiator) words[at + E.wait] = WAIT.none;
+/** Times are whole seconds. */
+const AT_ONCE_S = 1;
+
+/** What the words of `p` change of a wait, where they do not begin one. The rest of a page that tells of an error changes nothing. */
+const heedWords = ({ words, turn }: Connections, at: number, p: Segment): void => {
+  const wait = words[at + E.wait];
+  if (wait === WAIT.stalled) return;
+  if (wait === WAIT.suspected) {
+    turn.resumed =
+      !turn.fromInitiator && turn.idleSeconds <= AT_ONCE_S && p.speech !== SPEECH.webError;
+    words[at + E.wait] = turn.resumed ? WAIT.none : WAIT.stalled;
+  } else if (turn.fromInitiator) words[at + E.wait] = WAIT.none;
   else if (p.speech === SPEECH.webError) words[at + E.wait] = WAIT.refused;
 };
 
@@ -70,9 +78,18 @@ const readsNothing = ({ words }: Connections, at: number, p: Segment): boolean =
 };
 
 /** With the segment `p`, the client makes its server wait for the first time in this conversation. */
-export const isStalling = (table: Connections, at: number, p: Segment): boolean => {
+const isStalling = (table: Connections, at: number, p: Segment): boolean => {
   if (isDripping(table, at, p) || isEndlessHeader(table, at, p)) return true;
-  if (table.words[at + E.state] !== STATE.complete || table.words[at + E.wait] === WAIT.stalled)
-    return false;
+  const wait = table.words[at + E.wait];
+  if (wait === WAIT.stalled || wait === WAIT.suspected) return false;
+  if (table.words[at + E.state] !== STATE.complete) return false;
   return isEndless(table, at, p) || goesOnRefused(table, at, p) || readsNothing(table, at, p);
+};
+
+/** Follows a segment of either side, before its words are counted. */
+export const heedWait = (table: Connections, at: number, p: Segment): void => {
+  if (table.turn.fromInitiator && isStalling(table, at, p)) {
+    table.turn.stalled = true;
+    table.words[at + E.wait] = p.payloadBytes > 0 ? WAIT.suspected : WAIT.stalled;
+  } else if (p.payloadBytes > 0) heedWords(table, at, p);
 };

@@ -1,9 +1,10 @@
 /** One more segment of a TCP conversation that the table knows. */
 import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
-import { type Connections, E, STATE, WAIT } from './conversation.ts';
+import { type Connections, E, REFUSALS_MAX, STATE } from './conversation.ts';
 import type { Segment } from './segment.ts';
-import { isStalling, noteRefusal } from './stalls.ts';
+import { heedAnswer, heedGap, heedWholeAnswer } from './ssh-logins.ts';
+import { heedWait } from './stalls.ts';
 
 const { syn, ack, rst, fin } = TCP_FLAG;
 
@@ -23,6 +24,7 @@ const onReset = (table: Connections, at: number, p: Segment): void => {
   const state = table.words[at + E.state];
   const isSilent = table.words[at + E.bytes]! === 0;
   if (state === STATE.closed || state === STATE.refused || state === STATE.reset) return;
+  heedWholeAnswer(table, at);
   if (turn.fromInitiator) {
     if (state === STATE.left) turn.abandoned = -1;
     // Before its handshake is complete, a reset proves nothing: whoever owns a forged address sends it, too.
@@ -153,46 +155,6 @@ const overhear = (table: Connections, at: number, p: Segment): void => {
   table.words[of] = said;
 };
 
-const REFUSALS_MAX = 255;
-export const SMALL_BYTES = 255;
-/** The responder's part of the keys of SSH. */
-const KEYS_BYTES_MIN = 800;
-const STEP_BYTES = 12;
-/** What it says of a login is shorter than its shortest proof, that by Ed25519. */
-const LOGIN_BYTES_MAX = 128;
-
-/**
- * All is encrypted, but sizes show: first the server accepts the service (17 bytes, RFC 4253, 10), a refusal has 15 and more,
- * and a success a single one (RFC 4252, 5.1). So whoever got in was sent less than anything before it.
- */
-const heedLogin = (table: Connections, at: number, bytes: number, isTurn: boolean): void => {
-  const before = table.words[at + E.answerBytes]!;
-  if (isTurn && before > 0 && bytes <= LOGIN_BYTES_MAX) table.words[at + E.isKeyed] = 1;
-  if (before < KEYS_BYTES_MIN || bytes > LOGIN_BYTES_MAX) return;
-  const refusals = table.words[at + E.refusals]!;
-  // Before its first answer, a short segment is the end of its proof, or the word with which it changes its keys.
-  if (!isTurn && refusals === 0) return;
-  if (isTurn && refusals < REFUSALS_MAX) table.words[at + E.refusals] = refusals + 1;
-  const smallest = table.words[at + E.smallest]!;
-  if (smallest < SMALL_BYTES && bytes <= smallest - STEP_BYTES) table.words[at + E.smallest] = 0;
-  else table.words[at + E.smallest] = Math.min(smallest, bytes);
-};
-
-/** A larger leap is no part of a login. */
-const GAP_BYTES_MAX = 65_535;
-
-/**
- * Where the sensor has lost some of the responder's words, they may have let the client in. The responder's own numbers show it,
- * since a guesser could acknowledge what he likes.
- */
-const heedGap = ({ words }: Connections, at: number, p: Segment): void => {
-  const next = words[at + E.answerNext]!;
-  const gap = (p.sequence - next) | 0;
-  if (next !== 0 && gap > 0 && gap <= GAP_BYTES_MAX) words[at + E.smallest] = 0;
-  if (next === 0 || gap + p.payloadBytes > 0)
-    words[at + E.answerNext] = p.sequence + p.payloadBytes;
-};
-
 const LETS_IN: ReadonlySet<number> = new Set([SPEECH.webAnswer, SPEECH.webError, SPEECH.welcome]);
 
 /** A proxy (SOCKS) chooses how to log in by two bytes, and refuses by two more (RFC 1928, 3): elsewhere so few mean nothing. */
@@ -215,11 +177,11 @@ const isRefusal = (
 const listen = (table: Connections, at: number, p: Segment): void => {
   if (p.payloadBytes === 0) return;
   const { turn } = table;
-  noteRefusal(table, at, p);
   const known = table.words[at + E.speech]!;
   const isTelling = p.speech > SPEECH.unseen && p.speech !== SPEECH.error;
   if (known <= SPEECH.refusal && isTelling) table.words[at + E.speech] = p.speech;
   if (turn.fromInitiator) {
+    heedWholeAnswer(table, at);
     turn.readBytes = table.words[at + E.answered]!;
     turn.asked = turn.readBytes > 0 || table.words[at + E.bytes]! === 0;
     table.words[at + E.answered] = 0;
@@ -243,8 +205,8 @@ const listen = (table: Connections, at: number, p: Segment): void => {
   const isTurn = table.words[at + E.answered] === 0;
   const isOfProxy = table.words[at + E.answerBytes] === PROXY_BYTES;
   if ((p.webMarks & PACKET_MARK.page) !== 0) turn.pages = 1;
+  if (table.words[at + E.speech] === SPEECH.ssh) heedAnswer(table, at, p.payloadBytes);
   table.words[at + E.answered] = table.words[at + E.answered]! + p.payloadBytes;
-  if (table.words[at + E.speech] === SPEECH.ssh) heedLogin(table, at, p.payloadBytes, isTurn);
   table.words[at + E.answerBytes] = table.words[at + E.answerBytes]! + p.payloadBytes;
   turn.isSentToLogin = p.nameHash === SENT_TO_LOGIN && table.words[at + E.login]! <= UNKNOWN_LOGIN;
   if (p.speech === SPEECH.webError || turn.isSentToLogin)
@@ -302,15 +264,13 @@ export const followTcp = (
     table.words[at + E.state] = STATE.closed;
   }
   turn.stray ||= isUnheeded(table, at, p);
-  if (turn.fromInitiator && isStalling(table, at, p)) {
-    turn.stalled = true;
-    table.words[at + E.wait] = WAIT.stalled;
-  }
+  heedWait(table, at, p);
   overhear(table, at, p);
   if (!turn.fromInitiator) heedGap(table, at, p);
   listen(table, at, p);
   if ((flags & fin) !== 0 && ENDS.has(table.words[at + E.state]!)) {
     const isLeft = !turn.fromInitiator && table.words[at + E.state] === STATE.complete;
+    heedWholeAnswer(table, at);
     turn.closed = true;
     turn.abandoned = isLeft ? 1 : 0;
     table.words[at + E.state] = isLeft ? STATE.left : STATE.closed;

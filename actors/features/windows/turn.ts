@@ -32,6 +32,8 @@ export type Turn = {
   readBytes: number;
   /** The initiator makes the responder wait, for the first time in this conversation. */
   stalled: boolean;
+  /** What looked like that has been answered at once: it was a ping, or the end of a request. */
+  resumed: boolean;
   /** 1 where the responder hangs up, and -1 where the initiator has taken notice of it. */
   abandoned: number;
   /** Pages for people that it brings; -1 where the one to come is somebody else's. */
@@ -86,6 +88,7 @@ export const newTurn = (): Turn => ({
   asked: false,
   readBytes: 0,
   stalled: false,
+  resumed: false,
   abandoned: 0,
   pages: 0,
   idleSeconds: 0,
@@ -111,7 +114,8 @@ export const clearTurn = (turn: Turn): void => {
   turn.began = turn.attempt = turn.answered = turn.completed = false;
   turn.refused = turn.closed = turn.probed = turn.unanswered = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
-  turn.stalled = turn.isSwollen = turn.gotIn = turn.isBeforeLogin = turn.isSentToLogin = false;
+  turn.stalled = turn.resumed = turn.isSwollen = false;
+  turn.gotIn = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;

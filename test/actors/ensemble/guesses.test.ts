@@ -180,3 +180,42 @@ test('whoever asks an SSH server for its keys guesses nothing', async () => {
   });
   expect(incidents).toEqual([]);
 });
+
+/** Segments as they were recorded, of the client (c) and the server (s); the first one of each is its greeting. */
+const recordedSessions = (segments: string) => (scene: Scene) => {
+  const ends = { client: scene.outside(), server: scene.inside(20), port: 22 };
+  for (let i = 0; i < 12; i += 1) {
+    const line = talk(scene, { ...ends, atUs: scene.beganUs + i * 500_000 });
+    line.open();
+    for (const [k, word] of segments.split(' ').entries()) {
+      line.say(
+        word[0] === 'c' ? 'client' : 'server',
+        Number(word.slice(1)),
+        k < 2 ? 'SSH-2.0-' : undefined,
+      );
+    }
+    line.close('client');
+  }
+};
+
+test.each([
+  [
+    'Dropbear',
+    'c41 s538 c1320 c48 s428 c16 c44 s44 c60 s52 c140',
+    's52',
+    's100 c228 s36 c52 s44 c88 s88',
+  ],
+  [
+    'TinySSH',
+    'c41 s37 s264 c1320 c48 s216 c16 c44 s52 c60 s52 c140 s116 c228',
+    's52',
+    's36 c52 s60 c88 s164',
+  ],
+  ['AsyncSSH', 's25 c25 c1168 s1424 c48 s192 s16 s896 c16 c64 s48 s64 c240 s48', 's64', 's48'],
+  ['OpenSSH with a banner', 'c25 s41 s1088 c1168 c48 s544 c16 c64 s64 c240', 's176', 's128 s288'],
+])('refusals of %s are told from its logins', async (_, beginning, refusal, success) => {
+  expect(await incidentsOf(recordedSessions(`${beginning} ${refusal}`))).toMatchObject([
+    { threat: 'brute_force' },
+  ]);
+  expect(await incidentsOf(recordedSessions(`${beginning} ${success}`))).toEqual([]);
+});

@@ -153,3 +153,20 @@ test.each([
     expect(found).toEqual(threats);
   },
 );
+
+test.each([
+  ['is answered, as a ping of HTTP/2 is', 39, []],
+  ['gets no answer', 0, ['dos']],
+])('a word over TLS after a pause that %s', async (_, answerBytes, threats) => {
+  const found = await forty(443, (line) => {
+    line.say('client', 517, '\x16\x03\x01');
+    line.say('server', 3_000, '\x16\x03\x03');
+    line.say('client', 130, '\x17\x03\x03');
+    for (let k = 0; k < 3; k += 1) {
+      line.wait(10e6);
+      line.say('client', 39, '\x17\x03\x03');
+      line.say('server', answerBytes, '\x17\x03\x03');
+    }
+  });
+  expect(found).toEqual(threats);
+});

@@ -1,0 +1,71 @@
+/**
+ * Whether somebody got in over SSH. All is encrypted, but sizes show: first the server accepts the service (17 bytes, RFC 4253, 10),
+ * a refusal has 14 and more, and a success a single one (RFC 4252, 5.1). So whoever got in was sent less than anything before it.
+ */
+import { SPEECH } from '#proto/flow-batch.ts';
+import { type Connections, E, REFUSALS_MAX } from './conversation.ts';
+import type { Segment } from './segment.ts';
+
+export const SMALL_BYTES = 255;
+/** The word with which a server changes its keys is not encrypted yet, and shorter than anything that is. */
+const NEW_KEYS_BYTES = 16;
+/** Messages are filled up to blocks of so many bytes at least. */
+const BLOCK_BYTES = 8;
+/** What a server says of a login is shorter than its shortest proof, that by Ed25519. */
+const LOGIN_BYTES_MAX = 128;
+/** A greeting for those who log in goes on in another segment from so many bytes on. */
+const FULL_BYTES_MIN = 1_200;
+
+const noteSuccess = ({ words }: Connections, at: number): void => {
+  words[at + E.smallest] = 0;
+};
+
+/** A segment of the responder, of which `answered` and `answerBytes` do not know yet. */
+export const heedAnswer = (table: Connections, at: number, bytes: number): void => {
+  const { words } = table;
+  const [answered, refusals] = [words[at + E.answered]!, words[at + E.refusals]!];
+  if (words[at + E.answerBytes] === 0 || bytes <= NEW_KEYS_BYTES) return;
+  // Before its first short answer, a segment behind another one is the end of its proof.
+  if (answered > 0 && refusals === 0) return;
+  if (bytes > LOGIN_BYTES_MAX) {
+    // A refusal is the last thing that a server says. Behind a success it tells of its other keys.
+    if (answered > 0 && answered < FULL_BYTES_MIN) noteSuccess(table, at);
+    return;
+  }
+  if (answered === 0 && refusals < REFUSALS_MAX) words[at + E.refusals] = refusals + 1;
+  const smallest = words[at + E.smallest]!;
+  if (smallest < SMALL_BYTES && bytes <= smallest - BLOCK_BYTES) noteSuccess(table, at);
+  else words[at + E.smallest] = Math.min(smallest, bytes);
+};
+
+/** The responder has said all for now. Some put an empty message before each other one, so whole answers are compared as well. */
+export const heedWholeAnswer = (table: Connections, at: number): void => {
+  const { words } = table;
+  const bytes = words[at + E.answered]!;
+  if (words[at + E.speech] !== SPEECH.ssh || words[at + E.refusals] === 0) return;
+  if (bytes <= NEW_KEYS_BYTES || bytes >= SMALL_BYTES) return;
+  const shortest = words[at + E.shortestAnswer] || bytes;
+  if (bytes <= shortest - 2 * BLOCK_BYTES) noteSuccess(table, at);
+  words[at + E.shortestAnswer] = Math.min(shortest, bytes);
+};
+
+/** Its responder was heard, and has not come further than to show its keys. */
+export const isBeforeLogin = ({ words }: Connections, at: number): boolean =>
+  words[at + E.speech] === SPEECH.ssh &&
+  words[at + E.answerNext] !== 0 &&
+  words[at + E.refusals] === 0;
+
+/** A larger leap is no part of a login. */
+const GAP_BYTES_MAX = 65_535;
+
+/**
+ * Where the sensor has lost some of the responder's words, they may have let the client in. The responder's own numbers show it,
+ * since a guesser could acknowledge what he likes.
+ */
+export const heedGap = ({ words }: Connections, at: number, p: Segment): void => {
+  const next = words[at + E.answerNext]!;
+  const gap = (p.sequence - next) | 0;
+  if (next !== 0 && gap > 0 && gap <= GAP_BYTES_MAX) words[at + E.smallest] = 0;
+  if (next === 0 || gap + p.payloadBytes > 0)
+    words[at + E.answerNext] = p.sequence + p.payloadBytes;
+};
