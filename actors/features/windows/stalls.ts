@@ -82,7 +82,11 @@ const isStalling = (table: Connections, at: number, p: Segment): boolean => {
   if (isDripping(table, at, p) || isEndlessHeader(table, at, p)) return true;
   const wait = table.words[at + E.wait];
   if (wait === WAIT.stalled || wait === WAIT.suspected) return false;
-  if (table.words[at + E.state] !== STATE.complete) return false;
+  const state = table.words[at + E.state];
+  // Where its server is not heard, what a client acknowledges shows whether there was an answer.
+  if (state === STATE.unheard && table.words[at + E.speech] === SPEECH.webRequest)
+    return isEndless(table, at, p);
+  if (state !== STATE.complete) return false;
   return isEndless(table, at, p) || goesOnRefused(table, at, p) || readsNothing(table, at, p);
 };
 

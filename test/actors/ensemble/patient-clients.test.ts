@@ -1,6 +1,7 @@
 /** Honest clients that keep a server waiting or ask it in vain, beside attackers who do nearly the same. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { mirrored } from '#test/lab/mirror-port.ts';
 import { lookUp, TYPE } from '#test/lab/names.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
@@ -170,3 +171,16 @@ test.each([
   });
   expect(found).toEqual(threats);
 });
+
+test.each(['slow-headers', 'slow-body'])(
+  '%s is found where only the way in is heard',
+  async (name) => {
+    const { rightS } = await judgeVariant(
+      mirrored(scenarioNamed(name), 'in'),
+      'development',
+      1,
+      false,
+    );
+    expect(rightS).toBeDefined();
+  },
+);
