@@ -16,6 +16,8 @@ const SSH_ANSWER_BYTES_MAX = 3_600;
 
 /** A certificate, a challenge and a refusal of RDP (MS-CSSP). */
 const DESKTOP_ANSWER_BYTES_MAX = 8_192;
+/** The greeting of VNC, and its challenge. A check of a balancer hangs up before, and at RDP after 19 bytes. */
+const DESKTOP_ANSWER_BYTES_MIN = 30;
 
 /** What a server says under its keys before the first password: the service is there, and it takes no login without one. */
 const SSH_PREFACES = 2;
@@ -39,10 +41,15 @@ const isFailedLogin = (windows: Windows, turn: Turn, servicePort: number): boole
     return initiatorBytes >= SSH_KEYS_BYTES_MIN && answerBytes <= SSH_ANSWER_BYTES_MAX;
   }
   // Whoever gets in sees a screen, which is far more than a refusal.
-  if (speech === SPEECH.desktop) return answerBytes <= DESKTOP_ANSWER_BYTES_MAX;
+  if (speech === SPEECH.desktop) {
+    return answerBytes >= DESKTOP_ANSWER_BYTES_MIN && answerBytes <= DESKTOP_ANSWER_BYTES_MAX;
+  }
   // Over TLS nobody can tell: a program that asks its database is as short.
   return speech === SPEECH.unseen && windows.authPorts.has(servicePort);
 };
+
+/** A client of RDP that goes on to TLS. It begins twice, since it asks its user first whether he trusts the server. */
+const TWICE_BYTES_MIN = 100;
 
 const FTP = 21;
 const SSH = 22;
@@ -64,6 +71,7 @@ export const noteTransfer = ({ services, segment: p }: Windows, turn: Turn): voi
 /** Who tries a password says so much at least. A monitor reads the greeting, and takes its leave. */
 const SAID_BYTES_MIN: ReadonlyMap<number, number> = new Map([
   [SSH, SSH_KEYS_BYTES_MIN],
+  [DESKTOP, TWICE_BYTES_MIN],
   [FTP, 'USER a\r\nPASS b\r\n'.length],
 ]);
 
@@ -80,9 +88,6 @@ export const failedSessions = (windows: Windows, view: DataView, turn: Turn): nu
   const isQuick = (port === SSH || turn.speech === SPEECH.ssh) && turn.seconds === 0;
   return isQuick && isOneHouse(view, p.sourceAt, p.destinationAt) ? PROGRAM_WEIGHT : 1;
 };
-
-/** A client of RDP begins twice, since it asks its user first whether he trusts the server. */
-const TWICE_BYTES_MIN = 100;
 
 /** Each try takes a session, and people need a while for the next one: how much a session that failed tells. */
 const sessionWeight = ({ speech, initiatorBytes }: Turn): number => {

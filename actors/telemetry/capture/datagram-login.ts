@@ -15,8 +15,8 @@ const SIP_BYTES = 1_024;
 /** The answer to a challenge; the first request of a telephone has none, and is always refused. */
 const CREDENTIALS = /\r\n(?:Proxy-)?Authorization:[^\r\n]*\bresponse="?(\w{8,64})/i;
 const SIP_REFUSAL = /^SIP\/2\.0 40[1347] /;
-/** The password was right, and only the challenge too old (RFC 7616, 3.3): so it is each time that a telephone registers again. */
-const STALE = /\bstale="?true/i;
+/** The password was right, and only the challenge too old (RFC 7616, 3.3): so it is for telephones and recorders that come again. */
+export const STALE = /\bstale="?true/i;
 
 const AS_REQUEST = 0x6a;
 const ERROR = 0x7e;

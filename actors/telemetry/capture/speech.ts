@@ -3,7 +3,7 @@
  * Nothing of the content is kept but this one number.
  */
 import { SPEECH } from '#proto/flow-batch.ts';
-import { isRefusedTicket } from './datagram-login.ts';
+import { isRefusedTicket, STALE } from './datagram-login.ts';
 import { isFixedRefusal, SOCKS_BYTES } from './fixed-refusal.ts';
 import { hashOfLetters, lettersAt } from './letters.ts';
 import { SMB1, SMB2 } from './smb.ts';
@@ -25,6 +25,8 @@ const ERROR = /^(?:(?:430|53[04])[ -]|-ERR|[\w.]{1,12} NO )/;
 const OF_LOGIN =
   /\[AUTH|(?:log-?[io]n|auth\w*|password) (?:fail|incorrect|auth|error|unsucc)|(?:invalid|bad|wrong|incorrect) (?:log|user|pass|cred)|cannot log|access denied/i;
 const ERROR_BYTES = 80;
+/** The headers with which a web server asks for a password. */
+const CHALLENGE_BYTES = 768;
 /** Not those that ask for patience: whoever comes too often asks for the right thing. */
 const WEB_ERROR = /^HTTP\/1\.[01] (?:4(?!01|07|08|29)|501|505)/;
 const REQUEST =
@@ -172,7 +174,11 @@ export const speechAt = (view: DataView, at: number, end: number): number => {
   if (!isText(view, at) || isBlank(view, at, bytes)) return SPEECH.other;
   const words = text(view, at, bytes);
   if (words.startsWith('SSH-')) return SPEECH.ssh;
-  if (REFUSALS.test(words)) return SPEECH.refusal;
+  if (REFUSALS.test(words)) {
+    return STALE.test(lettersAt(view, at, end, CHALLENGE_BYTES))
+      ? SPEECH.webAnswer
+      : SPEECH.refusal;
+  }
   if (ERROR.test(words)) {
     return OF_LOGIN.test(lettersAt(view, at, end, ERROR_BYTES)) ? SPEECH.refusal : SPEECH.error;
   }

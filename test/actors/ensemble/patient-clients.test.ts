@@ -184,3 +184,31 @@ test.each(['slow-headers', 'slow-body'])(
     expect(rightS).toBeDefined();
   },
 );
+
+const RDP_REQUEST = '\x03\0\0\x13\x0e\xe0\0\0\0\0\0\x01\0\x08\0\x03\0\0\0';
+const DIGEST = 'GET /picture HTTP/1.1\r\nAuthorization: Digest response="1"\r\n\r\n';
+const CHALLENGE = 'HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Digest nonce="2"';
+
+test.each([
+  [
+    'a balancer that checks a remote desktop',
+    3_389,
+    RDP_REQUEST,
+    '\x03\0\0\x13\x0e\xd0'.padEnd(19, '\0'),
+    [],
+  ],
+  ['a recorder whose challenge is too old', 80, DIGEST, `${CHALLENGE}, stale=TRUE\r\n\r\n`, []],
+  ['a password for a challenge that is wrong', 80, DIGEST, `${CHALLENGE}\r\n\r\n`, ['brute_force']],
+])('every two seconds, %s', async (_, port, words, answer, threats) => {
+  const found = await threatsOf((scene) => {
+    const ends = { client: scene.inside(30), server: scene.inside(9), port };
+    for (let i = 0; i < 20; i += 1) {
+      const line = talk(scene, { ...ends, atUs: scene.beganUs + i * 2e6 });
+      line.open();
+      line.say('client', words.length, words);
+      line.say('server', answer.length, answer);
+      line.close('client');
+    }
+  });
+  expect(found).toEqual(threats);
+});
