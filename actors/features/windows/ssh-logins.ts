@@ -38,7 +38,7 @@ export const heedAnswer = (table: Connections, at: number, bytes: number): void 
   else words[at + E.smallest] = Math.min(smallest, bytes);
 };
 
-/** The responder has said all for now. Some put an empty message before each other one, so whole answers are compared as well. */
+/** The turn of the responder is over. Some put an empty message before each other one, so whole answers are compared as well. */
 export const heedWholeAnswer = (table: Connections, at: number): void => {
   const { words } = table;
   const bytes = words[at + E.answered]!;
