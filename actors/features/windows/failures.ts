@@ -1,7 +1,7 @@
 /** What a host asks for in vain: the one thing that no scan can avoid. */
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
-import { acquaint, areAcquainted } from './acquaintances.ts';
+import { acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
 import { E, STATE } from './conversation.ts';
 import { type Host, markFailure, unmarkFailure } from './host.ts';
 import { isCalledByName } from './named-places.ts';
@@ -236,6 +236,12 @@ export const noteLongService = (windows: Windows, turn: Turn): void => {
   }
 };
 
+/** Collectors and the ends of tunnels never answer: a host with containers sends like that to all others of its house. */
+const expectsNoAnswer = ({ collectorPorts, segment: p }: Windows, view: DataView): boolean =>
+  p.protocol === UDP &&
+  collectorPorts.has(p.destinationPort) &&
+  isOneHouse(view, p.sourceAt, p.destinationAt);
+
 /** Where no answer can be heard, a client that goes on has had one. */
 const goesOnUnheard = ({ border, segment }: Windows, view: DataView, turn: Turn): boolean =>
   turn.engaged && isUnheard(border, segment, view);
@@ -255,7 +261,7 @@ export const countFailure = (
   isCut: boolean,
 ): void => {
   const { second, protocol } = windows.segment;
-  if (turn.attempt && isExcused(windows, host)) return;
+  if (turn.attempt && (isExcused(windows, host) || expectsNoAnswer(windows, view))) return;
   if (turn.attempt || turn.refused) {
     if (isCut || isServed(windows, turn, peerHash, port)) return;
     if (isCalledByName(windows, view, turn)) return;

@@ -8,7 +8,10 @@ export type WindowSettings = {
   readonly authPorts: readonly number[];
   /** UDP services that answer with more than they are asked (CISA alert TA14-017A), and IKE (500, 4500). */
   readonly reflectorPorts: readonly number[];
-  /** UDP services that take what they are sent and never answer: syslog, SNMP traps, flow records, statsd, collectd, GELF. */
+  /**
+   * UDP services that take what they are sent and never answer: syslog, SNMP traps, flow records, statsd, collectd, GELF, Jaeger,
+   * and the ends of VXLAN and Geneve.
+   */
   readonly collectorPorts: readonly number[];
   /** A smaller datagram amplifies nothing. */
   readonly reflectedPayloadBytesMin: number;
@@ -31,7 +34,9 @@ export const WINDOW_DEFAULTS: WindowSettings = {
     17, 19, 53, 69, 111, 123, 137, 161, 389, 500, 520, 1900, 3283, 3702, 4500, 5093, 5353, 5683,
     10001, 11211, 27015,
   ],
-  collectorPorts: [162, 514, 1514, 2055, 4739, 5140, 6343, 8125, 9995, 9996, 12201, 25826],
+  collectorPorts: [
+    162, 514, 1514, 2055, 4739, 4789, 5140, 6081, 6343, 6831, 8125, 8472, 9995, 9996, 12201, 25826,
+  ],
   reflectedPayloadBytesMin: 64,
   authSessionBytesMax: 8_192,
   authSessionSecondsMax: 30,

@@ -1,0 +1,41 @@
+/** Networks of containers and virtual machines, as a router between their hosts tells of them. */
+import { expect, test } from 'vitest';
+import { UDP } from '#test/lab/packet.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
+import type { Scene } from '#test/lab/scene.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+const HOSTS = 60;
+
+/** One host and many others. Each direction goes to the same port from one of its own, so none is an answer to the other. */
+const overlay = (toPort: number, isInside: boolean) => (scene: Scene) => {
+  const from = isInside ? scene.inside(40) : scene.outside();
+  for (let i = 0; i < 6_000; i += 1) {
+    const [timeUs, stream] = [scene.beganUs + i * 1_000, Math.floor(i / 20)];
+    const [to, alike] = [
+      scene.inside(100 + (stream % HOSTS)),
+      { protocol: UDP, toPort, payload: 900 },
+    ];
+    scene.packets.push({ ...alike, timeUs, from, to, fromPort: 33_000 + stream });
+    if (isInside)
+      scene.packets.push({ ...alike, timeUs, from: to, to: from, fromPort: 45_000 + stream });
+  }
+};
+
+const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
+  const scenario = { ...scenarioNamed('coffee-break'), make, toldBy: 'router' } as const;
+  const { incidents } = await judgeVariant(scenario, 'development', 1, false);
+  return [...new Set(incidents.map(({ threat }) => threat))];
+};
+
+test.each([
+  ['VXLAN', 4_789],
+  ['VXLAN of Linux', 8_472],
+  ['Geneve', 6_081],
+])('%s is no flood and no scan', async (_, port) => {
+  expect(await threatsOf(overlay(port, true))).toEqual([]);
+});
+
+test('a stranger who looks for such hosts scans', async () => {
+  expect(await threatsOf(overlay(4_789, false))).toEqual(['port_scan']);
+});
