@@ -33,7 +33,8 @@ export const follow = (
   if (step === last.count) sequence.isInclusive = false;
   else if (step === count) sequence.isInclusive = true;
   const ahead = step - (sequence.isInclusive ? count : last.count);
-  if (step <= 0 && step >= -OVERTAKEN_MAX) return 0;
+  // A packet with templates alone has the same number as the next one.
+  if (step <= 0 && step >= -OVERTAKEN_MAX && step !== last.count) return 0;
   sequence.last = next;
   if (step < 0) return 'restarted';
   // A step may be short: softflowd does not count its records of options.
