@@ -22,6 +22,9 @@ const TELLS_OF_OTHERS =
 /** What a database has stored may say anything: a value or a list of Redis, the rows of PostgreSQL, and those of MySQL. */
 const STORED = /^(?:[$*]\d{1,6}\r\n|[TD12]\0\0|[\s\S]\0\0[\s\S]{7,8}def)/;
 
+/** A mail is refused, for instance since the authentication of its domain has failed (RFC 5321, 4.2.2). Logins have other codes. */
+const OF_MAIL = /^(?:55\d|45[0-3]|421)[ -]/;
+
 /** A third of the bytes are letters, as far as every third one tells: of most answers no text needs to be made. */
 const isWordy = (view: DataView, at: number, end: number): boolean => {
   let letters = 0;
@@ -36,7 +39,7 @@ const isWordy = (view: DataView, at: number, end: number): boolean => {
 export const isDenial = (view: DataView, at: number, end: number): boolean => {
   if (end - at < BYTES_MIN || end - at > BYTES_MAX || !isWordy(view, at, end)) return false;
   const letters = lettersAt(view, at, end, BYTES_MAX);
-  if (STORED.test(letters)) return false;
+  if (STORED.test(letters) || OF_MAIL.test(letters)) return false;
   const text = letters.includes('\0') ? letters.replaceAll('\0', '') : letters;
   return DENIAL.test(text) && !TELLS_OF_OTHERS.test(text);
 };

@@ -20,6 +20,9 @@ const PACKAGE =
 /** Caches of compilers and stores of packages name things by a hash of their content, and most are not there yet. */
 const HASHED = /^(?:GET|HEAD) [^? ]{0,400}[/:](?=[a-z]{0,31}\d)[a-z\d]{28,128}(?:\.\w{1,12})?[? ]/;
 
+/** Clients of stores ask whether a file is there before they write it: those of WebDAV, those that sign for S3, and Go for its modules. */
+const OF_STORE = /^PROPFIND |^GET [^ ]{1,400}\/@(?:v\/|latest )|\r\nAuthorization: AWS4-/;
+
 /** What stands on a page, which asks for it. */
 const ON_A_PAGE =
   /^(?:GET|HEAD) [^? ]{1,400}\.(?:jpe?g|png|gif|ico|svg|webp|css|js|map|woff2?|ttf|mp[34])[? ]/i;
@@ -28,6 +31,6 @@ const ON_A_PAGE =
 export const mayBeGone = (request: string): boolean => {
   const [, agent = ''] = AGENT.exec(request) ?? [];
   if (SCANNERS.test(agent)) return false;
-  if (ON_A_PAGE.test(request) || PACKAGE.test(request) || HASHED.test(request)) return true;
+  if ([ON_A_PAGE, PACKAGE, HASHED, OF_STORE].some((kind) => kind.test(request))) return true;
   return [CRAWLER, CHECKS, STORES, APPLICATIONS].some((kind) => kind.test(agent));
 };

@@ -25,6 +25,7 @@ test.each([
   'There was 1 failed login attempt since the last successful login.\r\n',
   'All failed logins are logged and monitored.\r\nlogin: ',
   'Welcome, you are logged in.\r\n',
+  '550 5.7.26 Message rejected: SPF and DKIM authentication failed\r\n',
   '$23\r\nLogin failed, try again\r\n',
   'T\0\0\0\x1f\0\x01reason\0D\0\0\0\x1a\0\x01\0\0\0\x10invalid password',
   '\x01\0\0\x01\x01\x1c\0\0\x02\x03def\0\0\0\x06reason\x0d\0\0\x04\x0clogin failed',

@@ -12,6 +12,9 @@ test.each([
   asked('/ubuntu/dists/focal/main/i18n/Translation-de.xz'),
   asked('/d2019spfou0f0j60mqvji09hnhic1dmrs', 'ccache/4.7.5'),
   asked('/w2kuac4hrpxsotaquwusnmr2646vsvot.narinfo'),
+  asked('/._budget.txt').replace('GET', 'PROPFIND'),
+  asked('/github.com/some/@v/list', 'Go-http-client/1.1'),
+  asked('/bucket/budget.txt', 'rclone/v1.60\r\nAuthorization: AWS4-HMAC-SHA256 Credential=a'),
   asked('/media/blue-chair.jpg'),
   asked('/static/js/menu.js.map?v=3'),
 ])('may be gone: %j', (request) => {
