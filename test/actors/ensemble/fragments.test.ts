@@ -1,11 +1,10 @@
 /** Datagrams that are cut into fragments on their way: by a tunnel, or by whoever floods a host. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { threatsOf } from '#test/kit/traffic/staged.ts';
 import { ICMP, type LabPacket, TCP, UDP } from '#test/lab/packet.ts';
-import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
-import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 type Datagram = Omit<LabPacket, 'timeUs'>;
 
@@ -42,12 +41,6 @@ const back = ({ from, to, fromPort = 0, toPort = 0, protocol }: Datagram): Datag
 const between = ({ outside, inside }: Scene, protocol: number, toPort = 0): Datagram => ({
   ...{ from: outside(), to: inside(7), protocol, fromPort: toPort === 0 ? 0 : 40_000, toPort },
 });
-
-const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
-  const scenario = { ...scenarioNamed('coffee-break'), make };
-  const { incidents } = await judgeVariant(scenario, 'development', 1, false);
-  return [...new Set(incidents.map(({ threat }) => threat))];
-};
 
 const answered =
   (protocol: number, port: number, perSecond: number, parts: readonly number[]) =>

@@ -1,9 +1,8 @@
 /** Networks of containers and virtual machines, as a router between their hosts tells of them. */
 import { expect, test } from 'vitest';
+import { threatsOf } from '#test/kit/traffic/staged.ts';
 import { UDP } from '#test/lab/packet.ts';
-import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
-import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 const HOSTS = 60;
 
@@ -22,20 +21,14 @@ const overlay = (toPort: number, isInside: boolean) => (scene: Scene) => {
   }
 };
 
-const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
-  const scenario = { ...scenarioNamed('coffee-break'), make, toldBy: 'router' } as const;
-  const { incidents } = await judgeVariant(scenario, 'development', 1, false);
-  return [...new Set(incidents.map(({ threat }) => threat))];
-};
-
 test.each([
   ['VXLAN', 4_789],
   ['VXLAN of Linux', 8_472],
   ['Geneve', 6_081],
 ])('%s is no flood and no scan', async (_, port) => {
-  expect(await threatsOf(overlay(port, true))).toEqual([]);
+  expect(await threatsOf(overlay(port, true), 'router')).toEqual([]);
 });
 
 test('a stranger who looks for such hosts scans', async () => {
-  expect(await threatsOf(overlay(4_789, false))).toEqual(['port_scan']);
+  expect(await threatsOf(overlay(4_789, false), 'router')).toEqual(['port_scan']);
 });

@@ -1,18 +1,13 @@
 /** Honest clients that keep a server waiting or ask it in vain, beside attackers who do nearly the same. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { threatsOf } from '#test/kit/traffic/staged.ts';
 import { mirrored } from '#test/lab/mirror-port.ts';
 import { lookUp, TYPE } from '#test/lab/names.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { type Talk, talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
-
-const threatsOf = async (make: (scene: Scene) => void): Promise<readonly string[]> => {
-  const scenario = { ...scenarioNamed('coffee-break'), make };
-  const { incidents } = await judgeVariant(scenario, 'development', 1, false);
-  return [...new Set(incidents.map(({ threat }) => threat))];
-};
 
 /** Forty connections of one address to one port. */
 const forty = (port: number, use: (line: Talk, scene: Scene) => void) =>
@@ -94,8 +89,7 @@ test.each([
         line.close('client');
       }
     };
-    const scenario = { ...scenarioNamed('coffee-break'), make, toldBy: 'router' } as const;
-    expect((await judgeVariant(scenario, 'development', 1, false)).incidents).toEqual([]);
+    expect(await threatsOf(make, 'router')).toEqual([]);
   },
 );
 
