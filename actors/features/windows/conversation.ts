@@ -64,7 +64,7 @@ export const E = {
   smallest: 10,
   /** Hash of the newest web request. */
   request: 11,
-  /** The same word of SSH: the responder's shortest answer under its keys, with all of its segments; 0 = none yet. */
+  /** The same word of SSH: the responder's shortest answer of several segments under its keys; 0 = none yet. */
   shortestAnswer: 11,
   /** The same word of datagrams, in `weights`: the least that one of them has weighed; 0 = none yet. */
   lightest: 11,

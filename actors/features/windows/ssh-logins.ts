@@ -20,6 +20,13 @@ const noteSuccess = ({ words }: Connections, at: number): void => {
   words[at + E.smallest] = 0;
 };
 
+/** Some servers put an empty message before each other one, so answers of several segments are compared with each other as well. */
+const heedLongAnswer = (table: Connections, at: number, bytes: number): void => {
+  const shortest = table.words[at + E.shortestAnswer] || bytes;
+  if (bytes <= shortest - 2 * BLOCK_BYTES) noteSuccess(table, at);
+  table.words[at + E.shortestAnswer] = Math.min(shortest, bytes);
+};
+
 /** A segment of the responder, of which `answered` and `answerBytes` do not know yet. */
 export const heedAnswer = (table: Connections, at: number, bytes: number): void => {
   const { words } = table;
@@ -28,25 +35,15 @@ export const heedAnswer = (table: Connections, at: number, bytes: number): void 
   // Before its first short answer, a segment behind another one is the end of its proof.
   if (answered > 0 && refusals === 0) return;
   if (bytes > LOGIN_BYTES_MAX) {
-    // A refusal is the last thing that a server says. Behind a success it tells of its other keys.
-    if (answered > 0 && answered < FULL_BYTES_MIN) noteSuccess(table, at);
+    // Behind a success a server tells of its other keys. Behind its first answer comes its banner, where a client asks ahead.
+    if (refusals > 1 && answered > 0 && answered < FULL_BYTES_MIN) noteSuccess(table, at);
     return;
   }
+  if (answered > 0 && answered <= LOGIN_BYTES_MAX) heedLongAnswer(table, at, answered + bytes);
   if (answered === 0 && refusals < REFUSALS_MAX) words[at + E.refusals] = refusals + 1;
   const smallest = words[at + E.smallest]!;
   if (smallest < SMALL_BYTES && bytes <= smallest - BLOCK_BYTES) noteSuccess(table, at);
   else words[at + E.smallest] = Math.min(smallest, bytes);
-};
-
-/** The turn of the responder is over. Some put an empty message before each other one, so whole answers are compared as well. */
-export const heedWholeAnswer = (table: Connections, at: number): void => {
-  const { words } = table;
-  const bytes = words[at + E.answered]!;
-  if (words[at + E.speech] !== SPEECH.ssh || words[at + E.refusals] === 0) return;
-  if (bytes <= NEW_KEYS_BYTES || bytes >= SMALL_BYTES) return;
-  const shortest = words[at + E.shortestAnswer] || bytes;
-  if (bytes <= shortest - 2 * BLOCK_BYTES) noteSuccess(table, at);
-  words[at + E.shortestAnswer] = Math.min(shortest, bytes);
 };
 
 /** Its responder was heard, and has not come further than to show its keys. */

@@ -3,7 +3,7 @@ import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
 import { type Connections, E, REFUSALS_MAX, STATE } from './conversation.ts';
 import type { Segment } from './segment.ts';
-import { heedAnswer, heedGap, heedWholeAnswer } from './ssh-logins.ts';
+import { heedAnswer, heedGap } from './ssh-logins.ts';
 import { heedWait } from './stalls.ts';
 
 const { syn, ack, rst, fin } = TCP_FLAG;
@@ -24,7 +24,6 @@ const onReset = (table: Connections, at: number, p: Segment): void => {
   const state = table.words[at + E.state];
   const isSilent = table.words[at + E.bytes]! === 0;
   if (state === STATE.closed || state === STATE.refused || state === STATE.reset) return;
-  heedWholeAnswer(table, at);
   if (turn.fromInitiator) {
     if (state === STATE.left) turn.abandoned = -1;
     // Before its handshake is complete, a reset proves nothing: whoever owns a forged address sends it, too.
@@ -181,7 +180,6 @@ const listen = (table: Connections, at: number, p: Segment): void => {
   const isTelling = p.speech > SPEECH.unseen && p.speech !== SPEECH.error;
   if (known <= SPEECH.refusal && isTelling) table.words[at + E.speech] = p.speech;
   if (turn.fromInitiator) {
-    heedWholeAnswer(table, at);
     turn.readBytes = table.words[at + E.answered]!;
     turn.asked = turn.readBytes > 0 || table.words[at + E.bytes]! === 0;
     table.words[at + E.answered] = 0;
@@ -270,7 +268,6 @@ export const followTcp = (
   listen(table, at, p);
   if ((flags & fin) !== 0 && ENDS.has(table.words[at + E.state]!)) {
     const isLeft = !turn.fromInitiator && table.words[at + E.state] === STATE.complete;
-    heedWholeAnswer(table, at);
     turn.closed = true;
     turn.abandoned = isLeft ? 1 : 0;
     table.words[at + E.state] = isLeft ? STATE.left : STATE.closed;

@@ -23,7 +23,7 @@ const REFUSALS =
 /** The same servers say so of any command: that TLS is not there, or a mailbox. Their words may tell that it was a login. */
 const ERROR = /^(?:(?:430|53[04])[ -]|-ERR|[\w.]{1,12} NO )/;
 const OF_LOGIN =
-  /\[AUTH|(?:log-?[io]n|auth\w*|password) (?:fail|incorrect|auth|error|unsucc)|(?:invalid|bad|wrong|incorrect) (?:log|user|pass|cred)|cannot log|access denied/i;
+  /\[AUTH|(?:log-?[io]n|auth\w*|password) (?:fail|incorrect|auth|error|unsucc)|(?:invalid|bad|wrong|incorrect) (?:log|user|pass|cred)|cannot log|access denied|^530 permission/i;
 const ERROR_BYTES = 80;
 /** The headers with which a web server asks for a password. */
 const CHALLENGE_BYTES = 768;

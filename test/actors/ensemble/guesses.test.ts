@@ -213,6 +213,13 @@ test.each([
   ],
   ['AsyncSSH', 's25 c25 c1168 s1424 c48 s192 s16 s896 c16 c64 s48 s64 c240 s48', 's64', 's48'],
   ['OpenSSH with a banner', 'c25 s41 s1088 c1168 c48 s544 c16 c64 s64 c240', 's176', 's128 s288'],
+  ['OpenSSH to a client that asks ahead', 'c738 s41 s1088 c48 s524 c128 s44 s76 c92', 's76', 's28'],
+  [
+    'OpenSSH with a banner to such a client',
+    'c738 s41 s1088 c48 s524 c128 s44 s136 c92',
+    's76',
+    's28',
+  ],
 ])('refusals of %s are told from its logins', async (_, beginning, refusal, success) => {
   expect(await incidentsOf(recordedSessions(`${beginning} ${refusal}`))).toMatchObject([
     { threat: 'brute_force' },

@@ -10,6 +10,7 @@ const said = (text: string): number => speechOf(Uint8Array.from(Buffer.from(text
 
 test.each([
   ['FTP', '530 Login incorrect.\r\n'],
+  ['FTP, for a name that may not log in', '530 Permission denied.\r\n'],
   ['SMTP', '535 5.7.8 Authentication credentials invalid\r\n'],
   ['POP3', '-ERR [AUTH] invalid password\r\n'],
   ['IMAP', 'a001 NO [AUTHENTICATIONFAILED] Authentication failed.\r\n'],
