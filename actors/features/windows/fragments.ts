@@ -4,7 +4,6 @@
  */
 import { PACKET_MARK } from '#proto/flow-batch.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
-import { ACQUAINTED_WEIGHT } from './acquaintances.ts';
 import { type Connections, E, STATE } from './conversation.ts';
 import { C, plus } from './counters.ts';
 import type { Host } from './host.ts';
@@ -26,6 +25,9 @@ const OF_DATAGRAM = 2 * PARTS_MAX;
 const EXPECTED_MAX = 4 * OF_DATAGRAM;
 /** Parts of datagrams that overlap or are too long are made to bring their receiver down, and few are enough. */
 const ABSURD_WEIGHT = 20;
+
+/** Everybody answers pings, whoever floods him with them. People try the largest one once a second, and three a second are an alarm. */
+const PING_WEIGHT = 1 / 4;
 
 export type Fragments = {
   readonly prints: Int32Array;
@@ -61,8 +63,7 @@ const weightOfFirst = (known: Known, view: DataView, turn: Turn): number => {
     return state === STATE.complete || state === STATE.midstream ? 0 : 1;
   }
   if (turn.unanswered) return protocol === UDP ? turn.unheard : 1;
-  // Everybody answers pings, whoever floods him with them.
-  if (isIcmp(protocol)) return ACQUAINTED_WEIGHT;
+  if (isIcmp(protocol)) return turn.fromInitiator ? PING_WEIGHT : 0;
   // Somebody may have asked for this in the name of its receiver.
   const isReflected = !turn.fromInitiator && known.reflectorPorts.has(sourcePort);
   return isReflected && !isPrivateAt(view, destinationAt) ? 1 : 0;

@@ -78,7 +78,7 @@ test.each<[string, (scene: Scene) => void]>([
     'that are tiny, behind datagrams that are answered',
     answered(UDP, 1_194, 20, Array(20).fill(8)),
   ],
-  ['of large pings, though they are answered', answered(ICMP, 0, 30, LARGEST)],
+  ['of large pings, though they are answered', answered(ICMP, 0, 5, LARGEST)],
   [
     'with which a name server answers one address outside',
     (scene) => {
