@@ -10,14 +10,20 @@ import { redact } from './secrets.ts';
 import { constantsAt, descriptionAt, keysAt, type Shape, shapeOf } from './shape.ts';
 
 type Issue = z.core.$ZodIssue;
-type Context = { readonly node: Located; readonly path: string; readonly shape: Shape };
+type Context = {
+  readonly node: Located;
+  /** The node without its places. */
+  readonly input: unknown;
+  readonly path: string;
+  readonly shape: Shape;
+};
 
 const joined = (path: string, steps: readonly PropertyKey[]): string =>
   [path, ...steps.map(String)].filter((step) => step !== '').join('.');
 
 /** The value at a path, with secrets masked. */
-const valueAt = (node: Located, steps: readonly PropertyKey[]): unknown => {
-  let here: unknown = plain(node);
+const valueAt = (input: unknown, steps: readonly PropertyKey[]): unknown => {
+  let here = input;
   for (const step of steps) {
     if (here === null || typeof here !== 'object') return undefined;
     here = (here as { readonly [key: PropertyKey]: unknown })[step];
@@ -55,11 +61,11 @@ export const unknownKey = (key: string, known: readonly string[]): string => {
 
 const typeSentence = (
   issue: Issue & { code: 'invalid_type' },
-  { node, shape }: Context,
+  { input, shape }: Context,
 ): string => {
   const name = String(issue.path.at(-1) ?? '');
-  const value = valueAt(node, issue.path);
-  const about = descriptionAt(shape, issue.path, plain(node));
+  const value = valueAt(input, issue.path);
+  const about = descriptionAt(shape, issue.path, input);
   const expected = WORDS[issue.expected] ?? issue.expected;
   if (value === undefined) {
     return `is required: ${expected}${about === undefined ? '' : ` (${about})`}`;
@@ -84,7 +90,7 @@ const unionProblems = (issue: Issue & { code: 'invalid_union' }, context: Contex
   if (discriminator !== undefined && issue.errors.length === 0) {
     const steps = issue.path.at(-1) === discriminator ? issue.path : [...issue.path, discriminator];
     const known = constantsAt(context.shape, steps);
-    const value = valueAt(context.node, steps);
+    const value = valueAt(context.input, steps);
     const message =
       value === undefined
         ? `is required: one of ${known.join(', ')}`
@@ -95,8 +101,8 @@ const unionProblems = (issue: Issue & { code: 'invalid_union' }, context: Contex
     .map((issues) => ({ issues, depth: Math.max(0, ...issues.map((one) => one.path.length)) }))
     .sort((a, b) => b.depth - a.depth || a.issues.length - b.issues.length)[0];
   if (best === undefined || best.depth === 0) {
-    const about = descriptionAt(context.shape, issue.path, plain(context.node));
-    const value = shown(valueAt(context.node, issue.path));
+    const about = descriptionAt(context.shape, issue.path, context.input);
+    const value = shown(valueAt(context.input, issue.path));
     const known = constantsAt(context.shape, issue.path);
     // Descriptions begin as sentences do.
     const wanted =
@@ -121,23 +127,23 @@ const problemsOf = (issue: Issue, context: Context): Problem[] => {
       return issue.keys.map((key) => ({
         at: keyPlace(context.node, issue.path, key),
         path: joined(context.path, [...issue.path, key]),
-        message: unknownKey(key, keysAt(context.shape, issue.path, plain(context.node))),
+        message: unknownKey(key, keysAt(context.shape, issue.path, context.input)),
       }));
     case 'invalid_type':
       return [at(context, issue.path, typeSentence(issue, context))];
     case 'invalid_union':
       return unionProblems(issue, context);
     case 'invalid_value': {
-      const value = valueAt(context.node, issue.path);
+      const value = valueAt(context.input, issue.path);
       const known = issue.values.map(String);
       const hint = nearOnly(value, known);
       const wanted = `expected ${known.length > 1 ? 'one of ' : ''}${known.join(', ')}`;
       return [at(context, issue.path, `${wanted}, got ${shown(value)}${hint}`)];
     }
     default: {
-      const about = descriptionAt(context.shape, issue.path, plain(context.node));
+      const about = descriptionAt(context.shape, issue.path, context.input);
       const tail = about === undefined ? '' : ` (${about})`;
-      const got = `, got ${shown(valueAt(context.node, issue.path))}`;
+      const got = `, got ${shown(valueAt(context.input, issue.path))}`;
       return [at(context, issue.path, `${issue.message}${got}${tail}`)];
     }
   }
@@ -152,6 +158,6 @@ export const validate = <S extends z.ZodType>(
   const input = plain(node);
   const result = schema.safeParse(input === null ? {} : input);
   if (result.success) return { value: result.data, problems: [] };
-  const context: Context = { node, path, shape: shapeOf(schema) };
+  const context: Context = { node, input, path, shape: shapeOf(schema) };
   return { problems: result.error.issues.flatMap((issue) => problemsOf(issue, context)) };
 };

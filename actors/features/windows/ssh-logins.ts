@@ -59,10 +59,11 @@ const GAP_BYTES_MAX = 65_535;
  * Where the sensor has lost some of the responder's words, they may have let the client in. The responder's own numbers show it,
  * since a guesser could acknowledge what he likes.
  */
-export const heedGap = ({ words }: Connections, at: number, p: Segment): void => {
+export const heedGap = (table: Connections, at: number, p: Segment): void => {
+  const { words } = table;
   const next = words[at + E.answerNext]!;
   const gap = (p.sequence - next) | 0;
-  if (next !== 0 && gap > 0 && gap <= GAP_BYTES_MAX) words[at + E.smallest] = 0;
+  if (next !== 0 && gap > 0 && gap <= GAP_BYTES_MAX) noteSuccess(table, at);
   if (next === 0 || gap + p.payloadBytes > 0)
     words[at + E.answerNext] = p.sequence + p.payloadBytes;
 };

@@ -11,12 +11,13 @@ const BEGINNING_BYTES_MAX = 4_096;
 const WORD_BYTES_MAX = 100;
 const TLS_WEB: ReadonlySet<number> = new Set([443, 8443]);
 
+const isWordAfterPause = ({ turn }: Connections, p: Segment): boolean =>
+  turn.idleSeconds >= SILENCE_MIN_S && p.payloadBytes > 0 && p.payloadBytes <= WORD_BYTES_MAX;
+
 /** Over TLS as well: after a pause somebody adds a word to what has had no answer yet. */
 const isDripping = (table: Connections, at: number, p: Segment): boolean =>
-  table.turn.idleSeconds >= SILENCE_MIN_S &&
+  isWordAfterPause(table, p) &&
   TLS_WEB.has(p.destinationPort) &&
-  p.payloadBytes > 0 &&
-  p.payloadBytes <= WORD_BYTES_MAX &&
   table.words[at + E.state] === STATE.complete &&
   table.words[at + E.wait] === WAIT.none &&
   table.words[at + E.speech] === SPEECH.secret &&
@@ -35,9 +36,7 @@ const isEndlessHeader = (table: Connections, at: number, p: Segment): boolean =>
 /** nginx refuses a form before it has all of it, and waits for the rest all the same. Honest clients stop, or ask anew. */
 const goesOnRefused = (table: Connections, at: number, p: Segment): boolean =>
   table.words[at + E.wait] === WAIT.refused &&
-  table.turn.idleSeconds >= SILENCE_MIN_S &&
-  p.payloadBytes > 0 &&
-  p.payloadBytes <= WORD_BYTES_MAX &&
+  isWordAfterPause(table, p) &&
   p.speech !== SPEECH.webRequest;
 
 /** Times are whole seconds. */

@@ -109,8 +109,7 @@ export const openPages = (source: PostgresConfig, report: Reporter): Pages => {
     said = reason;
     const pauseMs = Math.min(RETRY_FIRST_MS * 2 ** failures, RETRY_LAST_MS);
     failures += 1;
-    const { signal } = aborted;
-    await pause(pauseMs, signal);
+    await pause(pauseMs, aborted.signal);
   };
   const page = async (after: string | undefined, rowsMax: number): Promise<Page> => {
     open ??= await connect(source, drop);

@@ -69,8 +69,7 @@ const stepOf = ({ writer, mark }: Segment, fileEnd: boolean, end: boolean): Step
 };
 
 const waitForMore = async ({ source, closed }: Segment): Promise<void> => {
-  const { signal } = closed;
-  await pause(source.pollMs, signal);
+  await pause(source.pollMs, closed.signal);
 };
 
 type Asked = { readonly rows: number; readonly page: Promise<Page | undefined> };
