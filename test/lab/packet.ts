@@ -39,8 +39,8 @@ const SNAP_BYTES = 160;
 const HEADERS_BYTES = 80;
 const FRAME_BYTES = 600;
 const ETHERNET_BYTES = 14;
-const RECORD_BYTES = 16;
-const FILE_HEADER_BYTES = 24;
+export const RECORD_BYTES = 16;
+export const FILE_HEADER_BYTES = 24;
 const MAGIC = 0xa1b2c3d4;
 
 const isV4 = (address: Address): boolean => address[10] === 0xff && address[0] === 0;

@@ -1,9 +1,7 @@
 /** What a router tells of the lab's packets: each direction of a flow by itself, with its sums and flags, in whole milliseconds. */
 import type { FlowRecord } from '#actors/telemetry/exporters/record.ts';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { ipBytesOf, type LabPacket } from './packet.ts';
-
-const TCP = 6;
+import { ipBytesOf, type LabPacket, TCP } from './packet.ts';
 
 /** When a flow leaves the cache of a router, in seconds after its last packet, or for `active` after its first one. */
 export type Timeouts = {

@@ -1,6 +1,7 @@
 /** Exporters of flows that others wrote. Each reads a capture file, and sends to ports of the loopback interface. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { FILE_HEADER_BYTES, RECORD_BYTES } from '#test/lab/packet.ts';
 import { launch, type Running } from '../node/processes.ts';
 
 export type Order = {
@@ -79,16 +80,13 @@ export const FPROBE: ExporterProgram = {
     }),
 };
 
-const FILE_HEADER_BYTES = 24;
-const RECORD_HEADER_BYTES = 16;
-
 /** Of a capture that the lab has written, in hexadecimal, filled up to the lengths that they had. */
 const framesOf = (capture: string): readonly string[] => {
   const file = readFileSync(capture);
   const frames: string[] = [];
   for (let at = FILE_HEADER_BYTES; at < file.length; ) {
     const [kept, length] = [file.readUInt32BE(at + 8), file.readUInt32BE(at + 12)];
-    at += RECORD_HEADER_BYTES + kept;
+    at += RECORD_BYTES + kept;
     frames.push(file.toString('hex', at - kept, at).padEnd(2 * length, '0'));
   }
   return frames;

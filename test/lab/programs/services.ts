@@ -3,8 +3,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { until } from '#test/kit/actors/system.ts';
 import { programOf } from '#test/kit/machine/programs.ts';
+import type { Running } from '#test/kit/node/processes.ts';
 import { makeCertificates } from '#test/kit/servers/certificates.ts';
-import { SERVER, type Site } from './site.ts';
+import { type Host, SERVER, type Site } from './site.ts';
 
 /** Every system knows this user, so none has to be made. */
 export const USER = 'nobody';
@@ -268,17 +269,25 @@ export const samba: Service = {
   },
 };
 
-/** Resolves when it listens. */
-export const serve = async (site: Site, service: Service, port = service.port): Promise<void> => {
-  const server = site.servers.start(await service.prepare(site, port));
+/** Resolves when `program` has a socket of this kind at that port. That of a raw socket is the number of its protocol. */
+export const listening = async (
+  host: Host,
+  program: Running,
+  kind: '-t' | '-u' | '-w',
+  port: number,
+): Promise<void> => {
   await until(
     async () => {
-      if (server.child.exitCode !== null) {
-        throw new Error(`${service.programs[0]} has ended: ${server.output()}`);
-      }
-      return (await site.servers.succeed(['ss', '-Hltn', `sport = :${port}`])) !== '';
+      const { exitCode, spawnargs } = program.child;
+      if (exitCode !== null)
+        throw new Error(`${spawnargs.join(' ')} has ended: ${program.output()}`);
+      return (await host.succeed(['ss', '-Hln', kind, `sport = :${port}`])) !== '';
     },
     undefined,
     100,
   );
 };
+
+/** Resolves when it listens. */
+export const serve = async (site: Site, service: Service, port = service.port): Promise<void> =>
+  listening(site.servers, site.servers.start(await service.prepare(site, port)), '-t', port);

@@ -1,7 +1,6 @@
 /** A host of the site sends a file to one outside, hidden in names (iodine, dns2tcp) or in pings (ptunnel-ng). */
-import { until } from '#test/kit/actors/system.ts';
-import type { Running } from '#test/kit/node/processes.ts';
-import { write } from './services.ts';
+import { ICMP } from '../packet.ts';
+import { listening, write } from './services.ts';
 import type { Host, Site } from './site.ts';
 import { madeUp, type Trial } from './trial.ts';
 
@@ -12,17 +11,6 @@ type Ends = { readonly site: Site; readonly inside: Host; readonly outside: Host
 
 /** Starts both ends, and resolves to the address and port at which the host inside reaches the sink. */
 type Dig = (ends: Ends) => Promise<readonly [string, number]>;
-
-/** Resolves when `program` has a socket of this kind (`-t`, `-u`, `-w`) at that port. */
-const listening = (host: Host, program: Running, kind: string, port: number): Promise<unknown> =>
-  until(
-    async () => {
-      if (program.child.exitCode !== null) throw new Error(`it has ended: ${program.output()}`);
-      return (await host.succeed(['ss', '-Hln', kind, `sport = :${port}`])) !== '';
-    },
-    undefined,
-    100,
-  );
 
 const tunnel = (name: string, programs: readonly string[], dig: Dig): Trial => ({
   name,
@@ -84,9 +72,6 @@ const dns2tcp: Dig = async ({ site, inside, outside }) => {
   await listening(inside, client, '-t', ENTRY_PORT);
   return ['127.0.0.1', ENTRY_PORT];
 };
-
-/** A raw socket has the number of its protocol for a port. */
-const ICMP = 1;
 
 const ptunnel: Dig = async ({ inside, outside }) => {
   const sink = ['-r127.0.0.1', `-R${SINK_PORT}`];
