@@ -34,3 +34,10 @@ export const plain = (text: string, max: number = LINE_MAX): string => {
   const signs = Array.from(line.slice(0, 2 * max));
   return signs.length > max ? `${signs.slice(0, max - 1).join('')}…` : signs.join('');
 };
+
+const scalarText = (value: unknown): string =>
+  typeof value === 'object' && value !== null ? '[object]' : String(value);
+
+/** A value out of somebody's JSON as text. `String` throws at an object with a field `toString`, and at lists that are deeply nested. */
+export const textOfValue = (value: unknown): string =>
+  Array.isArray(value) ? value.map(scalarText).join(',') : scalarText(value);

@@ -1,5 +1,7 @@
 /** How a table is laid out, by its first lines: what separates its cells, and which line names its columns. */
+
 import { err, ok, type Result } from '#proto/result.ts';
+import { textOfValue } from '#proto/text.ts';
 import { cellsOf, LINE_BYTES_MAX } from './cells.ts';
 import { type Columns, columnsOf, knownIn } from './columns.ts';
 
@@ -69,7 +71,7 @@ export const cellsIn = (line: string, { separator, keys }: Layout): string[] => 
   if (line.length > LINE_BYTES_MAX) return [];
   if (separator !== undefined) return cellsOf(line, separator);
   const object = objectOf(line);
-  return object === undefined ? [] : keys.map((key) => String(object[key] ?? ''));
+  return object === undefined ? [] : keys.map((key) => textOfValue(object[key] ?? ''));
 };
 
 /** Neither a row nor malformed: nothing in it, or the header once more. */

@@ -1,5 +1,7 @@
 /** An event of type `flow` in Suricata's log. Its counters and flags say less than they seem to, and are put right here. */
+
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { textOfValue } from '#proto/text.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES } from '../exporters/headers.ts';
 import { NOTHING_SENT, type Way } from '../exporters/record.ts';
 import {
@@ -60,7 +62,7 @@ const hasOnlyErrors = (event: Fields, protocol: number, { client, server }: Ends
 const TCP_BYTES = { bare: 26, usual: TCP_HEADER_BYTES.usual } as const;
 
 const hasAtMost = ({ address, sent }: End, each: number): boolean =>
-  sent.bytes <= sent.packets * (each + ipHeaderBytes(!String(address).includes(':')));
+  sent.bytes <= sent.packets * (each + ipHeaderBytes(!textOfValue(address).includes(':')));
 
 const withFlags = (end: End, flags: number): End => ({
   ...end,

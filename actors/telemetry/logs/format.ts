@@ -1,6 +1,8 @@
 /** What every format of log has in common: lines in, flows out. */
+
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
+import { textOfValue } from '#proto/text.ts';
 import { ADDRESSES_BYTES, type FlowRecord, recordOf, type Way } from '../exporters/record.ts';
 
 export type Fields = { readonly [name: string]: unknown };
@@ -26,6 +28,8 @@ export type LogFormat = {
   header(text: string): void;
   /** What to do where a log tells of other things alone. */
   readonly remedy?: string;
+  /** The lines so far show that its program has read a capture, and tells flows whenever it finds the time. */
+  isUnordered?(): boolean;
 };
 
 export const isFlow = (told: Told): told is FlowRecord =>
@@ -36,7 +40,9 @@ export const isTlsHandshake = (told: object | 'other'): told is TlsHandshake =>
 
 /** The text of others may be long; the log shows its beginning. */
 export const quoted = (value: unknown): string =>
-  value === undefined || value === null ? 'nothing' : JSON.stringify(String(value).slice(0, 64));
+  value === undefined || value === null
+    ? 'nothing'
+    : JSON.stringify(textOfValue(value).slice(0, 64));
 
 export const timeFault = (time: unknown): Told => ({
   fault: `its time is ${quoted(time)}, which cannot be read`,
@@ -81,15 +87,18 @@ export type Connection = {
 };
 
 const PROTOCOLS: { readonly [name: string]: number } = {
-  ...{ icmp: 1, igmp: 2, tcp: 6, udp: 17, gre: 47, esp: 50, ah: 51, 'ipv6-icmp': 58, sctp: 132 },
+  ...{ icmp: 1, igmp: 2, 'ip-in-ip': 4, tcp: 6, udp: 17, ipv6: 41, gre: 47, esp: 50, ah: 51 },
+  ...{ 'ipv6-icmp': 58, sctp: 132 },
 };
 const ICMP6 = 58;
 
 /** `address`: of either end, since ICMP has another number over IPv6. */
 export const protocolOf = (protocol: unknown, address: unknown): number => {
   const number = numberOf(protocol);
-  const known = Number.isNaN(number) ? PROTOCOLS[String(protocol).trim().toLowerCase()] : number;
-  return known === 1 && String(address).includes(':') ? ICMP6 : (known ?? Number.NaN);
+  const known = Number.isNaN(number)
+    ? PROTOCOLS[textOfValue(protocol).trim().toLowerCase()]
+    : number;
+  return known === 1 && textOfValue(address).includes(':') ? ICMP6 : (known ?? Number.NaN);
 };
 
 export const addressesOf = (source: unknown, destination: unknown) => {

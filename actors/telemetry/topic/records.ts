@@ -2,8 +2,10 @@
  * Records of a topic as flows: JSON objects with the columns of CICFlowMeter, or lines of Zeek and Suricata, each told by
  * what it has.
  */
+
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';
 import type { Result } from '#proto/result.ts';
+import { textOfValue } from '#proto/text.ts';
 import { rowsOf } from '../exporters/rows.ts';
 import { LINE_BYTES_MAX } from '../flows/cells.ts';
 import { type Columns, columnsOf } from '../flows/columns.ts';
@@ -56,7 +58,7 @@ const tableReader = (dates: DateOrder | undefined) => {
     const keys = Object.keys(fields);
     const columns = headerOf(keys);
     if (!columns.ok) return { fault: columns.error };
-    const cells = keys.map((key) => String(fields[key] ?? ''));
+    const cells = keys.map((key) => textOfValue(fields[key] ?? ''));
     const fault = writer.put(cells, columns.value, 1, notation);
     return fault === undefined ? writer.take() : { fault };
   };

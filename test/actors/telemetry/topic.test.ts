@@ -196,3 +196,17 @@ test('a refusal of the brokers ends the reading with its cause and remedy', asyn
   await expect(reading.next()).rejects.toThrow('telemetry.source: the topic flows is missing: ');
   await reading.close();
 });
+
+test('no field that is an object or a deep list ends the reader', () => {
+  const reader = recordReader(undefined);
+  const event = { event_type: 'flow', src_ip: '10.0.0.1', proto: 'TCP', timestamp: '', flow: {} };
+  const deep = `${'['.repeat(20_000)}${']'.repeat(20_000)}`;
+  for (const record of [flowRecord(1), { ...zeekRecord(2), _path: 'conn' }, event]) {
+    for (const name of Object.keys(record)) {
+      for (const value of ['{"toString":1}', deep]) {
+        const text = JSON.stringify({ ...record, [name]: 'here' }).replace('"here"', value);
+        expect(() => reader({ text, toldMs: 1, partition: 0, offset: 0 })).not.toThrow();
+      }
+    }
+  }
+});
