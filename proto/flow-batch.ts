@@ -228,6 +228,9 @@ export const FLOW = layoutOf({
   marks: 'u8',
   icmpType: 'u8',
   icmpCode: 'u8',
+  /** Bits of EXCHANGE (exchange.ts), and a hash of the password that was tried; 0 = none. */
+  exchange: 'u16',
+  loginHash: 'u32',
 });
 
 export const FLOW_MARK = {
@@ -242,8 +245,8 @@ export const FLOW_MARK = {
   exported: 0x10,
   /** One direction was told; of the other one nothing is known, not even whether there was one. */
   oneWay: 0x20,
-  /** From a log of names (DNS): only what was asked is known, and the flow itself may have a row of its own. */
-  namesOnly: 0x40,
+  /** One question (DNS), web request or login that a log tells: the flow in which it stood may have a row of its own. */
+  excerpt: 0x40,
   /** Of a sample of the packets. Its handshake is `syn` where all of them asked for a connection, and else `none`. */
   sampled: 0x80,
 } as const;
@@ -383,7 +386,7 @@ export const WINDOW = layoutOf({
   side: 'u8',
   /** Different hop limits with which the address completed connections, and two at least of a proxy or of readers: several machines are behind it. */
   clientKinds: 'u8',
-  /** 1 where authSessions are known by the sizes of flows alone: nobody has heard a refusal. */
+  /** 1 where authSessions are known by the sizes of flows, or by a log: nobody has heard the refusals. */
   presumedLogins: 'u8',
   /** 1 where handshakes may be known by the sizes of flows alone: then they prove nobody's address. */
   presumedFlags: 'u8',

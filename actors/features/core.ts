@@ -10,6 +10,7 @@ import { rules } from '#actors/rules/protocol.ts';
 import { telemetry } from '#actors/telemetry/protocol.ts';
 import { utf8 } from '#proto/bytes.ts';
 import { isOfLog } from '#proto/context.ts';
+import { isExchange } from '#proto/exchange.ts';
 import {
   areFinite,
   bytesOf,
@@ -31,6 +32,7 @@ import type { features } from './protocol.ts';
 import { trafficIn } from './windows/history.ts';
 import { describeInitiators } from './windows/initiators.ts';
 import { observePacket } from './windows/observe.ts';
+import { observeExchange } from './windows/observe-exchange.ts';
 import { observeFlow } from './windows/observe-flow.ts';
 import { WINDOW_DEFAULTS } from './windows/settings.ts';
 import {
@@ -207,9 +209,10 @@ const onRows = (state: State, message: Rows, fx: Fx): void => {
     // Without addresses a row is nobody's: all of them would be one host that talks to itself.
     const marks = FLOW.get.marks(view, row);
     const isKnown = (marks & FLOW_MARK.addressUnknown) === 0;
-    // The flow in which a name was asked for is told by another row.
-    const isFlow = (marks & FLOW_MARK.namesOnly) === 0;
+    // The flow in which something was asked is told by another row.
+    const isFlow = (marks & FLOW_MARK.excerpt) === 0;
     if (isKnown && isFlow) observeFlow(state.windows, view, row, vectors);
+    else if (isExchange(view, row)) observeExchange(state.windows, view, row);
     if (isFlow) packets += FLOW.get.packets(view, row);
     if (pendingWindows(state.windows) > WINDOWS_MAX / 2) send(state, NOTHING, GOES_ON, fx);
   }

@@ -217,8 +217,8 @@ const judgeFlow = (
   row: number,
   vectors: Float32Array,
 ): void => {
-  // Without addresses all flows would be those of one host, and names alone are no flow.
-  const unusable = FLOW_MARK.addressUnknown | FLOW_MARK.namesOnly;
+  // Without addresses all flows would be those of one host, and what was said in one is no flow.
+  const unusable = FLOW_MARK.addressUnknown | FLOW_MARK.excerpt;
   if ((FLOW.get.marks(columns, row) & unusable) !== 0) return;
   for (const rule of set.flows) {
     if (!holds(rule, columns, row, vectors)) continue;

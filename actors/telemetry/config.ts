@@ -182,13 +182,13 @@ const log = {
 const zeek = z
   .strictObject({ kind: z.literal('zeek'), ...log })
   .describe(
-    "Zeek's conn.log with the dns.log and ssl.log beside it, as columns or JSON, while they grow and rotate",
+    "Zeek's conn.log with the dns.log, ssl.log and http.log beside it, as columns or JSON, while they grow and rotate",
   );
 
 const eve = z
   .strictObject({ kind: z.literal('eve'), ...log })
   .describe(
-    "Suricata's eve.json, of which events of type flow, dns and tls count, while it grows and is rotated",
+    "Suricata's eve.json, of which flows, names, handshakes of TLS, web requests and logins count, while it grows and is rotated",
   );
 
 const kafka = z

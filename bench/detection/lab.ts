@@ -2,14 +2,15 @@
  * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
  * is right.
  *
- *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--timeouts kind] [--zeek] [part of a name ...]
+ *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--timeouts kind] [--zeek | --eve | --suricata] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
  * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
  * `--sampling`: of a router that looks at one packet of so many. `--quirk`: of one that tells each flow twice, has no-flags, zero-flags or first-flags,
  * or is the nat and does not say so; or of two-routers on one path, or on two-ways. `--timeouts`: of one that tells silent flows late: idle-30,
- * idle-60, or as fprobe or softflowd do by default. `--zeek`, `--eve`: as the logs that Zeek or Suricata writes.
+ * idle-60, or as fprobe or softflowd do by default. `--zeek`, `--eve`: as the logs that a model of Zeek or Suricata writes. `--suricata`: as
+ * the log of that program itself, which has to be installed.
  */
 import { parseArgs } from 'node:util';
 import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';
@@ -66,6 +67,7 @@ const OPTIONS = {
   router: { type: 'boolean', default: false },
   zeek: { type: 'boolean', default: false },
   eve: { type: 'boolean', default: false },
+  suricata: { type: 'boolean', default: false },
   sampling: { type: 'string', default: '1' },
   mirror: { type: 'string' },
   quirk: { type: 'string' },
@@ -92,7 +94,7 @@ const timeoutsOf = ({ timeouts }: Values): Timeouts | undefined => {
 
 /** The scenario as the sensor of the command line gets it. */
 const sensed = (values: Values, scenario: Scenario): Scenario => {
-  const { mirror, router, zeek, eve, quirk } = values;
+  const { mirror, router, zeek, eve, suricata, quirk } = values;
   if (mirror !== undefined && !isMirrorFault(mirror)) {
     throw new Error(`--mirror takes one of ${Object.keys(MIRROR_FAULTS).join(', ')}`);
   }
@@ -102,11 +104,13 @@ const sensed = (values: Values, scenario: Scenario): Scenario => {
   const sampling = countOf(values, 'sampling');
   const timeouts = timeoutsOf(values);
   const isRouter = router || sampling > 1 || quirk !== undefined || timeouts !== undefined;
-  const tellers = { router: isRouter, zeek, eve };
-  const [toldBy, another] = (['router', 'zeek', 'eve'] as const).filter((one) => tellers[one]);
+  const tellers = { router: isRouter, zeek, eve, suricata };
+  const [toldBy, another] = (['router', 'zeek', 'eve', 'suricata'] as const).filter(
+    (one) => tellers[one],
+  );
   if (another !== undefined) {
     throw new Error(
-      'give one of --zeek, --eve, and --router with its --sampling, --quirk and --timeouts',
+      'give one of --zeek, --eve, --suricata, and --router with its --sampling, --quirk and --timeouts',
     );
   }
   return {

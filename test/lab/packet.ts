@@ -38,6 +38,7 @@ export const ICMP6 = 58;
 const SNAP_BYTES = 160;
 const HEADERS_BYTES = 80;
 const FRAME_BYTES = 600;
+const WHOLE_FRAME_BYTES = 1 << 17;
 const ETHERNET_BYTES = 14;
 export const RECORD_BYTES = 16;
 export const FILE_HEADER_BYTES = 24;
@@ -112,31 +113,34 @@ const writeText = (view: DataView, at: number, end: number, text: string): void 
   }
 };
 
-/** A capture of the link type Ethernet. The packets are put into the order of their times. */
-export const captureOf = (packets: readonly LabPacket[]): Uint8Array<ArrayBuffer> => {
+/** A capture of the link type Ethernet, with `snapBytes` of each frame. The packets are put into the order of their times. */
+export const captureOf = (
+  packets: readonly LabPacket[],
+  snapBytes = SNAP_BYTES,
+): Uint8Array<ArrayBuffer> => {
   const ordered = packets.toSorted((a, b) => a.timeUs - b.timeUs);
   const lengthOf = (packet: LabPacket): number => ETHERNET_BYTES + ipBytesOf(packet);
   const keptOf = (packet: LabPacket): number =>
-    Math.min(lengthOf(packet), Math.max(SNAP_BYTES, HEADERS_BYTES + (packet.text?.length ?? 0)));
+    Math.min(lengthOf(packet), Math.max(snapBytes, HEADERS_BYTES + (packet.text?.length ?? 0)));
   const size = ordered.reduce(
     (sum, packet) => sum + RECORD_BYTES + keptOf(packet),
     FILE_HEADER_BYTES,
   );
   const file = new Uint8Array(size);
   // Of the last frame more is written than is kept.
-  const room = new Uint8Array(FRAME_BYTES);
+  const room = new Uint8Array(snapBytes > FRAME_BYTES ? WHOLE_FRAME_BYTES : FRAME_BYTES);
   const frame = new DataView(room.buffer);
   const view = new DataView(file.buffer);
   view.setUint32(0, MAGIC);
   view.setUint16(4, 2);
   view.setUint16(6, 4);
-  view.setUint32(16, FRAME_BYTES);
+  view.setUint32(16, room.length);
   view.setUint32(20, 1);
   let at = FILE_HEADER_BYTES;
   for (const packet of ordered) {
     const length = lengthOf(packet);
     const kept = keptOf(packet);
-    room.fill(0);
+    room.fill(0, 0, Math.max(kept, FRAME_BYTES));
     frame.setUint16(12, isV4(packet.from) ? 0x0800 : 0x86dd);
     const upperAt = writeIp(frame, ETHERNET_BYTES, packet, upperBytes(packet));
     writeText(frame, writeUpper(frame, upperAt, packet), kept, packet.text ?? '');

@@ -36,8 +36,8 @@ export type Scenario = {
   readonly make: (scene: Scene) => void;
   /** What the sensor hears of the scene, where its mirror port is faulty. */
   readonly heard?: (scene: Scene) => readonly LabPacket[];
-  /** The sensor gets no packets, but the flows that a router tells of them, or the logs that Zeek or Suricata writes. */
-  readonly toldBy?: 'router' | 'zeek' | 'eve' | undefined;
+  /** The sensor gets no packets, but the flows that a router tells of them, the logs that a model of Zeek or Suricata writes, or that of Suricata itself. */
+  readonly toldBy?: 'router' | 'zeek' | 'eve' | 'suricata' | undefined;
   /** That router looks at one packet of so many. */
   readonly sampling?: number;
   readonly quirk?: RouterQuirk | undefined;

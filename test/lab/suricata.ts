@@ -1,9 +1,10 @@
 /**
  * What Suricata with its default settings writes of the lab's packets into eve.json: a flow when its timeout has passed, and each
- * answer of a name server at once. This is a model, by its manual and by logs that its users have published.
+ * answer of a name server or web server at once. This is a model, for machines without Suricata; a test compares the two.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { formatIp, isV4 } from '#proto/ip.ts';
+import { loggedOf, type WebExchange, webExchangesIn } from './http.ts';
 import { ICMP, ICMP6, ipBytesOf, type LabPacket, TCP, UDP } from './packet.ts';
 import { jsonLines, questionIn } from './zeek.ts';
 
@@ -112,6 +113,19 @@ const answerOf = ({ first }: Flow, packet: LabPacket): Event | undefined => {
   return { atUs: packet.timeUs, line };
 };
 
+const requestOf = (exchange: WebExchange): Event => {
+  const { method, target, host, agent, forwardedFor, status, type, location, answerBytes } =
+    loggedOf(exchange);
+  const atUs = Math.round((exchange.answer ?? exchange.request).first.timeUs);
+  const http = {
+    ...{ http_method: method, url: target, hostname: host, http_user_agent: agent },
+    ...{ xff: forwardedFor, status, http_content_type: type, redirect: location },
+    length: answerBytes,
+  };
+  const ends = endsOf(exchange.request.first);
+  return { atUs, line: { timestamp: timeOf(atUs), event_type: 'http', ...ends, http } };
+};
+
 const keyOf = ({ from, to, fromPort = 0, toPort = 0, protocol }: LabPacket): string => {
   const ends = [String.fromCharCode(...from, fromPort), String.fromCharCode(...to, toPort)];
   return `${protocol}${ends.sort().join('')}`;
@@ -126,7 +140,8 @@ export const eveLogOf = (packets: readonly LabPacket[]): { readonly [file: strin
   const newest = new Map<string, Flow>();
   const flows: Flow[] = [];
   const answers: Event[] = [];
-  for (const whole of packets.toSorted((a, b) => a.timeUs - b.timeUs)) {
+  const ordered = packets.toSorted((a, b) => a.timeUs - b.timeUs);
+  for (const whole of ordered) {
     if ((whole.fragmentAt ?? 0) > 0) continue;
     const packet = { ...whole, timeUs: Math.round(whole.timeUs) };
     const { from, to, timeUs, protocol } = packet;
@@ -146,6 +161,11 @@ export const eveLogOf = (packets: readonly LabPacket[]): { readonly [file: strin
     const answer = answerOf(flow, packet);
     if (answer !== undefined) answers.push(answer);
   }
-  const events = [...flows.map(eventOf), ...answers].sort((a, b) => a.atUs - b.atUs);
+  const isFollowed = ({ request }: WebExchange): boolean => {
+    const flow = open.get(keyOf(request.first));
+    return flow?.isFollowed === true && flow.toClient.packets > 0;
+  };
+  const requests = webExchangesIn(ordered).filter(isFollowed).map(requestOf);
+  const events = [...flows.map(eventOf), ...answers, ...requests].sort((a, b) => a.atUs - b.atUs);
   return { 'eve.json': jsonLines(events.map(({ line }) => line)) };
 };

@@ -1,9 +1,10 @@
 /**
  * What Zeek with its default timeouts writes of the lab's packets, as its manual describes it: conn.log when a connection is over
- * for it, and dns.log with each answer. This is a model; Zeek itself is no package of Debian's.
+ * for it, and dns.log and http.log with each answer. This is a model; Zeek itself is no package of Debian's.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { formatIp } from '#proto/ip.ts';
+import { loggedOf, type WebExchange, webExchangesIn } from './http.ts';
 import { type Address, ICMP, ICMP6, ipBytesOf, type LabPacket, TCP, UDP } from './packet.ts';
 
 const { syn, ack, fin, rst } = TCP_FLAG;
@@ -148,6 +149,19 @@ const keyOf = (packet: LabPacket): string => {
   return `${packet.protocol}${ends.sort().join('')}`;
 };
 
+const requestOf = (exchange: WebExchange): object => {
+  const { method, target, host, agent, forwardedFor, status, type, answerBytes } =
+    loggedOf(exchange);
+  const { first } = exchange.request;
+  return {
+    ...{ ts: first.timeUs / 1e6, 'id.orig_h': formatIp(first.from), 'id.orig_p': first.fromPort },
+    ...{ 'id.resp_h': formatIp(first.to), 'id.resp_p': first.toPort },
+    ...{ method, host, uri: target, user_agent: agent, status_code: status },
+    ...{ request_body_len: 0, response_body_len: answerBytes, resp_mime_types: type && [type] },
+    proxied: forwardedFor && [`X-FORWARDED-FOR -> ${forwardedFor}`],
+  };
+};
+
 export const jsonLines = (lines: readonly object[]): string =>
   lines.map((line) => `${JSON.stringify(line)}\n`).join('');
 
@@ -156,7 +170,8 @@ export const zeekLogsOf = (packets: readonly LabPacket[]): { readonly [file: str
   const open = new Map<string, Connection>();
   const connections: Connection[] = [];
   const answers: object[] = [];
-  for (const packet of packets.toSorted((a, b) => a.timeUs - b.timeUs)) {
+  const ordered = packets.toSorted((a, b) => a.timeUs - b.timeUs);
+  for (const packet of ordered) {
     if ((packet.fragmentAt ?? 0) > 0) continue;
     const key = keyOf(packet);
     let connection = open.get(key);
@@ -171,5 +186,9 @@ export const zeekLogsOf = (packets: readonly LabPacket[]): { readonly [file: str
     answers.push({ ts: packet.timeUs / 1e6, ...idOf(connection), trans_id: 1, ...question });
   }
   const told = connections.toSorted((a, b) => expiryOf(a) - expiryOf(b));
-  return { 'conn.log': jsonLines(told.map(lineOf)), 'dns.log': jsonLines(answers) };
+  return {
+    'conn.log': jsonLines(told.map(lineOf)),
+    'dns.log': jsonLines(answers),
+    'http.log': jsonLines(webExchangesIn(ordered).map(requestOf)),
+  };
 };

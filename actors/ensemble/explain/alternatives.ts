@@ -93,7 +93,7 @@ const flagless = z.object({ subject: z.object({ presumedFlags: z.literal(1) }) }
 
 const doubtOf = (payload: AnomalyPayload, evidence: Json): string => {
   if (payload.type === 'brute_force' && presumed.safeParse(evidence).success) {
-    return 'flows do not show whether a login was refused';
+    return 'flows and logs show less of logins than packets do';
   }
   return flagless.safeParse(evidence).success
     ? 'flows without TCP flags do not show whether its address was forged'

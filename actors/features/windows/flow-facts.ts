@@ -137,6 +137,18 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   };
 };
 
+/** Writes the addresses, the ports and the protocol of the row into `p`. */
+export const readEnds = (p: Segment, columns: DataView, row: number): void => {
+  const { get, offset, size } = FLOW;
+  p.sourceAt = row * size + offset.source;
+  p.destinationAt = row * size + offset.destination;
+  p.sourceHash = hashAddress(columns, p.sourceAt);
+  p.destinationHash = hashAddress(columns, p.destinationAt);
+  p.sourcePort = get.sourcePort(columns, row);
+  p.destinationPort = get.destinationPort(columns, row);
+  p.protocol = get.protocol(columns, row);
+};
+
 /** Writes the flow as a packet of its initiator into `p`, and how far it came into `turn`. */
 export const readFlow = (
   p: Segment,
@@ -146,15 +158,9 @@ export const readFlow = (
   vectors: Float32Array,
   facts: Facts,
 ): void => {
-  const { get, offset, size } = FLOW;
+  const { get } = FLOW;
   const from = row * FEATURE_COUNT;
-  p.sourceAt = row * size + offset.source;
-  p.destinationAt = row * size + offset.destination;
-  p.sourceHash = hashAddress(columns, p.sourceAt);
-  p.destinationHash = hashAddress(columns, p.destinationAt);
-  p.sourcePort = get.sourcePort(columns, row);
-  p.destinationPort = get.destinationPort(columns, row);
-  p.protocol = get.protocol(columns, row);
+  readEnds(p, columns, row);
   const initiatorBytes = known(vectors[from + F.totlen_fwd_pkts]!);
   p.payloadBytes = Math.floor(initiatorBytes / Math.max(1, vectors[from + F.tot_fwd_pkts]!));
   p.ttl = 0;

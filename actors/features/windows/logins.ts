@@ -5,6 +5,7 @@ import { C, plus } from './counters.ts';
 import { type Host, isNewRefusal } from './host.ts';
 import { isProxy } from './shared-address.ts';
 import { mix, pairOfEquals } from './sketch.ts';
+import { isTold } from './told-services.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
@@ -83,6 +84,7 @@ export const failedSessions = (windows: Windows, view: DataView, turn: Turn): nu
   if (turn.answerBytes > (port === DESKTOP ? DESKTOP_ANSWER_BYTES_MAX : SSH_ANSWER_BYTES_MAX))
     return 0;
   if (turn.initiatorBytes < (SAID_BYTES_MIN.get(port) ?? 0)) return 0;
+  if (isTold(windows)) return 0;
   const ends = pairOfEquals(p.sourceHash, p.destinationHash);
   if (port === FTP && areAcquainted(services, ends, TRANSFERRED, p.second)) return 0;
   const isQuick = (port === SSH || turn.speech === SPEECH.ssh) && turn.seconds === 0;

@@ -22,6 +22,7 @@ import { failedSessions, noteTransfer } from './logins.ts';
 import { isGroup } from './observe.ts';
 import { silenceWeight, watchLoggedBorder } from './one-way.ts';
 import { countPartial, creditSender } from './partial-flows.ts';
+import { countPresumedRequests, presumedRequestsOf } from './presumed-requests.ts';
 import { expectReports, unexpectedOf } from './reports.ts';
 import { isIcmp, type Segment } from './segment.ts';
 import { HISTOGRAM_BINS, weigh } from './sketch.ts';
@@ -45,6 +46,7 @@ type Verdict = {
   /** Its client waits for a service that it knows. */
   readonly isRetry: boolean;
   readonly failedLogins: number;
+  readonly requests: number;
 };
 
 const unaskedOf = (protocol: number): number =>
@@ -79,6 +81,7 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
     plus(host, C.authSessions, verdict.failedLogins);
     host.authPort = destinationPort;
   }
+  if (verdict.requests > 0) countPresumedRequests(windows, host, verdict.requests, facts);
   // Shares are no whole numbers, so their sum depends on the order.
   if (facts.isExported) settle(host);
   const length = packets > 0 ? (facts.bytes / packets) >>> 6 : 0;
@@ -87,7 +90,7 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
 };
 
 /** The peer's address is at `peerAt`. */
-const countPeer = (
+export const countPeer = (
   host: Host,
   columns: DataView,
   peerAt: number,
@@ -126,7 +129,13 @@ const unaskedIn = (windows: Windows, columns: DataView, turn: Turn, facts: Facts
   return 0;
 };
 
-const verdictOf = (windows: Windows, columns: DataView, turn: Turn, facts: Facts): Verdict => {
+const verdictOf = (
+  windows: Windows,
+  columns: DataView,
+  turn: Turn,
+  facts: Facts,
+  requests: number,
+): Verdict => {
   const { destinationHash, destinationPort } = windows.segment;
   const isWaiting = facts.syn > 0 && facts.failed && !facts.synAck;
   const unasked = unaskedIn(windows, columns, turn, facts);
@@ -136,31 +145,30 @@ const verdictOf = (windows: Windows, columns: DataView, turn: Turn, facts: Facts
     reflected: isReflected ? silenceWeight(windows.border, windows.segment, columns) : 0,
     isRetry: isWaiting && isServed(windows, turn, destinationHash, destinationPort),
     failedLogins: failedSessions(windows, columns, turn),
+    requests,
   };
 };
 
-/** An address is remembered once it has come up a few times, or at once for a flow that is enough for a window by itself. */
-const hostOf = (
+/** An address is remembered once it has come up a few times, or at once for a row that is enough for a window by itself. */
+export const hostOf = (
   windows: Windows,
   side: WindowSide,
   columns: DataView,
-  facts: Facts,
+  isEnough: boolean,
 ): Host | undefined => {
   const p = windows.segment;
   const hash = side === 'source' ? p.sourceHash : p.destinationHash;
   const at = side === 'source' ? p.sourceAt : p.destinationAt;
-  const isHeavy = facts.isExported && facts.perSecond >= windows.settings.floorPackets;
   let host = open(windows, side, hash, columns, at);
-  while (host === undefined && isHeavy) host = open(windows, side, hash, columns, at);
+  while (host === undefined && isEnough) host = open(windows, side, hash, columns, at);
   return host;
 };
 
 /** A flow of which two routers have told ends a little later than its place in the order says. Those behind it are not late. */
 const DISORDER_S = 5;
 
-/** When the flow counts, Unix us. */
-const timeOf = (windows: Windows, columns: DataView, row: number, facts: Facts): number => {
-  if (!facts.isExported) return FLOW.get.firstUs(columns, row);
+/** When a row of an exporter or a log counts, Unix us. */
+export const toldTimeOf = (windows: Windows, columns: DataView, row: number): number => {
   const lastUs = FLOW.get.lastUs(columns, row);
   const delayS = delayOf(Math.floor(lastUs / 1e6), windows.second - DISORDER_S);
   return lastUs + (delayS ?? 0) * 1e6;
@@ -174,7 +182,9 @@ export const observeFlow = (
   vectors: Float32Array,
 ): void => {
   const facts = factsOf(columns, row, vectors);
-  const timeUs = timeOf(windows, columns, row, facts);
+  const timeUs = facts.isExported
+    ? toldTimeOf(windows, columns, row)
+    : FLOW.get.firstUs(columns, row);
   windows.isOfFlows = true;
   if (timeUs % MINUTE_US !== 0) windows.isInMinutes = false;
   if (!advance(windows, timeUs)) return;
@@ -184,11 +194,13 @@ export const observeFlow = (
   if (facts.synAck && hasPresumedFlags(columns, row)) windows.presumedSecond = windows.second;
   readFlow(p, turn, columns, row, vectors, facts);
   if (facts.isLogged) watchLoggedBorder(windows.border, p, turn, columns);
-  const verdict = verdictOf(windows, columns, turn, facts);
+  const requests = presumedRequestsOf(windows, turn, facts, vectors, row);
+  const verdict = verdictOf(windows, columns, turn, facts, requests);
   const isCut = (turn.attempt || turn.answered) && isCutOff(windows.uplink, p, turn, columns);
   noteEnds(windows, columns, turn, facts);
   const group = isGroup(columns, p.destinationAt);
-  const beginner = hostOf(windows, 'source', columns, facts);
+  const isHeavy = facts.isExported && facts.perSecond >= windows.settings.floorPackets;
+  const beginner = hostOf(windows, 'source', columns, isHeavy);
   if (beginner !== undefined) {
     count(windows, beginner, facts, verdict);
     countPeer(beginner, columns, p.destinationAt, p.destinationHash, p.second);
@@ -201,7 +213,7 @@ export const observeFlow = (
   // A stream for many is no flood; more control messages than anybody needs are.
   if (group && !isIcmp(p.protocol)) return;
   creditSender(windows, columns, row);
-  const target = hostOf(windows, 'destination', columns, facts);
+  const target = hostOf(windows, 'destination', columns, isHeavy);
   if (target === undefined) return;
   countPartial(windows, columns, row, target);
   count(windows, target, facts, verdict);

@@ -128,7 +128,7 @@ const isSlowRequest = ({ segment }: Windows, turn: Turn): boolean =>
 const TO_LOGIN_WEIGHT = 0.25;
 
 /** What the packet did to its conversation, for the side that began it or that it was begun towards. */
-const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort: number): void => {
+export const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort: number): void => {
   const rst = !turn.fromInitiator && (windows.segment.tcpFlags & TCP_FLAG.rst) !== 0;
   if (turn.began) plus(host, C.flows);
   if (turn.answered && !turn.fromInitiator && windows.segment.protocol === TCP)

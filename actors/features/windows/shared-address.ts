@@ -1,4 +1,5 @@
 /** Whether others are behind an address, who would be blocked with whoever attacks from it: a NAT, a proxy, a balancer. */
+import { PACKET_MARK } from '#proto/flow-batch.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import type { Segment } from './segment.ts';
 import { isWeb, type Turn } from './turn.ts';
@@ -50,8 +51,8 @@ export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataV
     // Systems begin at 64, 128 or 255, and no path is long enough to take one for the other.
     clients.systems |= p.ttl <= 64 ? 1 : p.ttl <= 128 ? 2 : 4;
   }
-  // Only a request that is passed on for somebody else takes a page away.
-  if (turn.pages < 0 && isPrivateAt(view, p.sourceAt)) clients.proxySecond = p.second;
+  const isPassedOn = (p.webMarks & PACKET_MARK.passedOn) !== 0;
+  if (isPassedOn && isPrivateAt(view, p.sourceAt)) clients.proxySecond = p.second;
   // Of the own network all machines browse, and a router there shows by the many servers that it asks.
   if (turn.readBytes < READ_BYTES_MIN || !isWeb(turn) || isPrivateAt(view, p.sourceAt)) return;
   turnPeriod(clients, p.second);

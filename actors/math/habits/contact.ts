@@ -1,6 +1,7 @@
 /** One finished flow as the habits of its host see it; what its source could not measure makes it no contact at all. */
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { isExchange } from '#proto/exchange.ts';
 import {
   F,
   FEATURE_COUNT,
@@ -126,8 +127,8 @@ export const contactOf = (
   const [clues, doubts] = [get.clues(view, row), get.doubts(view, row)];
   if (isHalf && !(protocol === TCP && isHalfHeard(clues, doubts))) return undefined;
   const marks = get.marks(view, row);
-  if ((marks & UNUSABLE) !== 0) return undefined;
-  const isName = (marks & FLOW_MARK.namesOnly) !== 0;
+  if ((marks & UNUSABLE) !== 0 || isExchange(view, row)) return undefined;
+  const isName = (marks & FLOW_MARK.excerpt) !== 0;
   const isUnproved = protocol === TCP && flowHandshake(view, row) !== 'complete';
   if (isUnproved && !isName && !isHalf) return undefined;
   const first = row * FEATURE_COUNT;

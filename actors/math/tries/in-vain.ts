@@ -23,7 +23,7 @@ const SERVED_SHARE_MAX = 0.5;
 
 const TCP = 6;
 const UNUSABLE =
-  FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown | FLOW_MARK.oneWay | FLOW_MARK.namesOnly;
+  FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown | FLOW_MARK.oneWay | FLOW_MARK.excerpt;
 const { get, size, offset } = FLOW;
 
 /** The number of ports that the host has tried in vain at this other one within an hour, where they are many. */

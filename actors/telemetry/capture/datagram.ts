@@ -5,23 +5,19 @@
  */
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { isNamePort, putClaim } from './claimed-name.ts';
-import { putClues } from './clues.ts';
 import { datagramLoginAt, isLoginPort } from './datagram-login.ts';
 import { datagramDoubtsAt, streamNumberAt } from './datagram-words.ts';
 import { isDenial } from './denial.ts';
 import type { Headers } from './duplicates.ts';
 import { continuesHeader, type Firsts, noteFirst } from './fragments.ts';
 import type { Frame } from './framing.ts';
-import { putIntrusion } from './intrusion.ts';
-import { hashOfLetters, lettersAt, webTextAt } from './letters.ts';
+import { hashOfLetters, lettersAt } from './letters.ts';
 import { NONE } from './link.ts';
-import { putLogin } from './login-form.ts';
 import { putNamedAddresses } from './named-address.ts';
-import { mayBeGone } from './old-links.ts';
 import { DNS_PORT, putQuestion } from './question.ts';
-import { lineHash, speechAt } from './speech.ts';
+import { speechAt } from './speech.ts';
 import { insideOf, NO_TUNNEL, type Trust } from './tunnel.ts';
-import { webMarksAt } from './web-marks.ts';
+import { putWords } from './words.ts';
 
 const { offset: P, size: SIZE } = PACKET;
 
@@ -174,15 +170,7 @@ const tcp = (frame: Frame, end: number, out: DataView, base: number): void => {
     const isDenied =
       words === SPEECH.other && isAnswer(out, base) && isDenial(view, payloadAt, kept);
     const speech = isDenied ? SPEECH.denial : words;
-    out.setUint8(base + P.speech, speech);
-    const text = webTextAt(view, payloadAt, kept, speech);
-    if (speech === SPEECH.webRequest && !mayBeGone(text)) {
-      out.setUint32(base + P.nameHash, lineHash(view, payloadAt, kept), true);
-    }
-    upper.marks |= webMarksAt(view, payloadAt, kept, speech, text);
-    putIntrusion(view, payloadAt, kept, speech, out, base, text);
-    putLogin(view, payloadAt, kept, speech, out, base, text);
-    putClues(view, payloadAt, kept, speech, out, base, text);
+    upper.marks |= putWords(view, payloadAt, kept, speech, out, base);
     // Over TCP the length of the message comes first (RFC 1035, 4.2.2).
     if (isDns(out, base)) putQuestion(view, payloadAt + 2, kept, out, base);
   }

@@ -12,7 +12,7 @@ const APPLICATIONS = /^(?:okhttp|axios|Apache-HttpClient|Dalvik|\S{1,60} CFNetwo
 /** Whoever tries what a server has asks for pictures as well. */
 const SCANNERS = /nmap|nikto|masscan|zgrab/i;
 const STORES =
-  /^(?:Debian APT|Apache-Maven|Gradle|pip|npm|yarn|pnpm|Bundler|Composer|cargo|NuGet|libdnf|urlgrabber|docker|containerd)\b/i;
+  /^(?:Debian APT|Apache-Maven|Gradle|pip|npm|yarn|pnpm|Bundler|Composer|cargo|NuGet|libdnf|urlgrabber|docker|containerd|rclone|aws-cli|aws-sdk|Boto3|MinIO)\b/i;
 /** A package and what belongs to it, deep in the folders of a store. */
 const PACKAGE =
   /^\w{3,4} (?:\/[^/? ]+){4,}\.(?:pom|jar|aar|module|sha1|sha256|md5|asc|xz|bz2|deb|rpm|whl|nupkg|gem|crate|tgz)(?:\?[^ ]*)? HTTP/;

@@ -34,7 +34,7 @@ const REQUEST =
 
 const MYSQL_ACCESS_DENIED = 1045;
 /** STATUS_LOGON_FAILURE, and what older servers say instead: no such user, a wrong password, an account that is locked. */
-const SMB_REFUSALS: ReadonlySet<number> = new Set([
+export const SMB_REFUSALS: ReadonlySet<number> = new Set([
   ...[0xc000006d, 0xc0000064, 0xc000006a, 0xc0000234],
 ]);
 const MSSQL_LOGIN_FAILED = 18456;

@@ -25,6 +25,14 @@ export type Question = {
   readonly isLost: boolean;
 };
 
+/** A request and its answer, as FLOW has them (proto/exchange.ts). */
+export type Exchange = {
+  readonly bits: number;
+  readonly requestHash: number;
+  readonly loginHash: number;
+  readonly answerBytes: number;
+};
+
 export type FlowRecord = {
   /** Source and destination, 16 bytes each (IPv4 as ::ffff:a.b.c.d). */
   readonly addresses: Uint8Array;
@@ -61,7 +69,13 @@ export type FlowRecord = {
   readonly isShell?: boolean | undefined;
   /** Of a log of names: packets and bytes are then what it takes at least to ask and to answer. */
   readonly question?: Question | undefined;
+  /** The same of a log of web requests or logins. */
+  readonly exchange?: Exchange | undefined;
 };
+
+/** It tells of something that was said in a flow, and not of the flow. */
+export const isExcerpt = ({ question, exchange }: FlowRecord): boolean =>
+  question !== undefined || exchange !== undefined;
 
 export const has = ({ forward }: FlowRecord, flag: number): boolean =>
   ((forward.flags ?? 0) & flag) !== 0;
@@ -100,6 +114,7 @@ export type Said = {
   readonly isLogged?: boolean;
   readonly isShell?: boolean;
   readonly question?: Question;
+  readonly exchange?: Exchange;
 };
 
 const isPossible = ({ packets, bytes }: Way): boolean =>
@@ -139,5 +154,6 @@ export const recordOf = (said: Said, untilUs: number): FlowRecord | undefined =>
     isLogged: said.isLogged,
     isShell: said.isShell,
     question: said.question,
+    exchange: said.exchange,
   };
 };

@@ -16,7 +16,14 @@ import {
 import { isV4 } from '#proto/ip.ts';
 import { handshakeOf, type RowBatch } from '../flows/rows.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES, UDP_HEADER_BYTES } from './headers.ts';
-import { asks, type FlowRecord, type Question, type Way } from './record.ts';
+import {
+  asks,
+  type Exchange,
+  type FlowRecord,
+  isExcerpt,
+  type Question,
+  type Way,
+} from './record.ts';
 
 const TCP = 6;
 const UDP = 17;
@@ -96,7 +103,7 @@ const putVector = (
   vectors[o + F.src_port] = record.sourcePort;
   vectors[o + F.dst_port] = record.destinationPort;
   vectors[o + F.protocol] = protocol;
-  if (record.question !== undefined) return;
+  if (isExcerpt(record)) return;
   vectors[o + F.flow_duration] = durationUs;
   const fore = sizesOf(forward, protocol, eachIpHeader);
   const foreMean = per(fore.payload, forward.packets);
@@ -130,7 +137,7 @@ const marksOf = (record: FlowRecord, isIp4: boolean): number =>
   (isIp4 ? 0 : FLOW_MARK.ipv6) |
   (record.backward === undefined ? FLOW_MARK.oneWay : 0) |
   (record.isTimeUnknown ? FLOW_MARK.timeUnknown : 0) |
-  (record.question === undefined ? 0 : FLOW_MARK.namesOnly) |
+  (isExcerpt(record) ? FLOW_MARK.excerpt : 0) |
   (record.sampling > 1 ? FLOW_MARK.sampled : 0);
 
 const contextOf = ({ isLogged, isToldLate, areFlagsPresumed }: FlowRecord): number =>
@@ -150,6 +157,14 @@ const putQuestion = (view: DataView, row: number, question: Question): void => {
   set.nameBytes(view, row, question.nameBytes);
   set.unusualQuestions(view, row, question.isUnusual ? 1 : 0);
   set.noSuchNames(view, row, question.isLost ? 1 : 0);
+};
+
+const putExchange = (view: DataView, row: number, exchange: Exchange): void => {
+  const { set } = FLOW;
+  set.exchange(view, row, exchange.bits);
+  set.nameHash(view, row, exchange.requestHash);
+  set.loginHash(view, row, exchange.loginHash);
+  set.payloadBytes(view, row, exchange.answerBytes);
 };
 
 const PACKETS_MAX = 0xffff_ffff;
@@ -192,6 +207,7 @@ const putColumns = (
   set.context(view, row, contextOf(record));
   if (record.isShell === true) set.doubts(view, row, DOUBT.shell);
   if (record.question !== undefined) putQuestion(view, row, record.question);
+  if (record.exchange !== undefined) putExchange(view, row, record.exchange);
 };
 
 export type RecordWriter = {

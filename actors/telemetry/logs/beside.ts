@@ -1,6 +1,6 @@
 /**
- * Beside conn.log, Zeek writes the names that were asked for into dns.log, and the handshakes of TLS into ssl.log. They are read as far
- * as the connections have come, so that all go on in the order of time.
+ * Beside conn.log, Zeek writes the names that were asked for into dns.log, the handshakes of TLS into ssl.log, and web requests into
+ * http.log. They are read as far as the connections have come, so that all go on in the order of time.
  */
 import path from 'node:path';
 import { type Entries, type Entry, put, read } from './entries.ts';
@@ -12,6 +12,7 @@ import type { LogPositions } from './rotation.ts';
 const BESIDE = [
   ['names', 'dns'],
   ['tls', 'ssl'],
+  ['web', 'http'],
 ] as const;
 
 export type Beside = {

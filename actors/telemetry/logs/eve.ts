@@ -1,7 +1,8 @@
 /**
  * Suricata's EVE log: one event a line, as JSON, of which those of type `flow` tell what has ended, those of type `dns`
- * what was asked, and those of type `tls` how a connection began (docs.suricata.io, output/eve/eve-json-format).
+ * what was asked, those of type `tls` how a connection began, and others what was said in it (docs.suricata.io, output/eve/eve-json-format).
  */
+import { EXCHANGE_EVENTS } from './eve-exchanges.ts';
 import { flowEventOf, idOf, partOf } from './eve-flow.ts';
 import {
   type Fields,
@@ -52,17 +53,24 @@ const READ: ReadonlyMap<unknown, (event: Fields) => Told> = new Map([
   ['flow', flowEventOf],
   ['dns', nameOf],
   ['tls', handshakeOf],
+  ...EXCHANGE_EVENTS,
 ]);
 
-export const eveFormat = (): LogFormat => ({
-  header: () => undefined,
-  line: (text) => {
-    const event = objectIn(text);
-    if (event === undefined) return { fault: 'it is no whole JSON object' };
-    if (event.event_type === undefined) {
-      return { fault: 'it has no event_type: give the log eve.json of Suricata' };
-    }
-    return READ.get(event.event_type)?.(event) ?? 'other';
-  },
-  remedy: 'it has no events of type flow: add flow to the types of eve-log in suricata.yaml',
-});
+export const eveFormat = (): LogFormat => {
+  let isOfCapture = false;
+  return {
+    header: () => undefined,
+    line: (text) => {
+      const event = objectIn(text);
+      if (event === undefined) return { fault: 'it is no whole JSON object' };
+      if (event.event_type === undefined) {
+        return { fault: 'it has no event_type: give the log eve.json of Suricata' };
+      }
+      // Only packets of a file have numbers.
+      isOfCapture ||= event.pcap_cnt !== undefined;
+      return READ.get(event.event_type)?.(event) ?? 'other';
+    },
+    remedy: 'it has no events of type flow: add flow to the types of eve-log in suricata.yaml',
+    isUnordered: () => isOfCapture,
+  };
+};

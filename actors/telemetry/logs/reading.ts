@@ -59,9 +59,16 @@ function* due(work: Work, quietUs: number): Generator<Step, void, void> {
 const OLD_US = 600e6;
 const WRITTEN_US = 3e6;
 
-const quietUs = ({ entries, now, newsMs }: Work): number => {
+/** Flows go on only where too many wait. */
+const HELD_US = Number.NEGATIVE_INFINITY;
+
+const isUnordered = ({ log }: Work): boolean => log.format.isUnordered?.() === true;
+
+const quietUs = (work: Work): number => {
+  const { entries, now, newsMs } = work;
   const sinceUs = now() * 1e3 - entries.order.newestUs();
   const newsUs = (now() - newsMs) * 1e3;
+  if (isUnordered(work)) return newsUs > WRITTEN_US ? Number.POSITIVE_INFINITY : HELD_US;
   return sinceUs > OLD_US && newsUs > WRITTEN_US ? sinceUs : newsUs;
 };
 
@@ -148,7 +155,7 @@ async function* steps(work: Work, how: Following): AsyncGenerator<Step> {
       if (news.kind === 'fileEnd') yield* endOfFile(work, news.fault);
       else if (news.kind === 'lines') {
         await take(work, news.lines, false);
-        yield* due(work, 0);
+        yield* due(work, isUnordered(work) ? HELD_US : 0);
       } else {
         // Names that were read far ahead of their connections would make all of those late.
         if (!isMissing) await take(work, [], true);

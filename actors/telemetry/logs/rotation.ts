@@ -33,7 +33,11 @@ export const placeIn = ({ headBytes, head, offset, isDone }: LogPosition): LogPl
 });
 
 /** Of a log that is read together with others beside it, the positions in those as well. */
-const schema = position.extend({ names: position.optional(), tls: position.optional() });
+const schema = position.extend({
+  names: position.optional(),
+  tls: position.optional(),
+  web: position.optional(),
+});
 export type LogPositions = z.output<typeof schema>;
 
 /** Behind the head of a log of Zeek, which names the time at which it was opened. */

@@ -1,8 +1,10 @@
 /**
- * Zeek's conn.log, dns.log and ssl.log: one connection, question or handshake a line, as text in columns that `#` lines above
- * describe, or as JSON (docs.zeek.org, main.zeek of base/protocols/conn, dns and ssl).
+ * Zeek's conn.log, dns.log, ssl.log and http.log: one connection, question, handshake or request a line, as text in columns that `#` lines above
+ * describe, or as JSON (docs.zeek.org, main.zeek of base/protocols/conn, dns, ssl and http).
  */
+
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { textOfValue } from '#proto/text.ts';
 import type { Way } from '../exporters/record.ts';
 import {
   type End,
@@ -18,6 +20,7 @@ import {
 } from './format.ts';
 import { questionOf } from './names.ts';
 import { type Greeting, tlsHandshakeOf } from './tls.ts';
+import { webRequestOf } from './web-request.ts';
 
 const NO_SUCH_NAME = 3;
 
@@ -119,11 +122,46 @@ const handshakeOf = (fields: Fields): Told => {
   });
 };
 
+/** Columns write `\\x09` for what cannot be printed, and JSON does so for what is no UTF-8. */
+const textOf = (value: unknown): string | undefined =>
+  typeof value === 'string' ? unescaped(value) : undefined;
+
+/** The password is there only with `HTTP::default_capture_password`; without it, all tries of one name look the same. */
+const credentialsOf = ({ username, password = '' }: Fields): string | undefined =>
+  typeof username === 'string' && typeof password === 'string'
+    ? `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`
+    : undefined;
+
+const TCP = 6;
+
+const requestOf = (fields: Fields): Told => {
+  const { proxied, resp_mime_types: types } = fields;
+  const [client, server] = [idOf(fields, 'orig'), idOf(fields, 'resp')];
+  return webRequestOf(
+    { client, server, protocol: TCP, time: fields.ts, atUs: microsecondsOf(fields.ts) },
+    {
+      method: fields.method,
+      target: textOf(fields.uri),
+      headers: [
+        ['Host', textOf(fields.host)],
+        ['User-Agent', textOf(fields.user_agent)],
+        ['Authorization', credentialsOf(fields)],
+        ['Via', lengthOf(proxied) === undefined ? undefined : 'proxy'],
+        ['Referer', textOf(fields.referrer)],
+      ],
+      status: fields.status_code,
+      answerHeaders: [['Content-Type', Array.isArray(types) ? types[0] : types]],
+      answerBytes: fields.response_body_len,
+    },
+  );
+};
+
 /** The logs that are read, by the names that Zeek gives them. */
 const LOGS: ReadonlyMap<string, (fields: Fields) => Told> = new Map([
   ['conn', connectionOf],
   ['dns', nameOf],
   ['ssl', handshakeOf],
+  ['http', requestOf],
 ]);
 
 /** What is read of them; the other columns are passed over. */
@@ -134,12 +172,15 @@ const READ: ReadonlySet<string> = new Set([
   ...['rtt', 'query', 'qtype', 'qtype_name', 'rcode', 'rcode_name'],
   ...['server_name', 'resumed', 'ssl_history', 'cert_chain_fps', 'cert_chain_fuids'],
   ...['subject', 'issuer', 'validation_status', 'ja4'],
+  ...['method', 'host', 'uri', 'referrer', 'user_agent', 'username', 'password', 'proxied'],
+  ...['status_code', 'response_body_len', 'resp_mime_types'],
 ]);
 
-/** Of JSON that does not say of which log it is; every line of dns.log and of ssl.log has one of these fields. */
+/** Of JSON that does not say of which log it is; every line of the others has one of these fields. */
 const pathOf = (fields: Fields): string => {
-  if (fields._path !== undefined) return String(fields._path);
+  if (fields._path !== undefined) return textOfValue(fields._path);
   if (fields.trans_id !== undefined) return 'dns';
+  if (fields.request_body_len !== undefined) return 'http';
   return fields.established === undefined ? 'conn' : 'ssl';
 };
 

@@ -11,6 +11,7 @@ import { recordWriter } from '#actors/telemetry/exporters/rows.ts';
 import { logReading } from '#actors/telemetry/logs/reading.ts';
 import type { Reporter, Step } from '#actors/telemetry/step.ts';
 import { BATCH_MAX, bytesOf } from '#proto/flow-batch.ts';
+import { suricataLogOf, wholeCaptureOf } from '#test/kit/traffic/suricata.ts';
 import { captureOf, type LabPacket, UDP } from '#test/lab/packet.ts';
 import { exportsOf } from '#test/lab/router.ts';
 import { ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
@@ -106,17 +107,22 @@ const STRICT: Reporter = {
   },
 };
 
-const LOGS = { zeek: zeekLogsOf, eve: eveLogOf } as const;
+const LOGS = {
+  zeek: zeekLogsOf,
+  eve: eveLogOf,
+  suricata: (packets: readonly LabPacket[]) => suricataLogOf(wholeCaptureOf(packets)),
+} as const;
 
 /** Through the reader of logs, with its default settings. */
 const loggedSteps = async function* (
-  kind: keyof typeof LOGS,
+  writer: keyof typeof LOGS,
   packets: readonly LabPacket[],
 ): AsyncGenerator<Step> {
   const folder = mkdtempSync(path.join(tmpdir(), 'cybermesh-lab-'));
   try {
-    const logs = Object.entries(LOGS[kind](packets));
+    const logs = Object.entries(await LOGS[writer](packets));
     for (const [file, text] of logs) writeFileSync(path.join(folder, file), text);
+    const kind = writer === 'zeek' ? 'zeek' : 'eve';
     const source = { kind, path: path.join(folder, logs[0]![0]), follow: false };
     const settings = config.parse({ source });
     const log = settings.source as LogConfig;

@@ -349,7 +349,7 @@ test('of guesses that flows only presume, it says why nobody is dropped', () => 
   const words = JSON.stringify(
     alternativesOf(payload, { settings, subject: { presumedLogins: 1 } }),
   );
-  expect(words).toContain('may be innocent (flows do not show whether a login was refused)');
+  expect(words).toContain('may be innocent (flows and logs show less of logins than packets do)');
 });
 
 test('of flows without flags, it says why nobody is dropped', () => {

@@ -177,14 +177,14 @@ test('lines that are no connections are counted, and each cause is told once', a
 
 test('another log of Zeek is refused with its name', async () => {
   const folder = temporary();
-  const file = path.join(folder, 'http.log');
-  writeFileSync(file, text([...header('now', 'http'), ...LINES]));
+  const file = path.join(folder, 'smtp.log');
+  writeFileSync(file, text([...header('now', 'smtp'), ...LINES]));
   const source = { kind: 'zeek', path: file, follow: false };
   const { adapter, messages } = await telemetryReader(folder, source);
   await adapter.commands.begin({});
   await adapter.commands.next({ epoch: 1 });
   await adapter.close?.();
-  const why = "it is of http.log: give Zeek's conn.log";
+  const why = "it is of smtp.log: give Zeek's conn.log";
   expect(messages.at(-1)).toMatchObject({ kind: 'useless', text: expect.stringContaining(why) });
 });
 

@@ -1,0 +1,57 @@
+/**
+ * Exporters tell no web requests, and logs none over TLS. A client that asks again and again over one connection shows all the same: it
+ * sends many more packets than it takes to acknowledge the answers, and they are not full.
+ */
+import { F, FEATURE_COUNT } from '#proto/flow-batch.ts';
+import { C, countAt, FINE_BUCKETS, plus } from './counters.ts';
+import type { Facts } from './flow-facts.ts';
+import type { Host } from './host.ts';
+import { isTold } from './told-services.ts';
+import { isWeb, type Turn } from './turn.ts';
+import type { Windows } from './windows.ts';
+
+const SEGMENT_BYTES = 1_400;
+/** Those that open and close a connection, and exchange its keys. */
+const OWN_PACKETS = 6;
+/** A client may acknowledge each answer by a packet of its own. Where it does not, half of its requests are missed. */
+const PACKETS_PER_REQUEST = 2;
+/** No request or answer is shorter, and those that fill their packets are uploads. */
+const MESSAGE_BYTES_MIN = 40;
+const REQUEST_BYTES_MAX = SEGMENT_BYTES;
+
+const TLS_PORTS: ReadonlySet<number> = new Set([443, 8443]);
+
+/** How many web requests the flow in hand, row `row` of `vectors`, has had at least. */
+export const presumedRequestsOf = (
+  windows: Windows,
+  turn: Turn,
+  facts: Facts,
+  vectors: Float32Array,
+  row: number,
+): number => {
+  if (!facts.isExported || !facts.talked || !facts.isConnection || !isWeb(turn)) return 0;
+  if (isTold(windows)) return 0;
+  const { initiatorBytes, answerBytes } = turn;
+  const at = row * FEATURE_COUNT;
+  const asking = vectors[at + F.tot_fwd_pkts]! - OWN_PACKETS - answerBytes / SEGMENT_BYTES;
+  const answering = vectors[at + F.tot_bwd_pkts]! - OWN_PACKETS;
+  const byPackets = Math.min(asking / PACKETS_PER_REQUEST, answering);
+  const requests = Math.min(byPackets, Math.min(initiatorBytes, answerBytes) / MESSAGE_BYTES_MIN);
+  if (requests > 1) return initiatorBytes > requests * REQUEST_BYTES_MAX ? 0 : requests;
+  // In captures the keys of TLS count as requests, too, so that its short connections never look like one request each.
+  return turn.completed && !TLS_PORTS.has(windows.segment.destinationPort) ? 1 : 0;
+};
+
+/** Spreads them evenly over the seconds that the flow has lasted, as far back as floods are counted. */
+export const countPresumedRequests = (
+  { moment }: Windows,
+  host: Host,
+  requests: number,
+  { seconds }: Facts,
+): void => {
+  const spanS = requests > 1 ? Math.ceil(seconds) : 1;
+  for (let back = Math.min(FINE_BUCKETS, spanS) - 1; back >= 0; back -= 1) {
+    countAt(host, moment.second - back, moment.timeUs - back * 1e6);
+    plus(host, C.requests, requests / spanS);
+  }
+};

@@ -1,0 +1,14 @@
+/** Services whose requests or logins a log tells: nothing has to be presumed from the sizes of their flows. */
+import { acquaint, areAcquainted } from './acquaintances.ts';
+import { mix } from './sketch.ts';
+import type { Windows } from './windows.ts';
+
+/** Added to a port, so that its hash is none of those that `services` has for other reasons. */
+const TOLD = 2 ** 21;
+
+/** The service is that to which the row in hand went. */
+export const noteTold = ({ services, segment: p }: Windows): void =>
+  acquaint(services, p.destinationHash, mix(TOLD + p.destinationPort), p.second);
+
+export const isTold = ({ services, segment: p }: Windows): boolean =>
+  areAcquainted(services, p.destinationHash, mix(TOLD + p.destinationPort), p.second);

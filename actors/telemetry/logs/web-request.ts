@@ -1,0 +1,105 @@
+/**
+ * Web requests as logs tell them. Request and answer are written down as the segments that they began with, so that they read the
+ * same as in captures. Logs have no bodies, and of the headers only a few.
+ */
+import { EXCHANGE, withIntrusionCode } from '#proto/exchange.ts';
+import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
+import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
+import { speechAt } from '../capture/speech.ts';
+import { putWords } from '../capture/words.ts';
+import { exchangeOf, type Parties } from './exchange.ts';
+import { numberOf, type Told } from './format.ts';
+
+/** Names and values; those that are no text are left out. */
+export type Headers = readonly (readonly [name: unknown, value: unknown])[];
+
+export type WebRequest = {
+  readonly method: unknown;
+  readonly target: unknown;
+  readonly headers: Headers;
+  /** Undefined where no answer came. */
+  readonly status: unknown;
+  readonly answerHeaders: Headers;
+  /** Of the body. */
+  readonly answerBytes: unknown;
+};
+
+/** Of a request no more is read in captures either. */
+const SEGMENT_BYTES = 1_536;
+const segment = Buffer.alloc(SEGMENT_BYTES);
+const view = new DataView(segment.buffer, segment.byteOffset, segment.length);
+const record = new Uint8Array(PACKET.size);
+const packet = new DataView(record.buffer);
+
+const percentEncoded = (letter: string): string =>
+  `%${letter.charCodeAt(0).toString(16).padStart(2, '0')}`;
+
+/** Logs have decoded what would end a line, or a word of the first one. */
+const inLine = (text: string): string =>
+  text.slice(0, SEGMENT_BYTES).replace(/[\r\n]/g, percentEncoded);
+const inWord = (text: string): string => inLine(text).replaceAll(' ', '%20');
+
+const headOf = (first: string, headers: Headers): string => {
+  let head = `${first}\r\n`;
+  for (const [name, value] of headers) {
+    if (head.length >= SEGMENT_BYTES) break;
+    if (typeof name !== 'string' || typeof value !== 'string') continue;
+    head += `${inWord(name)}: ${inLine(value)}\r\n`;
+  }
+  return `${head}\r\n`;
+};
+
+/** The fields of PACKET that tell of its words. */
+type Words = {
+  readonly [field in 'speech' | 'marks' | 'nameHash' | 'clientHash' | 'intrusion']: number;
+};
+
+const NO_WORDS: Words = { speech: 0, marks: 0, nameHash: 0, clientHash: 0, intrusion: 0 };
+
+const wordsOf = (head: string): Words => {
+  const end = segment.write(head);
+  const speech = speechAt(view, 0, end);
+  record.fill(0);
+  const marks = putWords(view, 0, end, speech, packet, 0);
+  const { nameHash, clientHash, intrusion } = PACKET.get;
+  return {
+    ...{ speech, marks, nameHash: nameHash(packet, 0) },
+    ...{ clientHash: clientHash(packet, 0), intrusion: intrusion(packet, 0) },
+  };
+};
+
+const bit = (is: boolean, bits: number): number => (is ? bits : 0);
+
+/** `login`: the hash of what the request has brought, or 0. */
+const bitsOf = (request: Words, answer: Words, login: number): number => {
+  const isBack = answer.nameHash !== 0 && answer.nameHash === request.nameHash;
+  const isForm = login !== 0 && (login & LOGIN_IN_HEADER) === 0;
+  return (
+    EXCHANGE.web |
+    bit((request.marks & PACKET_MARK.homePage) !== 0, EXCHANGE.homePage) |
+    bit((request.marks & PACKET_MARK.passedOn) !== 0, EXCHANGE.passedOn) |
+    bit((answer.marks & PACKET_MARK.page) !== 0, EXCHANGE.page) |
+    bit(answer.speech === SPEECH.webError, EXCHANGE.missing) |
+    bit(answer.nameHash === SENT_TO_LOGIN && login === 0, EXCHANGE.sentToLogin) |
+    bit(isForm && (answer.clientHash !== 0 || isBack), EXCHANGE.refusedForm) |
+    bit(answer.speech === SPEECH.refusal && login !== 0, EXCHANGE.refusedLogin)
+  );
+};
+
+/** `other`: the program that writes has not seen the request, or its method is none of the web. */
+export const webRequestOf = (parties: Parties, told: WebRequest): Told => {
+  const { method, target, status } = told;
+  if (typeof method !== 'string' || typeof target !== 'string') return 'other';
+  const request = wordsOf(headOf(`${inWord(method)} ${inWord(target)} HTTP/1.1`, told.headers));
+  if (request.speech !== SPEECH.webRequest) return 'other';
+  const code = numberOf(status);
+  const answer = code > 0 ? wordsOf(headOf(`HTTP/1.1 ${code} -`, told.answerHeaders)) : NO_WORDS;
+  // A challenge (NTLM, Digest) is refused once before each login that is right, and only its connection shows what follows.
+  const login = request.clientHash === UNKNOWN_LOGIN ? 0 : request.clientHash;
+  return exchangeOf(parties, {
+    bits: withIntrusionCode(bitsOf(request, answer, login), request.intrusion),
+    requestHash: request.nameHash,
+    loginHash: login,
+    answerBytes: numberOf(told.answerBytes) || 0,
+  });
+};

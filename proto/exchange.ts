@@ -1,0 +1,35 @@
+/**
+ * A request and its answer, as a log tells them apart from their connection: a web request, or a login. It has a row of FLOW with the mark
+ * `excerpt`, whose `nameHash` is that of the request and whose `payloadBytes` are those of the answer.
+ */
+import { FLOW } from './flow-batch.ts';
+
+/** Bits of `exchange`. */
+export const EXCHANGE = {
+  web: 0x001,
+  homePage: 0x002,
+  /** A proxy has passed the request on. */
+  passedOn: 0x004,
+  /** The answer is a page for people. */
+  page: 0x008,
+  /** The server does not have what it was asked for. */
+  missing: 0x010,
+  /** The server sends its client to a login instead. */
+  sentToLogin: 0x020,
+  /** The answer to a form with a password lets nobody in. */
+  refusedForm: 0x040,
+  /** Somebody has tried to log in, at another service than the web. */
+  login: 0x080,
+  refusedLogin: 0x100,
+} as const;
+
+/** The four bits above these are the kind of intrusion that the request shows (intrusions.ts). */
+const INTRUSION_SHIFT = 12;
+
+export const withIntrusionCode = (bits: number, code: number): number =>
+  bits | (code << INTRUSION_SHIFT);
+
+export const intrusionCodeOf = (bits: number): number => bits >>> INTRUSION_SHIFT;
+
+export const isExchange = (flows: DataView, row: number): boolean =>
+  FLOW.get.exchange(flows, row) !== 0;
