@@ -10,7 +10,7 @@ const SERVICES = [
   'firewall/*',
   'kubernetes/{agent,backend,faults,refusals,scale}',
   'persistence/{contract,dialect,lease,outages,rebuild}',
-  '{exporters,lab}',
+  '{exporters,lab,suricata}',
   '{failing-disk,full-disk-servers,full-disk-stores,flow-table}',
   '{kafka-faults,kafka-flows,redis-faults,lifecycle-redis,shared-nonces}',
 ].map((names) => `test/integration/${names}.test.ts`);
