@@ -17,7 +17,7 @@ import {
 import type { MathConfig } from './config.ts';
 import type { Accusation } from './habits/habits.ts';
 import type { Reason } from './habits/reasons.ts';
-import { type Outcome, outcomesOf } from './outcomes.ts';
+import { type Outcome, outcomesOf, slowOutcomesOf } from './outcomes.ts';
 
 export type Finding = {
   readonly subject: number;
@@ -262,8 +262,12 @@ const judgeWindow = (
   subject: number,
 ): void => {
   const spanMs = get.spanMs(view, row);
-  if (spanMs > SPANS_MAX_MS) return;
   const side = windowSide(view, row);
+  if (spanMs > SPANS_MAX_MS) {
+    if (side !== 'source') return;
+    for (const outcome of slowOutcomesOf(view, row)) accuse(judgement, subject, outcome);
+    return;
+  }
   const place = `${side[0]}${spanMs}`;
   const own = baselineOf(
     memory,

@@ -3,7 +3,8 @@
  * use what they open; whoever scans, guesses or floods does not (threshold random walk: Jung, Paxson, Berger, Balakrishnan,
  * IEEE S&P 2004). So the engine has an opinion of its own from the first minute, and on hosts that it has never seen.
  */
-import { WINDOW } from '#proto/flow-batch.ts';
+import { REPEATS_UNIT, WINDOW } from '#proto/flow-batch.ts';
+import { isPrivate } from '#proto/private-networks.ts';
 import type { Threat } from '#proto/threats.ts';
 
 export type Outcome = {
@@ -20,12 +21,23 @@ const { get } = WINDOW;
 const FAILURES_LIMIT = 20;
 const REFUSALS_LIMIT = 8;
 const EMPTY_LIMIT = 100;
+const REPEATED_LIMIT = 2_000;
+/** In a window of 60 s: the smallest number of places that Apache has by default is 150. */
+const WAITING_LIMIT = 140;
+const ONE_PEER_SHARE = 0.8;
 
-/** Of a window of what a source did. Only what speaks against it is returned. */
+/** One machine outside, busy with one server. Proxies and tests of the own network may ask like a flood, and so may many behind one address. */
+const isLoneStranger = (view: DataView, row: number): boolean =>
+  get.clientKinds(view, row) <= 1 &&
+  get.topPeerShare(view, row) >= ONE_PEER_SHARE &&
+  !isPrivate(WINDOW.address.address(view, row));
+
+/** Of a window of 10 s of what a source did. Only what speaks against it is returned. */
 export const outcomesOf = (view: DataView, row: number): readonly Outcome[] => {
   const failed = get.failedPairs(view, row);
   const answered = Math.max(0, get.flows(view, row) - failed);
   const isEmpty = get.payloadBytes(view, row) === 0;
+  const repeated = get.repeats(view, row) * REPEATS_UNIT;
   const outcomes: readonly Outcome[] = [
     {
       ...{ threat: 'port_scan', feature: 'walk.failures', limit: FAILURES_LIMIT },
@@ -39,6 +51,17 @@ export const outcomesOf = (view: DataView, row: number): readonly Outcome[] => {
       ...{ threat: 'dos', feature: 'walk.unusedConnections', limit: EMPTY_LIMIT },
       value: isEmpty ? get.handshakes(view, row) : 0,
     },
+    {
+      ...{ threat: 'dos', feature: 'walk.repeatedRequests', limit: REPEATED_LIMIT },
+      value: repeated > 0 && isLoneStranger(view, row) ? repeated : 0,
+    },
   ];
   return outcomes.filter(({ value, limit }) => value >= limit);
+};
+
+/** The same of a window of 60 s. */
+export const slowOutcomesOf = (view: DataView, row: number): readonly Outcome[] => {
+  const value = get.stalls(view, row);
+  if (value < WAITING_LIMIT || !isLoneStranger(view, row)) return [];
+  return [{ threat: 'dos', feature: 'walk.waitingConnections', value, limit: WAITING_LIMIT }];
 };

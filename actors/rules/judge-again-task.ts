@@ -23,7 +23,7 @@ const NOTHING = new Uint8Array(0);
 /** Undefined where the record lacks something that rules may judge by: it was made by an earlier version. */
 const windowOf = (recorded: JsonObject): Uint8Array | undefined => {
   // No rule reads these, and earlier versions did not record them.
-  const facts: JsonObject = { presumedLogins: 0, presumedFlags: 0, ...recorded };
+  const facts: JsonObject = { presumedLogins: 0, presumedFlags: 0, repeats: 0, ...recorded };
   const bytes = new Uint8Array(WINDOW.size);
   const view = recordsOf(bytes);
   for (const [name, set] of Object.entries(WINDOW.set)) {

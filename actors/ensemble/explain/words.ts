@@ -88,6 +88,8 @@ const WALKS: { readonly [name: string]: string } = {
   failures: 'attempts that failed, less those that succeeded',
   refusedLogins: 'logins that were refused or led nowhere',
   unusedConnections: 'connections opened and never used',
+  repeatedRequests: 'requests of one size that got answers of one size',
+  waitingConnections: 'connections that keep a server waiting',
 };
 
 /** Codes of why a committed anomaly led to no policy. */

@@ -7,6 +7,7 @@
  */
 import type { WindowSide } from '#proto/flow-batch.ts';
 import { BUCKET, type Counted, clearCounters, RING_NUMBERS } from './counters.ts';
+import { forgetRepeats, newRepeats, type Repeats } from './repeats.ts';
 import { type Clients, forgetClients } from './shared-address.ts';
 import type { Signs } from './signs.ts';
 import {
@@ -140,6 +141,7 @@ export type Host = Counted &
     /** Hashes of its newest requests that were refused, and the place of the next one. */
     readonly refused: Uint32Array;
     refusedNext: number;
+    readonly repeats: Repeats;
     /** What it did to break into others, if it did (signs.ts). */
     signs: Signs | undefined;
   };
@@ -183,6 +185,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     reportsDue: 0,
     refused: new Uint32Array(REFUSED_KEPT),
     refusedNext: 0,
+    repeats: newRepeats(),
     signs: undefined,
   };
 };
@@ -210,6 +213,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = 0;
   host.refused.fill(0);
   host.refusedNext = 0;
+  forgetRepeats(host.repeats);
   host.signs = undefined;
   host.burst = host.burstSecond = host.burstNext = 0;
   host.dirty = false;

@@ -32,6 +32,7 @@ import { countLogins } from './logins.ts';
 import { isNewlyLost } from './lost-names.ts';
 import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
+import { noteRepeat } from './repeats.ts';
 import { expectReport, unexpectedOf } from './reports.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
 import { noteClient } from './shared-address.ts';
@@ -183,6 +184,7 @@ const countParties = (
   if (beginner !== undefined) {
     if (hasNews && ahead) noteClient(beginner, p, turn, view);
     if (hasNews) countTurn(windows, beginner, turn, port);
+    if (turn.asked || turn.closed) noteRepeat(beginner.repeats, p, turn);
     if (!group) countFailure(windows, view, beginner, turn, peerHash, port, cutOff);
     if (ahead) {
       expectReport(beginner, turn);

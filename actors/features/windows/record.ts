@@ -19,6 +19,7 @@ import {
   writeAddress,
   writePeer,
 } from './host.ts';
+import { repeatsAmong } from './repeats.ts';
 import { clientKindsOf } from './shared-address.ts';
 import { signsSince } from './signs.ts';
 import { distinct, entropyBits, heaviest, keyAt, shareAt, weightAt } from './sketch.ts';
@@ -149,6 +150,7 @@ export const writeWindow = (
   set.authPort(view, row, host.authPort);
   set.datagramLogins(view, row, host.datagramLoginSecond >= fromSecond ? 1 : 0);
   set.clientKinds(view, row, clientKindsOf(host, fromSecond));
+  set.repeats(view, row, side === 'source' ? repeatsAmong(host.repeats, sums[C.requests]!) : 0);
   set.intrusions(view, row, signsSince(host.signs, fromSecond));
   set.entropyPeer(view, row, entropies.peer);
   set.entropyPort(view, row, entropies.port);

@@ -1,0 +1,85 @@
+/** A rate limit lets connections pass that were completed, so floods over them end only with a drop. Who is dropped, and who never is. */
+import { expect, test } from 'vitest';
+import type { Address } from '#test/lab/packet.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
+import { address, type Scene } from '#test/lab/scene.ts';
+import { type Talk, talk } from '#test/lab/talk.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+const [STRANGER, COLLEAGUE] = [address('93.184.7.7'), address('10.9.0.7')];
+const SECRET = '\x17\x03\x03';
+
+const opened = (scene: Scene, client: Address, atS: number, k: number): Talk => {
+  const ends = { client, server: scene.inside(2), port: 443, clientPort: 20_000 + k, tripUs: 500 };
+  const line = talk(scene, { ...ends, atUs: scene.beganUs + atS * 1e6 });
+  line.open();
+  return line;
+};
+
+type Sizes = (k: number) => readonly [request: number, answer: number];
+const SAME: Sizes = () => [120, 700];
+
+/** 1,000 requests a second for 2.5 s, so many over each connection. */
+const asking =
+  (client: Address, sizes: Sizes, each: number) =>
+  (scene: Scene): void => {
+    for (let first = 0; first < 2_500; first += each) {
+      const line = opened(scene, client, first / 1_000, first);
+      for (let k = first; k < first + each; k += 1) {
+        line.wait(Math.max(0, scene.beganUs + k * 1_000 - line.nowUs()));
+        line.say('client', sizes(k)[0], SECRET);
+        line.say('server', sizes(k)[1], SECRET);
+      }
+      line.close('client');
+    }
+  };
+
+/** Requests that never end, over so many connections. */
+const waiting =
+  (client: Address, count: number) =>
+  (scene: Scene): void => {
+    for (let k = 0; k < count; k += 1) {
+      const line = opened(scene, client, k / 20, k);
+      line.say('client', 100, 'GET / HTTP/1.1');
+      for (let more = 0; more < 4; more += 1) {
+        line.wait(8e6);
+        line.say('client', 8, 'X-a: b\r\n');
+      }
+    }
+  };
+
+/** Somebody else behind the address has read pages before. */
+const besideReader =
+  (attack: (scene: Scene) => void) =>
+  (scene: Scene): void => {
+    const line = opened(scene, STRANGER, -20, 9_000);
+    for (let k = 0; k < 16; k += 1) {
+      line.say('client', 400, SECRET);
+      line.say('server', Math.round(1_100 * 1.4 ** k), SECRET);
+    }
+    line.close('client');
+    attack(scene);
+  };
+
+test.each<[string, string, (scene: Scene) => void]>([
+  ['the same request again and again', 'drop', asking(STRANGER, SAME, 500)],
+  ['the same, each over a connection of its own', 'drop', asking(STRANGER, SAME, 1)],
+  ['200 requests that never end', 'drop', waiting(STRANGER, 200)],
+  [
+    'a partner whose answers differ',
+    'rate_limit',
+    asking(STRANGER, (k) => [120, 300 + (k % 7)], 500),
+  ],
+  ['a partner who brings events', 'rate_limit', asking(STRANGER, (k) => [300 + (k % 7), 90], 500)],
+  ['calls through a relay', 'rate_limit', asking(STRANGER, () => [210, 210], 500)],
+  ['a test of load by a colleague', 'rate_limit', asking(COLLEAGUE, SAME, 500)],
+  ['a flood from behind a NAT', 'rate_limit', besideReader(asking(STRANGER, SAME, 500))],
+  ['100 requests that never end', 'rate_limit', waiting(STRANGER, 100)],
+  ['200 of them from behind a NAT', 'rate_limit', besideReader(waiting(STRANGER, 200))],
+  ['200 of them of a colleague', 'rate_limit', waiting(COLLEAGUE, 200)],
+])('%s: %s', async (_, action, make) => {
+  const views = { oneWay: false, v6: false };
+  const scenario = { ...scenarioNamed('coffee-break'), views, make };
+  const { incidents } = await judgeVariant(scenario, 'development', 1, false);
+  expect(incidents).toMatchObject([{ threat: 'dos', action }]);
+});
