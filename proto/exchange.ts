@@ -1,6 +1,7 @@
 /**
  * A request and its answer, as a log tells them apart from their connection: a web request, or a login. It has a row of FLOW with the mark
- * `excerpt`, whose `nameHash` is that of the request and whose `payloadBytes` are those of the answer.
+ * `excerpt`, whose `nameHash` is that of the request and whose `payloadBytes` are those of the answer. Its `domainHead` is a hash of the
+ * address where that is all that the request says, and else 0.
  */
 import { FLOW } from './flow-batch.ts';
 

@@ -153,7 +153,9 @@ const protocolOf = (view: DataView, row: number): string => {
 const proofOf = (view: DataView, row: number, protocol: string): Proof => {
   const { get } = WINDOW;
   if (get.presumedFlags(view, row) === 1) return UNPROVEN;
-  const handshakes = get.handshakes(view, row) / Math.max(1, get.flows(view, row));
+  // A hundred requests that were answered prove an address as well, however long ago their connections were made.
+  const isAnswered = get.repeats(view, row) > 0;
+  const handshakes = isAnswered ? 1 : get.handshakes(view, row) / Math.max(1, get.flows(view, row));
   return {
     handshakeShare: protocol === 'tcp' ? Math.min(1, handshakes) : 0,
     probes: get.probes(view, row),

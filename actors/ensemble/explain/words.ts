@@ -88,7 +88,7 @@ const WALKS: { readonly [name: string]: string } = {
   failures: 'attempts that failed, less those that succeeded',
   refusedLogins: 'logins that were refused or led nowhere',
   unusedConnections: 'connections opened and never used',
-  repeatedRequests: 'requests of one size that got answers of one size',
+  repeatedRequests: 'requests that were alike and got answers of one size',
   waitingConnections: 'connections that keep a server waiting',
 };
 

@@ -8,6 +8,7 @@ import type { Host } from './host.ts';
 import { heedIntrusion } from './intrusions.ts';
 import { countTurn } from './observe.ts';
 import { countPeer, hostOf, toldTimeOf } from './observe-flow.ts';
+import { noteLoggedRepeat } from './repeats.ts';
 import { noteClient } from './shared-address.ts';
 import { noteTold } from './told-services.ts';
 import { clearTurn, type Turn } from './turn.ts';
@@ -74,6 +75,7 @@ export const observeExchange = (windows: Windows, columns: DataView, row: number
   if (intrusion > 0) heedIntrusion(windows, columns, intrusion, connections.turn, client, server);
   if (client !== undefined) {
     noteClient(client, p, connections.turn, columns);
+    noteLoggedRepeat(client.repeats, FLOW.get.domainHead(columns, row), connections.turn.readBytes);
     count(windows, client, columns, p.destinationAt, p.destinationHash);
   }
   if (server !== undefined) count(windows, server, columns, p.sourceAt, p.sourceHash);

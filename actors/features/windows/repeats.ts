@@ -4,18 +4,17 @@
  */
 import { REPEATS_UNIT } from '#proto/flow-batch.ts';
 import type { Segment } from './segment.ts';
-import { pair } from './sketch.ts';
 import { isWeb, type Turn } from './turn.ts';
 
-/** A hash of the sizes that come again, and how often they have, less what others take away. */
-type Run = { print: number; length: number };
+/** What comes again: the size of a request, or a hash of it, and the size of its answer; and how often, less what others take away. */
+type Run = { asked: number; answerBytes: number; length: number };
 
 /** One run of requests with their answers, and one of whole connections. */
 export type Repeats = { readonly requests: Run; readonly connections: Run };
 
 export const newRepeats = (): Repeats => ({
-  requests: { print: 0, length: 0 },
-  connections: { print: 0, length: 0 },
+  requests: { asked: 0, answerBytes: 0, length: 0 },
+  connections: { asked: 0, answerBytes: 0, length: 0 },
 });
 
 export const forgetRepeats = ({ requests, connections }: Repeats): void => {
@@ -27,23 +26,37 @@ const OTHER_WEIGHT = 9;
 /** A window has one byte for it. */
 const LENGTH_MAX = 255 * REPEATS_UNIT;
 
-const extend = (run: Run, askedBytes: number, answerBytes: number): void => {
+/** Signatures by elliptic curves differ in length by so much. */
+const SIGNATURE_SLACK_BYTES = 4;
+
+const extend = (run: Run, asked: number, answerBytes: number, slackBytes = 0): void => {
   // The sound of a call has the same size in both directions.
-  if (askedBytes === 0 || answerBytes === 0 || askedBytes === answerBytes) return;
-  const print = pair(askedBytes, answerBytes) & 0x3fff_ffff;
-  if (print === run.print) run.length = Math.min(LENGTH_MAX, run.length + 1);
+  if (asked === 0 || answerBytes === 0 || asked === answerBytes) return;
+  const isSame = asked === run.asked && Math.abs(answerBytes - run.answerBytes) <= slackBytes;
+  if (isSame) run.length = Math.min(LENGTH_MAX, run.length + 1);
   else if (run.length >= OTHER_WEIGHT) run.length -= OTHER_WEIGHT;
   else {
-    run.print = print;
+    run.asked = asked;
+    run.answerBytes = answerBytes;
     run.length = 0;
   }
 };
 
 /** Heeds a packet of a conversation that the client has begun. */
 export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
-  if (!isWeb(turn)) return;
+  // Whoever forges an address can pretend that he was answered, by what he acknowledges.
+  if (!turn.isProven || !isWeb(turn)) return;
   if (turn.asked) extend(repeats.requests, p.payloadBytes, turn.readBytes);
-  if (turn.closed) extend(repeats.connections, turn.initiatorBytes, turn.answerBytes);
+  if (!turn.closed) return;
+  const slackBytes = turn.helloBytes > 0 ? SIGNATURE_SLACK_BYTES : 0;
+  extend(repeats.connections, turn.initiatorBytes, turn.answerBytes, slackBytes);
+};
+
+/** Heeds a request that a log tells, by the hash of its address. One whose hash is 0 is like no other. */
+export const noteLoggedRepeat = (repeats: Repeats, hash: number, answerBytes: number): void => {
+  const { requests } = repeats;
+  if (hash === 0) requests.length = Math.max(0, requests.length - OTHER_WEIGHT);
+  else extend(requests, hash, answerBytes);
 };
 
 /** How many of the newest `requestCount` requests were the same, in REPEATS_UNIT. */

@@ -44,12 +44,19 @@ const SIZES_MIN = 10;
 /** ... of which the largest is 16 times the smallest. The answers to a flood of searches differ, too, but by less. */
 const SIZES_APART_MIN = 4 * CLASSES_PER_DOUBLING;
 
+const UNPROVEN_SYSTEM = 8;
+
 /** Heeds a packet of somebody who has begun its conversation. */
 export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataView): void => {
   if (turn.completed && p.ttl > 0) {
     turnPeriod(clients, p.second);
     // Systems begin at 64, 128 or 255, and no path is long enough to take one for the other.
     clients.systems |= p.ttl <= 64 ? 1 : p.ttl <= 128 ? 2 : 4;
+  }
+  // Anybody can keep a server waiting in the name of an address whose owner completes other connections.
+  if (turn.stalled && !turn.isProven) {
+    turnPeriod(clients, p.second);
+    clients.systems |= UNPROVEN_SYSTEM;
   }
   const isPassedOn = (p.webMarks & PACKET_MARK.passedOn) !== 0;
   if (isPassedOn && isPrivateAt(view, p.sourceAt)) clients.proxySecond = p.second;

@@ -241,6 +241,7 @@ export const followTcp = (
   const { turn } = table;
   const flags = p.tcpFlags;
   const state = table.words[at + E.state];
+  turn.isProven = state === STATE.complete;
   if ((flags & rst) !== 0) return onReset(table, at, p);
   if (state === STATE.refused) {
     turn.stray = turn.fromInitiator;

@@ -10,6 +10,8 @@ export type Turn = {
   /** The first answer (SYN-ACK, datagram back, echo reply), or data on what was one-way. */
   answered: boolean;
   completed: boolean;
+  /** Its handshake was completed before this packet: the initiator has not forged its address. */
+  isProven: boolean;
   /** The responder refused by RST. */
   refused: boolean;
   /** A completed session was closed: with the payload of both and its length in seconds. */
@@ -77,6 +79,7 @@ export const newTurn = (): Turn => ({
   attempt: false,
   answered: false,
   completed: false,
+  isProven: false,
   refused: false,
   closed: false,
   probed: false,
@@ -111,7 +114,7 @@ export const newTurn = (): Turn => ({
 });
 
 export const clearTurn = (turn: Turn): void => {
-  turn.began = turn.attempt = turn.answered = turn.completed = false;
+  turn.began = turn.attempt = turn.answered = turn.completed = turn.isProven = false;
   turn.refused = turn.closed = turn.probed = turn.unanswered = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
   turn.stalled = turn.resumed = turn.isSwollen = false;

@@ -29,6 +29,7 @@ export type Question = {
 export type Exchange = {
   readonly bits: number;
   readonly requestHash: number;
+  readonly targetHash: number;
   readonly loginHash: number;
   readonly answerBytes: number;
 };

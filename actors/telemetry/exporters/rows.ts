@@ -163,6 +163,7 @@ const putExchange = (view: DataView, row: number, exchange: Exchange): void => {
   const { set } = FLOW;
   set.exchange(view, row, exchange.bits);
   set.nameHash(view, row, exchange.requestHash);
+  set.domainHead(view, row, exchange.targetHash);
   set.loginHash(view, row, exchange.loginHash);
   set.payloadBytes(view, row, exchange.answerBytes);
 };

@@ -55,6 +55,7 @@ const loginOf = (parties: Parties, isRefused: boolean, password?: unknown): Told
   exchangeOf(parties, {
     bits: EXCHANGE.login | (isRefused ? EXCHANGE.refusedLogin : 0),
     requestHash: 0,
+    targetHash: 0,
     loginHash: typeof password === 'string' ? hashOfLetters(password) : 0,
     answerBytes: 0,
   });

@@ -5,6 +5,7 @@
 import { EXCHANGE, withIntrusionCode } from '#proto/exchange.ts';
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
+import { hashOfLetters } from '../capture/letters.ts';
 import { speechAt } from '../capture/speech.ts';
 import { putWords } from '../capture/words.ts';
 import { exchangeOf, type Parties } from './exchange.ts';
@@ -96,9 +97,12 @@ export const webRequestOf = (parties: Parties, told: WebRequest): Told => {
   const answer = code > 0 ? wordsOf(headOf(`HTTP/1.1 ${code} -`, told.answerHeaders)) : NO_WORDS;
   // A challenge (NTLM, Digest) is refused once before each login that is right, and only its connection shows what follows.
   const login = request.clientHash === UNKNOWN_LOGIN ? 0 : request.clientHash;
+  // Others have bodies, or come from the many clients of a proxy: the same address says nothing of them.
+  const isPlain = method === 'GET' && (request.marks & PACKET_MARK.passedOn) === 0;
   return exchangeOf(parties, {
     bits: withIntrusionCode(bitsOf(request, answer, login), request.intrusion),
     requestHash: request.nameHash,
+    targetHash: isPlain ? hashOfLetters(target) : 0,
     loginHash: login,
     answerBytes: numberOf(told.answerBytes) || 0,
   });

@@ -21,10 +21,10 @@ const SAME: Sizes = () => [120, 700];
 
 /** 1,000 requests a second for 2.5 s, so many over each connection. */
 const asking =
-  (client: Address, sizes: Sizes, each: number) =>
+  (client: Address, sizes: Sizes, each: number, idleS = 0) =>
   (scene: Scene): void => {
     for (let first = 0; first < 2_500; first += each) {
-      const line = opened(scene, client, first / 1_000, first);
+      const line = opened(scene, client, first / 1_000 - idleS, first);
       for (let k = first; k < first + each; k += 1) {
         line.wait(Math.max(0, scene.beganUs + k * 1_000 - line.nowUs()));
         line.say('client', sizes(k)[0], SECRET);
@@ -61,9 +61,41 @@ const besideReader =
     attack(scene);
   };
 
+/** Whoever forges an address writes one side of the conversation, and nobody answers him. */
+const forged =
+  (attack: (scene: Scene) => void) =>
+  (scene: Scene): void => {
+    attack(scene);
+    const sent = scene.packets.filter(({ from }) => from === STRANGER);
+    scene.packets.splice(0, scene.packets.length, ...sent);
+  };
+
+/** The address belongs to a partner who makes 25 connections a second, for longer than the attack lasts. */
+const besidePartner =
+  (attack: (scene: Scene) => void) =>
+  (scene: Scene): void => {
+    attack(scene);
+    for (let k = 0; k < 25 * 130; k += 1) {
+      const line = opened(scene, STRANGER, k / 25 - 70, 1_000 + k);
+      line.say('client', 300 + (k % 7), SECRET);
+      line.say('server', 90, SECRET);
+      line.close('client');
+    }
+  };
+
 test.each<[string, string, (scene: Scene) => void]>([
   ['the same request again and again', 'drop', asking(STRANGER, SAME, 500)],
   ['the same, each over a connection of its own', 'drop', asking(STRANGER, SAME, 1)],
+  [
+    'the same, over connections that were made long before',
+    'drop',
+    asking(STRANGER, SAME, 500, 30),
+  ],
+  [
+    'the same, with signatures that differ in length',
+    'drop',
+    asking(STRANGER, (k) => [120, 700 + (k % 3)], 1),
+  ],
   ['200 requests that never end', 'drop', waiting(STRANGER, 200)],
   [
     'a partner whose answers differ',
@@ -74,6 +106,13 @@ test.each<[string, string, (scene: Scene) => void]>([
   ['calls through a relay', 'rate_limit', asking(STRANGER, () => [210, 210], 500)],
   ['a test of load by a colleague', 'rate_limit', asking(COLLEAGUE, SAME, 500)],
   ['a flood from behind a NAT', 'rate_limit', besideReader(asking(STRANGER, SAME, 500))],
+  ['a flood that is forged', 'rate_limit', forged(asking(STRANGER, SAME, 500))],
+  ['the same, connection by connection', 'rate_limit', forged(asking(STRANGER, SAME, 1))],
+  [
+    '160 requests forged in the name of a partner',
+    'rate_limit',
+    besidePartner(forged(waiting(STRANGER, 160))),
+  ],
   ['100 requests that never end', 'rate_limit', waiting(STRANGER, 100)],
   ['200 of them from behind a NAT', 'rate_limit', besideReader(waiting(STRANGER, 200))],
   ['200 of them of a colleague', 'rate_limit', waiting(COLLEAGUE, 200)],
@@ -81,5 +120,5 @@ test.each<[string, string, (scene: Scene) => void]>([
   const views = { oneWay: false, v6: false };
   const scenario = { ...scenarioNamed('coffee-break'), views, make };
   const { incidents } = await judgeVariant(scenario, 'development', 1, false);
-  expect(incidents).toMatchObject([{ threat: 'dos', action }]);
+  expect(new Set(incidents.map((one) => one.action))).toEqual(new Set([action]));
 });

@@ -118,6 +118,16 @@ describe.each(WRITERS)('in %s', (_, kind, write) => {
     expect(await threatsIn(kind, write(requests))).toEqual([threat]);
   });
 
+  test.each<[string, boolean, (k: number) => Partial<Request>]>([
+    ['the same address', true, () => ({})],
+    ['ever another one', false, (k) => ({ target: `/item/${k}` })],
+    ['the same, passed on by a proxy', false, () => ({ forwardedFor: '198.51.100.1' })],
+  ])('2,500 requests for %s lead to a drop: %s', async (_, isDropped, more) => {
+    const requests = times(2_500, 1_000, (at, k) => ({ at, target: '/a', ...more(k) }));
+    const { incidents } = await judgedLog(kind, write(requests));
+    expect(incidents.at(-1)).toMatchObject({ type: 'dos', spoofable: !isDropped });
+  });
+
   test.each<[string, readonly Request[]]>([
     ['refusals of who brings no password', times(60, 2, (at) => login(at))],
     ['refusals of the same old password', times(60, 2, (at) => login(at, 'old'))],
