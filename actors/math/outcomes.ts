@@ -22,7 +22,7 @@ const FAILURES_LIMIT = 20;
 const REFUSALS_LIMIT = 8;
 const EMPTY_LIMIT = 100;
 const REPEATED_LIMIT = 2_000;
-/** In a window of 60 s: the smallest number of places that Apache has by default is 150. */
+/** In a window of 60 s: a few less than the 150 places that Apache has in Debian. */
 const WAITING_LIMIT = 140;
 const ONE_PEER_SHARE = 0.8;
 

@@ -45,6 +45,9 @@ const rowOf = (scenario: Scenario, judged: readonly Judged[]): string[] => {
     incidents.filter((one) => !isRight(scenario, one)),
   );
   const drops = wrong.filter(({ action }) => action === 'drop');
+  const dropped = right.filter(({ incidents }) =>
+    incidents.some((one) => isRight(scenario, one) && one.action === 'drop'),
+  );
   const times = right.flatMap(({ rightS }) => rightS ?? []);
   // Of ordinary traffic it is told how much there was.
   const hours = judged.reduce((sum, one) => sum + one.hours, 0);
@@ -55,6 +58,7 @@ const rowOf = (scenario: Scenario, judged: readonly Judged[]): string[] => {
     quantile(times, 0.5),
     quantile(times, 0.95),
     `${wrong.length}, ${drops.length}`,
+    isAttack ? String(dropped.length) : '-',
   ];
 };
 
@@ -131,7 +135,7 @@ const main = async (): Promise<void> => {
   const [first, variants] = [countOf(values, 'first'), countOf(values, 'variants')];
   const split = splitOf(values);
   const head = ['class', 'scenario', 'variants', 'found', 'median s', '95 % s', 'false, drops'];
-  console.log(markdown(head, []));
+  console.log(markdown([...head, 'attacker dropped'], []));
   const outcomes: Outcome[] = [];
   for (const scenario of scenarios) {
     const judged: Judged[] = [];

@@ -75,7 +75,7 @@ export const observeExchange = (windows: Windows, columns: DataView, row: number
   if (intrusion > 0) heedIntrusion(windows, columns, intrusion, connections.turn, client, server);
   if (client !== undefined) {
     noteClient(client, p, connections.turn, columns);
-    noteLoggedRepeat(client.repeats, FLOW.get.domainHead(columns, row), connections.turn.readBytes);
+    noteLoggedRepeat(client.repeats, p, connections.turn, FLOW.get.domainHead(columns, row));
     count(windows, client, columns, p.destinationAt, p.destinationHash);
   }
   if (server !== undefined) count(windows, server, columns, p.sourceAt, p.sourceHash);

@@ -3,6 +3,7 @@
  * sends many more packets than it takes to acknowledge the answers, and they are not full.
  */
 import { F, FEATURE_COUNT } from '#proto/flow-batch.ts';
+import { TLS_WEB_PORTS } from '#proto/service-ports.ts';
 import { C, countAt, FINE_BUCKETS, plus } from './counters.ts';
 import type { Facts } from './flow-facts.ts';
 import type { Host } from './host.ts';
@@ -18,8 +19,6 @@ const PACKETS_PER_REQUEST = 2;
 /** No request or answer is shorter, and those that fill their packets are uploads. */
 const MESSAGE_BYTES_MIN = 40;
 const REQUEST_BYTES_MAX = SEGMENT_BYTES;
-
-const TLS_PORTS: ReadonlySet<number> = new Set([443, 8443]);
 
 /** How many web requests the flow in hand, row `row` of `vectors`, has had at least. */
 export const presumedRequestsOf = (
@@ -39,7 +38,7 @@ export const presumedRequestsOf = (
   const requests = Math.min(byPackets, Math.min(initiatorBytes, answerBytes) / MESSAGE_BYTES_MIN);
   if (requests > 1) return initiatorBytes > requests * REQUEST_BYTES_MAX ? 0 : requests;
   // In captures the keys of TLS count as requests, too, so that its short connections never look like one request each.
-  return turn.completed && !TLS_PORTS.has(windows.segment.destinationPort) ? 1 : 0;
+  return turn.completed && !TLS_WEB_PORTS.has(windows.segment.destinationPort) ? 1 : 0;
 };
 
 /** Spreads them evenly over the seconds that the flow has lasted, as far back as floods are counted. */

@@ -141,6 +141,7 @@ export const writeWindow = (
   set.distinctPeers(view, row, distinct(words, PEERS, fromSecond, wordsAt));
   set.distinctPorts(view, row, distinct(words, PORTS, fromSecond, wordsAt));
   if (side === 'source') {
+    set.repeats(view, row, repeatsAmong(host.repeats, sums[C.requests]!, fromSecond));
     set.failedPairs(view, row, distinct(words, FAILED_PAIRS, fromSecond, wordsAt));
     set.failedPeers(view, row, distinct(words, FAILED_PEERS, fromSecond, wordsAt));
     set.failedPorts(view, row, distinct(words, FAILED_PORTS, fromSecond, wordsAt));
@@ -150,7 +151,6 @@ export const writeWindow = (
   set.authPort(view, row, host.authPort);
   set.datagramLogins(view, row, host.datagramLoginSecond >= fromSecond ? 1 : 0);
   set.clientKinds(view, row, clientKindsOf(host, fromSecond));
-  set.repeats(view, row, side === 'source' ? repeatsAmong(host.repeats, sums[C.requests]!) : 0);
   set.intrusions(view, row, signsSince(host.signs, fromSecond));
   set.entropyPeer(view, row, entropies.peer);
   set.entropyPort(view, row, entropies.port);

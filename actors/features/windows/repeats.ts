@@ -9,23 +9,35 @@ import { isWeb, type Turn } from './turn.ts';
 /** What comes again: the size of a request, or a hash of it, and the size of its answer; and how often, less what others take away. */
 type Run = { asked: number; answerBytes: number; length: number };
 
-/** One run of requests with their answers, and one of whole connections. */
-export type Repeats = { readonly requests: Run; readonly connections: Run };
+/** One run of requests with their answers, and one of whole connections, as they were in `second`. */
+export type Repeats = { readonly requests: Run; readonly connections: Run; second: number };
 
 export const newRepeats = (): Repeats => ({
   requests: { asked: 0, answerBytes: 0, length: 0 },
   connections: { asked: 0, answerBytes: 0, length: 0 },
+  second: 0,
 });
 
-export const forgetRepeats = ({ requests, connections }: Repeats): void => {
-  requests.length = connections.length = 0;
+export const forgetRepeats = (repeats: Repeats): void => {
+  repeats.requests.length = repeats.connections.length = repeats.second = 0;
+};
+
+/** So much of a run is left after a second: it is as long as what came in ten, and the checks of a monitor never add up. */
+const KEPT_SHARE = 0.9;
+
+const age = (repeats: Repeats, second: number): void => {
+  if (second <= repeats.second) return;
+  const { requests, connections } = repeats;
+  const kept = KEPT_SHARE ** (second - repeats.second);
+  requests.length = Math.floor(requests.length * kept);
+  connections.length = Math.floor(connections.length * kept);
+  repeats.second = second;
 };
 
 /** So much does another pair of sizes take away: nine of ten have to be the same. */
 const OTHER_WEIGHT = 9;
 /** A window has one byte for it. */
 const LENGTH_MAX = 255 * REPEATS_UNIT;
-
 /** Signatures by elliptic curves differ in length by so much. */
 const SIGNATURE_SLACK_BYTES = 4;
 
@@ -46,6 +58,7 @@ const extend = (run: Run, asked: number, answerBytes: number, slackBytes = 0): v
 export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   // Whoever forges an address can pretend that he was answered, by what he acknowledges.
   if (!turn.isProven || !isWeb(turn)) return;
+  age(repeats, p.second);
   if (turn.asked) extend(repeats.requests, p.payloadBytes, turn.readBytes);
   if (!turn.closed) return;
   const slackBytes = turn.helloBytes > 0 ? SIGNATURE_SLACK_BYTES : 0;
@@ -53,12 +66,20 @@ export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
 };
 
 /** Heeds a request that a log tells, by the hash of its address. One whose hash is 0 is like no other. */
-export const noteLoggedRepeat = (repeats: Repeats, hash: number, answerBytes: number): void => {
+export const noteLoggedRepeat = (repeats: Repeats, p: Segment, turn: Turn, hash: number): void => {
   const { requests } = repeats;
+  age(repeats, p.second);
   if (hash === 0) requests.length = Math.max(0, requests.length - OTHER_WEIGHT);
-  else extend(requests, hash, answerBytes);
+  else extend(requests, hash, turn.readBytes);
 };
 
-/** How many of the newest `requestCount` requests were the same, in REPEATS_UNIT. */
-export const repeatsAmong = ({ requests, connections }: Repeats, requestCount: number): number =>
-  Math.floor(Math.min(requestCount, Math.max(requests.length, connections.length)) / REPEATS_UNIT);
+/** How many of the `requestCount` requests since `fromSecond` were the same, in REPEATS_UNIT. */
+export const repeatsAmong = (
+  repeats: Repeats,
+  requestCount: number,
+  fromSecond: number,
+): number => {
+  if (repeats.second < fromSecond) return 0;
+  const longest = Math.max(repeats.requests.length, repeats.connections.length);
+  return Math.floor(Math.min(requestCount, longest) / REPEATS_UNIT);
+};

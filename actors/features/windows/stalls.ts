@@ -1,6 +1,6 @@
 /** Clients that keep a server waiting: by requests that never end, and by answers that they do not read. */
 import { PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
-import { WEB_PORTS } from '#proto/service-ports.ts';
+import { TLS_WEB_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
 import { type Connections, E, STATE, WAIT } from './conversation.ts';
 import type { Segment } from './segment.ts';
 
@@ -9,7 +9,6 @@ const SILENCE_MIN_S = 3;
 const BEGINNING_BYTES_MAX = 4_096;
 
 const WORD_BYTES_MAX = 100;
-const TLS_WEB: ReadonlySet<number> = new Set([443, 8443]);
 
 const isWordAfterPause = ({ turn }: Connections, p: Segment): boolean =>
   turn.idleSeconds >= SILENCE_MIN_S && p.payloadBytes > 0 && p.payloadBytes <= WORD_BYTES_MAX;
@@ -17,7 +16,7 @@ const isWordAfterPause = ({ turn }: Connections, p: Segment): boolean =>
 /** Over TLS as well: after a pause somebody adds a word to what has had no answer yet. */
 const isDripping = (table: Connections, at: number, p: Segment): boolean =>
   isWordAfterPause(table, p) &&
-  TLS_WEB.has(p.destinationPort) &&
+  TLS_WEB_PORTS.has(p.destinationPort) &&
   table.words[at + E.state] === STATE.complete &&
   table.words[at + E.wait] === WAIT.none &&
   table.words[at + E.speech] === SPEECH.secret &&

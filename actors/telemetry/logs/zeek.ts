@@ -122,7 +122,7 @@ const handshakeOf = (fields: Fields): Told => {
   });
 };
 
-/** Columns write `\\x09` for what cannot be printed, and JSON does so for what is no UTF-8. */
+/** Columns write `\x09` for what cannot be printed, and JSON does so for what is no UTF-8. */
 const textOf = (value: unknown): string | undefined =>
   typeof value === 'string' ? unescaped(value) : undefined;
 
@@ -146,7 +146,7 @@ const requestOf = (fields: Fields): Told => {
         ['Host', textOf(fields.host)],
         ['User-Agent', textOf(fields.user_agent)],
         ['Authorization', credentialsOf(fields)],
-        ['Via', lengthOf(proxied) === undefined ? undefined : 'proxy'],
+        ['Via', (lengthOf(proxied) ?? 0) > 0 ? 'proxy' : undefined],
         ['Referer', textOf(fields.referrer)],
       ],
       status: fields.status_code,

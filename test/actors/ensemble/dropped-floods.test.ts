@@ -19,11 +19,11 @@ const opened = (scene: Scene, client: Address, atS: number, k: number): Talk => 
 type Sizes = (k: number) => readonly [request: number, answer: number];
 const SAME: Sizes = () => [120, 700];
 
-/** 1,000 requests a second for 2.5 s, so many over each connection. */
+/** 1,000 requests a second for three seconds, so many over each connection. */
 const asking =
   (client: Address, sizes: Sizes, each: number, idleS = 0) =>
   (scene: Scene): void => {
-    for (let first = 0; first < 2_500; first += each) {
+    for (let first = 0; first < 3_000; first += each) {
       const line = opened(scene, client, first / 1_000 - idleS, first);
       for (let k = first; k < first + each; k += 1) {
         line.wait(Math.max(0, scene.beganUs + k * 1_000 - line.nowUs()));
@@ -83,6 +83,19 @@ const besidePartner =
     }
   };
 
+/** The same address has asked for the health of the server before, each time in the same way. */
+const afterChecks =
+  (work: (scene: Scene) => void) =>
+  (scene: Scene): void => {
+    for (let k = 0; k < 2_400; k += 1) {
+      const line = opened(scene, STRANGER, k / 4 - 600, 3_000 + k);
+      line.say('client', 80, SECRET);
+      line.say('server', 200, SECRET);
+      line.close('client');
+    }
+    work(scene);
+  };
+
 test.each<[string, string, (scene: Scene) => void]>([
   ['the same request again and again', 'drop', asking(STRANGER, SAME, 500)],
   ['the same, each over a connection of its own', 'drop', asking(STRANGER, SAME, 1)],
@@ -103,6 +116,11 @@ test.each<[string, string, (scene: Scene) => void]>([
     asking(STRANGER, (k) => [120, 300 + (k % 7)], 500),
   ],
   ['a partner who brings events', 'rate_limit', asking(STRANGER, (k) => [300 + (k % 7), 90], 500)],
+  [
+    'the same after many checks',
+    'rate_limit',
+    afterChecks(asking(STRANGER, (k) => [300 + (k % 7), 90], 500)),
+  ],
   ['calls through a relay', 'rate_limit', asking(STRANGER, () => [210, 210], 500)],
   ['a test of load by a colleague', 'rate_limit', asking(COLLEAGUE, SAME, 500)],
   ['a flood from behind a NAT', 'rate_limit', besideReader(asking(STRANGER, SAME, 500))],

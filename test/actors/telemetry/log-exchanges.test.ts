@@ -122,8 +122,8 @@ describe.each(WRITERS)('in %s', (_, kind, write) => {
     ['the same address', true, () => ({})],
     ['ever another one', false, (k) => ({ target: `/item/${k}` })],
     ['the same, passed on by a proxy', false, () => ({ forwardedFor: '198.51.100.1' })],
-  ])('2,500 requests for %s lead to a drop: %s', async (_, isDropped, more) => {
-    const requests = times(2_500, 1_000, (at, k) => ({ at, target: '/a', ...more(k) }));
+  ])('3,000 requests for %s lead to a drop: %s', async (_, isDropped, more) => {
+    const requests = times(3_000, 1_000, (at, k) => ({ at, target: '/a', ...more(k) }));
     const { incidents } = await judgedLog(kind, write(requests));
     expect(incidents.at(-1)).toMatchObject({ type: 'dos', spoofable: !isDropped });
   });
