@@ -134,8 +134,17 @@ const main = async (): Promise<void> => {
   if (scenarios.length === 0) throw new Error(`no scenario is called ${positionals.join(' or ')}`);
   const [first, variants] = [countOf(values, 'first'), countOf(values, 'variants')];
   const split = splitOf(values);
-  const head = ['class', 'scenario', 'variants', 'found', 'median s', '95 % s', 'false, drops'];
-  console.log(markdown([...head, 'attacker dropped'], []));
+  const head = [
+    'class',
+    'scenario',
+    'variants',
+    'found',
+    'median s',
+    '95 % s',
+    'false, drops',
+    'attacker dropped',
+  ];
+  console.log(markdown(head, []));
   const outcomes: Outcome[] = [];
   for (const scenario of scenarios) {
     const judged: Judged[] = [];

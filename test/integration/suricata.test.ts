@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
-import type { FlowRecord } from '#actors/telemetry/exporters/record.ts';
+import { type FlowRecord, isExcerpt } from '#actors/telemetry/exporters/record.ts';
 import { eveFormat } from '#actors/telemetry/logs/eve.ts';
 import { isFlow } from '#actors/telemetry/logs/format.ts';
 import { EXCHANGE } from '#proto/exchange.ts';
@@ -25,8 +25,6 @@ const recordsIn = (log: { readonly [file: string]: string }): readonly FlowRecor
   expect(told.filter((one) => typeof one === 'object' && 'fault' in one)).toEqual([]);
   return told.filter(isFlow);
 };
-
-const isWhole = ({ question, exchange }: FlowRecord): boolean => !question && !exchange;
 
 const endsOf = ({ addresses, sourcePort, destinationPort }: FlowRecord): readonly string[] => [
   `${formatIp(addresses.subarray(0, 16))}:${sourcePort}`,
@@ -63,7 +61,7 @@ describe.skipIf(!hasPrograms('suricata'))('Suricata (needs suricata)', () => {
   test('counts what the capture has, and the model of the lab tells the same', async () => {
     const { packets } = make(scenarioNamed('web-scan'), 'development', 1);
     const real = recordsIn(await suricataLogOf(wholeCaptureOf(packets)));
-    const connections = real.filter((one) => isWhole(one) && one.protocol === TCP);
+    const connections = real.filter((one) => !isExcerpt(one) && one.protocol === TCP);
     const told = connections.flatMap((one) => {
       const [from, to] = endsOf(one);
       const { forward, backward = forward } = one;

@@ -1,5 +1,4 @@
 /** The web requests among the lab's packets, for the models of logs and for programs that read HTTP strictly. */
-import { formatIp } from '#proto/ip.ts';
 import { type LabPacket, TCP } from './packet.ts';
 
 /** Some scenarios write no more than the beginning of the first line. */
@@ -12,7 +11,7 @@ type Message = { readonly first: LabPacket; bytes: number };
 export type WebExchange = { readonly request: Message; answer?: Message };
 
 const wayOf = (from: LabPacket['from'], fromPort = 0, to: LabPacket['to'], toPort = 0): string =>
-  `${formatIp(from)} ${fromPort} ${formatIp(to)} ${toPort}`;
+  String.fromCharCode(...from, fromPort, ...to, toPort);
 
 /** `packets` are in the order of their times. */
 export const webExchangesIn = (packets: readonly LabPacket[]): readonly WebExchange[] => {

@@ -165,6 +165,18 @@ const requestOf = (exchange: WebExchange): object => {
 export const jsonLines = (lines: readonly object[]): string =>
   lines.map((line) => `${JSON.stringify(line)}\n`).join('');
 
+const cellOf = (value: unknown): string =>
+  typeof value === 'boolean' ? 'FT'[Number(value)]! : String(value ?? '-');
+
+/** Lines with the same fields as the log `log` has them in columns. */
+export const zeekColumns = (log: string, lines: readonly object[]): string =>
+  ['#separator \\x09', `#path\t${log}`, `#fields\t${Object.keys(lines[0] ?? {}).join('\t')}`]
+    .concat(
+      lines.map((line) => Object.values(line).map(cellOf).join('\t')),
+      '',
+    )
+    .join('\n');
+
 /** The logs by their names. Datagrams are put together before Zeek looks at them, so later fragments are left out. */
 export const zeekLogsOf = (packets: readonly LabPacket[]): { readonly [file: string]: string } => {
   const open = new Map<string, Connection>();

@@ -4,12 +4,12 @@
  */
 import { hashOfLetters, lettersAt } from './letters.ts';
 
-const KERBEROS = 88;
+export const KERBEROS_PORT = 88;
 const SIP = 5060;
 const SNMP = 161;
 const BOARD = 623;
 export const isLoginPort = (port: number): boolean =>
-  port === SIP || port === KERBEROS || port === SNMP || port === BOARD;
+  port === SIP || port === KERBEROS_PORT || port === SNMP || port === BOARD;
 
 const SIP_BYTES = 1_024;
 /** The answer to a challenge; the first request of a telephone has none, and is always refused. */

@@ -5,13 +5,14 @@
  */
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { isNamePort, putClaim } from './claimed-name.ts';
+import { putClues } from './clues.ts';
 import { datagramLoginAt, isLoginPort } from './datagram-login.ts';
 import { datagramDoubtsAt, streamNumberAt } from './datagram-words.ts';
 import { isDenial } from './denial.ts';
 import type { Headers } from './duplicates.ts';
 import { continuesHeader, type Firsts, noteFirst } from './fragments.ts';
 import type { Frame } from './framing.ts';
-import { hashOfLetters, lettersAt } from './letters.ts';
+import { hashOfLetters, lettersAt, webTextAt } from './letters.ts';
 import { NONE } from './link.ts';
 import { putNamedAddresses } from './named-address.ts';
 import { DNS_PORT, putQuestion } from './question.ts';
@@ -170,7 +171,9 @@ const tcp = (frame: Frame, end: number, out: DataView, base: number): void => {
     const isDenied =
       words === SPEECH.other && isAnswer(out, base) && isDenial(view, payloadAt, kept);
     const speech = isDenied ? SPEECH.denial : words;
-    upper.marks |= putWords(view, payloadAt, kept, speech, out, base);
+    const text = webTextAt(view, payloadAt, kept, speech);
+    upper.marks |= putWords(view, payloadAt, kept, speech, out, base, text);
+    putClues(view, payloadAt, kept, speech, out, base, text);
     // Over TCP the length of the message comes first (RFC 1035, 4.2.2).
     if (isDns(out, base)) putQuestion(view, payloadAt + 2, kept, out, base);
   }

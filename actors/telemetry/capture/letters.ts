@@ -16,7 +16,7 @@ export const lettersAt = (view: DataView, at: number, end: number, max: number):
   );
 
 /** Of a web request, and of an answer to one, so many bytes are looked at. */
-const REQUEST_BYTES = 1_536;
+export const REQUEST_BYTES = 1_536;
 const ANSWER_BYTES = 768;
 
 /** What a web request or an answer says; '' of anything else. Several look for their signs in it, so it is made once. */

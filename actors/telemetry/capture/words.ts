@@ -1,8 +1,6 @@
 /** What the first words of a payload of TCP tell, whether a capture has them or a log. */
 import { PACKET, SPEECH } from '#proto/flow-batch.ts';
-import { putClues } from './clues.ts';
 import { putIntrusion } from './intrusion.ts';
-import { webTextAt } from './letters.ts';
 import { putLogin } from './login-form.ts';
 import { mayBeGone } from './old-links.ts';
 import { lineHash } from './speech.ts';
@@ -10,7 +8,7 @@ import { webMarksAt } from './web-marks.ts';
 
 const { offset: P } = PACKET;
 
-/** Writes it into the record at `base`, and returns bits of PACKET_MARK. The payload is at `at`, and was kept up to `end`. */
+/** Writes it into the record at `base`, and returns bits of PACKET_MARK. The payload is at `at`, was kept up to `end`, and has the `text` of `webTextAt`. */
 export const putWords = (
   view: DataView,
   at: number,
@@ -18,15 +16,14 @@ export const putWords = (
   speech: number,
   out: DataView,
   base: number,
+  text: string,
 ): number => {
   out.setUint8(base + P.speech, speech);
-  const text = webTextAt(view, at, end, speech);
   if (speech === SPEECH.webRequest && !mayBeGone(text)) {
     out.setUint32(base + P.nameHash, lineHash(view, at, end), true);
   }
   const marks = webMarksAt(view, at, end, speech, text);
   putIntrusion(view, at, end, speech, out, base, text);
   putLogin(view, at, end, speech, out, base, text);
-  putClues(view, at, end, speech, out, base, text);
   return marks;
 };

@@ -2,9 +2,10 @@
 
 import { EXCHANGE } from '#proto/exchange.ts';
 import { textOfValue } from '#proto/text.ts';
+import { KERBEROS_PORT } from '../capture/datagram-login.ts';
 import { hashOfLetters } from '../capture/letters.ts';
 import { SMB_REFUSALS } from '../capture/speech.ts';
-import { idOf, partOf } from './eve-flow.ts';
+import { fieldsOf, idOf, partOf } from './eve-flow.ts';
 import { exchangeOf, type Parties } from './exchange.ts';
 import { type Fields, microsecondsOf, numberOf, protocolOf, type Told } from './format.ts';
 import { type Headers, webRequestOf } from './web-request.ts';
@@ -19,12 +20,7 @@ const partiesOf = (event: Fields, client: 'src' | 'dest' = 'src'): Parties => ({
 
 /** Those that `dump-all-headers` and `custom` add. */
 const listed = (headers: unknown): Headers =>
-  Array.isArray(headers)
-    ? headers.map((header) => {
-        const { name, value } = partOf({ header }, 'header');
-        return [name, value];
-      })
-    : [];
+  Array.isArray(headers) ? headers.map(fieldsOf).map(({ name, value }) => [name, value]) : [];
 
 const webOf = (event: Fields): Told => {
   const http = partOf(event, 'http');
@@ -89,7 +85,6 @@ const mqttOf = (event: Fields): Told => {
 const KERBEROS_REFUSALS: ReadonlySet<unknown> = new Set([
   ...['KDC_ERR_C_PRINCIPAL_UNKNOWN', 'KDC_ERR_CLIENT_REVOKED', 'KDC_ERR_PREAUTH_FAILED'],
 ]);
-const KERBEROS_PORT = 88;
 
 /** Over UDP the event names the sender of the answer first, and over TCP the client. */
 const kerberosOf = (event: Fields): Told => {

@@ -22,10 +22,10 @@ const VLAN_BYTES = 4;
 /** A datagram has no less: the headers of IPv4 and UDP. */
 const IP_BYTES_MIN = 28;
 
-export const partOf = (fields: Fields, name: string): Fields => {
-  const part = fields[name];
-  return typeof part === 'object' && part !== null ? (part as Fields) : {};
-};
+export const fieldsOf = (value: unknown): Fields =>
+  typeof value === 'object' && value !== null ? (value as Fields) : {};
+
+export const partOf = (fields: Fields, name: string): Fields => fieldsOf(fields[name]);
 
 export const idOf = (event: Fields, side: 'src' | 'dest'): Endpoint => ({
   address: event[`${side}_ip`],

@@ -3,7 +3,7 @@
  * what was asked, those of type `tls` how a connection began, and others what was said in it (docs.suricata.io, output/eve/eve-json-format).
  */
 import { EXCHANGE_EVENTS } from './eve-exchanges.ts';
-import { flowEventOf, idOf, partOf } from './eve-flow.ts';
+import { fieldsOf, flowEventOf, idOf, partOf } from './eve-flow.ts';
 import {
   type Fields,
   type LogFormat,
@@ -24,7 +24,7 @@ const nameOf = (event: Fields): Told => {
   const isAnswer = dns.type === 'answer' || dns.type === 'response';
   if (!isAnswer || !(numberOf(dns.version) >= VERSION_MIN)) return 'other';
   const [asked] = Array.isArray(dns.queries) ? dns.queries : [dns];
-  const { rrname, rrtype } = partOf({ asked }, 'asked');
+  const { rrname, rrtype } = fieldsOf(asked);
   const us = microsecondsOf(event.timestamp);
   return questionOf({
     ends: [idOf(event, 'src'), idOf(event, 'dest')],

@@ -5,7 +5,7 @@
 import { EXCHANGE, withIntrusionCode } from '#proto/exchange.ts';
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
-import { hashOfLetters } from '../capture/letters.ts';
+import { hashOfLetters, REQUEST_BYTES, webTextAt } from '../capture/letters.ts';
 import { speechAt } from '../capture/speech.ts';
 import { putWords } from '../capture/words.ts';
 import { exchangeOf, type Parties } from './exchange.ts';
@@ -25,9 +25,7 @@ export type WebRequest = {
   readonly answerBytes: unknown;
 };
 
-/** Of a request no more is read in captures either. */
-const SEGMENT_BYTES = 1_536;
-const segment = Buffer.alloc(SEGMENT_BYTES);
+const segment = Buffer.alloc(REQUEST_BYTES);
 const view = new DataView(segment.buffer, segment.byteOffset, segment.length);
 const record = new Uint8Array(PACKET.size);
 const packet = new DataView(record.buffer);
@@ -37,13 +35,13 @@ const percentEncoded = (letter: string): string =>
 
 /** Logs have decoded what would end a line, or a word of the first one. */
 const inLine = (text: string): string =>
-  text.slice(0, SEGMENT_BYTES).replace(/[\r\n]/g, percentEncoded);
+  text.slice(0, REQUEST_BYTES).replace(/[\r\n]/g, percentEncoded);
 const inWord = (text: string): string => inLine(text).replaceAll(' ', '%20');
 
 const headOf = (first: string, headers: Headers): string => {
   let head = `${first}\r\n`;
   for (const [name, value] of headers) {
-    if (head.length >= SEGMENT_BYTES) break;
+    if (head.length >= REQUEST_BYTES) break;
     if (typeof name !== 'string' || typeof value !== 'string') continue;
     head += `${inWord(name)}: ${inLine(value)}\r\n`;
   }
@@ -61,7 +59,7 @@ const wordsOf = (head: string): Words => {
   const end = segment.write(head);
   const speech = speechAt(view, 0, end);
   record.fill(0);
-  const marks = putWords(view, 0, end, speech, packet, 0);
+  const marks = putWords(view, 0, end, speech, packet, 0, webTextAt(view, 0, end, speech));
   const { nameHash, clientHash, intrusion } = PACKET.get;
   return {
     ...{ speech, marks, nameHash: nameHash(packet, 0) },

@@ -1,7 +1,7 @@
 /** Web requests that flows show by their packets alone. */
 import { describe, expect, test } from 'vitest';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
-import type { Scene } from '#test/lab/scene.ts';
+import { address, type Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
@@ -19,10 +19,7 @@ const LASTS_S = 12;
 const asking =
   ({ perSecond, requestBytes, answerBytes, isInside }: Load) =>
   (scene: Scene): void => {
-    const client =
-      isInside === true
-        ? Uint8Array.of(...scene.inside(9).subarray(0, 12), 10, 0, 0, 9)
-        : scene.outside();
+    const client = isInside === true ? address('10.0.0.9') : scene.outside();
     const ends = { client, server: scene.inside(2), port: 443, atUs: scene.beganUs, tripUs: 500 };
     const lines = Array.from({ length: LANES }, () => talk(scene, ends));
     for (const line of lines) line.open();

@@ -8,7 +8,7 @@ import { EXCHANGE, intrusionCodeOf } from '#proto/exchange.ts';
 import { intrusionCode } from '#proto/intrusions.ts';
 import { anyCharacter } from '#test/kit/any-character.ts';
 import { judgedLog, type Logs } from '#test/kit/traffic/judged-log.ts';
-import { jsonLines } from '#test/lab/zeek.ts';
+import { jsonLines, zeekColumns } from '#test/lab/zeek.ts';
 
 const T = 1_700_000_000.25;
 const [CLIENT, SERVER] = ['203.0.113.50', '10.0.0.20'];
@@ -69,24 +69,12 @@ const LOOKUP = {
   ...{ proto: 'udp', orig_pkts: 1, orig_ip_bytes: 60, resp_pkts: 1, resp_ip_bytes: 90 },
 };
 
-const columns = (lines: readonly object[]): string =>
-  ['#separator \\x09', '#path\thttp', `#fields\t${Object.keys(lines[0]!).join('\t')}`]
-    .concat(
-      lines.map((line) =>
-        Object.values(line)
-          .map((cell) => String(cell ?? '-'))
-          .join('\t'),
-      ),
-    )
-    .map((line) => `${line}\n`)
-    .join('');
-
 const beside = (http: string): Logs => ({ 'conn.log': jsonLines([LOOKUP]), 'http.log': http });
 
 const WRITERS: readonly (readonly [string, string, (all: readonly Request[]) => Logs])[] = [
   ['eve.json', 'eve', (all) => ({ 'eve.json': jsonLines(all.map(httpEvent)) })],
   ['http.log as JSON', 'zeek', (all) => beside(jsonLines(all.map(httpLine)))],
-  ['http.log in columns', 'zeek', (all) => beside(columns(all.map(httpLine)))],
+  ['http.log in columns', 'zeek', (all) => beside(zeekColumns('http', all.map(httpLine)))],
 ];
 
 const times = <Item>(count: number, perSecond: number, make: (at: number, k: number) => Item) =>
@@ -196,8 +184,8 @@ describe('logins in eve.json', () => {
   });
 });
 
-const exchangeIn = (line: object, format = eveFormat()) => {
-  const told = format.line(JSON.stringify(line));
+const exchangeIn = (line: object) => {
+  const told = eveFormat().line(JSON.stringify(line));
   return isFlow(told) ? told.exchange : undefined;
 };
 

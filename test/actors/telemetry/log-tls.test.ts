@@ -12,7 +12,7 @@ import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import { anyCharacter } from '#test/kit/any-character.ts';
 import { judgedLog, type Logs, logFolder, writeLogs } from '#test/kit/traffic/judged-log.ts';
 import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
-import { jsonLines } from '#test/lab/zeek.ts';
+import { jsonLines, zeekColumns } from '#test/lab/zeek.ts';
 
 const T = 1_700_000_000.25;
 const [CLIENT, SERVER] = ['10.0.0.20', '203.0.113.50'];
@@ -63,15 +63,6 @@ const tlsEvent = (call: Call) => ({
   },
 });
 
-const cellOf = (value: unknown): string =>
-  typeof value === 'boolean' ? 'FT'[Number(value)]! : String(value ?? '-');
-const columns = (log: string, lines: readonly object[]): string =>
-  ['#separator \\x09', `#path\t${log}`, `#fields\t${Object.keys(lines[0] ?? {}).join('\t')}`]
-    .concat(
-      lines.map((line) => Object.values(line).map(cellOf).join('\t')),
-      '',
-    )
-    .join('\n');
 const greeted = (calls: readonly Call[]) => calls.filter(({ tls }) => tls !== undefined);
 
 type Writer = (calls: readonly Call[]) => Logs;
@@ -85,8 +76,8 @@ const WRITERS: readonly (readonly [string, 'zeek' | 'eve', Writer])[] = [
     'Zeek in columns',
     'zeek',
     (calls) => ({
-      'conn.log': columns('conn', calls.map(conn)),
-      'ssl.log': columns('ssl', greeted(calls).map(ssl)),
+      'conn.log': zeekColumns('conn', calls.map(conn)),
+      'ssl.log': zeekColumns('ssl', greeted(calls).map(ssl)),
     }),
   ],
   [
@@ -188,7 +179,7 @@ test.each([
 test('blanks at the end of a line are no certificate', () => {
   const format = zeekFormat();
   const { ja4: _, ...line } = { ...ssl(NAMED), cert_chain_fps: undefined };
-  const told = columns('ssl', [line])
+  const told = zeekColumns('ssl', [line])
     .trimEnd()
     .split('\n')
     .map((text) => format.line(`${text}  `));
