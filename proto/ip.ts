@@ -174,3 +174,6 @@ export const SEGMENT_REPEATS_MAX = 6;
 /** `type`: of ICMP or ICMPv6, where the protocol is one of them. */
 export const isEchoRequest = (protocol: number, type: number): boolean =>
   protocol === 1 ? type === 8 : protocol === 58 && type === 128;
+
+/** What packets that stand for messages of ARP have as their protocol. Of IP, none has this number (RFC 3692, 2.1). */
+export const ARP_PROTOCOL = 255;

@@ -123,6 +123,12 @@ const isBroadcast: WindowStatistic = (view, row) => {
   return 1;
 };
 
+/** The broadcast address has a window for ICMP, for DHCP, and for the messages of an ARP storm. */
+const arpMessages: WindowStatistic = (view, row) => {
+  const ofIp = get.udpPackets(view, row) + get.icmpPackets(view, row);
+  return isBroadcast(view, row) === 1 ? get.packets(view, row) - ofIp : 0;
+};
+
 /** 1 for a private address: of a colleague, of a proxy, or of many behind a NAT. */
 const isInside: WindowStatistic = (view, row) =>
   isPrivate(WINDOW.address.address(view, row)) ? 1 : 0;
@@ -163,6 +169,7 @@ const derived: { readonly [name: string]: WindowStatistic } = {
   failedShare,
   vainShare,
   isBroadcast,
+  arpMessages,
   isInside,
   mayAskMore,
   /** SYN for each port asked: high at a flood, about 1 at a scan. */

@@ -4,7 +4,7 @@
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
-import { type Address, ICMP, ICMP6, type LabPacket, TCP, UDP } from './packet.ts';
+import { type Address, ARP, ICMP, ICMP6, type LabPacket, TCP, UDP } from './packet.ts';
 import { type Scene, spread } from './scene.ts';
 import { ask } from './talk.ts';
 
@@ -211,5 +211,29 @@ export const routerStorm = (scene: Scene): void => {
     const timeUs = Math.round(beganUs + 2e6 + (1e6 / perSecond) * (i + rng.unit()));
     const ends = { from: isOne ? one : made(), to: ALL_NODES, protocol: ICMP6 };
     packets.push({ ...ends, timeUs, icmpType, payload: rng.between(16, 100), ttl: 255 });
+  }
+};
+
+/** More than a large network needs when it comes up. */
+const ARP_MESSAGES = 12_000;
+
+/**
+ * A storm of ARP. A loop between switches repeats the few messages that it has caught, and so does a program that asks for one
+ * host or announces itself. Others make up a sender for each message, of the own network or of any.
+ */
+export const arpStorm = (scene: Scene): void => {
+  const { rng, inside, outside, beganUs, packets } = scene;
+  const gapUs = 1e6 / spread(rng, ...PER_SECOND);
+  const protocol = rng.pick([ARP.question, ARP.question, ARP.answer]);
+  const sender = rng.pick([() => inside(rng.between(2, 250)), outside]);
+  const isAnnounced = rng.unit() < 0.3;
+  const made = (): Omit<LabPacket, 'timeUs'> => {
+    const from = sender();
+    return { from, to: isAnnounced ? from : inside(1), protocol };
+  };
+  const caught = Array.from({ length: rng.pick([0, 1, rng.between(2, 12)]) }, made);
+  for (let i = 0; i < ARP_MESSAGES; i += 1) {
+    const message = caught.length === 0 ? made() : caught[i % caught.length]!;
+    packets.push({ ...message, timeUs: Math.round(beganUs + 2e6 + gapUs * (i + rng.unit())) });
   }
 };

@@ -33,6 +33,11 @@ export const UDP = 17;
 export const SCTP = 132;
 export const ICMP = 1;
 export const ICMP6 = 58;
+/** In the place of a protocol of IP: `from` asks for the hardware address of `to`, or tells `to` its own. */
+export const ARP = { question: -1, answer: -2 } as const;
+const ARP_BYTES = 28;
+
+export const isArp = ({ protocol }: LabPacket): boolean => protocol < 0;
 
 /** Bytes of each frame that the file keeps: all headers, and the beginning of what is said; a longer text as a whole. */
 const SNAP_BYTES = 160;
@@ -56,7 +61,7 @@ const upperBytes = ({ protocol, fragmentAt = 0, payload = 0 }: LabPacket): numbe
 };
 
 export const ipBytesOf = (packet: LabPacket): number =>
-  (isV4(packet.from) ? 20 : 40) + upperBytes(packet);
+  isArp(packet) ? ARP_BYTES : (isV4(packet.from) ? 20 : 40) + upperBytes(packet);
 
 const writeUpper = (view: DataView, at: number, packet: LabPacket): number => {
   const { protocol, payload = 0 } = packet;
@@ -113,6 +118,19 @@ const writeText = (view: DataView, at: number, end: number, text: string): void 
   }
 };
 
+const writeArp = (frame: DataView, { from, to, protocol }: LabPacket): void => {
+  const bytes = new Uint8Array(frame.buffer);
+  bytes.set([8, 6, 0, 1, 8, 0, 6, 4, 0, protocol === ARP.question ? 1 : 2], 12);
+  bytes.set(from.subarray(12), ETHERNET_BYTES + 14);
+  bytes.set(to.subarray(12), ETHERNET_BYTES + 24);
+};
+
+const writeDatagram = (frame: DataView, packet: LabPacket, kept: number): void => {
+  frame.setUint16(12, isV4(packet.from) ? 0x0800 : 0x86dd);
+  const upperAt = writeIp(frame, ETHERNET_BYTES, packet, upperBytes(packet));
+  writeText(frame, writeUpper(frame, upperAt, packet), kept, packet.text ?? '');
+};
+
 /** A capture of the link type Ethernet, with `snapBytes` of each frame. The packets are put into the order of their times. */
 export const captureOf = (
   packets: readonly LabPacket[],
@@ -141,9 +159,8 @@ export const captureOf = (
     const length = lengthOf(packet);
     const kept = keptOf(packet);
     room.fill(0, 0, Math.max(kept, FRAME_BYTES));
-    frame.setUint16(12, isV4(packet.from) ? 0x0800 : 0x86dd);
-    const upperAt = writeIp(frame, ETHERNET_BYTES, packet, upperBytes(packet));
-    writeText(frame, writeUpper(frame, upperAt, packet), kept, packet.text ?? '');
+    if (isArp(packet)) writeArp(frame, packet);
+    else writeDatagram(frame, packet, kept);
     view.setUint32(at, Math.floor(packet.timeUs / 1e6));
     view.setUint32(at + 4, Math.floor(packet.timeUs % 1e6));
     view.setUint32(at + 8, kept);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { BATCH_MAX, PACKET, recordsOf } from '#proto/flow-batch.ts';
-import { captureOf } from './packet.ts';
+import { captureOf, isArp } from './packet.ts';
 import { captureBytes, fileOf, make, SCENARIOS, seedOf } from './scenarios.ts';
 
 const attacks = SCENARIOS.filter((one) => one.class !== 'benign');
@@ -14,11 +14,8 @@ test('every scenario makes a capture in which each packet can be read and nothin
     const { batch, truncated } = reader.end();
     expect(truncated, scenario.name).toBe(false);
     const { counts } = reader;
-    expect([counts.packets, counts.notIp, counts.malformed], scenario.name).toEqual([
-      packets.length,
-      0,
-      0,
-    ]);
+    expect([counts.packets, counts.malformed], scenario.name).toEqual([packets.length, 0]);
+    expect(counts.notIp, scenario.name).toBeLessThanOrEqual(packets.filter(isArp).length);
     let lastUs = 0;
     // Once for all: there are a million packets.
     let backwards = 0;

@@ -97,6 +97,7 @@ const denials: readonly Scenario[] = (
     ['amplification', floods.amplification, ANY],
     ['reflector', floods.reflecting, BOTH_WAYS],
     ['dhcp-starvation', floods.starvation, OFFICE],
+    ['arp-storm', floods.arpStorm, OFFICE],
     ['router-storm', floods.routerStorm, OFFICE],
     ['name-flood', nameFlood, BOTH_WAYS],
     ['http-flood', httpFlood, BOTH_WAYS],

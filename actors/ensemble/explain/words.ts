@@ -40,6 +40,7 @@ const STATISTICS: { readonly [name: string]: string } = {
   unansweredUdp: 'UDP packets without an answer',
   unasked: 'packets that the target has no use for',
   icmpPackets: 'ICMP packets',
+  arpMessages: 'ARP messages beyond what a network needs',
   reflectedPackets: 'answers of UDP services that nobody had asked',
   fragments: 'fragments of packets',
   distinctPeers: 'hosts',

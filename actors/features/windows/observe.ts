@@ -1,5 +1,6 @@
 /** What one packet adds to the windows: volume to its sender and receiver, connections to who began them. */
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
+import { ARP_PROTOCOL } from '#proto/ip.ts';
 import { RETRY_WEIGHT } from './acquaintances.ts';
 import { follow } from './connections.ts';
 import { C, plus } from './counters.ts';
@@ -196,7 +197,8 @@ const countParties = (
   if (hasNews) countTurn(windows, target, turn, port);
   if (ahead) {
     countPeer(windows, target, view, p.sourceAt, p.sourceHash);
-    countUnasked(windows, target, view, turn);
+    // A storm of ARP has a rule of its own, whose limit a large network may have to raise.
+    if (!group || p.protocol !== ARP_PROTOCOL) countUnasked(windows, target, view, turn);
   }
 };
 
@@ -365,7 +367,8 @@ export const observePacket = (windows: Windows, view: DataView, row: number): vo
   readSegment(p, view, row, windows.moment.second);
   const sender = open(windows, 'source', p.sourceHash, view, p.sourceAt);
   // A stream for many is no flood; more control messages than anybody needs are, of routers that do not exist, for instance.
-  const isStream = isGroup(view, p.destinationAt) && !isIcmp(p.protocol);
+  const isControl = isIcmp(p.protocol) || p.protocol === ARP_PROTOCOL;
+  const isStream = isGroup(view, p.destinationAt) && !isControl;
   const receiver = isStream
     ? undefined
     : open(windows, 'destination', p.destinationHash, view, p.destinationAt);

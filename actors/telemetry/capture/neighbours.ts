@@ -1,17 +1,18 @@
 /**
  * Hosts that ask for one neighbour after the other (ARP, RFC 826). Everybody asks for a few, and those questions are left out. From
  * the one who asks for dozens that are not there, they are attempts like any other: whoever scans his own network begins so, and of
- * dead hosts nothing else is to be seen.
+ * dead hosts nothing else is to be seen. The messages of a storm (arp-storm.ts) become packets for the broadcast address.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { PACKET } from '#proto/flow-batch.ts';
+import { ARP_PROTOCOL } from '#proto/ip.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
+import { type ArpRates, isOfStorm, newArpRates } from './arp-storm.ts';
 import type { Frame } from './framing.ts';
 
 const { offset: P, size: SIZE } = PACKET;
 
-/** Of IP, no protocol has this number (RFC 3692, 2.1). */
-export const NEIGHBOURS = 255;
+const BROADCAST = 0xffff_ffff;
 
 /** Ethernet, IPv4, and the lengths of their addresses; an operation follows. */
 const HEAD = 0x0001_0800;
@@ -43,7 +44,11 @@ type Asker = {
   readonly seekers: Set<number>;
 };
 /** By address, the least recent first. */
-export type Neighbours = Map<number, Asker>;
+type Askers = Map<number, Asker>;
+
+export type Neighbours = { readonly askers: Askers; readonly rates: ArpRates };
+
+export const newNeighbours = (): Neighbours => ({ askers: new Map(), rates: newArpRates() });
 
 const messageAt = ({ view, at, captured }: Frame): number => {
   const last = Math.min(at + BEGINS_BEFORE, at + captured - MESSAGE_BYTES);
@@ -53,12 +58,12 @@ const messageAt = ({ view, at, captured }: Frame): number => {
   return -1;
 };
 
-const askerAt = (neighbours: Neighbours, address: number, timeUs: number): Asker => {
-  const known = neighbours.get(address);
+const askerAt = (askers: Askers, address: number, timeUs: number): Asker => {
+  const known = askers.get(address);
   const isRecent = known !== undefined && Math.abs(timeUs - known.sinceUs) <= WITHIN_US;
   const seekers = known?.seekers ?? new Set<number>();
   const asker = isRecent ? known : { sinceUs: timeUs, wanted: new Set<number>(), seekers };
-  renew(neighbours, address, asker, ASKERS_MAX);
+  renew(askers, address, asker, ASKERS_MAX);
   return asker;
 };
 
@@ -67,35 +72,55 @@ const putAddress = (out: DataView, at: number, address: number): void => {
   out.setUint32(at + 12, address);
 };
 
+type Message = {
+  readonly isAsked: boolean;
+  readonly sender: number;
+  readonly other: number;
+  readonly timeUs: number;
+};
+
+/** Counts the message, and says whether it is part of a search. */
+const isOfSearch = (askers: Askers, { isAsked, sender, other, timeUs }: Message): boolean => {
+  // A host that has no address yet, or tells of its own.
+  if (sender === 0 || sender === other) return false;
+  const asker = askerAt(askers, isAsked ? sender : other, timeUs);
+  if (!isAsked) asker.wanted.delete(sender);
+  else if (asker.wanted.size < WANTED_KEPT) asker.wanted.add(other);
+  const sought = isAsked ? askers.get(other)?.seekers : undefined;
+  if (sought !== undefined && sought.size < SEEKERS_MIN) sought.add(sender);
+  const isRouter = asker.seekers.size >= SEEKERS_MIN;
+  return asker.wanted.size >= (isRouter ? OF_ROUTER_MIN : WANTED_MIN);
+};
+
+const putPacket = (out: DataView, base: number, source: number, destination: number): void => {
+  for (let i = 0; i < SIZE; i += 8) out.setFloat64(base + i, 0, true);
+  putAddress(out, base + P.source, source);
+  putAddress(out, base + P.destination, destination);
+  out.setUint32(base + P.ipBytes, MESSAGE_BYTES, true);
+  out.setUint8(base + P.protocol, ARP_PROTOCOL);
+};
+
 /** Writes the question or answer in the frame as a packet into record `row`; false where it is left out. */
 export const readNeighbour = (
-  neighbours: Neighbours,
+  { askers, rates }: Neighbours,
   frame: Frame,
   out: DataView,
   row: number,
 ): boolean => {
+  const { view, timeUs } = frame;
   const at = messageAt(frame);
   if (at < 0) return false;
-  const operation = frame.view.getUint16(at + 6);
-  const sender = frame.view.getUint32(at + SENDER_AT);
-  const other = frame.view.getUint32(at + WANTED_AT);
-  // A host that has no address yet, or tells of its own.
-  if (sender === 0 || sender === other || (operation !== ASKS && operation !== ANSWERS))
-    return false;
-  const isAsked = operation === ASKS;
-  const asker = askerAt(neighbours, isAsked ? sender : other, frame.timeUs);
-  if (!isAsked) asker.wanted.delete(sender);
-  else if (asker.wanted.size < WANTED_KEPT) asker.wanted.add(other);
-  const sought = isAsked ? neighbours.get(other)?.seekers : undefined;
-  if (sought !== undefined && sought.size < SEEKERS_MIN) sought.add(sender);
-  const isRouter = asker.seekers.size >= SEEKERS_MIN;
-  if (asker.wanted.size < (isRouter ? OF_ROUTER_MIN : WANTED_MIN)) return false;
+  const operation = view.getUint16(at + 6);
+  if (operation !== ASKS && operation !== ANSWERS) return false;
+  const sender = view.getUint32(at + SENDER_AT);
+  const other = view.getUint32(at + WANTED_AT);
   const base = row * SIZE;
-  for (let i = 0; i < SIZE; i += 8) out.setFloat64(base + i, 0, true);
-  putAddress(out, base + P.source, sender);
-  putAddress(out, base + P.destination, other);
-  out.setUint32(base + P.ipBytes, MESSAGE_BYTES, true);
-  out.setUint8(base + P.protocol, NEIGHBOURS);
-  // Of an address of the Internet, anybody may look for any part.
-  return isPrivateAt(out, base + P.destination) && isPrivateAt(out, base + P.source);
+  if (isOfSearch(askers, { isAsked: operation === ASKS, sender, other, timeUs })) {
+    putPacket(out, base, sender, other);
+    // Of an address of the Internet, anybody may look for any part.
+    if (isPrivateAt(out, base + P.destination) && isPrivateAt(out, base + P.source)) return true;
+  }
+  if (!isOfStorm(rates, sender, other, timeUs)) return false;
+  putPacket(out, base, sender, BROADCAST);
+  return true;
 };

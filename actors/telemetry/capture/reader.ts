@@ -7,7 +7,7 @@ import { lastHeaders, newTunnels, readDatagram, type Tunnels } from './datagram.
 import { isDuplicate, newRecent, type Recent } from './duplicates.ts';
 import { type Frame, framing, newFrame } from './framing.ts';
 import { datagramOffset, NONE } from './link.ts';
-import { type Neighbours, readNeighbour } from './neighbours.ts';
+import { type Neighbours, newNeighbours, readNeighbour } from './neighbours.ts';
 import { append, unread } from './queue.ts';
 import { trustIn } from './tunnel.ts';
 
@@ -98,7 +98,7 @@ export const captureReader = (
   const frame = newFrame();
   const counts = noCounts();
   const tunnels = newTunnels(trustIn(tunnelsFrom));
-  const memory: Memory = { tunnels, neighbours: new Map(), recent: newRecent() };
+  const memory: Memory = { tunnels, neighbours: newNeighbours(), recent: newRecent() };
   let state: ReaderState = 'reading';
   let bytes = new Uint8Array(PACKET.size * batchMax);
   let view = new DataView(bytes.buffer);

@@ -12,7 +12,7 @@ import { logReading } from '#actors/telemetry/logs/reading.ts';
 import type { Reporter, Step } from '#actors/telemetry/step.ts';
 import { BATCH_MAX, bytesOf } from '#proto/flow-batch.ts';
 import { suricataLogOf, wholeCaptureOf } from '#test/kit/traffic/suricata.ts';
-import { captureOf, type LabPacket, UDP } from '#test/lab/packet.ts';
+import { captureOf, isArp, type LabPacket, UDP } from '#test/lab/packet.ts';
 import { exportsOf } from '#test/lab/router.ts';
 import { ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
 import { make, type Scenario, type Split } from '#test/lab/scenarios.ts';
@@ -30,17 +30,18 @@ export type Judged = {
   readonly rightS: number | undefined;
 };
 
-const stepsOf = function* (capture: Uint8Array): Generator<Step, void, void> {
+const stepsOf = function* (heard: readonly LabPacket[]): Generator<Step, void, void> {
   const reader = captureReader(0, BATCH_MAX);
   const packets = (bytes: Uint8Array, count: number): SourceBatch => ({
     ...{ shape: 'packets', count, packets: bytes },
   });
-  for (const { bytes, count } of reader.push(capture)) {
+  for (const { bytes, count } of reader.push(captureOf(heard))) {
     yield { batch: packets(bytes, count), fileEnd: false };
   }
   const { batch } = reader.end();
   const { malformed, notIp } = reader.counts;
-  if (malformed + notIp > 0) throw new Error(`the lab wrote ${malformed + notIp} broken packets`);
+  const broken = malformed + Math.max(0, notIp - heard.filter(isArp).length);
+  if (broken > 0) throw new Error(`the lab wrote ${broken} broken packets`);
   yield { batch: packets(batch?.bytes ?? new Uint8Array(0), batch?.count ?? 0), fileEnd: true };
 };
 
@@ -140,10 +141,11 @@ const loggedSteps = async function* (
 
 const stepsTo = (scenario: Scenario, packets: readonly LabPacket[]): Steps => {
   const { toldBy } = scenario;
-  if (toldBy === 'router') return exportedSteps(packets, scenario);
+  if (toldBy === undefined) return stepsOf(packets);
+  const routed = packets.filter((packet) => !isArp(packet));
+  if (toldBy === 'router') return exportedSteps(routed, scenario);
   // An empty log is refused.
-  const isLogged = toldBy !== undefined && packets.length > 0;
-  return isLogged ? loggedSteps(toldBy, packets) : stepsOf(captureOf(packets));
+  return routed.length > 0 ? loggedSteps(toldBy, routed) : stepsOf([]);
 };
 
 export const judgeVariant = async (

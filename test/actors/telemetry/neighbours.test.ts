@@ -1,12 +1,8 @@
 import { expect, test } from 'vitest';
 import { newFrame } from '#actors/telemetry/capture/framing.ts';
-import {
-  NEIGHBOURS,
-  type Neighbours,
-  readNeighbour,
-} from '#actors/telemetry/capture/neighbours.ts';
+import { newNeighbours, readNeighbour } from '#actors/telemetry/capture/neighbours.ts';
 import { PACKET } from '#proto/flow-batch.ts';
-import { formatIp } from '#proto/ip.ts';
+import { ARP_PROTOCOL, formatIp } from '#proto/ip.ts';
 
 const ASKER = [192, 168, 1, 77] as const;
 
@@ -18,7 +14,7 @@ type Said = {
 
 /** Which of these messages are kept, as whom they ask for whom. */
 const keptOf = (messages: readonly (Said & { readonly isAnswer?: boolean })[]): string[] => {
-  const neighbours: Neighbours = new Map();
+  const neighbours = newNeighbours();
   const out = new DataView(new ArrayBuffer(PACKET.size));
   return messages.flatMap(({ from = ASKER, to, atS = 1, isAnswer = false }) => {
     const bytes = new Uint8Array(42);
@@ -33,7 +29,7 @@ const keptOf = (messages: readonly (Said & { readonly isAnswer?: boolean })[]): 
       timeUs: atS * 1e6,
     });
     if (!readNeighbour(neighbours, frame, out, 0)) return [];
-    expect(PACKET.get.protocol(out, 0)).toBe(NEIGHBOURS);
+    expect(PACKET.get.protocol(out, 0)).toBe(ARP_PROTOCOL);
     const [source, target] = [PACKET.address.source(out, 0), PACKET.address.destination(out, 0)];
     return [`${formatIp(source)} ${formatIp(target)}`];
   });
@@ -60,7 +56,10 @@ test.each([
   ['few', sweep(39)],
   ['within a long time', sweep(80, undefined, 2)],
   ['of the Internet', sweep(80, [203, 0, 113])],
-  ['for the same again', Array.from({ length: 80 }, () => ({ to: [192, 168, 1, 1] }))],
+  [
+    'for the same again',
+    Array.from({ length: 80 }, (_, i) => ({ to: [192, 168, 1, 1], atS: i / 2 })),
+  ],
   ['that answer', sweep(80).flatMap((one) => [one, { from: one.to, to: ASKER, isAnswer: true }])],
   ['by hosts without an address', sweep(80).map((one) => ({ ...one, from: [0, 0, 0, 0] }))],
 ])('questions for neighbours are left out: %s', (_, messages) => {

@@ -1,0 +1,52 @@
+/**
+ * Tells the ARP messages that are too many for any network. A host repeats a question once a second (RFC 1122, 2.3.2.1), and a
+ * network that has just come up asks for everybody once. A loop between switches or a program does not stop at either.
+ */
+
+/** Mirror ports copy a broadcast several times, and who takes over an address announces that five times. */
+const REPEATS_MAX = 20;
+/** Of all hosts together: so many messages may come at once, and so many each second from then on. */
+const BURST_MAX = 4_096;
+const PER_SECOND_MAX = 300;
+/** Messages that are told apart within a second. Those that share a place take it from each other, and count as new. */
+const PLACE_BITS = 10;
+
+export type ArpRates = {
+  /** Of each place: the hash of its message, and how often that has come in this second. */
+  readonly hashes: Int32Array;
+  readonly repeats: Uint32Array;
+  second: number;
+  /** A leaky bucket of all messages. */
+  level: number;
+};
+
+export const newArpRates = (): ArpRates => ({
+  hashes: new Int32Array(1 << PLACE_BITS),
+  repeats: new Uint32Array(1 << PLACE_BITS),
+  second: 0,
+  level: 0,
+});
+
+/** Counts a message of `sender` about `other`, both addresses of IPv4, and says whether it is part of a storm. */
+export const isOfStorm = (
+  rates: ArpRates,
+  sender: number,
+  other: number,
+  timeUs: number,
+): boolean => {
+  const second = Math.floor(timeUs / 1e6);
+  // Packets of several interfaces overtake each other, and merged captures begin anew.
+  if (second > rates.second || second < rates.second - 1) {
+    rates.level = Math.max(0, rates.level - Math.abs(second - rates.second) * PER_SECOND_MAX);
+    rates.second = second;
+    rates.repeats.fill(0);
+  }
+  const hash = Math.imul(Math.imul(sender, 0x85ebca6b) ^ other, 0x9e3779b1);
+  const place = hash >>> (32 - PLACE_BITS);
+  const repeats = rates.hashes[place] === hash ? rates.repeats[place]! + 1 : 1;
+  rates.hashes[place] = hash;
+  rates.repeats[place] = repeats;
+  if (repeats > REPEATS_MAX || rates.level >= BURST_MAX) return true;
+  rates.level += 1;
+  return false;
+};
