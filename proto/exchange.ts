@@ -3,7 +3,7 @@
  * `excerpt`, whose `nameHash` is that of the request and whose `payloadBytes` are those of the answer. Its `domainHead` is a hash of the
  * address where that is all that the request says, and else 0.
  */
-import { FLOW } from './flow-batch.ts';
+import { FLOW, recordsOf } from './flow-batch.ts';
 
 /** Bits of `exchange`. */
 export const EXCHANGE = {
@@ -34,3 +34,15 @@ export const intrusionCodeOf = (bits: number): number => bits >>> INTRUSION_SHIF
 
 export const isExchange = (flows: DataView, row: number): boolean =>
   FLOW.get.exchange(flows, row) !== 0;
+
+/** The rows without the hashes of passwords, from which a weak one could be guessed. They are copied only where they have any. */
+export const withoutLogins = (columns: Uint8Array, count: number): Uint8Array => {
+  const given = recordsOf(columns);
+  let row = 0;
+  while (row < count && FLOW.get.loginHash(given, row) === 0) row += 1;
+  if (row === count) return columns;
+  const copy = new Uint8Array(columns);
+  const view = recordsOf(copy);
+  for (; row < count; row += 1) FLOW.set.loginHash(view, row, 0);
+  return copy;
+};

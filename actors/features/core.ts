@@ -10,7 +10,7 @@ import { rules } from '#actors/rules/protocol.ts';
 import { telemetry } from '#actors/telemetry/protocol.ts';
 import { utf8 } from '#proto/bytes.ts';
 import { isOfLog } from '#proto/context.ts';
-import { isExchange } from '#proto/exchange.ts';
+import { isExchange, withoutLogins } from '#proto/exchange.ts';
 import {
   areFinite,
   bytesOf,
@@ -217,7 +217,9 @@ const onRows = (state: State, message: Rows, fx: Fx): void => {
     if (pendingWindows(state.windows) > WINDOWS_MAX / 2) send(state, NOTHING, GOES_ON, fx);
   }
   if (message.flush) flushWindows(state.windows);
-  const flows = { count: message.count, vectors, columns: message.columns };
+  // Only the windows need them, and engines may run on other machines.
+  const columns = withoutLogins(message.columns, message.count);
+  const flows = { count: message.count, vectors, columns };
   handOut(state, message.count > 0 ? [flows] : [], message, fx);
   if (packets > 0) fx.emit('packets', packets);
   // Of flows, only those of logs show it; the collector judges each router by itself.

@@ -5,14 +5,17 @@ import { config } from '#actors/features/config.ts';
 import { core, type Self, type State } from '#actors/features/core.ts';
 import { type Batch, captureReader } from '#actors/telemetry/capture/reader.ts';
 import { flowReader } from '#actors/telemetry/flows/reader.ts';
+import { EXCHANGE } from '#proto/exchange.ts';
 import {
   BATCH_MAX,
   bytesOf,
   FEATURE_COUNT,
   FEATURE_NAMES,
   FLOW,
+  FLOW_MARK,
   floatsOf,
   isVector,
+  recordsOf,
   vectorAt,
   WINDOW,
   WINDOWS_MAX,
@@ -237,3 +240,20 @@ test.skipIf(!hasData)(
     expect(all(1_000)).toBe(all(97));
   },
 );
+
+test('the hash of a password that a log tells reaches no engine', () => {
+  const columns = new Uint8Array(2 * FLOW.size);
+  const view = recordsOf(columns);
+  FLOW.set.marks(view, 1, FLOW_MARK.exported | FLOW_MARK.excerpt);
+  FLOW.set.exchange(view, 1, EXCHANGE.refusedLogin);
+  const without = columns.slice();
+  FLOW.set.loginHash(view, 1, 0xc0ffee);
+  const vectors = bytesOf(new Float32Array(2 * FEATURE_COUNT));
+  const rows = { kind: 'rows', epoch: 1, seq: 1, count: 2, vectors, columns } as const;
+  const { effects } = run([{ ...rows, capture: 'eve:eve.json', flush: false, end: false }]);
+  for (const name of ['rules', 'math', 'ml', 'ensemble']) {
+    expect(toldTo(effects, name).map((batch) => batch.columns)).toEqual([without]);
+  }
+  // After a crash the same message is read again.
+  expect(FLOW.get.loginHash(view, 1)).toBe(0xc0ffee);
+});
