@@ -9,7 +9,7 @@
  * ahead by a bounded number of batches, so the time from the first row to the last is the time that all of it takes.
  */
 import { execFileSync } from 'node:child_process';
-import { createWriteStream, readFileSync, writeFileSync } from 'node:fs';
+import { createWriteStream, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { parseArgs } from 'node:util';
@@ -103,8 +103,8 @@ const inTheNode = async (times: number): Promise<Rate> => {
   const made = temporaryFolder('cybermesh-engines-');
   try {
     const { head, rows } = wednesday();
-    const table = Buffer.concat([head, ...Array.from({ length: times }, () => rows)]);
-    writeFileSync(path.join(made.path, '2-measured.csv'), table);
+    const table = [head, ...Array.from({ length: times }, () => rows)];
+    await pipeline(table, createWriteStream(path.join(made.path, '2-measured.csv')));
     const pipe = path.join(made.path, '1-warm-up.csv');
     execFileSync('mkfifo', [pipe]);
     let spent = Promise.resolve(Number.NaN);
