@@ -25,10 +25,13 @@ export const parsed = <S extends z.ZodType>(
 /** In parts, because a bundle has the place of its module wherever a source has these words. */
 const HERE = ['import', 'meta', 'url'].join('.');
 
+/** Node runs no TypeScript of a package, so a bare name that ends so is meant as a file, too. */
+const RELATIVE = /^\.{1,2}\/|^[^/#:][^:]*\.ts$/;
+
 /** A relative path would be looked for in this package, because the threads that import it begin here. */
 const moduleOf = (module: URL | string, where: string): string => {
   if (module instanceof URL) return module.href;
-  if (!/^\.{1,2}\//.test(module)) return module;
+  if (!RELATIVE.test(module)) return module;
   throw new TypeError(
     `${where}: the module ${module} is relative; write new URL('${module}', ${HERE})`,
   );
@@ -91,6 +94,14 @@ export const checkAlone = (spec: ChildSpec): void => {
     throw new TypeError(`${spec.name}: there is no other node, but it is to run at ${spec.at}`);
   }
   if (spec.kind === 'supervisor') spec.children.forEach(checkAlone);
+};
+
+/** What is started at run time runs on the node that starts it. */
+export const checkHere = (spec: ChildSpec): void => {
+  if (spec.at !== undefined) {
+    throw new TypeError(`${spec.name}: it runs on the node that starts it, so leave out \`at\``);
+  }
+  if (spec.kind === 'supervisor') spec.children.forEach(checkHere);
 };
 
 /** An actor whose phase does not exist would never drain. */

@@ -88,7 +88,7 @@ export type ActorSpec = {
  * them.
  */
 export type PoolRouting = {
-  readonly route: 'round-robin' | 'consistent-hash' | 'broadcast';
+  readonly route: 'round-robin' | 'least-loaded' | 'consistent-hash' | 'broadcast';
   /** The field that holds the key, for consistent-hash. */
   readonly by?: string;
 };

@@ -83,7 +83,7 @@ class Running {
   private readonly telemetry: Telemetry;
   private control: Promise<ControlServer> | undefined;
   /** Who waits for the end of an actor that drains. */
-  private readonly draining = new Map<Member, () => void>();
+  private readonly draining = new WeakMap<Member, PromiseWithResolvers<void>>();
   /** Threads whose crash has been reported by themselves. */
   private readonly reported = new Map<number, Crash>();
   private readonly deciders = new Deciders((path, text) => this.log('error', text, path));
@@ -114,7 +114,7 @@ class Running {
       exit: (thread, exit) => this.onExit(thread, exit),
       broken: (error) => this.log('warn', `no spare threads any more: ${error.message}`),
     });
-    this.calls = programCalls(this.population);
+    this.calls = programCalls(this.population, (m, count) => this.unread(m, count));
     this.witness = openWitness(spec.node, spec.seed ?? 1, (path, { level, text }) =>
       this.log(level, text, path),
     );
@@ -123,12 +123,14 @@ class Running {
       unread: (member, count) => this.unread(member, count),
       left: (members) => this.children.left(members),
       stuck: (member) => this.stuck(member.place.thread),
+      broken: (error) => this.log('error', `the supervision has failed: ${error.stack}`),
       direct: (group, failure) => this.deciders.ask(this.population.census.root, group, failure),
       end: (outcome) => void this.stop(outcome),
     });
     this.children = new Children(spec, this.population, this.supervision, {
       drained: (m) => this.drained(m),
       load: (line) => this.deciders.load(line),
+      warn: (text) => this.log('warn', text),
     });
     const limits = { silentMs: spec.silentMs ?? SILENT_MS, offHeapMb: spec.offHeapMb };
     this.watchdog = watchOver(this.population, limits, {
@@ -194,7 +196,7 @@ class Running {
       kill: (path) => this.kill(path),
       held: () => this.held(),
       stop: ((child?: Address) =>
-        child ? this.children.stop(child.branch ?? '') : this.stop('asked')) as System['stop'],
+        child ? this.children.stop(child.branch) : this.stop('asked')) as System['stop'],
       start: (of, child) => this.children.startFor(of, child),
       whenServing: this.supervision.first.inForeground,
       whenStarted: this.supervision.first.whole,
@@ -247,7 +249,7 @@ class Running {
         const member = this.population.census.member(event.actor);
         const drained = this.draining.get(member);
         if (drained === undefined) this.supervision.died([member], event.reason);
-        else drained();
+        else drained.resolve();
         return;
       }
       case 'signal':
@@ -322,7 +324,7 @@ class Running {
   }
 
   private unread({ place: { path } }: Member, count: number): void {
-    if (count === 0) return;
+    if (count === 0 || this.lettersAtStop !== undefined) return;
     const from = { atMs: unixMs(), path, peer: path, kind: `${count} unread`, trace: '' };
     const letter = { ...from, reason: 'actor-stopped' as const };
     this.unreadCount += count;
@@ -379,9 +381,9 @@ class Running {
 
   /** Resolves when an actor that drains has ended. */
   private drained(member: Member): Promise<void> {
-    return new Promise((done) => {
-      this.draining.set(member, done);
-    });
+    const ended = this.draining.get(member) ?? Promise.withResolvers<void>();
+    this.draining.set(member, ended);
+    return ended.promise;
   }
 
   private async release(): Promise<void> {

@@ -185,9 +185,9 @@ const renewed = (history: History, children: readonly Child[]): History => {
   };
 };
 
-/** Without these actors, which are not in the tree any more. */
+/** Without these children, which are not in the tree any more. */
 export const forgotten = (history: History, paths: ReadonlySet<string>): History => ({
-  ...history,
+  restarts: without(history.restarts, [...paths]),
   attempts: without(history.attempts, [...paths]),
   gone: history.gone.filter((path) => !paths.has(path)),
   ended: history.ended.filter((path) => !paths.has(path)),

@@ -19,6 +19,7 @@ const BROKEN = 7;
 /** Indices into the same memory, read as 64-bit numbers. */
 const DELIVERY = 4;
 const SUSPECT_DELIVERY = 5;
+const TOLD = 6;
 /** Two cache lines for each actor. */
 const STRIDE = 32;
 
@@ -28,6 +29,12 @@ const ATTEMPTS = 2;
 const BLAMELESS = -1;
 
 export const handsBytes = (actors: number): number => actors * STRIDE * 4;
+
+/** Tells other threads whether an actor handles a message just now. The answer may be a moment old. */
+export const busyIn = (memory: SharedArrayBuffer): ((actor: number) => boolean) => {
+  const words = new Int32Array(memory);
+  return (actor) => Atomics.load(words, actor * STRIDE + INPUT) !== 0;
+};
 
 /** The message by which an actor died: the index of its sender, and its position in that lane. */
 export type Suspect = {
@@ -59,6 +66,15 @@ export class Hand {
     this.words[INPUT] = from + 1;
     this.words[POSITION] = position;
     this.numbers[DELIVERY] = 0;
+  }
+
+  /** The number of the last message of the program whose step has begun. */
+  get toldUpTo(): number {
+    return this.numbers[TOLD]!;
+  }
+
+  set toldUpTo(n: number) {
+    this.numbers[TOLD] = n;
   }
 
   /** The message is a stashed delivery with this number. It is not in a lane any more. */

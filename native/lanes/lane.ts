@@ -15,7 +15,7 @@
  * wrap around as int32.
  */
 import { oncePer } from '#proto/once-per.ts';
-import { type Envelope, REPLY, type StepSpan } from './record.ts';
+import { type Envelope, REPLY, type StepSpan, type TextBuffer } from './record.ts';
 import type { SlabPool } from './slab.ts';
 import type { Wakers } from './wakers.ts';
 
@@ -33,13 +33,6 @@ const WITH_MESSAGE = 1;
 const WITH_ANSWER = 2;
 
 const WRAP = -1;
-
-/** Methods of Node's Buffer that its types leave out. */
-export type TextBuffer = Buffer & {
-  utf8Write(text: string, at: number): number;
-  utf8Slice(from: number, to: number): string;
-  latin1Slice(from: number, to: number): string;
-};
 
 export const laneBytes = (words: number): number => (CONTROL_WORDS + words) * 4;
 
@@ -232,8 +225,13 @@ export class Lane {
   full(): boolean {
     this.starved = false;
     if (((this.sequence - this.seenTaken) | 0) < this.depthMax) return false;
+    return this.backlog() >= this.depthMax;
+  }
+
+  /** Messages that have been written, and whose room the consumer has not given back. */
+  backlog(): number {
     this.seenTaken = Atomics.load(this.control, TAKEN);
-    return ((this.sequence - this.seenTaken) | 0) >= this.depthMax;
+    return (this.sequence - this.seenTaken) | 0;
   }
 
   /** Writes the header. The record becomes visible with `publish`. */

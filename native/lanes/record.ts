@@ -33,3 +33,10 @@ export type Envelope = {
 
 /** All records that a step has written carry its span. */
 export type StepSpan = { readonly span0: number; readonly span1: number };
+
+/** Methods of Node's Buffer that its types leave out. The texts of records are written and read with them. */
+export type TextBuffer = Buffer & {
+  utf8Write(text: string, at: number): number;
+  utf8Slice(from: number, to: number): string;
+  latin1Slice(from: number, to: number): string;
+};

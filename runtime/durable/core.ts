@@ -19,6 +19,8 @@ export type Commands = {
   keep: Received & { readonly delivery: Delivered };
   /** This one has been handled, or never will be. */
   ended: number;
+  /** This one stays on disk until the next start, and makes room for those of other members. */
+  left: number;
   /** Reads the topic until the end. */
   read: null;
 };
@@ -27,8 +29,11 @@ type Step = Core<object, null, Self, Commands>['step'];
 /** What the runtime's own effects have beyond those of an actor. */
 type Refusing = { refuse(delivery: Delivered): void };
 
-/** `to` is the actor itself. */
-export const coreOf = (to: Address): Core<object, null, Self, Commands> => {
+/** `to` is the actor itself; of a pool, `memberFor` gives the member that is to have a message. */
+export const coreOf = (
+  to: Address,
+  memberFor?: (message: Message) => Address,
+): Core<object, null, Self, Commands> => {
   const step: Step = (_, given, fx) => {
     const message = given as Own;
     switch (message.kind) {
@@ -40,12 +45,15 @@ export const coreOf = (to: Address): Core<object, null, Self, Commands> => {
         return (fx as unknown as Refusing).refuse(message.delivery);
       case '\0due': {
         const { seq } = message;
-        return fx.deliver(to, message.message as never, seq, { kind: '\0ended', seq } as never);
+        return fx.deliver(memberFor?.(message.message) ?? to, message.message as never, seq, {
+          kind: '\0ended',
+          seq,
+        } as never);
       }
       case '\0ended': {
         const { seq, result } = message;
         // One that has ended for good may be there again after the next start of the system.
-        if (!result.ok && result.reason !== 'poison') return;
+        if (!result.ok && result.reason !== 'poison') return memberFor && fx.io('left', seq);
         if (!result.ok) fx.log('error', 'a message is given up: it crashed its receiver too often');
         return fx.io('ended', seq);
       }

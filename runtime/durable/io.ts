@@ -102,6 +102,10 @@ export const openDesk = (
       waiting.push(sent);
       return work();
     },
+    left: (seq: number): Promise<void> => {
+      hands.ended(seq);
+      return work();
+    },
     ended: (seq: number): Promise<void> => {
       hands.ended(seq);
       handled.push(seq);
@@ -123,7 +127,12 @@ export const ioOf =
     const post =
       topic === undefined
         ? undefined
-        : await (await import('./topic.ts')).openTopic(topic, keeping.kafka!, port, desk);
+        : await import('./topic.ts')
+            .then(({ openTopic }) => openTopic(topic, keeping.kafka!, port, desk))
+            .catch((error: unknown) => {
+              desk?.letters.close();
+              throw error;
+            });
     return {
       commands: {
         keep: (message) => {
@@ -133,6 +142,7 @@ export const ioOf =
           return post === undefined ? desk!.keep(sent) : post.send(sent);
         },
         ended: (seq) => desk?.ended(seq),
+        left: (seq) => desk?.left(seq),
         read: () => {
           desk?.pump();
           return post?.read();

@@ -2,6 +2,7 @@
  * Letters on disk, until their receiver has confirmed them. Of each sender the last number is remembered, so that what it
  * delivers again is recognised, in whatever life.
  */
+import { lockFile } from '#native/file-lock.ts';
 import { openStore } from '#native/store.ts';
 import { READ_MARKS_TABLE, readMarks } from '../bus/read-marks.ts';
 import type { BusPosition } from '../bus/record.ts';
@@ -24,6 +25,11 @@ export type Letters = ReturnType<typeof openLetters>;
 
 export const openLetters = (file: string) => {
   const store = openStore(file, { migrations: MIGRATIONS });
+  const unlock = lockFile(`${file}.lock`);
+  if (unlock === undefined) {
+    store.close();
+    throw new Error(`another system has the mailbox ${file} open: give each its own dataDir`);
+  }
   const marks = readMarks(store);
   const insert = store.statement<[string, number, string, string, string, Uint8Array]>(
     'INSERT INTO letters (sender, n, kind, layout, trace, body) VALUES (?, ?, ?, ?, ?, ?)',
@@ -75,6 +81,9 @@ export const openLetters = (file: string) => {
       count -= sizes.length;
       for (const { size } of sizes) bytes -= size + LETTER_BYTES;
     },
-    close: () => store.close(),
+    close: (): void => {
+      store.close();
+      unlock();
+    },
   };
 };

@@ -161,6 +161,7 @@ export class Asking {
    * on whose behalf it is asked has no time left.
    */
   private dueMs(deadlineMs: number | undefined): number {
+    if (Number.isNaN(deadlineMs)) return -1;
     const nowMs = monotonicMs();
     const allowance = this.mailbox.deadlines.current();
     if (allowance === undefined) return nowMs + (deadlineMs ?? ASK_DEADLINE_MS);
@@ -228,7 +229,8 @@ export class Asking {
     else this.keyed.delete(key);
   }
 
-  private failed(entry: OpenAsk, failure: AskFailure): void {
+  /** Tells the core of a question that has been settled. */
+  failed(entry: OpenAsk, failure: AskFailure): void {
     if (!lastOf(entry.group)) return;
     this.fail(entry.resume, failure, entry.trace, entry);
   }

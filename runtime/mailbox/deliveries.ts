@@ -23,7 +23,7 @@ import type { Route } from './routes.ts';
 /** Unconfirmed deliveries to one receiver. Further ones fail with `too-many`. */
 export const UNCONFIRMED_MAX = 1024;
 /** `gap` has 31 bits in the header of a record. */
-const GAP_MAX = 0x7fffffff;
+export const GAP_MAX = 0x7fffffff;
 
 type Item = {
   readonly n: number;
@@ -68,11 +68,13 @@ export class Deliveries {
     }
     const channel = this.channelOf(route, route.confirmed);
     this.check(channel, name, n);
-    channel.last = n;
-    if (n <= channel.confirmed.upTo) return this.settle(resume, trace, endOf(channel, n));
-    if (channel.items.length === UNCONFIRMED_MAX) {
+    const isKnown = n <= channel.confirmed.upTo;
+    // Its number is not used up: it may be tried again.
+    if (!isKnown && channel.items.length === UNCONFIRMED_MAX) {
       return this.settle(resume, trace, err('too-many'));
     }
+    channel.last = n;
+    if (isKnown) return this.settle(resume, trace, endOf(channel, n));
     channel.items.push({ n, message: this.host.pool.detached(message), resume, trace });
     this.pending++;
     this.send(channel);

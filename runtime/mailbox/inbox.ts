@@ -11,6 +11,7 @@ import type { DeadReason } from '../events.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { Asking } from './asking.ts';
+import { declinedBy } from './declining.ts';
 import type { Host } from './host.ts';
 import type { Message, Received } from './message.ts';
 import type { Receipts } from './receipts.ts';
@@ -115,6 +116,12 @@ export class Inbox {
     if (entry === undefined) {
       lane.take(at);
       this.dead('stale-reply', lane, 'answer');
+      return undefined;
+    }
+    const failure = declinedBy(kind);
+    if (failure !== undefined) {
+      lane.take(at);
+      this.mailbox.asking.failed(entry, failure);
       return undefined;
     }
     const value = this.decode(lane, at, kind, entry.protocol.receiveReply);

@@ -257,7 +257,7 @@ export class Mailbox implements ActorContext {
       const over = asked.dueMs < monotonicMs();
       if (over || asked.givenUp()) {
         this.host.dead(this, over ? 'expired' : 'cancelled', this.path, message.kind);
-        return;
+        return ticket?.skipped?.();
       }
       this.deadlines.begin(asked.dueMs);
     }

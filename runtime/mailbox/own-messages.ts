@@ -14,6 +14,8 @@ export type Ticket = {
   withdrawn: boolean;
   /** Called before the step. */
   readonly begun?: () => void;
+  /** Called instead, for a question that nobody waits for any more. */
+  readonly skipped?: () => void;
   /** Called after the step. */
   readonly handled?: () => void;
   /** Makes the message when its turn has come, so that it has the newest content. */

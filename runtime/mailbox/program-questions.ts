@@ -1,25 +1,23 @@
 /**
  * Messages of the program that runs the system (`system.ask` and `system.tell`). It is no actor and has no lanes, so they come over
- * the control port of the thread and wait in the actor's own queue. Their answers go back the same way.
+ * the control port of the thread and wait in a queue of their own. Their answers go back the same way.
  */
 import { monotonicMs } from '#native/clock.ts';
-import { addressesIn, type Declaration, fieldsOf } from '#native/lanes/fields.ts';
 import type { Protocol } from '#native/lanes/layout.ts';
-import { decodeNested, encodeNested } from '#native/lanes/nested.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { AskFailure, ReplyTo } from '../actor.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { Message } from './message.ts';
+import { type Dead, ProgramQueues } from './program-queues.ts';
+import { DELAY_MAX_MS } from './timers.ts';
 
 /** Stands for the program where the index of the asking actor would be. */
 export const PROGRAM = -1;
 
-/** `deadlineMs`: what is left for the answer; undefined for a message that is told. */
-export type ProgramCall = { readonly message: Message; readonly deadlineMs: number | undefined };
 export type ProgramOutcome = Result<object, AskFailure>;
 
-type Callee = ActorContext & { readonly protocol: Protocol; readonly deliverable: boolean };
+type Callee = ActorContext & { readonly protocol: Protocol };
 
 type Open = {
   readonly actor: number;
@@ -28,30 +26,24 @@ type Open = {
   answer: { readonly value: object; readonly step: number } | undefined;
 };
 
-/**
- * An actor writes to the addresses whose declarations it knows, and those in a message that came over the port are copies. So they
- * are made anew, as in a message that came by a lane.
- */
-const withOwnAddresses = (declaration: Declaration, { kind, ...given }: Message): Message => {
-  const fields: { [name: string]: unknown } = { ...given };
-  for (const [name, field] of Object.entries(fieldsOf(declaration[kind]!))) {
-    if (addressesIn(field).length === 0) continue;
-    fields[name] = decodeNested(field, encodeNested(kind, field, fields[name]));
-  }
-  return { ...fields, kind };
-};
-
 export class ProgramQuestions {
+  readonly queues: ProgramQueues;
   private readonly open = new Map<number, Open>();
   private next = 1;
 
-  call(actor: Callee, { message: given, deadlineMs }: ProgramCall): Promise<ProgramOutcome> {
-    if (!actor.deliverable) return Promise.resolve(err('mailbox-full'));
-    const message = withOwnAddresses(actor.actor.self.declaration, given);
-    const cause = CAUSE.message;
-    if (deadlineMs !== undefined) return this.ask(actor, message, deadlineMs);
-    actor.own({ message, trace: undefined, cause });
-    return Promise.resolve(ok({}));
+  constructor(dead: Dead) {
+    this.queues = new ProgramQueues(dead);
+  }
+
+  /** Resolves when its step has begun, in whatever incarnation. `n` grows, and tells the main thread how far that is. */
+  tell(actor: number, message: Message, n: number): Promise<void> {
+    return new Promise((done) => {
+      const begun = ({ hand }: ActorContext): void => {
+        hand.toldUpTo = n;
+        done();
+      };
+      this.queues.push(actor, { message, trace: undefined, cause: CAUSE.message, begun });
+    });
   }
 
   /** Somebody is still waiting for the answer to this question. */
@@ -69,32 +61,45 @@ export class ProgramQuestions {
   }
 
   /** The incarnation has ended. An answer of its last step does not count, because that step may have crashed. */
-  ended({ index, out }: ActorContext): void {
+  ended(context: ActorContext): void {
+    const { index, out } = context;
+    this.queues.detach(context);
+    this.queues.dropQuestions(index);
     for (const [ask, { actor, answer }] of this.open) {
       if (actor !== index || (answer !== undefined && answer.step !== out.span1)) continue;
       this.finish(ask, err('target-restarted'));
     }
   }
 
-  private ask(actor: Callee, message: Message, deadlineMs: number): Promise<ProgramOutcome> {
+  /** `deadlineMs`: what is left for the answer. */
+  ask(actor: Callee, message: Message, deadlineMs: number): Promise<ProgramOutcome> {
+    const kind = actor.protocol.kindOf.get(message.kind);
+    if (kind === undefined) return Promise.resolve(err('no-such-actor'));
     const ask = this.next++;
     const dueMs = monotonicMs() + deadlineMs;
-    const kind = actor.protocol.kindOf.get(message.kind) ?? -1;
     const replyTo = { from: PROGRAM, ask, incarnation: 0, kind, dueMs };
     const asked = { dueMs, givenUp: () => !this.open.has(ask) };
     return new Promise((resolve) => {
-      const timer = setTimeout(() => this.finish(ask, err('timeout')), deadlineMs);
+      const timer = setTimeout(
+        () => this.finish(ask, err('timeout')),
+        Math.min(deadlineMs, DELAY_MAX_MS),
+      );
       const end = (outcome: ProgramOutcome): void => {
         clearTimeout(timer);
         resolve(outcome);
       };
       this.open.set(ask, { actor: actor.index, end, answer: undefined });
       const question = { ...message, replyTo };
-      actor.own({ message: question, trace: undefined, cause: CAUSE.message, asked });
+      this.queues.push(actor.index, {
+        message: question,
+        trace: undefined,
+        cause: CAUSE.message,
+        asked,
+      });
     });
   }
 
-  private finish(ask: number, outcome: ProgramOutcome): void {
+  finish(ask: number, outcome: ProgramOutcome): void {
     const asked = this.open.get(ask);
     this.open.delete(ask);
     asked?.end(outcome);

@@ -61,6 +61,23 @@ export const nextInTurn = (
   return -1;
 };
 
+/** The usable member with the least load; of equals, the next after `last`. Returns -1 when none is usable. */
+export const leastLoaded = (
+  last: number,
+  count: number,
+  usable: (member: number) => boolean,
+  loadOf: (member: number) => number,
+): number => {
+  let [best, least] = [-1, Number.POSITIVE_INFINITY];
+  for (let k = 1; k <= count && least > 0; k++) {
+    const member = (last + k) % count;
+    if (!usable(member)) continue;
+    const load = loadOf(member);
+    if (best < 0 || load < least) [best, least] = [member, load];
+  }
+  return best;
+};
+
 const KEYLESS: ReadonlySet<string> = new Set(['address', 'list', 'optional', 'shared', 'struct']);
 
 /** Says why messages of this declaration cannot be routed that way; undefined when they can. */

@@ -9,7 +9,7 @@ import { KEEPER } from '../durable/keeping.ts';
 import type { OnFull } from '../spec.ts';
 import { type ActorPlace, type PoolPlace, resolve } from '../system/directory.ts';
 import type { Confirmations } from './confirmations.ts';
-import { hashOf, nextInTurn, rendezvous } from './router.ts';
+import { hashOf, leastLoaded, nextInTurn, rendezvous } from './router.ts';
 
 export type Route = {
   /** Index of the receiving actor; -1 when the address finds nobody, or is a pool. */
@@ -51,7 +51,11 @@ export class Pool {
   private last = -1;
   private readonly usable = (member: number): boolean => !this.members[member]!.gone;
 
-  constructor(place: PoolPlace, members: readonly Route[]) {
+  private readonly load = (member: number): number => this.loadOf(this.members[member]!);
+  declare private readonly loadOf: (route: Route) => number;
+
+  constructor(place: PoolPlace, members: readonly Route[], loadOf: (route: Route) => number) {
+    this.loadOf = loadOf;
     this.place = place;
     this.members = members;
   }
@@ -65,7 +69,9 @@ export class Pool {
     const at =
       route === 'consistent-hash'
         ? rendezvous(hashOf(key), length, this.usable)
-        : nextInTurn(this.last, length, this.usable);
+        : route === 'least-loaded'
+          ? leastLoaded(this.last, length, this.usable, this.load)
+          : nextInTurn(this.last, length, this.usable);
     if (at < 0) return [];
     this.last = at;
     return [this.members[at]!];
@@ -87,6 +93,7 @@ export class Routes {
   /** By index of the receiving actor. */
   declare readonly lanes: Map<number, OutLane>;
   declare private readonly lay: Lay;
+  declare private readonly isBusy: (actor: number) => boolean;
 
   constructor(
     places: readonly ActorPlace[],
@@ -94,7 +101,9 @@ export class Routes {
     register: Register,
     lanes: Map<number, OutLane>,
     lay: Lay = () => undefined,
+    isBusy: (actor: number) => boolean = () => false,
   ) {
+    this.isBusy = isBusy;
     this.places = places;
     this.path = path;
     this.register = register;
@@ -117,8 +126,19 @@ export class Routes {
     const { target, pool } = this.to(address);
     const path = this.places[pool?.members[0]?.target ?? target]?.keeper;
     if (path === undefined || path === this.path) return undefined;
+    if (this.places[target]?.pool !== undefined) {
+      throw new TypeError(
+        `${address.name}: a durable pool takes deliveries by its own address only`,
+      );
+    }
     const { declaration } = address;
     return this.to({ name: KEEPER, branch: `.${path}`, declaration });
+  }
+
+  /** Other nodes know only who was there at the start, and count deliveries by their sender. */
+  isUnknownTo({ target }: Route): boolean {
+    if (this.places[target]?.at === undefined) return false;
+    return this.places.some(({ path, origin }) => path === this.path && origin !== undefined);
   }
 
   private find(address: Address): Route {
@@ -153,6 +173,8 @@ export class Routes {
     for (const routes of [this.byName, ...this.byBranch.values()]) {
       for (const [name, route] of routes) if (isOver(route)) routes.delete(name);
     }
+    for (const [branch, routes] of this.byBranch)
+      if (routes.size === 0) this.byBranch.delete(branch);
   }
 
   /** Others may stand in the places of these actors from now on. */
@@ -217,10 +239,18 @@ export class Routes {
     return room;
   }
 
+  /** What this sender can see of the work of an actor: its own messages and questions there, and a step under way. */
+  private loadOf({ target, lane, answers, protocol }: Route): number {
+    if (this.register.life(target) !== 'up') return Number.POSITIVE_INFINITY;
+    const questions = answers.bespoken / Math.max(1, protocol.answerWords);
+    return Math.max(lane?.backlog() ?? 0, questions, Number(this.isBusy(target)));
+  }
+
   private poolRoute(address: Address, members: readonly number[], place: PoolPlace): Route {
     const pool = new Pool(
       place,
       members.map((index) => this.routeTo(index, address)),
+      (route) => this.loadOf(route),
     );
     return { ...this.routeTo(-1, address), gone: false, pool };
   }

@@ -4,6 +4,7 @@
  */
 
 import type { Protocol } from '#native/lanes/layout.ts';
+import { err } from '#proto/result.ts';
 import type {
   Address,
   Delivered,
@@ -20,6 +21,7 @@ import { CAUSE } from '../trace/ring.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { Asking } from './asking.ts';
 import type { Cancellations } from './cancellations.ts';
+import { type Declined, declining } from './declining.ts';
 import type { Deliveries } from './deliveries.ts';
 import type { OutEnvelope } from './envelope.ts';
 import type { HeldMessages } from './held.ts';
@@ -114,6 +116,11 @@ export class Sink {
       );
     }
     const one = route.pool === undefined ? route : route.pool.receivers(message)[0];
+    if (one !== undefined && this.routes.isUnknownTo(one)) {
+      throw new TypeError(
+        `${to.name} runs on another node, which knows no actor that was started at run time and takes no deliveries of it`,
+      );
+    }
     this.mailbox.deliveries.deliver(one ?? route, to.name, message, n, resume);
   }
 
@@ -129,7 +136,19 @@ export class Sink {
   reply(to: ReplyTo<unknown>, answer: object): void {
     this.mailbox.deadlines.answered(to);
     this.mailbox.cancellations.answered(to);
-    if (to.from === PROGRAM) return this.replyToProgram(to, answer);
+    if (to.from === PROGRAM) this.replyToProgram(to, answer);
+    else this.replyToActor(to, answer, this.mailbox.protocol);
+  }
+
+  /** Ends a question with a failure. For actors of the runtime itself. */
+  decline(to: ReplyTo<unknown>, failure: Declined): void {
+    this.mailbox.deadlines.answered(to);
+    this.mailbox.cancellations.answered(to);
+    if (to.from === PROGRAM) this.host.program.finish(to.ask, err(failure));
+    else this.replyToActor(to, {}, declining(this.mailbox.protocol, failure));
+  }
+
+  private replyToActor(to: ReplyTo<unknown>, answer: object, protocol: Protocol): void {
     const lane = this.routes.lanes.get(to.from)?.lane ?? this.routes.wayBack(to.from);
     if (lane === undefined || this.mailbox.unclaimed(to)) {
       if (lane === undefined)
@@ -141,12 +160,11 @@ export class Sink {
       // A quarter of every lane is kept for answers, so an answer never waits behind other
       // messages.
       this.out.room = 0;
-      if (this.mailbox.protocol.sendReply(lane, answer, this.out, to)) {
+      if (protocol.sendReply(lane, answer, this.out, to)) {
         if (!lane.dirty) this.host.touch(lane);
         return;
       }
     }
-    const { protocol } = this.mailbox;
     this.held.push({ lane, route: undefined, protocol, message: answer, ask: 0, to });
   }
 

@@ -6,7 +6,7 @@ import { monotonicMs } from '#native/clock.ts';
 import type { Ticket } from './own-messages.ts';
 
 /** Node's setTimeout fires at once when the delay is longer than this. */
-const DELAY_MAX_MS = 2 ** 31 - 1;
+export const DELAY_MAX_MS = 2 ** 31 - 1;
 /** Deadlines are checked at most this often. */
 const COARSE_MS = 5;
 

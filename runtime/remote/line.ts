@@ -9,7 +9,9 @@ import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { Outbox } from './attention.ts';
+import { Credit, GRANTED_BYTES } from './credit.ts';
 import { KEPT_BYTES } from './frames.ts';
+import { type Hello, newSession } from './hello.ts';
 import { LAYOUT, RECORDS_BYTES_MAX } from './records.ts';
 import { Relay } from './relay.ts';
 import { NOW, type Stage } from './stage.ts';
@@ -25,31 +27,13 @@ import {
   PROGRAM,
 } from './wire.ts';
 
-/** What may be under way to one actor, and one message more: so much memory it may take up on the other side. */
-const GRANTED_BYTES = 1 << 20;
-/** So much is taken before the other side hears of it: word of each message would cost as much as the message. */
-const TOLD_BYTES = GRANTED_BYTES / 8;
 /** A frame has no more than this, unless one item does. */
 const FRAME_BYTES = 1 << 18;
 const [HELLO, ITEMS] = [0, 1];
 /** Before the items: what the frame is, the session, and its number in that. */
 const HEADER_BYTES = 9;
+const IN_ANY_NAME: ReadonlySet<Item['what']> = new Set(['tell', 'records', 'ask', 'give-up']);
 const REASONS: readonly EndReason[] = ['shutdown', 'normal', 'halt', 'crash', 'unreachable'];
-
-type Hello = {
-  readonly session: number;
-  /** The session of the other side that this one knows. */
-  readonly known: number;
-  /** How it lays out records (records.ts). */
-  readonly layout: number;
-  /** Those that run there have a fingerprint. */
-  readonly actors: readonly { readonly path: string; readonly fingerprint?: string }[];
-  /** The places of actors whose fingerprint differs from the one here: their layouts are wanted. */
-  readonly wants: readonly number[];
-  readonly layouts: readonly (readonly [place: number, declaration: Declaration])[];
-};
-
-const newSession = (): number => 1 + Math.floor(Math.random() * 0xfffffffe);
 
 export class Line implements Way, Outbox {
   readonly name: string;
@@ -59,21 +43,23 @@ export class Line implements Way, Outbox {
   private session = newSession();
   private theirs = 0;
   isUp = false;
+  wasUp = false;
   private actors: Hello['actors'] = [];
   /** Of records there. */
   private layout = 0;
+  private hearsNoRoom = false;
   /** By their place there: the layouts that are not as here. */
   private readonly layouts = new Map<number, Declaration>();
   /** By their place there, the actors as they are numbered here; and the other way round. */
   private numbers: readonly number[] = [];
   private readonly places = new Map<number, number>();
+  /** Senders there of which the log has said that they are not known here. */
+  private readonly strangers = new Set<string>();
   private readonly mailboxes = new Map<number, Mailbox>();
   private readonly standIns = new Map<number, StandIn>();
-  /** Bytes under way to each of their actors; and those that wait here for each of ours. */
+  /** Bytes under way to each of their actors. */
   private readonly owed = new Map<number, number>();
-  private readonly waiting = new Map<number, number>();
-  /** Taken by each of ours, and not told yet. */
-  private readonly untold = new Map<number, number>();
+  private credit = new Credit();
   private outbox: Item[] = [];
   private outboxBytes = 0;
   /** There is a question or an answer in the outbox. */
@@ -145,7 +131,15 @@ export class Line implements Way, Outbox {
       );
     const layouts = wanted.map((place) => [place, stage.declarationOf(place)] as const);
     const wants = this.wants();
-    const hello: Hello = { session, known, layout: LAYOUT, actors, wants, layouts };
+    const hello: Hello = {
+      session,
+      known,
+      layout: LAYOUT,
+      hearsNoRoom: true,
+      actors,
+      wants,
+      layouts,
+    };
     this.write(Buffer.concat([Buffer.from([HELLO]), Buffer.from(JSON.stringify(hello))]));
   }
 
@@ -158,12 +152,13 @@ export class Line implements Way, Outbox {
     });
   }
 
-  private met({ session, known, layout, actors, wants, layouts }: Hello): void {
+  private met({ session, known, layout, hearsNoRoom, actors, wants, layouts }: Hello): void {
     if (session !== this.theirs) {
       this.lose();
       this.learn(actors);
       this.theirs = session;
       this.layout = layout;
+      this.hearsNoRoom = hearsNoRoom === true;
     }
     const wanted = this.wants();
     for (const [place, declaration] of layouts) {
@@ -174,6 +169,7 @@ export class Line implements Way, Outbox {
     // Whoever is up has told the other side all that it wanted: so nothing is sent to one that is not.
     if (known !== this.session || this.isUp || this.wants().length > 0) return;
     this.isUp = true;
+    this.wasUp = true;
     this.written = 0;
     this.read = 0;
     this.begin();
@@ -183,6 +179,7 @@ export class Line implements Way, Outbox {
     this.numbers = actors.map(({ path }) => this.stage.indexOf(path, this.name));
     this.actors = actors;
     this.layouts.clear();
+    this.strangers.clear();
     this.places.clear();
     this.numbers.forEach((index, place) => void this.places.set(index, place));
   }
@@ -215,8 +212,7 @@ export class Line implements Way, Outbox {
     this.isUp = false;
     this.session = newSession();
     this.empty();
-    this.waiting.clear();
-    this.untold.clear();
+    this.credit = new Credit();
     for (const index of [...this.mailboxes.keys()]) this.fall(index, 'unreachable', false);
     this.stage.log('warn', `${this.name} is unreachable`);
   }
@@ -252,6 +248,7 @@ export class Line implements Way, Outbox {
       this.rise(index, this.standIns.get(index));
       this.owed.set(index, owed);
       const next = this.mailboxes.get(index)!;
+      if (owed > GRANTED_BYTES) this.stage.ignore(next);
       // Its own next life delivers them again, which its node takes for known: it waits for what becomes of these.
       for (const { to, n: number, message, resume } of unconfirmed) {
         next.run('deliver', () => next.fx.deliver(this.here(to), message, number, resume));
@@ -261,13 +258,13 @@ export class Line implements Way, Outbox {
   }
 
   private take(item: Item): void {
-    const from = item.from === PROGRAM ? this.stage.programOf(this.name) : this.numbers[item.from];
+    const from = this.senderOf(item);
     const to = this.numbers[item.to] ?? -1;
     const isSaid = ['tell', 'records', 'ask', 'deliver'].includes(item.what);
     if (isSaid && to < 0) return; // nobody here has that name
-    if (isSaid) this.admit(item, to);
-    const mailbox = this.mailboxes.get(from ?? -1);
-    if (from === undefined || mailbox === undefined) {
+    if (isSaid) this.credit.admit(to, costOf(item));
+    const mailbox = this.mailboxes.get(from);
+    if (mailbox === undefined) {
       if (isSaid) this.taken(to, item);
       return;
     }
@@ -292,13 +289,23 @@ export class Line implements Way, Outbox {
     }
   }
 
-  /** The other side has to keep to what it was granted: else whoever floods an actor would fill the memory here. */
-  private admit(item: Item, to: number): void {
-    const waiting = this.waiting.get(to) ?? 0;
-    if (waiting > GRANTED_BYTES) {
-      throw new RangeError(`more than ${GRANTED_BYTES} bytes wait for one actor`);
+  /**
+   * Who was started there at run time, or is new in their release, has no stand-in here, and speaks in the name of their program.
+   * Deliveries cannot: they are counted by their sender. They stay unconfirmed, and come again in the next session.
+   */
+  private senderOf({ what, from }: Item): number {
+    const known = this.numbers[from] ?? -1;
+    if (known >= 0) return known;
+    if (from === PROGRAM || IN_ANY_NAME.has(what)) return this.stage.programOf(this.name);
+    const path = this.actors[from]?.path;
+    if (what === 'deliver' && path !== undefined && !this.strangers.has(path)) {
+      this.strangers.add(path);
+      this.stage.log(
+        'error',
+        `deliveries of ${path} on ${this.name} wait until the tree here has it, too`,
+      );
     }
-    this.waiting.set(to, waiting + costOf(item));
+    return -1;
   }
 
   // ---- what stand-ins need
@@ -314,15 +321,12 @@ export class Line implements Way, Outbox {
   }
 
   taken(to: number, item: Item): void {
-    const n = costOf(item);
-    this.waiting.set(to, (this.waiting.get(to) ?? n) - n);
-    const untold = (this.untold.get(to) ?? 0) + n;
-    this.untold.set(to, untold < TOLD_BYTES ? untold : 0);
-    if (untold >= TOLD_BYTES) this.send(plainItem('taken', to, { n: untold }));
+    const n = this.credit.taken(to, costOf(item));
+    if (n > 0) this.send(plainItem('taken', to, { n }));
   }
 
   send(item: Item, costs = 0): void {
-    if (!this.isUp) return;
+    if (!this.isUp || (item.what === 'no-room' && !this.hearsNoRoom)) return;
     if (costs > 0) {
       const owed = this.owed.get(item.to)! + costs;
       this.owed.set(item.to, owed);

@@ -45,6 +45,14 @@ export const openLines = async (
       return [name, new Line(name, stage, write)] as const;
     }),
   );
+  const miss = (): void => {
+    for (const { name, wasUp } of lines.values()) {
+      if (wasUp || ground.shell.stopped) continue;
+      stage.log('warn', `${name} has not been reached yet`);
+      for (const index of stage.standInsOf(name)) stage.miss(index);
+    }
+  };
+  setTimeout(miss, unreachableMs).unref();
   stage.attend(outboxOf([...lines.values()]));
   const network = await open({
     seed: readSeed(keyFile),
@@ -65,7 +73,12 @@ export const openLines = async (
     onPeer: (name, isConnected) => lines.get(name)!.connected(isConnected),
     onDropped: (who, reason) => {
       const crowd = `connections from ${who} are refused: too many have not shown who they are`;
-      stage.log('warn', reason === 'too-many-strangers' ? crowd : `${who}: ${reason}`);
+      const stranger = `a node is refused whose key is not among those in nodes (its peer id is ${who})`;
+      const texts: { readonly [reason: string]: string } = {
+        'too-many-strangers': crowd,
+        'refused-peer': stranger,
+      };
+      stage.log('warn', texts[reason] ?? `${who}: ${reason}`);
     },
   });
 };

@@ -1,10 +1,10 @@
 /** The thread on which the stand-ins of other nodes live, as the connections to those nodes see it. */
 import { unixMs } from '#native/clock.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
-import type { Lane } from '#native/lanes/lane.ts';
 import type { EndReason } from '#native/lanes/register.ts';
 import type { Actor, Address, LogLevel } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
+import { readAgain, stopReading } from '../mailbox/unheard.ts';
 import { type Birthplace, mailboxOf } from '../thread/birth.ts';
 import type { Loaded } from '../thread/loading.ts';
 import type { Shell } from '../thread/shell.ts';
@@ -29,8 +29,6 @@ export class Stage {
   /** The messages of the actors that run on this node. */
   private readonly declarations: ReadonlyMap<number, Declaration>;
   private readonly addresses = new Map<number, Address>();
-  /** Lanes that are not read until the other node has taken more. */
-  private readonly ignored = new Map<Mailbox, Lane[]>();
 
   constructor(ground: Ground, declarations: ReadonlyMap<number, Declaration>) {
     this.ground = ground;
@@ -46,7 +44,8 @@ export class Stage {
 
   /** -1 for one that runs neither here nor on that node. */
   indexOf(path: string, node: string): number {
-    const place = this.ground.setup.places.find((one) => one.path === path);
+    const { places } = this.ground.setup;
+    const place = places.find((one) => one.path === path && one.origin === undefined);
     return place !== undefined && (place.at ?? node) === node ? place.index : -1;
   }
 
@@ -131,6 +130,7 @@ export class Stage {
     mailbox.adapter = { commands: {} }; // its thread must not block: it reads from the network
     mailboxes.set(actor, mailbox);
     shell.add(mailbox);
+    this.ground.host.program.queues.attach(mailbox);
     machine.register.begin(actor);
     this.stir();
     return mailbox;
@@ -142,12 +142,19 @@ export class Stage {
     if (mailbox !== undefined) {
       shell.remove(mailbox);
       mailboxes.delete(actor);
-      this.ignored.delete(mailbox);
       mailbox.held.drop();
       mailbox.close();
     }
     machine.register.end(actor, isForGood ? 'gone' : 'down', reason);
     this.stir();
+  }
+
+  /** Its node has not been there in time: whoever watches one that has never run hears that. */
+  miss(actor: number): void {
+    const { register } = this.ground.machine;
+    if (register.incarnation(actor) > 0 || register.life(actor) !== 'down') return;
+    register.open(actor);
+    this.fall(actor, 'unreachable', false);
   }
 
   /** Messages carry traces; and somebody records or watches them now. */
@@ -161,14 +168,13 @@ export class Stage {
 
   /** Its messages wait in their lanes, and their senders with them; what it has to say itself goes on. */
   ignore(mailbox: Mailbox): void {
-    if (!this.ignored.has(mailbox)) this.ignored.set(mailbox, mailbox.inputs.splice(0));
+    stopReading(mailbox.inputs);
+    this.ground.host.program.queues.detach(mailbox);
   }
 
   listen(mailbox: Mailbox): void {
-    const lanes = this.ignored.get(mailbox);
-    if (lanes === undefined) return;
-    this.ignored.delete(mailbox);
-    mailbox.inputs.push(...lanes);
+    if (!readAgain(mailbox.inputs)) return;
+    this.ground.host.program.queues.attach(mailbox);
     this.ground.shell.soon();
   }
 

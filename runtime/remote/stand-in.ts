@@ -10,6 +10,7 @@ import type { Actor, Address, Delivered, DeliveryOutcome, ReplyTo } from '../act
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message, Received } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
+import { PassingOn } from './passing-on.ts';
 import { tellRecords } from './records.ts';
 import { costOf, fieldsFrom, type Item, layoutsOf, PROGRAM } from './wire.ts';
 
@@ -66,9 +67,6 @@ type Own =
       readonly terminated: { readonly reason?: EndReason };
     };
 
-/** What it has said to one actor by delivery. */
-type Said = { last: number; done: number; readonly poison: Set<number> };
-
 /** In one of its lives. */
 type Life = {
   /** Who it is, among the actors that are known here. */
@@ -78,7 +76,8 @@ type Life = {
   /** With the kind of each, by its place in the declaration. */
   readonly questions: Map<number, { readonly replyTo: ReplyTo<object>; readonly kind: number }>;
   readonly deliveries: Map<string, Delivered>;
-  readonly said: Map<number, Said>;
+  /** What it says by delivery, by receiver. */
+  readonly said: Map<number, PassingOn>;
 };
 type Fx = Parameters<Actor['core']['step']>[2];
 
@@ -96,6 +95,13 @@ const placeOf = (layouts: ReturnType<typeof layoutsOf>, kind: string): number =>
   return -1;
 };
 
+/** Its sender hears that it was not handled: else a later delivery would confirm this one, too. */
+const refuseUnknown = ({ mailbox }: Life, { kind, replyTo, delivery }: Received, fx: Fx): void => {
+  fx.log('error', `${kind}: its node runs a release that does not know this message`);
+  if (replyTo !== undefined) mailbox!.fx.decline(replyTo, 'no-such-actor');
+  if (delivery !== undefined) mailbox!.fx.refuse(delivery);
+};
+
 /** Passes a message on to the actor itself. */
 const pass = (life: Life, message: Received, fx: Fx): void => {
   const { me, way } = life;
@@ -105,8 +111,7 @@ const pass = (life: Life, message: Received, fx: Fx): void => {
   const from = sender < 0 ? PROGRAM : sender;
   const layouts = layoutsOf(way.declarationOf(me));
   const at = placeOf(layouts, kind);
-  if (at < 0)
-    return fx.log('error', `${kind}: its node runs a release that does not know this message`);
+  if (at < 0) return refuseUnknown(life, message, fx);
   const body = encodeNested(kind, layouts[at]!.message, message, true);
   const trace = out.trace();
   const costs = costOf({ body });
@@ -125,14 +130,27 @@ const pass = (life: Life, message: Received, fx: Fx): void => {
   return way.send(plainItem('deliver', from, { to: me, kind: at, n, trace, body }), costs);
 };
 
-const deliver = (life: Life, to: number, n: number, message: Message, fx: Fx): void => {
+const passOn = ({ way, said }: Life, to: number, fx: Fx): void => {
+  const own = said.get(to)!;
+  for (let next = own.next(); next !== undefined; next = own.next()) {
+    const { item, message } = next;
+    const { n } = item;
+    fx.deliver(way.here(to), message as never, n, { kind: '\0confirmed', n, to } as never);
+    way.taken(to, item);
+  }
+};
+
+const deliver = (life: Life, to: number, item: Item, message: Message, fx: Fx): void => {
   const { me, way } = life;
-  const said = life.said.get(to) ?? { last: 0, done: 0, poison: new Set<number>() };
+  const { n } = item;
+  if (!Number.isSafeInteger(n)) throw new RangeError(`a delivery with the number ${n}`);
+  const said = life.said.get(to) ?? new PassingOn();
   life.said.set(to, said);
   if (n > said.last) {
-    said.last = n;
-    return fx.deliver(way.here(to), message as never, n, { kind: '\0confirmed', n, to } as never);
+    said.add(item, message);
+    return passOn(life, to, fx);
   }
+  way.taken(to, item);
   // Its sender asks again, because the stand-in there has begun a new life.
   if (n > said.done) return;
   way.send(plainItem(said.poison.has(n) ? 'poison' : 'confirm', to, { n, to: me }));
@@ -147,8 +165,8 @@ const say = (life: Life, { item, to }: Own & { kind: '\0say' }, fx: Fx): void =>
   }
   const message = fieldsFrom(layout.message, item.body) as { kind: string };
   message.kind = layout.kind;
+  if (item.what === 'deliver') return deliver(life, to, item, message, fx);
   if (item.what === 'tell') fx.tell(way.here(to), message as never);
-  else if (item.what === 'deliver') deliver(life, to, item.n, message, fx);
   else {
     const resume = { kind: '\0answered', item: { ...item, body: NONE }, to };
     fx.ask(way.here(to), message as never, resume as never, item.leftMs, `${item.n}`);
@@ -172,10 +190,13 @@ const sayRecords = (life: Life, own: Relayed): void => {
 const hear = (life: Life, item: Item, fx: Fx): void => {
   const { me, way, questions, deliveries } = life;
   switch (item.what) {
+    case 'no-room':
     case 'answer': {
       const question = questions.get(item.n);
       questions.delete(item.n);
       if (question === undefined) return;
+      if (item.what === 'no-room')
+        return life.mailbox!.fx.decline(question.replyTo, 'mailbox-full');
       const { answer } = layoutsOf(way.declarationOf(me))[question.kind]!;
       return fx.reply(question.replyTo, fieldsFrom(answer, item.body));
     }
@@ -220,7 +241,11 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
       return take(life, own, fx);
     case '\0answered': {
       const { item, to, result } = own;
-      if (!result.ok) return; // the asker has the same deadline, and learns of an end by itself
+      if (!result.ok) {
+        // The asker has the same deadline, and learns of an end by itself.
+        if (result.error === 'mailbox-full') way.send(plainItem('no-room', to, { n: item.n }));
+        return;
+      }
       const { kind, answer } = layoutsOf(way.declarationOf(to))[item.kind]!;
       const body = encodeNested(kind, answer, result.value, true);
       const trace = life.mailbox!.out.trace();
@@ -228,8 +253,10 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
     }
     case '\0confirmed': {
       const { n, to, result } = own;
-      if (!result.ok && result.reason !== 'poison') return; // its receiver has ended for good, which is told otherwise
       const said = life.said.get(to)!;
+      said.ended();
+      passOn(life, to, fx);
+      if (!result.ok && result.reason !== 'poison') return; // its receiver has ended for good, which is told otherwise
       said.done = n;
       if (!result.ok) said.poison.add(n);
       return way.send(plainItem(result.ok ? 'confirm' : 'poison', to, { n, to: me }));

@@ -23,7 +23,7 @@ import { contextAt, putContext, type Trace } from '../trace/context.ts';
 /** By their byte in a frame. */
 const WHATS = [
   ...(['tell', 'ask', 'answer', 'give-up', 'deliver', 'confirm', 'poison'] as const),
-  ...(['taken', 'ended', 'records'] as const),
+  ...(['taken', 'ended', 'records', 'no-room'] as const),
 ] as const;
 
 /** An actor in an item is its place in the list that its own node has sent. */

@@ -4,6 +4,7 @@
  */
 import { metricsBytes } from '../metrics/metrics.ts';
 import type { StartFailure } from '../outcomes.ts';
+import { SPEAKING } from '../remote/spread.ts';
 import type { ChildSpec, SupervisorSpec } from '../spec.ts';
 import { type ActorPlace, actorsOf, hostOf, joinPath, placesOf } from './directory.ts';
 import type { Member } from './member.ts';
@@ -127,7 +128,8 @@ export class Census {
     const inside = joinPath(home, home.slice(home.lastIndexOf('.') + 1));
     return (
       this.members.find(({ place }) => place.path === home) ??
-      this.members.find(({ place }) => place.path === inside && place.origin === home)
+      this.members.find(({ place }) => place.path === inside && place.origin === home) ??
+      this.members.find(({ place }) => `.${home}` === SPEAKING && place.at !== undefined)
     );
   }
 

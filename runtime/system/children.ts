@@ -1,7 +1,9 @@
 /**
  * Lines of the tree that come and go at run time. One that was started so is a line like any other: its group restarts it, and
- * takes it along when it ends for good. Its name is free then, and its place in shared memory as soon as nobody has anything
- * to do with it any more.
+ * takes it along when it ends for good. Its name is free then.
+ *
+ * A start takes several turns, in each of which the line may be stopped, or its group or the system may end. So a line is known
+ * from the call on, and every end goes one way: after the loading of its modules, and once.
  */
 
 import type { Declaration } from '#native/lanes/fields.ts';
@@ -11,22 +13,30 @@ import { KEEPER } from '../durable/keeping.ts';
 import { withOwnMailboxes } from '../durable/lines.ts';
 import { type ChildSpec, SHUTDOWN_PHASES, type SystemSpec } from '../spec.ts';
 import { Refusal } from './census.ts';
-import { joinPath, parentOf } from './directory.ts';
+import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
 import { drainOne } from './shutdown.ts';
 import type { Supervision } from './supervision.ts';
 import { groupAt } from './supervision-tree.ts';
 import type { StartedAt, StartedLine } from './thread.ts';
-
-/** How often it is tried again to free places whose last messages nobody has read yet. */
-const RELEASE_MS = 1000;
+import { Vacancies } from './vacancies.ts';
 
 type Surroundings = {
   /** Resolves when an actor that drains has ended. */
   readonly drained: (member: Member) => Promise<void>;
   /** Loads the code that supervisors of this line ask. */
   readonly load: (line: ChildSpec) => Promise<void>;
+  readonly warn: (text: string) => void;
+};
+
+type Line = {
+  readonly path: string;
+  /** None until it stands in the tree. */
+  members: readonly Member[];
+  /** Settles when its modules are loaded, or will not be. */
+  loading?: Promise<unknown>;
+  ending?: Promise<void>;
 };
 
 export class Children {
@@ -34,9 +44,9 @@ export class Children {
   private readonly population: Population;
   private readonly supervision: Supervision;
   private readonly on: Surroundings;
-  /** They have ended, and their places are not free yet. */
-  private leaving: (readonly Member[])[] = [];
-  private releasing: NodeJS.Timeout | undefined;
+  private readonly vacancies: Vacancies;
+  /** In the order of their starts. Of those with one path, all but the last are ending. */
+  private readonly lines = new Set<Line>();
 
   constructor(
     spec: SystemSpec,
@@ -48,6 +58,7 @@ export class Children {
     this.population = population;
     this.supervision = supervision;
     this.on = on;
+    this.vacancies = new Vacancies(population, on.warn);
   }
 
   /** For the program: `fx.start` says the same of a promise. */
@@ -58,24 +69,101 @@ export class Children {
 
   /** `from` is the path of the actor that starts it, '' for the program; `of` the actor whose address is wanted. */
   async start(from: string, of: string, child: StartedLine): Promise<StartedAt> {
-    const { under = parentOf(from), ...line } = child;
-    const path = joinPath(under, line.name);
-    let members: readonly Member[] = [];
+    const { under = parentOf(from) } = child;
+    const path = joinPath(under, child.name);
+    const before = this.lineAt(path);
+    if (before !== undefined && before.ending === undefined) {
+      return { ...err('name-taken' as const), reason: `${path} is there already` };
+    }
+    const line: Line = { path, members: [] };
+    this.lines.add(line);
     try {
-      const { childOf, checkAlone, checkPhases } = await import('../child-spec.ts');
-      const spec = childOf('children' in line ? line : { actor: of, ...line }, under);
-      checkAlone(spec); // what is started at run time runs where it was started
-      checkPhases(spec, this.spec.shutdown ?? SHUTDOWN_PHASES);
-      await this.on.load(spec);
-      members = this.population.census.admit(under, this.kept(spec, under));
-      if (!members.some((m) => m.place.actor === of)) throw new TypeError(`${path} has no ${of}`);
-      await this.population.welcome(members);
-      await this.supervision.add(members);
+      const loading = this.load(line, of, { ...child, under }, before?.ending);
+      line.loading = loading;
+      const { begun } = await loading;
+      this.supervision.loaded(line.members);
+      await begun;
       return ok(`.${path}`);
     } catch (error) {
-      if (members.length > 0) await this.end(path, members);
+      await this.end(line);
       const failure = error instanceof Refusal ? error.failure : 'failed';
       return { ...err(failure), reason: (error as Error).message };
+    }
+  }
+
+  /** Lets it drain, and ends it for good. `branch` is that of the address that its start gave. */
+  async stop(branch = ''): Promise<void> {
+    const path = branch.slice(1);
+    if (!branch.startsWith('.')) {
+      throw new RangeError('only what was started at run time can be stopped, by its address');
+    }
+    const line = this.lineAt(path);
+    if (line !== undefined) return this.end(line);
+    const known = this.population.members.find((m) => isAtOrBelow(path, m.place.path));
+    if (known === undefined) return; // it has ended already
+    const { origin } = known.place;
+    throw new RangeError(
+      origin !== undefined && isAtOrBelow(origin, path)
+        ? `${path} was started with ${origin}, and ends with that`
+        : `${path} was not started at run time, and ends with the system`,
+    );
+  }
+
+  /** Some have ended for good by themselves, or with their group. A line ends when nobody is left in it. */
+  left(gone: readonly Member[]): void {
+    const { population } = this;
+    for (const line of this.lines) {
+      const isInside = ({ place }: Member): boolean => isAtOrBelow(line.path, place.path);
+      if (line.members.length === 0 || !gone.some(isInside)) continue;
+      if (population.members.every((m) => !isInside(m) || population.isGone(m)))
+        void this.end(line);
+    }
+  }
+
+  close(): void {
+    this.vacancies.close();
+  }
+
+  private lineAt(path: string): Line | undefined {
+    return [...this.lines].findLast((line) => line.path === path);
+  }
+
+  /** Puts it into the tree when its name is free, and loads its modules. */
+  private async load(
+    line: Line,
+    of: string,
+    { under, ...given }: StartedLine & { readonly under: string },
+    predecessor: Promise<void> | undefined,
+  ): Promise<{ readonly begun: Promise<void> }> {
+    const { childOf, checkHere, checkPhases } = await import('../child-spec.ts');
+    const spec = childOf('children' in given ? given : { actor: of, ...given }, under);
+    checkHere(spec);
+    checkPhases(spec, this.spec.shutdown ?? SHUTDOWN_PHASES);
+    await this.on.load(spec);
+    await predecessor;
+    this.checkWanted(line);
+    this.checkOpen(under);
+    line.members = this.population.census.admit(under, this.kept(spec, under));
+    const begun = this.supervision.add(line.members);
+    begun.catch(() => {}); // Where the loading fails as well, its failure is the one that is told.
+    if (!line.members.some((m) => m.place.actor === of)) {
+      throw new TypeError(`${line.path} has no ${of}`);
+    }
+    await this.population.welcome(line.members, () => this.checkWanted(line));
+    this.checkWanted(line);
+    return { begun };
+  }
+
+  private checkWanted({ path, ending }: Line): void {
+    if (this.supervision.halted) throw new Error('the system is stopping');
+    if (ending !== undefined) throw new Error(`${path} was stopped while it started`);
+  }
+
+  private checkOpen(group: string): void {
+    const isEnding = ({ path, members, ending }: Line): boolean =>
+      ending !== undefined && members.length > 0 && isAtOrBelow(path, group);
+    if (this.supervision.hasEnded(group) || [...this.lines].some(isEnding)) {
+      throw new Refusal('no-such-group', `${group} has ended`);
     }
   }
 
@@ -90,60 +178,28 @@ export class Children {
     return withOwnMailboxes(line, group, under, { me: node.name, kafka }, host);
   }
 
-  /** Lets it finish what it has in hand, and ends it for good. */
-  async stop(branch: string): Promise<void> {
-    const path = branch.slice(1);
-    const members = this.membersOf(path);
-    if (members.length === 0) {
-      const known = this.population.members.some((m) => `${m.place.path}.`.startsWith(`${path}.`));
-      if (known)
-        throw new RangeError(`${path} was not started at run time, and ends with the system`);
-      return; // it has ended already
-    }
+  private end(line: Line): Promise<void> {
+    line.ending ??= this.endNow(line).finally(() => this.lines.delete(line));
+    return line.ending;
+  }
+
+  private async endNow(line: Line): Promise<void> {
+    await Promise.allSettled([line.loading]);
+    const { path, members } = line;
+    if (members.length === 0) return;
+    const inner = [...this.lines].filter(
+      (one) => one.members.length > 0 && one.path.startsWith(`${path}.`),
+    );
+    for (const one of inner.reverse()) await this.end(one);
     for (const member of members) {
       await drainOne(this.population, member, Number.POSITIVE_INFINITY, this.on.drained);
     }
-    await this.end(path, members);
-  }
-
-  /** Some have ended for good by themselves, or with their group. */
-  left(gone: readonly Member[]): void {
-    for (const origin of new Set(gone.flatMap((m) => m.place.origin ?? []))) {
-      const members = this.membersOf(origin);
-      if (members.every((m) => this.population.isGone(m))) void this.retire(origin);
-    }
-  }
-
-  close(): void {
-    clearTimeout(this.releasing);
-  }
-
-  private membersOf(origin: string): readonly Member[] {
-    return this.population.members.filter((m) => m.place.origin === origin);
-  }
-
-  private async end(path: string, members: readonly Member[]): Promise<void> {
     await this.supervision.remove(members);
-    await this.retire(path);
-  }
-
-  private async retire(origin: string): Promise<void> {
-    const gone = this.population.census.remove(origin);
-    if (gone.length === 0) return;
-    this.supervision.forget(gone);
-    await this.population.announce(gone);
-    this.leaving.push(gone);
-    await this.release();
-  }
-
-  private async release(): Promise<void> {
-    clearTimeout(this.releasing);
-    const left: (readonly Member[])[] = [];
-    for (const members of this.leaving.splice(0)) {
-      if (!(await this.population.part(members))) left.push(members);
-    }
-    this.leaving.push(...left);
-    if (this.leaving.length === 0) return;
-    this.releasing = setTimeout(() => void this.release(), RELEASE_MS).unref();
+    // The stop of the system ends whoever stands in the tree, and their threads.
+    if (this.supervision.halted) return;
+    this.population.census.remove(path);
+    this.supervision.forget(members);
+    this.left(members);
+    await this.vacancies.add(members);
   }
 }

@@ -55,6 +55,10 @@ export const actorsOf = (supervisor: SupervisorSpec, path = ''): readonly Entry[
 /** Path of the group that it stands in; '' for the root. */
 export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('.')));
 
+/** Whether `path` is `top` itself, or stands in it. */
+export const isAtOrBelow = (top: string, path: string): boolean =>
+  path === top || path.startsWith(`${top}.`);
+
 /** The actor whose thread another one names: a sibling, or by a dot and its whole path anybody. */
 export const hostOf = (path: string, thread: string): string =>
   thread.startsWith('.') ? thread.slice(1) : joinPath(parentOf(path), thread);

@@ -1,20 +1,21 @@
 /** Tells threads beforehand which of their actors they may restart by themselves: those that would come back alone and at once. */
-import type { History } from '#supervisors/decide.ts';
 import { comesBackAlone, forgetsAtMs } from '#supervisors/grant.ts';
-import type { Supervisor } from '#supervisors/tree.ts';
+import type { Judgement } from './judgement.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
 
 export class Grants {
   private readonly population: Population;
+  private readonly judgement: Judgement;
   private readonly seed: number;
   /** Who is to be judged next; undefined: everybody, because what has happened may change it for all. */
   private unsure: Set<Member> | undefined;
   private timer: NodeJS.Timeout | undefined;
   /** Permissions that each has used, as far as the history knows. */
-  private readonly claims = new Map<Member, number>();
+  private readonly claims = new WeakMap<Member, number>();
 
-  constructor(population: Population, seed: number) {
+  constructor(population: Population, judgement: Judgement, seed: number) {
+    this.judgement = judgement;
     this.population = population;
     this.seed = seed;
   }
@@ -34,7 +35,8 @@ export class Grants {
     this.unsure = undefined;
   }
 
-  renew(tree: Supervisor, history: History): void {
+  renew(): void {
+    const { tree, history } = this.judgement;
     const nowMs = Date.now();
     const settings = { seed: this.seed };
     const isForAll = this.unsure === undefined;
@@ -50,7 +52,7 @@ export class Grants {
     if (againMs === undefined) return;
     const again = (): void => {
       this.doubt();
-      this.renew(tree, history);
+      this.renew();
     };
     this.timer = setTimeout(again, againMs - nowMs).unref();
   }

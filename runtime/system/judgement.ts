@@ -10,6 +10,7 @@ import {
 } from '#supervisors/decide.ts';
 import type { Supervisor } from '#supervisors/tree.ts';
 import type { SupervisorSpec } from '../spec.ts';
+import { isAtOrBelow } from './directory.ts';
 import { supervisorOf } from './supervision-tree.ts';
 
 export class Judgement {
@@ -27,9 +28,19 @@ export class Judgement {
     this.tree = supervisorOf(root);
   }
 
-  /** These lines are not in the tree any more. */
-  forget(paths: ReadonlySet<string>): void {
-    this.history = forgotten(this.history, paths);
+  /** This line is not in the tree any more, nor is anything that stood in it. */
+  forget(line: string): void {
+    const { restarts, attempts, gone, ended } = this.history;
+    const known = [...Object.keys(restarts), ...Object.keys(attempts), ...gone, ...ended];
+    this.history = forgotten(
+      this.history,
+      new Set(known.filter((path) => isAtOrBelow(line, path))),
+    );
+  }
+
+  /** It has ended, and has not been started again. */
+  hasEnded(path: string): boolean {
+    return this.history.ended.includes(path) || this.history.gone.includes(path);
   }
 
   /** What follows from an exit. The supervisors remember it. */

@@ -2,6 +2,7 @@
  * The lanes of a system, as the main thread knows them: laid before the first start from what the actors say that they send,
  * and by the actors themselves for whom they meet later. They belong to the supervisor, so they survive both ends.
  */
+import { giveUpMemory } from '#native/lanes/ballast.ts';
 import { laneView } from '#native/lanes/lane.ts';
 import type { Register } from '#native/lanes/register.ts';
 import type { SlabArena } from '#native/lanes/slab.ts';
@@ -68,7 +69,9 @@ export class Links {
   drop(actors: ReadonlySet<number>): void {
     const isOver = ({ from, to }: Link): boolean => actors.has(from) || actors.has(to);
     for (const link of this.all) {
-      if (isOver(link) && !link.answersOnly) this.register.senders(link.to, -1);
+      if (!isOver(link)) continue;
+      if (!link.answersOnly) this.register.senders(link.to, -1);
+      giveUpMemory(link.memory);
     }
     this.all = this.all.filter((link) => !isOver(link));
     const registered = new Int32Array(this.services.memory);

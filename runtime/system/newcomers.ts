@@ -6,6 +6,8 @@ type Waiting = { readonly began: () => void; readonly fail: (error: Error) => vo
 export class Newcomers {
   /** In start order. */
   private readonly waiting = new Map<Member, Waiting>();
+  /** Of these, the ones whose modules are not loaded yet. */
+  private readonly loading = new Set<Member>();
 
   /** Resolves when all of them have begun, and rejects when one fails. */
   add(members: readonly Member[]): Promise<void> {
@@ -15,8 +17,15 @@ export class Newcomers {
         left--;
         if (left === 0) done();
       };
-      for (const member of members) this.waiting.set(member, { began, fail });
+      for (const member of members) {
+        this.waiting.set(member, { began, fail });
+        this.loading.add(member);
+      }
     });
+  }
+
+  loaded(members: readonly Member[]): void {
+    for (const member of members) this.loading.delete(member);
   }
 
   has(member: Member): boolean {
@@ -25,6 +34,7 @@ export class Newcomers {
 
   /** Those of one line begin one after the other. */
   mayBegin(member: Member): boolean {
+    if (this.loading.has(member)) return false;
     const { origin } = member.place;
     const next = [...this.waiting.keys()].find((other) => other.place.origin === origin);
     return !this.has(member) || next === member;
@@ -41,8 +51,13 @@ export class Newcomers {
     return this.has(member);
   }
 
+  /** They will not begin. */
   forget(members: readonly Member[]): void {
-    for (const member of members) this.waiting.delete(member);
+    for (const member of members) {
+      this.fail(member, new Error(`${member.place.path} was stopped while it started`));
+      this.waiting.delete(member);
+      this.loading.delete(member);
+    }
   }
 
   close(): void {

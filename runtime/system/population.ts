@@ -1,8 +1,9 @@
 /**
- * The actors and threads of a system, and the three things that are done to them: start an actor, stop an
- * actor, bury a dead thread. Decides nothing.
+ * The actors and threads of a system, and what is done to them: start an actor, note its end, bury a dead thread.
+ * Decides nothing.
  */
 import { availableParallelism } from 'node:os';
+import { giveUpMemory } from '#native/lanes/ballast.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { Hand } from '#native/lanes/hand.ts';
 import { laneView } from '#native/lanes/lane.ts';
@@ -17,6 +18,7 @@ import type { TapSpec } from '../trace/tap.ts';
 import { Census } from './census.ts';
 import { fillCodeCache } from './code-cache.ts';
 import { type InHand, readRecord } from './death.ts';
+import type { ActorPlace } from './directory.ts';
 import { knownSendings } from './known-sendings.ts';
 import { layLanes } from './laying.ts';
 import { Links } from './links.ts';
@@ -43,6 +45,9 @@ export type PopulationListener = ThreadListener & {
   /** There are no spare threads any more: they end by themselves. */
   readonly broken: (error: Error) => void;
 };
+
+/** Other nodes know who runs here, and was there at the start. */
+const isShown = ({ at, origin }: ActorPlace): boolean => at === undefined && origin === undefined;
 
 export class Population {
   readonly census: Census;
@@ -162,12 +167,16 @@ export class Population {
     for (const [index, declaration] of protocols) this.protocols.set(index, declaration);
   }
 
-  /** Imports the modules of actors that came at run time; every thread learns where they stand. */
-  async welcome(members: readonly Member[]): Promise<void> {
-    for (const { place } of members) new Hand(this.memory.hands, place.index).forget();
+  /** Imports the modules of actors that came at run time; every thread learns where they stand. `check` throws when they are not wanted any more. */
+  async welcome(members: readonly Member[], check: () => void): Promise<void> {
+    for (const { place } of members) {
+      new Hand(this.memory.hands, place.index).forget();
+      this.register.end(place.index, 'down'); // Who had this place before is gone, but they are not.
+    }
     await this.announce(members);
     const offers: Sending[] = [];
     for (const index of new Set(members.map((m) => m.place.thread))) {
+      check();
       const known = this.byThread.get(index);
       const residents = members.filter((m) => m.place.thread === index);
       const thread = known?.alive() ? known : this.spawn(index);
@@ -200,6 +209,15 @@ export class Population {
     return this.register.life(member.place.index) === 'gone';
   }
 
+  /** For good; its place may be somebody else's by now. */
+  hasEnded(member: Member): boolean {
+    return this.census.member(member.place.index) !== member || this.isGone(member);
+  }
+
+  toldUpTo(member: Member): number {
+    return new Hand(this.memory.hands, member.place.index).toldUpTo;
+  }
+
   /**
    * They have ended for good. Frees their places and returns true when everybody has read their last messages and confirmed
    * their deliveries.
@@ -210,6 +228,7 @@ export class Population {
     const answers = await tellAll(this.threads(), (control) => control.part([...actors]));
     if (answers.includes(false)) return false;
     this.links.drop(actors);
+    for (const { metrics } of members) giveUpMemory(metrics);
     this.census.release(members, new Set(this.byThread.keys()));
     return true;
   }
@@ -265,7 +284,7 @@ export class Population {
   /** The thread of the stand-ins, if it is this one, is let out to the other nodes. */
   private reach(thread: Thread): Promise<void>[] {
     if (!this.residents(thread.index).some((m) => m.spec.at !== undefined)) return [];
-    const here = [...this.protocols].filter(([index]) => !this.census.places[index]!.at);
+    const here = [...this.protocols].filter(([index]) => isShown(this.census.places[index]!));
     return [whileAlive(thread, thread.control.spread(here), 'listening for other nodes')];
   }
 
@@ -286,28 +305,6 @@ export class Population {
   close(): Promise<void> {
     this.isClosed = true;
     return this.spares.close();
-  }
-
-  /**
-   * Closes it within its shutdownMs; false when it took longer or failed, and its thread is to be terminated. With
-   * brutal_kill its thread ends at once, unless others live there.
-   */
-  async stop(member: Member): Promise<boolean> {
-    const thread = this.thread(member);
-    member.state = 'stopping';
-    if (!thread?.alive()) return true;
-    const { index, path } = member.place;
-    if (member.spec.shutdownMs !== 'brutal_kill') {
-      const closed = thread.control.close(index);
-      return whileAlive(thread, closed, `${path}: stop`, member.spec.shutdownMs).then(
-        () => true,
-        () => false,
-      );
-    }
-    const others = this.residents(thread.index).filter((m) => m !== member);
-    if (!others.some((m) => m.state === 'running')) return thread.terminate('asked');
-    thread.control.close(index, false).catch(() => {}); // the thread ended meanwhile: so be it
-    return true;
   }
 
   /** Its incarnation has ended: watchers and askers learn it. Returns messages that nobody will read. */

@@ -5,9 +5,12 @@ import type { Address, AnswerTo, AskFailure } from '../actor.ts';
 import { type LayoutCopy, openLayoutCopy } from '../mailbox/layout-copy.ts';
 import type { Message } from '../mailbox/message.ts';
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
-import { hashOf, nextInTurn, rendezvous } from '../mailbox/router.ts';
+import { hashOf, leastLoaded, nextInTurn, rendezvous } from '../mailbox/router.ts';
+import { DELAY_MAX_MS } from '../mailbox/timers.ts';
 import { type Found, resolve } from './directory.ts';
+import type { Member } from './member.ts';
 import type { Population } from './population.ts';
+import { ProgramTells } from './program-tells.ts';
 import type { Thread } from './threads.ts';
 
 export type ProgramCalls = {
@@ -20,15 +23,15 @@ export type ProgramCalls = {
     message: Q,
     deadlineMs?: number,
   ): Promise<Result<AnswerTo<D, Q['kind'] & keyof D>, AskFailure>>;
-  /** Sends a message, at most once. Resolves to true when it is in the actor's mailbox. */
+  /**
+   * Sends a message, at most once. Resolves to true when it is in the actor's mailbox, where it outlives restarts. If that is
+   * full it waits for room, or resolves to false, as `mailbox.onFull` says.
+   */
   tell<D extends Declaration>(to: Address<D>, message: TellOf<D>): Promise<boolean>;
 };
 
-/** As many as may wait in the queue of an actor. */
 const OPEN_MAX = 65_536;
 const ASK_MS = 1000;
-/** A thread may be busy with other steps before it takes a message that is told. */
-const TELL_MS = 30_000;
 /** How often it is looked whether the threads that were asked are alive. */
 const LOOK_MS = 20;
 
@@ -37,6 +40,8 @@ type Open = { readonly thread: Thread; readonly end: (outcome: ProgramOutcome) =
 /** Ends each call with its answer, its deadline, or the end of the thread that was called. */
 const openCalls = () => {
   const open = new Set<Open>();
+  /** How many of them each actor has. */
+  const counts: number[] = [];
   let looking: NodeJS.Timeout | undefined;
   const look = (): void => {
     for (const { thread, end } of open) if (!thread.alive()) end(err('target-restarted'));
@@ -45,13 +50,13 @@ const openCalls = () => {
     thread: Thread,
     actor: number,
     message: Message,
-    deadlineMs: number | undefined,
+    deadlineMs: number,
   ): Promise<ProgramOutcome> => {
     if (open.size >= OPEN_MAX) return Promise.resolve(err('mailbox-full'));
     return new Promise((done) => {
       const end = (outcome: ProgramOutcome): void => {
         clearTimeout(timer);
-        open.delete(one);
+        if (open.delete(one)) counts[actor]! -= 1;
         if (open.size === 0) {
           clearInterval(looking);
           looking = undefined;
@@ -59,31 +64,49 @@ const openCalls = () => {
         done(outcome);
       };
       const one: Open = { thread, end };
-      const timer = setTimeout(() => end(err('timeout')), deadlineMs ?? TELL_MS);
+      const timer = setTimeout(() => end(err('timeout')), Math.min(deadlineMs, DELAY_MAX_MS));
       open.add(one);
+      counts[actor] = (counts[actor] ?? 0) + 1;
       looking ??= setInterval(look, LOOK_MS);
-      thread.control.call(actor, { message, deadlineMs }).then(end, () => {
+      thread.control.ask(actor, message, deadlineMs).then(end, () => {
         end(err('target-restarted'));
       });
     });
   };
-  return call;
+  return { call, openAt: (actor: number): number => counts[actor] ?? 0 };
 };
 
-/** Members of a pool get messages in turn, or by their key. */
-const receiversOf = (found: Found, { census }: Population, message: Message, turn: number) => {
-  if (found.found === 'one') return [census.member(found.index)];
-  if (found.found !== 'pool') return [];
-  const all = found.members.map((index) => census.member(index));
+type Choosing = {
+  readonly population: Population;
+  readonly loadOf: (member: Member) => number;
+  /** By the first member of a pool: the one whose turn it was last. */
+  readonly turns: WeakMap<Member, number>;
+};
+
+/** Members of a pool get messages in turn, by their load, or by their key. Who has ended for good gets none. */
+const receiversOf = (found: Found, message: Message, { population, loadOf, turns }: Choosing) => {
+  const indices =
+    found.found === 'pool' ? found.members : found.found === 'one' ? [found.index] : [];
+  const all = indices.map((index) => population.census.member(index));
+  const isThere = (k: number): boolean => !population.isGone(all[k]!);
+  if (found.found !== 'pool' || found.pool.route === 'broadcast') {
+    return all.filter((_, k) => isThere(k));
+  }
   const { route, by = '' } = found.pool;
-  if (route === 'broadcast') return all;
-  const isUsable = (k: number): boolean => all[k]!.state === 'running';
   const key = (message as { readonly [field: string]: unknown } & Message)[by];
+  const last = turns.get(all[0]!) ?? -1;
+  const runs = (k: number): boolean => all[k]!.state === 'running';
+  const isUsable = all.some((_, k) => runs(k)) ? runs : isThere;
+  // A key stays with its member while that restarts.
   const at =
     route === 'consistent-hash'
-      ? rendezvous(hashOf(key), all.length, isUsable)
-      : nextInTurn(turn % all.length, all.length, isUsable);
-  return at < 0 ? [] : [all[at]!];
+      ? rendezvous(hashOf(key), all.length, isThere)
+      : route === 'least-loaded'
+        ? leastLoaded(last, all.length, isUsable, (k) => loadOf(all[k]!))
+        : nextInTurn(last, all.length, isUsable);
+  if (at < 0) return [];
+  turns.set(all[0]!, at);
+  return [all[at]!];
 };
 
 /** Only the first good answer of several counts; without one, the last failure. */
@@ -96,30 +119,43 @@ const firstOf = async (outcomes: readonly Promise<ProgramOutcome>[]): Promise<Pr
   return Promise.any(good).catch(({ errors }: AggregateError) => errors.at(-1) as ProgramOutcome);
 };
 
-export const programCalls = (population: Population): ProgramCalls => {
-  const call = openCalls();
+/** `unread` hears of messages whose actor has ended for good. */
+export const programCalls = (
+  population: Population,
+  unread: (member: Member, count: number) => void,
+): ProgramCalls => {
+  const { call, openAt } = openCalls();
+  const tells = new ProgramTells(population, unread);
+  const loadOf = (member: Member): number =>
+    openAt(member.place.index) + tells.count(member) + population.depth(member);
+  const choosing: Choosing = { population, loadOf, turns: new WeakMap() };
   let copy: LayoutCopy | undefined;
-  let turn = 0;
-  const send = async (to: Address, message: Message, deadlineMs?: number) => {
+  const addressed = (to: Address, message: Message) => {
     copy ??= openLayoutCopy();
     const checked = copy.message(to, message);
     const { replyTo: _, ...fields } = checked as Message & { readonly replyTo?: unknown };
     const found = resolve(population.census.places, '', to.name, to.branch);
-    const receivers = receiversOf(found, population, message, turn++);
-    const sent = receivers.map((member) => {
-      const thread = population.thread(member);
-      if (thread === undefined) return Promise.resolve<ProgramOutcome>(err('target-restarted'));
-      return call(thread, member.place.index, fields, deadlineMs);
-    });
-    return sent.length === 0 ? err('no-such-actor' as const) : firstOf(sent);
+    return { fields, receivers: receiversOf(found, message, choosing) };
   };
   return {
     ask: async (to, message, deadlineMs = ASK_MS) => {
-      const outcome = await send(to, message, deadlineMs);
+      const { fields, receivers } = addressed(to, message);
+      if (receivers.length === 0) return err('no-such-actor');
+      const asked = receivers.map(async (member): Promise<ProgramOutcome> => {
+        const thread = population.thread(member);
+        if (thread === undefined) return err('target-restarted');
+        tells.update(member); // What was told before must reach a new thread first.
+        return call(thread, member.place.index, fields, deadlineMs);
+      });
+      const outcome = await firstOf(asked);
       if (!outcome.ok) return outcome;
       // biome-ignore lint/suspicious/noExplicitAny: the layout is that of the answer's own type
       return { ok: true, value: copy!.answer(to, message.kind, outcome.value) as any };
     },
-    tell: async (to, message) => (await send(to, message)).ok,
+    tell: async (to, message) => {
+      const { fields, receivers } = addressed(to, message);
+      const told = await Promise.all(receivers.map((member) => tells.tell(member, fields)));
+      return told.includes(true);
+    },
   };
 };

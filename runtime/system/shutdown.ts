@@ -8,6 +8,7 @@ import { PHASE_DEFAULT, type ShutdownPhase } from '../spec.ts';
 import { withDeadline } from '../thread/port.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
+import { closeActor } from './stopping.ts';
 import { whileAlive } from './threads.ts';
 
 export type ShutdownTimes = {
@@ -125,7 +126,7 @@ export const shutDown = async (
   for (const member of [...population.members].reverse()) {
     if (member.state === 'running') {
       const mayMs = Math.max(1, shareOf(untilMs - performance.now(), member.place.index));
-      const stopped = withDeadline(population.stop(member), mayMs, member.place.path);
+      const stopped = withDeadline(closeActor(population, member), mayMs, member.place.path);
       if (!(await stopped.catch(() => false))) late.add(member.place.path);
       order.push(member.place.path);
     }

@@ -15,6 +15,7 @@ import { Judgement } from './judgement.ts';
 import type { Member } from './member.ts';
 import { Newcomers } from './newcomers.ts';
 import type { Population } from './population.ts';
+import { endEmptyThreads, isAlive, stopActor } from './stopping.ts';
 import { groupAt } from './supervision-tree.ts';
 
 type Death = {
@@ -33,16 +34,16 @@ export type SupervisionListener = {
   /** Messages that nobody will read any more. */
   readonly unread: (member: Member, count: number) => void;
   readonly stuck: (member: Member) => void;
+  /** The supervision itself has failed. */
+  readonly broken: (error: Error) => void;
   /** Asks the code of a supervisor that has some. */
   readonly direct: NonNullable<Settings['direct']>;
   /** The root gave up, or its significant child ended. */
   readonly end: (outcome: 'shutdown' | 'failed') => void;
 };
 
-/** The group in which the line stands that they came with. */
-const groupOfLine = ([first]: readonly Member[]): string => parentOf(first?.place.origin ?? '');
-
-const isAlive = (m: Member): boolean => m.state === 'running' || m.state === 'starting';
+/** The path of the line that they came with. */
+const lineOf = ([first]: readonly Member[]): string => first?.place.origin ?? '';
 
 export class Supervision {
   private readonly strategy: SupervisorSpec['strategy'];
@@ -58,7 +59,8 @@ export class Supervision {
   private readonly wanted = new Map<Member, number>();
   /** Starts under way. */
   private readonly busy = new Map<Member, Promise<void>>();
-  private halted = false;
+  /** No more decisions are taken, and nobody is started. */
+  halted = false;
   private working = false;
   /** Actors are being stopped, by a decision or as somebody has asked. The next decision depends on that. */
   private isStopping = false;
@@ -77,7 +79,7 @@ export class Supervision {
     this.judgement = new Judgement(root, { seed, direct: on.direct });
     this.population = population;
     this.on = on;
-    this.grants = new Grants(population, seed);
+    this.grants = new Grants(population, this.judgement, seed);
     this.learn('');
   }
 
@@ -89,14 +91,21 @@ export class Supervision {
     this.byPath = new Map(members.map((m) => [m.place.path, m]));
   }
 
-  /** Starts actors that came at run time, in their order. Rejects when one does not start. */
+  /** These came at run time. Resolves when all have begun, and rejects when one does not. */
   add(members: readonly Member[]): Promise<void> {
-    if (this.halted) return Promise.reject(new Error('the system is stopping'));
-    this.learn(groupOfLine(members));
+    this.learn(parentOf(lineOf(members)));
+    return this.newcomers.add(members);
+  }
+
+  /** Their modules are loaded: they are started, in their order. */
+  loaded(members: readonly Member[]): void {
+    this.newcomers.loaded(members);
     for (const member of members) this.wanted.set(member, 0);
-    const begun = this.newcomers.add(members);
     this.wake();
-    return begun;
+  }
+
+  hasEnded(group: string): boolean {
+    return this.judgement.hasEnded(group);
   }
 
   /** Ends them for good, the last one first. */
@@ -114,10 +123,10 @@ export class Supervision {
     });
   }
 
-  /** These lines are not in the tree any more. */
+  /** Their line is not in the tree any more. */
   forget(members: readonly Member[]): void {
-    this.judgement.forget(new Set(members.map((m) => m.place.path)));
-    this.learn(groupOfLine(members));
+    this.judgement.forget(lineOf(members));
+    this.learn(parentOf(lineOf(members)));
   }
 
   /** Starts every actor, each when it is its turn: `first` tells how far that is. */
@@ -217,6 +226,7 @@ export class Supervision {
       .catch((error: Error) => {
         this.halted = true;
         this.first.fail(error);
+        this.on.broken(error);
         this.on.end('failed');
       })
       .finally(() => {
@@ -242,7 +252,7 @@ export class Supervision {
     }
     // A death that is still to be judged has a turn of its own.
     const isKnown = !this.halted && this.deaths.every(({ plan }) => plan);
-    if (isKnown && this.isUp) this.grants.renew(this.judgement.tree, this.judgement.history);
+    if (isKnown && this.isUp) this.grants.renew();
     clearTimeout(this.timer);
     // Those who are due and have not begun wait for others, whose start or end wakes this up.
     const nextMs = Math.min(...[...this.wanted.values()].filter((ms) => ms > nowMs));
@@ -275,15 +285,8 @@ export class Supervision {
     this.wanted.set(member, performance.now());
   }
 
-  /** Stops it where it lives; a thread that does not let go of it in its time is ended. */
   private async end(m: Member, forGood = false): Promise<void> {
-    const thread = this.population.thread(m);
-    const inTime = await this.population.stop(m);
-    m.state = 'stopped';
-    this.population.end(m, forGood);
-    if (inTime || thread === undefined || !thread.alive()) return;
-    if (!(await thread.terminate('killed', `${m.place.path} did not stop in its time`)))
-      this.on.stuck(m);
+    if (!(await stopActor(this.population, m, forGood))) this.on.stuck(m);
   }
 
   private async carryOut(plan: Plan, reason: Reason, dead: readonly Member[]): Promise<void> {
@@ -309,17 +312,10 @@ export class Supervision {
     this.on.end(plan.system);
   }
 
-  /**
-   * Ends threads on which no actor lives or is about to. After an escalation those who are about to get new threads: where
-   * new states did not help, new threads may.
-   */
+  /** After an escalation those who are about to start get new threads: where new states did not help, new threads may. */
   private async clear(members: readonly Member[], escalated: boolean): Promise<void> {
-    for (const thread of new Set(members.map((m) => this.population.thread(m)))) {
-      if (thread === undefined || !thread.alive()) continue;
-      const inside = this.population.residents(thread.index);
-      if (inside.some((m) => isAlive(m) || (!escalated && this.wanted.has(m)))) continue;
-      if (!(await thread.terminate('asked'))) this.on.stuck(inside[0]!);
-    }
+    const isDue = (m: Member): boolean => !escalated && this.wanted.has(m);
+    for (const m of await endEmptyThreads(this.population, members, isDue)) this.on.stuck(m);
   }
 
   /** Members of one group restart one after the other: a child of the root, or the actors of a thread. */

@@ -7,7 +7,8 @@ import type { ChildOptions } from '../child-options.ts';
 import type { Keeping } from '../durable/keeping.ts';
 import type { Crash, DeadLetter, LogLine } from '../events.ts';
 import type { Dump } from '../flight/report.ts';
-import type { ProgramCall, ProgramOutcome } from '../mailbox/program-questions.ts';
+import type { Message } from '../mailbox/message.ts';
+import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import type { StartFailure } from '../outcomes.ts';
 import type { Nodes, OnFull } from '../spec.ts';
 import type { SightMemory } from '../trace/sight.ts';
@@ -182,8 +183,10 @@ export type ThreadControl = {
   /** OTP's sys verbs, between two steps. Throw for an actor that does not run here. */
   inspect(actor: number): Inspection;
   suspend(actor: number, suspended: boolean): void;
-  /** A message of the program for an actor. Resolves to the answer, or at once where none is due. */
-  call(actor: number, call: ProgramCall): Promise<ProgramOutcome>;
+  /** A question of the program for an actor. Resolves to the answer. */
+  ask(actor: number, message: Message, deadlineMs: number): Promise<ProgramOutcome>;
+  /** The `n`th message that the program tells. Resolves when its step has begun. */
+  tell(actor: number, message: Message, n: number): Promise<void>;
 };
 
 /** The calls of `T` from the other side. Our own type: comlink's needs the browser's. */

@@ -1,6 +1,6 @@
 /** The next life of an actor: its ends of the lanes as its predecessor left them, and its mailbox. */
 import type { Declaration } from '#native/lanes/fields.ts';
-import { Hand } from '#native/lanes/hand.ts';
+import { busyIn, Hand } from '#native/lanes/hand.ts';
 import { Lane } from '#native/lanes/lane.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { openAsksOf } from '../mailbox/asks.ts';
@@ -12,6 +12,7 @@ import { Mailbox } from '../mailbox/mailbox.ts';
 import { Receipts } from '../mailbox/receipts.ts';
 import { type OutLane, Routes } from '../mailbox/routes.ts';
 import type { Directory } from '../mailbox/services.ts';
+import { lanesOf } from '../mailbox/unheard.ts';
 import { addresseesOf, servicesOf } from '../system/sendings.ts';
 import type { Link, ThreadSetup } from '../system/thread.ts';
 import type { Loaded } from './loading.ts';
@@ -64,12 +65,13 @@ export const attachInput = (
   { inputs, receipts, routes }: Pick<Identity, 'inputs' | 'receipts' | 'routes'>,
   link: Link,
 ): void => {
-  const known = inputs.find((lane) => lane.control.buffer === link.memory);
+  const lanes = lanesOf(inputs);
+  const known = lanes.find((lane) => lane.control.buffer === link.memory);
   const lane = known ?? laneOf(ground, link);
   if (known === undefined) {
     lane.recover();
     if (link.from === link.to) lane.twin = routes.lanes.get(link.to)?.lane;
-    inputs.push(lane);
+    lanes.push(lane);
   }
   const { confirmed } = link;
   if (confirmed !== undefined) {
@@ -93,7 +95,8 @@ const routesOf = (place: Birthplace, { resident, actor }: Loaded, hand: Hand): R
     lanes.set(to, out);
     return out;
   };
-  return new Routes(setup.places, setup.places[index]!.path, machine.register, lanes, lay);
+  const { path } = setup.places[index]!;
+  return new Routes(setup.places, path, machine.register, lanes, lay, busyIn(setup.hands));
 };
 
 export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {

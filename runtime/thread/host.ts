@@ -131,11 +131,10 @@ export const hostOf = (
   const { register, pool, wakers, sight, flightMessages } = machine;
   const isAsked = questionsIn(openAsks);
   const log = logTo(outside.post);
-  const program = new ProgramQuestions();
+  const dead = lettersTo(places, outside.post, log);
+  const program = new ProgramQuestions(dead);
   return {
-    pool,
-    sight,
-    program,
+    ...{ pool, sight, program },
     tree: outside.tree,
     flightMessages,
     touch: (what) => shell().touch(what),
@@ -157,7 +156,7 @@ export const hostOf = (
       register.stir();
       wakers.wake(thread);
     },
-    dead: lettersTo(places, outside.post, log),
+    dead,
     // Without a bound: each of them counts, and by their nature they are few.
     signal: ({ index: actor }, event) =>
       outside.post({ kind: 'signal', actor, event, atMs: unixMs() }),

@@ -4,6 +4,7 @@
  */
 import { monotonicMs } from '#native/clock.ts';
 import { openCustody } from '#native/custody.ts';
+import { giveUpMemory } from '#native/lanes/ballast.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { openRegister } from '#native/lanes/register.ts';
 import { SlabPool } from '#native/lanes/slab.ts';
@@ -18,7 +19,8 @@ import type { ActorContext } from '../mailbox/actor-context.ts';
 import { cutShort } from '../mailbox/fall.ts';
 import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
-import type { ProgramCall, ProgramOutcome } from '../mailbox/program-questions.ts';
+import type { Message } from '../mailbox/message.ts';
+import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import type {
   Beat,
@@ -35,6 +37,7 @@ import type {
 import { Sight } from '../trace/sight.ts';
 import type { TapSpec } from '../trace/tap.ts';
 import { mailboxOf } from './birth.ts';
+import { beginDrain } from './draining.ts';
 import { crashReason, type Fall, hostOf, thrown } from './host.ts';
 import { type Loaded, loadAll, sendingsOfAll } from './loading.ts';
 import { type Passivation, passivate } from './passivation.ts';
@@ -132,7 +135,12 @@ export class Residence implements ThreadControl {
   }
 
   part(actors: readonly number[]): boolean {
-    for (const actor of actors) this.loaded.delete(actor);
+    for (const actor of actors) {
+      const entry = this.loaded.get(actor);
+      if (entry !== undefined) giveUpMemory(entry.resident.metrics);
+      this.loaded.delete(actor);
+      this.host.program.queues.forget(actor);
+    }
     return this.wiring.part(actors, this.mailboxes.values());
   }
 
@@ -156,18 +164,7 @@ export class Residence implements ThreadControl {
 
   drain(actor: number): boolean {
     const mailbox = this.mailboxes.get(actor);
-    const drain = mailbox?.actor.core.drain;
-    if (mailbox === undefined || drain === undefined || mailbox.rest !== 'awake') return false;
-    mailbox.suspended = false;
-    // After the answer to this call, so that the caller knows what the end means.
-    setImmediate(() => {
-      try {
-        this.shell.enter(mailbox, 'drain', () => drain(mailbox.state, mailbox.fx, mailbox.atMs));
-      } catch (error) {
-        this.host.crash(mailbox, 'drain', error);
-      }
-    });
-    return true;
+    return mailbox !== undefined && beginDrain(mailbox, this.shell, this.host);
   }
 
   close(actor: number, waits = true): Promise<void> {
@@ -229,9 +226,13 @@ export class Residence implements ThreadControl {
     this.shell.soon();
   }
 
-  async call(actor: number, call: ProgramCall): Promise<ProgramOutcome> {
+  async ask(actor: number, message: Message, deadlineMs: number): Promise<ProgramOutcome> {
     const mailbox = this.mailboxes.get(actor);
-    return mailbox ? this.host.program.call(mailbox, call) : err('target-restarted');
+    return mailbox ? this.host.program.ask(mailbox, message, deadlineMs) : err('target-restarted');
+  }
+
+  tell(actor: number, message: Message, n: number): Promise<void> {
+    return this.host.program.tell(actor, message, n);
   }
 
   private at(actor: number): Mailbox {
@@ -261,6 +262,7 @@ export class Residence implements ThreadControl {
     }
     if (mailbox.closed) return;
     this.shell.add(mailbox);
+    host.program.queues.attach(mailbox);
     this.maySleep(mailbox, entry);
   }
 

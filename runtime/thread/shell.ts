@@ -29,6 +29,9 @@ export type Machine = {
   readonly pool: SlabPool;
 };
 
+/** What its last step has said leaves first. */
+const hasEnded = ({ ending, held }: Mailbox): boolean => ending !== undefined && held.length === 0;
+
 export class Shell {
   readonly mailboxes: Mailbox[] = [];
   /** The mailbox whose step runs, for the report of a crash. */
@@ -131,7 +134,7 @@ export class Shell {
     this.inHand = mailbox;
     mailbox.run(kind, part);
     this.flush();
-    if (mailbox.ending !== undefined) this.onEnding(mailbox);
+    if (hasEnded(mailbox)) this.onEnding(mailbox);
     this.soon();
   }
 
@@ -361,7 +364,7 @@ export class Shell {
         const othersMs = nowMs - sinceMs - this.lappedMs;
         if (n > this.lapped) mailbox.account.time(n - this.lapped, othersMs);
       }
-      if (mailbox.ending !== undefined) this.onEnding(mailbox);
+      if (hasEnded(mailbox)) this.onEnding(mailbox);
     }
     this.inHand = undefined;
     this.clockMs = total === 0 ? 0 : nowMs;

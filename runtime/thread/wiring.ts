@@ -3,11 +3,13 @@
  * laid by the actors themselves, each at its first message to somebody who came later or whose address it was told: it
  * writes at once, and the receiver learns of the lane by way of the main thread.
  */
+import { giveUpMemory } from '#native/lanes/ballast.ts';
 import { type Declaration, isDelivery } from '#native/lanes/fields.ts';
 import { laneBytes } from '#native/lanes/lane.ts';
 import { confirmationsBytes } from '../mailbox/confirmations.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Directory } from '../mailbox/services.ts';
+import { lanesOf } from '../mailbox/unheard.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import type { Beat, Link, ServiceTable, ThreadSetup } from '../system/thread.ts';
 import { attachInput, type Lanes } from './birth.ts';
@@ -30,7 +32,7 @@ const partFrom = (mailbox: Mailbox, actors: readonly number[]): boolean => {
   if (!mailbox.receipts.part(actors)) return false;
   mailbox.routes.part(actors);
   mailbox.deliveries.part(actors);
-  const { inputs } = mailbox;
+  const inputs = lanesOf(mailbox.inputs);
   inputs.splice(0, inputs.length, ...inputs.filter((lane) => !actors.includes(lane.index)));
   return true;
 };
@@ -115,9 +117,9 @@ export class Wiring implements Lanes {
       if (!partFrom(mailbox, actors)) hasNone = false;
     }
     if (!hasNone) return false;
-    this.links = this.links.filter(
-      ({ from, to }) => !actors.includes(from) && !actors.includes(to),
-    );
+    const isOver = ({ from, to }: Link): boolean => actors.includes(from) || actors.includes(to);
+    for (const link of this.links) if (isOver(link)) giveUpMemory(link.memory);
+    this.links = this.links.filter((link) => !isOver(link));
     return true;
   }
 

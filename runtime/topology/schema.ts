@@ -239,9 +239,11 @@ export const pool = z.strictObject({
     .optional()
     .describe('threads that the members share, 1..64; without it each has its own'),
   route: z
-    .enum(['round-robin', 'consistent-hash', 'broadcast'])
+    .enum(['round-robin', 'least-loaded', 'consistent-hash', 'broadcast'])
     .default('round-robin')
-    .describe('which member a message is for: the next, by the field `by`, or all of them'),
+    .describe(
+      'which member a message is for: the next, the one with least work, by the field `by`, or all of them',
+    ),
   by: z
     .string()
     .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'expected the name of a field')

@@ -100,7 +100,7 @@ test('what cannot be started is a value that says why, and leaves nothing behind
   });
   expect(await start({ name: 'a', module, config, at: 'moon' })).toMatchObject({
     error: 'failed',
-    reason: 'a: there is no other node, but it is to run at moon',
+    reason: 'a: it runs on the node that starts it, so leave out `at`',
   });
   expect(await start({ name: 'a', module })).toMatchObject({
     error: 'failed',

@@ -112,11 +112,10 @@ export const startNode = async (
     register,
     indexOf: (path: string): number => places.findIndex((place) => place.path === path),
     tell: (path: string, message: Message): void =>
-      void thread.call(
+      void thread.tell(
         places.findIndex((place) => place.path === path),
-        {
-          ...{ message, deadlineMs: undefined },
-        },
+        message,
+        1,
       ),
     /** The next crash is mended at once on its thread, or waits for a decision. */
     grant: (may: boolean): void => {

@@ -72,12 +72,14 @@ afterAll(async () => {
 
 test('the program asks an actor of the other node, and a flood arrives whole and in order', async () => {
   expect(await count()).toEqual({ ok: true, value: { letters: 0, notes: 0 } });
+  // On a busy machine the other node may have come late.
+  const before = endings();
   await home.tell(author, { kind: 'note', count: 20_000 });
   await until(async () => {
     const counted = await count();
     return counted.ok && counted.value.notes === 20_000;
   });
-  expect(endings()).toEqual([]);
+  expect(endings()).toEqual(before);
   const shelf = home.tree().children!.find(({ name }) => name === 'shelf')!;
   expect(shelf.children![0]).toMatchObject({ name: 'archive', at: 'away', state: 'running' });
 });

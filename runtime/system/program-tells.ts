@@ -1,0 +1,105 @@
+/**
+ * What the program has told an actor stays here until its step has begun, so that it outlives the actor's thread as a message in
+ * a lane does. The actor writes the number of each into shared memory before that step: none is handled twice.
+ */
+import type { Message } from '../mailbox/message.ts';
+import { Queue } from '../mailbox/queue.ts';
+import type { Member } from './member.ts';
+import type { Population } from './population.ts';
+import type { Thread } from './threads.ts';
+
+/** For one actor, those for which its mailbox has no room included. */
+const WAITING_MAX = 65_536;
+/** How often it is looked whether actors for which something waits have another thread, or have ended. */
+const LOOK_MS = 20;
+
+type Told = { readonly n: number; readonly message: Message };
+
+type Backlog = {
+  readonly told: Queue<Told>;
+  /** Callers who wait for room: theirs are the last ones in `told`. */
+  readonly waiting: Queue<(isTaken: boolean) => void>;
+  /** The thread that has all of them. */
+  thread: Thread | undefined;
+};
+
+export class ProgramTells {
+  private readonly population: Population;
+  private readonly unread: (member: Member, count: number) => void;
+  private readonly backlogs = new Map<Member, Backlog>();
+  private next = 1;
+  private looking: NodeJS.Timeout | undefined;
+
+  /** `unread` hears of messages whose actor has ended for good. */
+  constructor(population: Population, unread: (member: Member, count: number) => void) {
+    this.population = population;
+    this.unread = unread;
+  }
+
+  /** Resolves to true when the mailbox has room for it, and to false when it never will. */
+  async tell(member: Member, message: Message): Promise<boolean> {
+    this.update(member);
+    const backlog = this.backlogOf(member);
+    const { depth, onFull } = member.spec.mailbox;
+    const { told, waiting } = backlog;
+    if (told.length >= (onFull === 'backpressure' ? WAITING_MAX : depth)) return false;
+    const one = { n: this.next++, message };
+    told.push(one);
+    this.send(member, backlog, one);
+    return told.length <= depth || new Promise((done) => waiting.push(done));
+  }
+
+  /** How many wait for this actor. */
+  count(member: Member): number {
+    return this.backlogs.get(member)?.told.length ?? 0;
+  }
+
+  /** Forgets what has begun, and gives the rest to the actor's next thread if it has one. */
+  update(member: Member): void {
+    const backlog = this.backlogs.get(member);
+    if (backlog === undefined) return;
+    const { population } = this;
+    const { told, waiting } = backlog;
+    const begun = population.toldUpTo(member);
+    while (told.length > 0 && told.peek()!.n <= begun) told.shift();
+    const beyond = Math.max(0, told.length - member.spec.mailbox.depth);
+    while (waiting.length > beyond) waiting.shift()(true);
+    const hasEnded = population.hasEnded(member);
+    if (hasEnded) this.unread(member, told.length - waiting.length);
+    if (hasEnded || told.length === 0) return this.close(member, backlog);
+    const thread = population.thread(member);
+    if (thread === backlog.thread) return;
+    backlog.thread = thread;
+    for (let left = told.length; left > 0; left--) {
+      const one = told.shift();
+      told.push(one);
+      this.send(member, backlog, one);
+    }
+  }
+
+  private send(member: Member, { thread }: Backlog, { n, message }: Told): void {
+    const update = (): void => this.update(member);
+    // Where the thread ends first, the next one gets it.
+    void thread?.control.tell(member.place.index, message, n).then(update, update);
+  }
+
+  private backlogOf(member: Member): Backlog {
+    const known = this.backlogs.get(member);
+    if (known !== undefined) return known;
+    const thread = this.population.thread(member);
+    const backlog: Backlog = { told: new Queue(), waiting: new Queue(), thread };
+    this.backlogs.set(member, backlog);
+    this.looking ??= setInterval(() => {
+      for (const one of this.backlogs.keys()) this.update(one);
+    }, LOOK_MS);
+    return backlog;
+  }
+
+  private close(member: Member, { waiting }: Backlog): void {
+    while (waiting.length > 0) waiting.shift()(false);
+    this.backlogs.delete(member);
+    if (this.backlogs.size > 0) return;
+    clearInterval(this.looking);
+    this.looking = undefined;
+  }
+}

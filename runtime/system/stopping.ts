@@ -1,0 +1,58 @@
+/** Stops actors where they live, and ends the threads that they leave behind. */
+import type { Member } from './member.ts';
+import type { Population } from './population.ts';
+import { whileAlive } from './threads.ts';
+
+export const isAlive = (m: Member): boolean => m.state === 'running' || m.state === 'starting';
+
+/**
+ * Closes it within its shutdownMs; false when it took longer or failed, and its thread is to be terminated. With
+ * brutal_kill its thread ends at once, unless others live there.
+ */
+export const closeActor = async (population: Population, member: Member): Promise<boolean> => {
+  const thread = population.thread(member);
+  member.state = 'stopping';
+  if (!thread?.alive()) return true;
+  const { index, path } = member.place;
+  if (member.spec.shutdownMs !== 'brutal_kill') {
+    const closed = thread.control.close(index);
+    return whileAlive(thread, closed, `${path}: stop`, member.spec.shutdownMs).then(
+      () => true,
+      () => false,
+    );
+  }
+  const others = population.residents(thread.index).filter((m) => m !== member);
+  if (!others.some((m) => m.state === 'running')) return thread.terminate('asked');
+  thread.control.close(index, false).catch(() => {}); // the thread ended meanwhile: so be it
+  return true;
+};
+
+/** A thread that does not let go of it in its time is ended. False when not even that can be done. */
+export const stopActor = async (
+  population: Population,
+  member: Member,
+  forGood: boolean,
+): Promise<boolean> => {
+  const thread = population.thread(member);
+  const inTime = await closeActor(population, member);
+  member.state = 'stopped';
+  population.end(member, forGood);
+  if (inTime || thread === undefined || !thread.alive()) return true;
+  return thread.terminate('killed', `${member.place.path} did not stop in its time`);
+};
+
+/** Ends those of their threads on which no actor lives or `isDue`. Returns an actor of each thread that cannot be ended. */
+export const endEmptyThreads = async (
+  population: Population,
+  members: readonly Member[],
+  isDue: (member: Member) => boolean,
+): Promise<readonly Member[]> => {
+  const stuck: Member[] = [];
+  for (const thread of new Set(members.map((m) => population.thread(m)))) {
+    if (thread === undefined || !thread.alive()) continue;
+    const inside = population.residents(thread.index);
+    if (inside.some((m) => isAlive(m) || isDue(m))) continue;
+    if (!(await thread.terminate('asked'))) stuck.push(inside[0]!);
+  }
+  return stuck;
+};

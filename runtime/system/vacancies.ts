@@ -1,0 +1,44 @@
+/** Places in shared memory whose actors have ended for good. Each is free as soon as nobody has anything to do with it any more. */
+import type { Member } from './member.ts';
+import type { Population } from './population.ts';
+
+/** How often it is tried again to free places whose last messages nobody has read yet. */
+const RELEASE_MS = 1000;
+
+export class Vacancies {
+  private readonly population: Population;
+  private readonly warn: (text: string) => void;
+  private readonly waiting: (readonly Member[])[] = [];
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(population: Population, warn: (text: string) => void) {
+    this.population = population;
+    this.warn = warn;
+  }
+
+  /** These are not in the tree any more. Resolves when the threads know that. */
+  async add(members: readonly Member[]): Promise<void> {
+    await this.population.announce(members).catch((error: Error) => this.warn(error.message));
+    this.waiting.push(members);
+    await this.release();
+  }
+
+  close(): void {
+    clearTimeout(this.timer);
+  }
+
+  private async release(): Promise<void> {
+    const left: (readonly Member[])[] = [];
+    for (const members of this.waiting.splice(0)) {
+      const isFree = await this.population.part(members).catch((error: Error) => {
+        this.warn(error.message);
+        return false;
+      });
+      if (!isFree) left.push(members);
+    }
+    this.waiting.push(...left);
+    clearTimeout(this.timer);
+    if (this.waiting.length === 0) return;
+    this.timer = setTimeout(() => void this.release(), RELEASE_MS).unref();
+  }
+}

@@ -1,0 +1,153 @@
+/** An actor on another node is a neighbour also where mailboxes are full, actors crash, and releases differ. */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { writeKeyPair } from '#native/crypto.ts';
+import { type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
+import { until } from '#test/kit/actors/system.ts';
+import { freePort } from '#test/kit/machine/ports.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { fixture } from '../driver.ts';
+import { scripted } from '../fixtures/scripted.ts';
+import { counted, note, run, scriptedLine, to, who } from '../scripts.ts';
+
+const folder = temporaryFolder('neighbours-');
+const seen: RuntimeEvent[] = [];
+const said = () => seen.flatMap((event) => (event.kind === 'log' ? event.text : []));
+let home: System;
+let away: System;
+
+const nodeOf = async (name: string) => {
+  mkdirSync(join(folder.path, name));
+  const { publicKey } = writeKeyPair(join(folder.path, name, 'node.pem'));
+  const address = `/ip4/127.0.0.1/tcp/${await freePort()}`;
+  return { address, key: Buffer.from(publicKey).toString('hex') };
+};
+
+const line = (name: string, at: string, more = {}) =>
+  scriptedLine(name, { at, thread: '.nodes', ...more });
+
+beforeAll(async () => {
+  const nodes = { home: await nodeOf('home'), away: await nodeOf('away') };
+  const begin = (name: string, unreachableMs: number, own: readonly ReturnType<typeof line>[]) => {
+    const children = [
+      ...['sender', 'watcher'].map((one) => line(one, 'home')),
+      ...['slow', 'store'].map((one) => line(one, 'away')),
+      line('mortal', 'away', { mailbox: { depth: 64 } }),
+      line('strict', 'away', { mailbox: { depth: 16, onFull: 'fail' } }),
+      ...own,
+    ];
+    const limits = { unreachableMs, spares: 0, intensity: { restarts: 100 } };
+    const options = { name, nodes, dataDir: join(folder.path, name), ...limits, children };
+    return startSystem(options, (event) => void seen.push(event));
+  };
+  const older = line('older', 'away', { module: fixture('scripted-older') });
+  [home, away] = await Promise.all([
+    begin('home', 600_000, [line('older', 'away'), line('newcomer', 'home')]),
+    begin('away', 600_000, [older]),
+  ]);
+  await until(async () => (await who(home, 'slow')) === 'slow');
+});
+afterAll(async () => {
+  const broken = said().filter((text) => /cannot be|unreachable/.test(text));
+  await Promise.all([home?.stop(), away?.stop()]);
+  folder.remove();
+  expect(broken).toEqual([]);
+});
+
+test('the program waits for an actor that is slow, and loses nothing', async () => {
+  await away.inside.suspend('slow');
+  const told = Array.from({ length: 5_000 }, (_, n) =>
+    home.tell(to('slow'), note(n, 'x'.repeat(1_000))),
+  );
+  await Promise.all(told.slice(0, 4_096));
+  await away.inside.resume('slow');
+  expect(await Promise.all(told)).not.toContain(false);
+  expect(await counted(away, 'slow', 'note', 5_000)).toBe(5_000);
+});
+
+test('a crash of an actor for which much waits costs no other message', async () => {
+  await run(home, 'sender', ({ fx, to }) => {
+    fx.tell(to('mortal'), { kind: 'run', key: '', code: '() => JSON.parse("")' });
+    for (let n = 0; n < 800; n++)
+      fx.tell(to('mortal'), { kind: 'note', key: '', n, text: 'x'.repeat(3_000) });
+  });
+  expect(await counted(away, 'mortal', 'note', 800)).toBe(800);
+});
+
+test('a sender that begins anew may deliver beside all that its last life has left open, from any number on', async () => {
+  await away.inside.suspend('store');
+  await run(home, 'sender', ({ fx, to }) => {
+    for (let n = 1; n <= 1_000; n++)
+      fx.deliver(to('store'), { kind: 'job', key: '', n }, n, { kind: 'old' });
+  });
+  await until(() => away.tree().children!.find(({ name }) => name === 'store')!.mailboxDepth! > 0);
+  await run(home, 'sender', () => JSON.parse(''));
+  await run(home, 'sender', ({ fx, to }) => {
+    for (let n = 1; n <= 1_000; n++) {
+      fx.deliver(to('store'), { kind: 'job', key: '', n }, 3e9 + n, { kind: 'fresh' });
+    }
+  });
+  await until(async () => (await who(home, 'sender')) === 'sender');
+  await away.inside.resume('store');
+  await counted(home, 'sender', 'fresh', 1_000);
+  expect(await counted(away, 'store', 'job', 2_000)).toBe(2_000);
+});
+
+test('a question for which the mailbox there has no room fails at once', async () => {
+  await away.inside.suspend('strict');
+  // One after the other, so that each finds room in the mailbox of the stand-in here.
+  for (let k = 0; k < 17; k++) {
+    await run(home, 'sender', ({ fx, to }) => {
+      fx.ask(to('strict'), { kind: 'who', key: '' }, { kind: 'asked' }, 600_000);
+    });
+    await who(home, 'slow');
+  }
+  await counted(home, 'sender', 'asked_mailbox_full', 1);
+  const asked = Array.from({ length: 17 }, () => who(home, 'strict'));
+  expect(await Promise.race(asked)).toBe('mailbox-full');
+  await away.inside.resume('strict');
+  await Promise.all(asked);
+});
+
+test('what the release there does not know fails, and is not confirmed by what comes behind it', async () => {
+  await run(home, 'watcher', ({ fx, to }) => {
+    fx.deliver(to('older'), { kind: 'newJob', key: '' }, 1, { kind: 'unknown' });
+    fx.deliver(to('older'), { kind: 'job', key: '', n: 2 }, 2, { kind: 'known' });
+    fx.ask(to('older'), { kind: 'newQuestion', key: '' }, { kind: 'asked' }, 600_000);
+  });
+  for (const name of ['unknown_poison', 'known', 'asked_no_such_actor']) {
+    await counted(home, 'watcher', name, 1);
+  }
+});
+
+test('senders that the other node does not know tell and ask, and their deliveries are refused by name', async () => {
+  await home.start(scripted, scriptedLine('child', { thread: '.nodes' }));
+  for (const [k, path] of ['child', 'newcomer'].entries()) {
+    await run(home, path, ({ fx, to }) => {
+      fx.tell(to('store'), { kind: 'note', key: '', n: 1, text: '' });
+      fx.ask(to('store'), { kind: 'who', key: '' }, { kind: 'answered' }, 600_000);
+    });
+    await counted(home, path, 'answered', 1);
+    await counted(away, 'store', 'note', k + 1);
+    await run(home, path, ({ fx, to }) => {
+      fx.deliver(to('store'), { kind: 'job', key: '', n: 1 }, 1, { kind: 'done' });
+    });
+  }
+  await until(() =>
+    said().includes('deliveries of newcomer on home wait until the tree here has it, too'),
+  );
+  await until(() =>
+    seen.some((event) => event.kind === 'crash' && /started at run time/.test(event.crash.error)),
+  );
+});
+
+test('whoever watches an actor on a node that never comes hears of it', async () => {
+  const nodes = { lone: await nodeOf('lone'), absent: await nodeOf('absent') };
+  const children = [line('watcher', 'lone'), line('far', 'absent')];
+  const options = { name: 'lone', nodes, dataDir: join(folder.path, 'lone'), spares: 0, children };
+  const lone = await startSystem({ ...options, unreachableMs: 1_000 }, () => {});
+  await run(lone, 'watcher', ({ fx, to }) => fx.watch(to('far'), { kind: 'ended' }));
+  await counted(lone, 'watcher', 'ended_unreachable', 1);
+  await lone.stop();
+});

@@ -1,0 +1,171 @@
+/** Starts and stops at run time that cross each other, crashes, and the ends of groups and of the system. */
+import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
+import { type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
+import { until } from '#test/kit/actors/system.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { random } from '#test/kit/simulator/random.ts';
+import { fixture } from './driver.ts';
+import { clerk } from './fixtures/clerk.ts';
+import { scripted } from './fixtures/scripted.ts';
+import { counted, numbersOf, run, scriptedLine, to, who } from './scripts.ts';
+
+const folder = temporaryFolder('started-races-');
+const SHARED = { thread: '.host' };
+let system: System;
+let seen: RuntimeEvent[];
+
+beforeEach(async () => {
+  seen = [];
+  const limits = { intensity: { restarts: 1000, periodS: 1 }, backoff: { firstMs: 0, mostMs: 0 } };
+  const options = { dataDir: folder.path, ...limits, spares: 0, flightMessages: 0 };
+  const children = [scriptedLine('host')];
+  system = await startSystem({ ...options, children }, (event) => void seen.push(event));
+});
+afterEach(async () => {
+  expect((await system.stop()).reason).toBe('asked');
+});
+afterAll(folder.remove);
+
+const paths = () => system.metrics().actors.map(({ path }) => path);
+const start = (name: string, more = {}) =>
+  system.start(scripted, scriptedLine(name, { ...SHARED, ...more }));
+const startGroup = (name: string, boss = {}, more = {}) =>
+  system.start(scripted, {
+    name,
+    ...more,
+    children: [scriptedLine('boss', { ...SHARED, ...boss })],
+  });
+const said = () => seen.flatMap((event) => (event.kind === 'log' ? event.text : []));
+
+test('a stop overtakes no start before it, and a start waits for the stop before it', async () => {
+  const [first, , second] = await Promise.all([start('a'), system.stop(to('a')), start('a')]);
+  expect(first).toMatchObject({ error: 'failed', reason: 'a was stopped while it started' });
+  expect(second.ok).toBe(true);
+  expect(await who(system, 'a')).toBe('a');
+});
+
+test('who is stopped twice drains once, and its successor stays', async () => {
+  const line = { name: 'ada', module: fixture('clerk'), config: { customer: 'ada' }, ...SHARED };
+  const ada = await system.start(clerk, line);
+  if (!ada.ok) throw new Error(ada.reason);
+  const stops = [system.stop(ada.value), system.stop(ada.value)];
+  await Promise.race(stops);
+  await start('ada');
+  await Promise.all(stops);
+  expect(await who(system, 'ada')).toBe('ada');
+  expect(said()).toEqual(['ada served']);
+});
+
+test('what was started in a group that was started ends with it, and the group with the last one in it', async () => {
+  await startGroup('tenant');
+  await start('inner', { under: 'tenant' });
+  await expect(system.stop(to('tenant.boss'))).rejects.toThrow('was started with tenant');
+  await system.stop(to('tenant'));
+  expect([paths(), await who(system, 'tenant.inner')]).toEqual([['host'], 'no-such-actor']);
+
+  await startGroup('tenant', { restart: 'temporary' });
+  await start('inner', { under: 'tenant' });
+  await run(system, 'tenant.boss', ({ fx }) => fx.stop('normal'));
+  await until(() => numbersOf(system, 'tenant.boss')?.state === 'stopped');
+  expect(await who(system, 'tenant.inner')).toBe('tenant.inner');
+  await system.stop(to('tenant.inner'));
+  await until(() => paths().length === 1);
+});
+
+test('a group that has ended takes nobody in', async () => {
+  const inner = {
+    name: 'inner',
+    children: [
+      scriptedLine('boss', { ...SHARED, restart: 'transient', significant: true } as const),
+    ],
+  };
+  await system.start(scripted, { name: 'outer', children: [inner, scriptedLine('other', SHARED)] });
+  await run(system, 'outer.inner.boss', ({ fx }) => fx.stop('normal'));
+  await until(() => seen.some(({ kind }) => kind === 'ended'));
+  expect(await start('late', { under: 'outer.inner' })).toMatchObject({
+    error: 'no-such-group',
+    reason: 'outer.inner has ended',
+  });
+});
+
+test('the supervisors forget a restart while somebody runs who came after it', async () => {
+  await system.stop();
+  const limits = { intensity: { restarts: 1, periodS: 1 }, backoff: { resetMs: 1 } };
+  system = await startSystem(
+    { dataDir: folder.path, ...limits, children: [scriptedLine('host')] },
+    () => {},
+  );
+  await run(system, 'host', () => JSON.parse(''));
+  await until(() => numbersOf(system, 'host')!.restarts === 1);
+  await start('late');
+  // A timer of the supervisors threw here, outside of any promise.
+  await run(system, 'late', ({ fx }) => fx.after(1_100, { kind: 'later' }));
+  await counted(system, 'late', 'later', 1);
+});
+
+test('a start that meets the stop of the system leaves no thread behind', async () => {
+  const ports = () =>
+    process.getActiveResourcesInfo().filter((one) => one === 'MessagePort').length;
+  await system.stop();
+  const before = ports();
+  expect(await start('late', { thread: 'own' })).toMatchObject({
+    reason: 'the system is stopping',
+  });
+  expect(ports()).toBeLessThanOrEqual(before);
+  await expect(system.stop(scripted)).rejects.toThrow('only what was started at run time');
+});
+
+test('the lanes of those who have come and gone do not add up', async () => {
+  const [comings, laneMib] = [400, 0.5];
+  for (let k = 0; k < comings; k++) {
+    await start('brief');
+    await run(system, 'host', ({ fx, to }) =>
+      fx.tell(to('brief'), { kind: 'note', key: '', n: 1, text: '' }),
+    );
+    await counted(system, 'brief', 'note', 1);
+    await system.stop(to('brief'));
+  }
+  await run(system, 'host', ({ fx }) =>
+    fx.gauge('held', process.memoryUsage().arrayBuffers / 2 ** 20),
+  );
+  const heldMib = await until(() => numbersOf(system, 'host')!.gauges.held);
+  expect(heldMib).toBeLessThan(0.75 * comings * laneMib);
+});
+
+const seed = Number(process.env.KILL_SEEDS ?? 1);
+test(`whatever is started, stopped and crashed at once: every call ends, and the tree has who answers (seed ${seed})`, async () => {
+  const chance = random(seed);
+  const PATHS = ['a', 'b', 'g', 'h', 'g.a', 'h.a'];
+  const pick = () => PATHS[chance.int(0, PATHS.length - 1)]!;
+  const begin = (path: string) => {
+    if (path === 'g') return startGroup(path, { restart: 'transient', significant: true });
+    if (path === 'h') return startGroup(path, {}, { strategy: 'one_for_all' });
+    const [under, name] = path.includes('.') ? path.split('.') : ['', path];
+    return start(name!, { under, restart: 'transient' });
+  };
+  const acts = [
+    begin,
+    begin,
+    (path: string) => system.stop(to(path)),
+    (path: string) => run(system, path, () => JSON.parse('')),
+    (path: string) => run(system, path, ({ fx }) => fx.stop('normal')),
+  ];
+  const calls: Promise<unknown>[] = [];
+  for (let k = 0; k < 400; k++) {
+    calls.push(acts[chance.int(0, acts.length - 1)]!(pick()));
+    for (let turns = chance.int(0, 3); turns > 0; turns--) await who(system, 'host');
+  }
+  const reasons = (await Promise.all(calls)).flatMap(
+    (one) => (one as { reason?: string })?.reason ?? [],
+  );
+  const usual = /is there already|while it started|has ended|is no group|Unexpected end of JSON/;
+  expect(reasons.filter((reason) => !usual.test(reason))).toEqual([]);
+  await until(async () => {
+    const shown = paths();
+    const answers = await Promise.all(shown.map((path) => who(system, path)));
+    return answers.join() === shown.join();
+  });
+  for (const path of ['a', 'b', 'g', 'h']) await system.stop(to(path));
+  expect(paths()).toEqual(['host']);
+  expect(said().filter((text) => !text.startsWith('crash report'))).toEqual([]);
+});
