@@ -6,6 +6,7 @@ import {
   closeSync,
   constants,
   createReadStream,
+  type Dirent,
   fstatSync,
   openSync,
   readdirSync,
@@ -50,8 +51,6 @@ export const describeFile = (file: string, stat: Stats): SourceFile => ({
   isPipe: stat.isFIFO() || stat.isSocket(),
 });
 
-const fileAt = (file: string): SourceFile => describeFile(file, statSync(file));
-
 const standardInput = (): Result<SourceFile, string> => {
   const stat = fstatSync(0);
   if (isatty(0) || stat.isCharacterDevice()) {
@@ -67,21 +66,55 @@ const NATURAL = new Intl.Collator('en', { numeric: true });
 export const byName = (a: string, b: string): number =>
   NATURAL.compare(a, b) || (a < b ? -1 : a > b ? 1 : 0);
 
-/** The regular files and pipes of a folder in the order of their names (hidden ones left out), or the one file. */
-export const sourceFiles = (source: string): Result<readonly SourceFile[], string> => {
+/** What a path holds, in the order of the names. Hidden entries do not count. */
+export type Listing = {
+  readonly files: readonly SourceFile[];
+  /** Paths of the folders in it, and of links to folders. */
+  readonly folders: readonly string[];
+  /** Entries that cannot be reached, each with its path and why. */
+  readonly faults: readonly string[];
+};
+
+const only = (file: SourceFile): Listing => ({ files: [file], folders: [], faults: [] });
+
+const entryFault = (entry: Dirent, code: string): string => {
+  if (entry.isSymbolicLink() && (code === 'ENOENT' || code === 'ELOOP')) {
+    return 'is a link that leads to no file';
+  }
+  return `cannot be read (${code === 'EACCES' ? 'this user may not read it' : code})`;
+};
+
+/** One entry that cannot be reached is not the whole folder: a link dangles, or a ring has just dropped its oldest file. */
+const listingOf = (folder: string): Listing => {
+  const [files, folders, faults]: [SourceFile[], string[], string[]] = [[], [], []];
+  const entries = readdirSync(folder, { withFileTypes: true })
+    .filter(({ name }) => !name.startsWith('.'))
+    .sort((a, b) => byName(a.name, b.name));
+  for (const entry of entries) {
+    const place = path.join(folder, entry.name);
+    try {
+      const stat = statSync(place);
+      if (stat.isDirectory()) folders.push(place);
+      else files.push(describeFile(place, stat));
+    } catch (error) {
+      faults.push(`${place} ${entryFault(entry, codeOf(error))}`);
+    }
+  }
+  return { files, folders, faults };
+};
+
+/** What a folder holds, or the one file. An empty folder is an error. */
+export const sourceFiles = (source: string): Result<Listing, string> => {
   if (source === STDIN) {
     const input = standardInput();
-    return input.ok ? ok([input.value]) : input;
+    return input.ok ? ok(only(input.value)) : input;
   }
   const from = path.resolve(source);
   try {
     const stat = statSync(from);
-    if (!stat.isDirectory()) return ok([describeFile(from, stat)]);
-    const names = readdirSync(from, { withFileTypes: true })
-      .filter((entry) => !entry.name.startsWith('.') && !entry.isDirectory())
-      .map((entry) => entry.name)
-      .sort(byName);
-    if (names.length > 0) return ok(names.map((name) => fileAt(path.join(from, name))));
+    if (!stat.isDirectory()) return ok(only(describeFile(from, stat)));
+    const listing = listingOf(from);
+    if (Object.values(listing).some((entries) => entries.length > 0)) return ok(listing);
     return err(`the folder ${from} holds no file: put captures or flow tables into it`);
   } catch (error) {
     const code = codeOf(error);

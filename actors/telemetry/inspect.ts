@@ -15,11 +15,15 @@ type Kind = FileSource['kind'];
 export type InputFile = SourceFile & {
   /** Capture time of its first packet; undefined where that is not known, or there is none. */
   readonly firstUs?: number | undefined;
+  /** It was looked at and has no packet. */
+  readonly isEmpty?: boolean;
+  /** Of an empty one: the time of the first packet in the files of its family that follow it. */
+  readonly resumesUs?: number | undefined;
 };
 
 export type Usable = {
   readonly files: readonly InputFile[];
-  /** Files of a folder that are something else, and why. */
+  /** Entries of a folder that are something else, and why. */
   readonly skipped: readonly string[];
 };
 
@@ -36,7 +40,7 @@ const captureFault = (head: Uint8Array): string | undefined => {
 
 const IS_CAPTURE = 'is a capture, not a table of flows: set kind of the source to pcap';
 const IS_TABLE = 'is not a capture but a table of flows: set kind of the source to flows';
-const IS_TEXT =
+export const IS_TEXT =
   'is not a capture but text: give a pcap or pcapng file, which tcpdump writes by itself with -w';
 
 /** What begins so and cannot be read as what it was given for, where that is known. */
@@ -62,31 +66,48 @@ const firstPacketUs = (head: Uint8Array): number | undefined => {
   return frames.take(frame) === 'frame' ? frame.timeUs : undefined;
 };
 
-const look = (kind: Kind, file: SourceFile): Result<InputFile, string> => {
+/** The file, or why it cannot be read as that kind; the sentence goes on behind its path. */
+export const look = (kind: Kind, file: SourceFile): Result<InputFile, string> => {
   try {
     const head = firstBytes(file);
     if (head === undefined) return ok(file);
     const fault = faultOf(kind, head);
     if (fault !== undefined) return err(fault);
-    return ok(kind === 'pcap' ? { ...file, firstUs: firstPacketUs(head) } : file);
+    if (kind === 'flows') return ok(file);
+    const firstUs = firstPacketUs(head);
+    return ok({ ...file, firstUs, isEmpty: firstUs === undefined });
   } catch (error) {
     const code = codeOf(error);
     return err(`cannot be read (${code === 'EACCES' ? 'this user may not read it' : code})`);
   }
 };
 
+/** An empty file tells no time, and must not bridge the years between two recordings. */
+const withResumptions = (files: readonly InputFile[]): readonly InputFile[] => {
+  const nextUs = new Map<string, number | undefined>();
+  return files
+    .toReversed()
+    .map((file) => {
+      const family = familyOf(file.name);
+      if (file.isEmpty === true) return { ...file, resumesUs: nextUs.get(family) };
+      nextUs.set(family, file.firstUs);
+      return file;
+    })
+    .reverse();
+};
+
 /**
  * Captures by the time of their first packets: a ring of files begins anywhere among its names. One that does not tell,
  * as the newest of a ring may be empty, stays behind the one before it. Tables stay in the order of their names.
  */
-const inOrder = (kind: Kind, files: readonly InputFile[]): readonly InputFile[] => {
+export const inOrder = (kind: Kind, files: readonly InputFile[]): readonly InputFile[] => {
   if (kind === 'flows') return files;
   let us = 0;
   const timed = files.map((file) => {
     us = file.firstUs ?? us;
     return { file, us };
   });
-  return timed.toSorted((one, other) => one.us - other.us).map(({ file }) => file);
+  return withResumptions(timed.toSorted((one, other) => one.us - other.us).map(({ file }) => file));
 };
 
 /** The files to read, or one sentence that names the path, what is wrong and what to do. */
@@ -98,11 +119,15 @@ export const usableFiles = (source: {
   if (!found.ok) return found;
   const files: InputFile[] = [];
   const skipped: string[] = [];
-  for (const file of found.value) {
+  for (const file of found.value.files) {
     const looked = look(source.kind, file);
     if (looked.ok) files.push(looked.value);
     else skipped.push(`${file.path} ${looked.error}`);
   }
+  skipped.push(
+    ...found.value.faults,
+    ...found.value.folders.map((folder) => `${folder} is a folder: give it as the source itself`),
+  );
   if (files.length > 0) return ok({ files: inOrder(source.kind, files), skipped });
   const [first = ''] = skipped;
   if (skipped.length === 1) return err(first);
@@ -124,14 +149,48 @@ export const familyOf = (name: string): string =>
     .toLowerCase()
     .replace(/\.(gz|zst|xz)$/, '')
     .replace(DATE_WORDS, '')
-    .replace(/[^a-z]/g, '');
+    .replace(/\P{L}/gu, '');
+
+const HOUR_US = 3_600e6;
+/** So long a link may be silent between any two pieces. */
+const PAUSE_MAX_US = 600e6;
+/** An office is silent over a long weekend, and no recording for longer. */
+const SILENCE_MAX_US = 96 * HOUR_US;
+
+/** A number behind the ending (tcpdump -C, logrotate), or a date or time of six digits at least (tcpdump -G, dumpcap). */
+const STAMP = /cap(?:ng)?[._-]?\d+(?:\.(?:gz|zst|xz))?$|\d(?:[-_.:]?\d){5}/;
+
+const isStamped = ({ name }: InputFile): boolean => STAMP.test(name.toLowerCase());
+
+/** Whether a name is one that programs give to the pieces of a recording. People number their captures as well, but not so. */
+const isOfRotation = (file: InputFile): boolean =>
+  isStamped(file) || file.name.toLowerCase().search(DATE_WORDS) !== -1;
+
+/** As in trace-%H.pcap and trace-%H%M.pcap. */
+const hourOf = ({ name }: InputFile): number =>
+  Number(/(?<!\d)([01]\d|2[0-3])(?:[-_.:]?[0-5]\d)?\.\D*$/.exec(name)?.[1]);
+
+/** The longest silence between two files that are one recording. */
+const silenceMaxUs = (file: InputFile, next: InputFile, lastUs: number): number => {
+  if (isOfRotation(file) || isOfRotation(next)) return SILENCE_MAX_US;
+  const hours = (hourOf(next) - hourOf(file) + 24) % 24;
+  const namedUs = Number.isNaN(hours) ? 0 : (hours + 1) * HOUR_US;
+  const lastedUs = lastUs - (file.firstUs ?? lastUs);
+  return Math.min(SILENCE_MAX_US, Math.max(PAUSE_MAX_US, namedUs, lastedUs));
+};
 
 /**
  * Whether `next` goes on where `file` has ended at `lastUs`: files whose names differ in numbers alone are one recording
- * that was cut into pieces, unless time goes back between them.
+ * that was cut into pieces, unless time goes back between them or the silence between them is too long for one.
  */
-export const goesOn = (file: InputFile, next: InputFile | undefined, lastUs: number): boolean =>
-  next !== undefined &&
-  !next.isPipe &&
-  familyOf(file.name) === familyOf(next.name) &&
-  (next.firstUs ?? lastUs) >= lastUs - REORDER_US;
+export const goesOn = (file: InputFile, next: InputFile | undefined, lastUs: number): boolean => {
+  if (next === undefined || next.isPipe || familyOf(file.name) !== familyOf(next.name)) {
+    return false;
+  }
+  // What follows an empty file has been compared with what came before it.
+  if (file.isEmpty === true && lastUs === 0) return true;
+  const nextUs = next.firstUs ?? next.resumesUs;
+  // Tables and files packed with xz tell no time before they are read, so their names have to give their order.
+  if (nextUs === undefined) return next.isEmpty === true || isStamped(file) || isStamped(next);
+  return nextUs >= lastUs - REORDER_US && nextUs - lastUs <= silenceMaxUs(file, next, lastUs);
+};

@@ -1,6 +1,6 @@
 /** What people hand over as captures: cut into pieces by rotation, packed, or through a pipe. */
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, expect, test } from 'vitest';
@@ -112,6 +112,61 @@ test('captures of two interfaces, whose times overlap, are two recordings', asyn
   for (const name of ['eth0.pcap', 'eth1.pcap'])
     writeFileSync(path.join(place, name), pcap(PACKETS));
   expect(await flowsIn(place)).toMatchObject({ epochs: 2 });
+});
+
+const HOUR_S = 3_600;
+const packetsAt = (...seconds: number[]): Uint8Array =>
+  pcap(seconds.map((s) => ({ ...PACKETS[0]!, timeUs: T0 + s * 1e6 })));
+
+test.each([
+  ['scan_1.pcap', 'scan_2.pcap', 1, 300, 1],
+  ['scan_1.pcap', 'scan_2.pcap', 1, 900, 2],
+  ['scan_01.pcap', 'scan_02.pcap', 1, 5 * HOUR_S, 2],
+  ['day_1.pcap', 'day_2.pcap', 20 * HOUR_S, 4 * HOUR_S, 1],
+  ['old_1.pcap', 'old_2.pcap', 900 * HOUR_S, 200 * HOUR_S, 2],
+  ['trace-22.pcap', 'trace-03.pcap', 1, 5 * HOUR_S, 1],
+  ['x.pcap', 'x.pcap1', 1, 60 * HOUR_S, 1],
+  ['x.pcap', 'x.pcap1', 1, 200 * HOUR_S, 2],
+  ['x_00001_20231117180000.pcapng', 'x_00002_20231120060000.pcapng', 1, 60 * HOUR_S, 1],
+  ['x-Fri.pcap', 'x-Mon.pcap', 1, 60 * HOUR_S, 1],
+  ['扫描1.pcap', '正常2.pcap', 1, 1, 2],
+])(
+  '%s and %s, of which the first lasts %i s and is followed by %i s of silence, are recordings: %i',
+  async (first, second, lastsS, silenceS, epochs) => {
+    const place = folder();
+    writeFileSync(path.join(place, first), packetsAt(0, lastsS));
+    writeFileSync(path.join(place, second), packetsAt(lastsS + silenceS));
+    expect(await flowsIn(place)).toMatchObject({ epochs });
+  },
+);
+
+test('an empty file does not join the recordings before and behind it', async () => {
+  const place = folder();
+  for (const [i, bytes] of [packetsAt(0), packetsAt(), packetsAt(900 * HOUR_S)].entries()) {
+    writeFileSync(path.join(place, `scan_${i}.pcap`), bytes);
+  }
+  expect(await flowsIn(place)).toMatchObject({ epochs: 2 });
+});
+
+test.skipIf(!hasPrograms('xz'))(
+  'captures packed with xz are joined only by the names of a rotation (needs xz)',
+  async () => {
+    const place = folder();
+    const names = ['scan_1.pcap', 'scan_2.pcap', 'x.pcap', 'x.pcap1'];
+    for (const [i, name] of names.entries()) writeFileSync(path.join(place, name), packetsAt(i));
+    spawnSync('xz', ['-0', ...names], { cwd: place });
+    expect(await flowsIn(place)).toMatchObject({ epochs: 3 });
+  },
+);
+
+test('a dangling link and a subfolder are named, and the captures beside them are read', async () => {
+  const place = folder();
+  writeFileSync(path.join(place, 'x.pcap'), packetsAt(0));
+  symlinkSync('nowhere', path.join(place, 'latest.pcap'));
+  mkdirSync(path.join(place, 'older'));
+  const { flows, log } = await flowsIn(place);
+  expect(flows).toHaveLength(1);
+  expect(log.join('\n')).toMatch(/latest.pcap is a link that leads to no file.*older is a folder/s);
 });
 
 test('captures that cat has joined are read to the last one, however the bytes come', () => {
