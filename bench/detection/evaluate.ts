@@ -1,24 +1,40 @@
 /**
  * Claim: what the product reports of captures and tables of flows that it has never seen.
  *
- *   npm run evaluate -- <folder or file> [-o json] [--dates day-first|month-first] [--model name]
+ *   npm run evaluate -- <folder or file> [-o json] [--page file] [--dates day-first|month-first] [--model name]
  *
  * The name of a file says what it holds: `<class>__anything.pcap.gz`. Nothing depends on how busy the machine is.
  */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { byName } from '#actors/telemetry/files.ts';
+import { codeOf } from '#actors/telemetry/files.ts';
 import { DATE_ORDERS } from '#actors/telemetry/flows/times.ts';
+import { findingsIn } from './evaluation/findings.ts';
+import { htmlOf } from './evaluation/html.ts';
 import { pageOf } from './evaluation/page.ts';
-import { runsIn } from './evaluation/run.ts';
-import { type FileRun, reportOf } from './evaluation/score.ts';
 
 const USAGE =
-  'usage: npm run evaluate -- <folder or file> [-o json] [--dates day-first|month-first] [--model name]';
+  'usage: npm run evaluate -- <folder or file> [-o json] [--page file] [--dates day-first|month-first] [--model name]';
+
+/** Git ignores the folder. */
+const PAGE = fileURLToPath(new URL('../../data/evaluation.html', import.meta.url));
+
+const writePage = (file: string, html: string): void => {
+  try {
+    mkdirSync(path.dirname(file), { recursive: true });
+    writeFileSync(file, html);
+  } catch (fault) {
+    throw new Error(`${file} cannot be written (${codeOf(fault)}): name another file with --page`);
+  }
+};
 
 const main = async (): Promise<void> => {
   const { values, positionals } = parseArgs({
     options: {
       output: { type: 'string', short: 'o' },
+      page: { type: 'string' },
       dates: { type: 'string' },
       model: { type: 'string' },
       help: { type: 'boolean', short: 'h' },
@@ -39,22 +55,16 @@ const main = async (): Promise<void> => {
     process.exitCode = 2;
     return;
   }
-  const runs: FileRun[] = [];
-  for await (const { file, run } of runsIn(folder, (text) => console.error(text), {
-    ml: true,
-    model: values.model,
-    dates,
-  })) {
-    if (!(run instanceof Error)) runs.push({ file, run });
-    else {
-      // One file that cannot be read is not all files: it has no row, and the exit code says so.
-      console.error(`${file}: ${run.message}`);
-      process.exitCode = 1;
-    }
-  }
-  runs.sort((a, b) => byName(a.file, b.file));
-  const report = reportOf(runs);
-  console.log(isJson ? JSON.stringify(report) : pageOf(report));
+  const input = { ml: true, model: values.model, dates };
+  const findings = await findingsIn(folder, (text) => console.error(text), input);
+  // One file that cannot be read is not all files: it has no row, and the exit code says so.
+  if (findings.failed > 0) process.exitCode = 1;
+  console.log(isJson ? JSON.stringify(findings.report) : pageOf(findings.report, findings.joins));
+  if (isJson && values.page === undefined) return;
+  const page = path.resolve(values.page ?? PAGE);
+  writePage(page, htmlOf(folder, findings));
+  if (isJson) console.error(`The page with plots: ${page}`);
+  else console.log(`\nThe page with plots: ${page}`);
 };
 
 try {

@@ -1,9 +1,10 @@
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { FEATURE_NAMES } from '#proto/features.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Captured, ethernet, ip4, pcap, tcp } from '#test/kit/traffic/packets.ts';
-import { classOf, expectedOf } from '../../bench/detection/evaluation/classes.ts';
+import { findingsIn } from '../../bench/detection/evaluation/findings.ts';
 import { runsIn } from '../../bench/detection/evaluation/run.ts';
 import { type FileRun, reportOf } from '../../bench/detection/evaluation/score.ts';
 
@@ -90,12 +91,101 @@ test('a folder of captures gives figures by class, the same ones however often i
   }
 });
 
-test('the name of a class says which alarms are right', () => {
-  expect(classOf('ddos_syn_flood__site__7.pcap.gz')).toBe('ddos_syn_flood');
-  expect(classOf('monday.csv.gz')).toBe('monday');
-  expect(expectedOf('ddos_dns_amp')).toEqual(['ddos', 'dos']);
-  expect(expectedOf('BENIGN')).toEqual([]);
-  expect(expectedOf('SSH-Patator')).toEqual(['brute_force']);
-  expect(expectedOf('Infiltration - Portscan')).toEqual(['port_scan']);
-  expect(expectedOf('monday')).toBeUndefined();
+const folderWith = (files: { readonly [name: string]: string | Uint8Array }): string => {
+  const folder = temporaryFolder();
+  onTestFinished(folder.remove);
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(path.dirname(path.join(folder.path, name)), { recursive: true });
+    writeFileSync(path.join(folder.path, name), content);
+  }
+  return folder.path;
+};
+
+const findings = async (folder: string) => {
+  const said: string[] = [];
+  const found = await findingsIn(folder, (text) => said.push(text), { ml: false });
+  expect(said.toSorted()).toEqual([...found.joins, ...found.notes].sort());
+  return { ...found, files: found.report.captures.map(({ file }) => file) };
+};
+
+const DAY_MS = 86_400_000;
+const packetAt = (atMs: number): Uint8Array => pcap([segment(atMs, 80, 'S')]);
+
+test('numbered captures of different days are counted each, and pieces that were joined are named', async () => {
+  const { report, joins } = await findings(
+    folderWith({
+      'port_scan__1.pcap': pcap(scan),
+      'port_scan__2.pcap': packetAt(DAY_MS),
+      'benign__x.pcap': packetAt(0),
+      'benign__other.pcap': packetAt(500),
+      'benign__x.pcap1': packetAt(1_000),
+    }),
+  );
+  expect(report.perClass).toMatchObject([{ n: 2 }, { class: 'port_scan', n: 2, tpr: 0.5 }]);
+  expect(joins).toEqual(['judged as the pieces of one recording: benign__x.pcap, benign__x.pcap1']);
+});
+
+test('subfolders are judged, and what cannot be is named with its own fault', async () => {
+  const folder = folderWith({
+    'a/b/benign__x.pcap': packetAt(0),
+    'weird\u001b__x.pcap': packetAt(0),
+    'few.csv': 'src_ip,dst_ip,bytes\n1,2,3\n',
+    'printed.pcap': '12:00:01 IP a.1 > b.2: Flags [S]\n',
+  });
+  symlinkSync('nowhere', path.join(folder, 'gone.pcap'));
+  symlinkSync('..', path.join(folder, 'a', 'up'));
+  const { files, notes } = await findings(folder);
+  expect(files).toEqual(['a/b/benign__x.pcap', 'weird\u001b__x.pcap']);
+  expect(notes).toEqual([
+    expect.stringMatching(/few.csv is not a table of flows: .* columns are missing: \w+/),
+    expect.stringMatching(/printed.pcap is not a capture but text/),
+    expect.stringMatching(/gone.pcap is a link that leads to no file/),
+    expect.stringMatching(/up is a folder that is judged under another name/),
+    expect.stringMatching(/^unknown class.*: "weird";/),
+  ]);
+});
+
+test('rows with a placeholder for a label are of the class of their file', async () => {
+  const rows = ['NeedManualLabel', 'No Label', '', 'BENIGN'].map((label) =>
+    [label, ...FEATURE_NAMES.map(() => 1)].join(),
+  );
+  const table = [['Label', ...FEATURE_NAMES].join(), ...rows].join('\n');
+  const { report } = await findings(folderWith({ 'port_scan__nmap.csv': table }));
+  expect(report.perClass).toMatchObject([
+    { class: 'BENIGN', n: 1 },
+    { class: 'port_scan', n: 3 },
+  ]);
+});
+
+test('the time to the first alert leaves out the silences that the hours leave out', async () => {
+  const { report } = await findings(
+    folderWith({
+      'port_scan__late.pcap': pcap([segment(-60 * DAY_MS, 80, 'S'), ...scan]),
+      'port_scan__soon.pcap': pcap(scan),
+    }),
+  );
+  const [late, soon] = report.captures.map(({ incidents }) => incidents[0]?.firstAlertS);
+  expect(soon).toBeGreaterThan(0);
+  expect(late).toBe(soon);
+});
+
+test('an incident in a table whose class is unknown counts as neither right nor wrong', () => {
+  const between = { source: '198.51.100.7', target: '192.0.2.9', fromMs: 0, toMs: 1 };
+  const told = { threat: 'port_scan', confidence: 0.9, spoofable: true, action: 'none' } as const;
+  const run = {
+    ...{ hours: 1, labels: [], abstained: 0 },
+    flows: [{ ...between, label: 0, accused: true, judged: true }],
+    incidents: [{ ...between, ...told, firstAlertS: 0, alertUs: 0 }],
+  };
+  expect(reportOf([{ file: 'monday.csv', run }]).calibration).toEqual([]);
+  expect(reportOf([{ file: 'benign.csv', run }]).calibration).toMatchObject([{ right: 0, n: 1 }]);
+});
+
+test('tables are joined only where their names have dates, which give their order', async () => {
+  const table = [FEATURE_NAMES.join(), FEATURE_NAMES.map(() => 1).join()].join('\n');
+  const names = ['a_1', 'a_2', 'b_thu', 'b_tue', 'c_2024-01-30', 'c_2024-01-31'];
+  const { joins } = await findings(
+    folderWith(Object.fromEntries(names.map((name) => [`${name}.csv`, table]))),
+  );
+  expect(joins).toEqual([expect.stringMatching(/: c_2024-01-30.csv, c_2024-01-31.csv$/)]);
 });

@@ -4,27 +4,95 @@ import type { Threat } from '#proto/threats.ts';
 /** `undefined`: nobody knows whether an alarm would be right. An empty list: every alarm is false. */
 export type Expected = readonly Threat[] | undefined;
 
-const DENIAL = ['ddos', 'dos'] as const;
+type Meaning = { readonly word: RegExp; readonly expected: Expected };
 
-/** The first word that fits decides, in any spelling of the usual data sets. */
-const WORDS: readonly (readonly [RegExp, Expected])[] = [
-  [/attempted|crawl|unlabel|unknown|mixed/, undefined],
-  [/benign|normal|background|ordinary|legit/, []],
-  [/exfil/, ['data_exfil']],
-  [/scan|recon|sweep|probe/, ['port_scan']],
-  [/brute|password|login|guess|patator|credential/, ['brute_force']],
-  [/dos|flood|amp|reflect|slow|hulk|golden|starvation|syn|drdos/, DENIAL],
-  [/c2|c&c|malware|bot|trojan|beacon|lateral|infiltration|heartbleed/, ['malware_c2']],
-  [/web|xss|sql|exploit|inject/, ['malware_c2']],
+const DENIAL = ['ddos', 'dos'] as const;
+const MALWARE = ['malware_c2'] as const;
+
+const means = (words: string, expected: Expected): Meaning => ({
+  word: new RegExp(`^(?:${words.replaceAll(' ', '|')})s?$`),
+  expected,
+});
+
+const ORDINARY = means('normal(?:traffic)? background ordinary', []);
+
+/**
+ * The first line of which a name has a whole word decides. Words that name an attack stand above those that only hint
+ * at one: `c2_slow` is malware, `http_slow` is not.
+ */
+const MEANINGS: readonly Meaning[] = [
+  means('attempted crawl(?:er|ing)? unlabell?ed unknown mixed', undefined),
+  means('benign.* legit(?:imate)?', []),
+  means('.*exfil.*', ['data_exfil']),
+  means('.*scan(?:ner|ning)? recon(?:naissance)? .*sweep nmap', ['port_scan']),
+  means('.*brute(?:forc.*)? .*guess(?:ing)? .*patator', ['brute_force']),
+  means('(?:web|http|tcp|udp|syn|dns)?(?:d|dr|rd)?dos(?:attack)? .*flood(?:ing)?', DENIAL),
+  means('(?:dns|ntp|udp|ssdp)?amp .*amplification reflect(?:ion|or|ed|ive)? starvation', DENIAL),
+  means('slow(?:loris|http.*|read|post|body|header) hulk goldeneye loic hoic', DENIAL),
+  means('(?:dns|icmp|ping)tunnel(?:l?ing)?', ['malware_c2', 'data_exfil']),
+  means('c2 cnc commandandcontrol .*malware ransom(?:ware)? spyware trojan rat worm', MALWARE),
+  means('bot(?:net)? (?:trick|qak|q)bot backdoor beacon(?:ing)? dga lateral(?:movement)?', MALWARE),
+  // CSE-CIC-IDS2018 writes Infilteration.
+  means('infilte?ration heartbleed', MALWARE),
+  means('webattack webshell xss sqli .*inject(?:ion)? exploit(?:ation|kit)?', MALWARE),
+  means('anomaly anomalies anomalous', ['anomaly']),
+  ORDINARY,
+  means('probe probing', ['port_scan']),
+  means('password login credential', ['brute_force']),
+  means('slow syn (?:arp|dhcp|broadcast)?storm', DENIAL),
+  means('web sql', MALWARE),
 ];
 
-export const expectedOf = (name: string): Expected => {
-  const text = name.toLowerCase();
-  return WORDS.find(([word]) => word.test(text))?.[1];
+/** CIC-DDoS2019 calls these floods by their protocols alone. */
+const FLOOD_LABELS = /^(?:LDAP|MSSQL|NetBIOS|Portmap|TFTP|UDP|UDP-lag|UDPLag)$/;
+
+const NAME_MAX = 200;
+/** DrDoS falls into three parts by its capitals. */
+const PARTS_MAX = 3;
+
+/** Of `PortScan2`: port, portscan, portscan2, scan, scan2 and 2. Letters of one case are never taken apart. */
+const wordsIn = (token: string): string[] => {
+  const parts = token.match(/\p{Lu}+(?!\p{Ll})|\p{Lu}?\p{Ll}+|\p{N}+/gu) ?? [];
+  const runs = parts.flatMap((_, from) =>
+    Array.from({ length: PARTS_MAX }, (_, more) => parts.slice(from, from + more + 1).join('')),
+  );
+  return [token, ...runs].map((word) => word.toLowerCase());
 };
 
-/** `port_scan__ndpi__synscan.pcap.gz` is of the class `port_scan`; a name without `__` is its own class. */
+const meaningOf = (name: string): { readonly expected: Expected } | undefined => {
+  if (FLOOD_LABELS.test(name)) return { expected: DENIAL };
+  const tokens =
+    name
+      .slice(0, NAME_MAX)
+      .replace(/c&c|command.(?:and|&).control/gi, 'c2')
+      .replace(/(dns|icmp|ping)[\s_-]+(?=tunnel)/gi, '$1')
+      .match(/[\p{L}\p{N}]+/gu) ?? [];
+  const first = tokens[0]?.toLowerCase() ?? '';
+  if (/^no[nt]?$/.test(first)) return undefined;
+  const words = tokens.flatMap(wordsIn);
+  const meaning = MEANINGS.find(({ word }) => words.some((one) => word.test(one)));
+  // `normal_scanner` is ordinary traffic, and `ddos_with_background` is not.
+  return meaning?.expected !== undefined && ORDINARY.word.test(first) ? ORDINARY : meaning;
+};
+
+export const expectedOf = (name: string): Expected => meaningOf(name)?.expected;
+
+/** Whether any word of the name is understood. `mixed` is, although it does not say what is right. */
+export const isKnown = (name: string): boolean => meaningOf(name) !== undefined;
+
+/** What stands in the column of labels where nobody has labelled: nothing, or what CICFlowMeter writes there. */
+export const isPlaceholder = (label: string): boolean =>
+  /^(?:needmanuallabel|nolabel|na|nan|null|)$/.test(label.toLowerCase().replace(/[\s_/?-]/g, ''));
+
+const ownClassOf = (name: string): string =>
+  name.includes('__') ? name.slice(0, name.indexOf('__')) : name.replace(/\..*$/s, '');
+
+/**
+ * `port_scan__ndpi__synscan.pcap.gz` is of the class `port_scan`. A name without `__` is of the class of the nearest
+ * folder that is named after one, as in `port_scan/1.pcap`, or else its own class.
+ */
 export const classOf = (file: string): string => {
-  const [name = file] = file.split('__');
-  return name === file ? file.replace(/\..*$/, '') : name;
+  const [name = file, ...folders] = file.split('/').reverse();
+  if (name.includes('__')) return ownClassOf(name);
+  return folders.map(ownClassOf).find(isKnown) ?? ownClassOf(name);
 };

@@ -6,13 +6,13 @@ const SILENCE_MAX_US = 600e6;
 /** Logs tell a flow up to a quarter of an hour late, and its time has been counted by then. */
 const BACK_MAX_US = 1_200e6;
 
-export type Clock = { firstUs: number; newestUs: number; watchedUs: number };
+export type Clock = { newestUs: number; watchedUs: number };
 
-export const newClock = (): Clock => ({ firstUs: 0, newestUs: 0, watchedUs: 0 });
+export const newClock = (): Clock => ({ newestUs: 0, watchedUs: 0 });
 
 export const tick = (clock: Clock, timeUs: number): void => {
   if (clock.newestUs === 0) {
-    clock.firstUs = clock.newestUs = timeUs;
+    clock.newestUs = timeUs;
     return;
   }
   const stepUs = timeUs - clock.newestUs;

@@ -19,7 +19,7 @@ export type Incident = {
   readonly spoofable: boolean;
   /** The hardest that validators derive from any of its tellings, by the parameters of a new chain. */
   readonly action: Action;
-  /** Capture time from the first packet to the one with which it was told, s. */
+  /** Traffic from the first packet to the one with which it was told, s. As in `hours`, long silences do not count. */
   readonly firstAlertS: number;
 };
 
@@ -48,10 +48,16 @@ const harder = (a: Action, b: Action): Action =>
 
 const seconds = (us: number): number => Math.max(0, Math.round(us / 1000) / 1000);
 
-/** One for each first telling; what is told later of the same attack only hardens it. */
-export const incidentsOf = (told: readonly Told[], firstUs: number): readonly Sighted[] => {
+/**
+ * One for each first telling; what is told later of the same attack only hardens it. `watchedUs` has, for each telling,
+ * how much traffic had been watched by then.
+ */
+export const incidentsOf = (
+  told: readonly Told[],
+  watchedUs: readonly number[],
+): readonly Sighted[] => {
   const byId = new Map<string, Sighted>();
-  for (const { id, payload, readUs } of told) {
+  for (const [k, { id, payload, readUs }] of told.entries()) {
     const first = payload.previous === '' ? id : payload.previous;
     const known = byId.get(first);
     const action = actionOf(id, payload);
@@ -59,7 +65,7 @@ export const incidentsOf = (told: readonly Told[], firstUs: number): readonly Si
     if (known === undefined) {
       byId.set(first, {
         ...{ threat: type, source: src_ip, target: dst_ip, confidence, spoofable, action },
-        firstAlertS: seconds(readUs - firstUs),
+        firstAlertS: seconds(watchedUs[k]!),
         ...{ fromMs: payload.first_seen_ms, toMs: payload.last_seen_ms, alertUs: readUs },
       });
       continue;

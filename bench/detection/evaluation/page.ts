@@ -1,15 +1,19 @@
-/** The report as a page for people. */
+/** The report as text for a terminal. Names and labels are text of users, and steer nothing in it. */
+import { plain } from '#proto/text.ts';
 import { markdown } from '../../kit/markdown.ts';
 import { expectedOf } from './classes.ts';
 import type { Incident } from './incidents.ts';
-import type { Calibration, CaptureFigures, Report } from './score.ts';
+import { type Calibration, type CaptureFigures, isRight, type Report } from './score.ts';
 
-const percent = (share: number | null): string =>
+export const percent = (share: number | null): string =>
   share === null ? '-' : `${Number((100 * share).toFixed(1))} %`;
+
+/** Rows of a plot: a column that was mistaken for labels may have thousands of values. */
+export const PLOTTED_MAX = 100;
 
 const INCIDENTS_SHOWN = 3;
 
-const sentence = ({ threat, source, target, action, firstAlertS }: Incident): string =>
+export const sentence = ({ threat, source, target, action, firstAlertS }: Incident): string =>
   `${threat} ${source || '*'} > ${target || '*'} after ${firstAlertS} s: ${action}`;
 
 const cell = ({ incidents }: CaptureFigures): string => {
@@ -19,7 +23,7 @@ const cell = ({ incidents }: CaptureFigures): string => {
 };
 
 /** What ordinary traffic cost: the figure that decides whether somebody keeps the product running. */
-const falseAlarms = ({ captures }: Report): string => {
+export const falseAlarms = ({ captures }: Report): string => {
   const ordinary = captures.filter((one) => expectedOf(one.class)?.length === 0);
   if (ordinary.length === 0) return 'No capture of ordinary traffic alone.';
   const hours = ordinary.reduce((sum, one) => sum + one.hours, 0);
@@ -34,17 +38,80 @@ export const calibrationTable = (calibration: readonly Calibration[]): string =>
     calibration.map(({ confidence, right, n }) => [confidence, percent(right), n]),
   );
 
-export const pageOf = (report: Report): string => {
+export type AlertTimes = {
+  readonly class: string;
+  /** Of each file with an incident by a right name: when the first one came, ascending. */
+  readonly seconds: readonly number[];
+  readonly files: number;
+};
+
+/** For each class of attack that files are named after. */
+export const alertTimesOf = ({ captures }: Report): AlertTimes[] =>
+  [...Map.groupBy(captures, (one) => one.class)].flatMap(([name, files]) => {
+    const expected = expectedOf(name);
+    if (!expected?.length) return [];
+    const seconds = files
+      .flatMap(
+        ({ incidents }) => incidents.find((one) => isRight(expected, one))?.firstAlertS ?? [],
+      )
+      .sort((a, b) => a - b);
+    return { class: name, seconds, files: files.length };
+  });
+
+const BAR_WIDTH = 20;
+const NAME_MAX = 26;
+
+/** A share above nothing is never an empty bar, and one below all never a full one. */
+const bar = (share: number | null): string => {
+  if (share === null) return `${' '.repeat(BAR_WIDTH)} ${'-'.padStart(6)}`;
+  const between = Math.min(BAR_WIDTH - 1, Math.max(1, Math.round(share * BAR_WIDTH)));
+  const filled = share === 0 || share === 1 ? share * BAR_WIDTH : between;
+  return `${'█'.repeat(filled).padEnd(BAR_WIDTH, '·')} ${percent(share).padStart(6)}`;
+};
+
+/** Columns that are as wide as their widest cell, indented as Markdown wants text that keeps its shape. */
+const aligned = (rows: readonly (readonly string[])[]): string => {
+  const widths = rows[0]!.map((_, k) => Math.max(...rows.map((row) => row[k]!.length)));
+  return rows
+    .map((row) => `    ${row.map((text, k) => text.padEnd(widths[k]!)).join('  ')}`.trimEnd())
+    .join('\n');
+};
+
+const classPlot = ({ perClass }: Report): string =>
+  aligned([
+    ['class', 'detected', 'false', 'n'],
+    ...perClass
+      .slice(0, PLOTTED_MAX)
+      .map((one) => [plain(one.class, NAME_MAX), bar(one.tpr), bar(one.fpr), String(one.n)]),
+  ]);
+
+export const NO_CALIBRATION = 'No incident of which it is known whether it is right.';
+
+const calibrationPlot = ({ calibration }: Report): string =>
+  calibration.length === 0
+    ? NO_CALIBRATION
+    : aligned([
+        ['confidence', 'right', 'incidents'],
+        ...calibration.map(({ confidence, right, n }) => [bar(confidence), bar(right), String(n)]),
+      ]);
+
+const inCell = (text: string): string => plain(text).replace(/[\\|]/g, '\\$&');
+
+/** `joins` says which files were judged as one. */
+export const pageOf = (report: Report, joins: readonly string[]): string => {
   const classes = markdown(
     ['class', 'counted', 'n', 'detected', 'false', 'model abstains'],
     report.perClass.map((one) => [
-      ...[one.class, one.of, one.n, percent(one.tpr), percent(one.fpr), percent(one.abstain)],
+      ...[inCell(one.class), one.of, one.n],
+      ...[one.tpr, one.fpr, one.abstain].map(percent),
     ]),
   );
   const captures = markdown(
     ['file', 'hours', 'incidents'],
-    report.captures.map((one) => [one.file, one.hours.toFixed(3), cell(one)]),
+    report.captures.map((one) => [inCell(one.file), one.hours.toFixed(3), cell(one)]),
   );
-  const calibration = calibrationTable(report.calibration);
-  return [classes, falseAlarms(report), captures, calibration].join('\n\n');
+  return [
+    ...[classes, falseAlarms(report), captures, ...joins],
+    ...[calibrationTable(report.calibration), classPlot(report), calibrationPlot(report)],
+  ].join('\n\n');
 };

@@ -1,11 +1,12 @@
 /** One file through the product's own path, from its bytes to incidents, by the clock of its traffic. */
 import { readFileSync } from 'node:fs';
+import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Account, uselessness } from '#actors/telemetry/account.ts';
 import { config as telemetryConfig } from '#actors/telemetry/config.ts';
 import type { SourceBatch } from '#actors/telemetry/core.ts';
 import type { DateOrder } from '#actors/telemetry/flows/times.ts';
-import { type FileSource, type InputFile, usableFiles } from '#actors/telemetry/inspect.ts';
+import type { FileSource } from '#actors/telemetry/inspect.ts';
 import { recordingReading } from '#actors/telemetry/opening.ts';
 import { fileReading } from '#actors/telemetry/reading.ts';
 import type { Reporter, Step } from '#actors/telemetry/step.ts';
@@ -13,6 +14,7 @@ import { FLOW, PACKET, recordsOf } from '#proto/flow-batch.ts';
 import { type ChainOptions, openChain, type Tell } from '../chain.ts';
 import { type Clock, newClock, tick } from './clock.ts';
 import { type FlowVote, flowVotes } from './flow-votes.ts';
+import { type Queue, queuesIn, type Say } from './folder.ts';
 import { incidentsOf, type Sighted } from './incidents.ts';
 
 const RULES = readFileSync(
@@ -83,6 +85,7 @@ export const judge = async (
   const flows = flowVotes();
   const chain = await openChain({ ...input, rules: RULES, watch: flows.watch });
   const clock = newClock();
+  const watchedUs: number[] = [];
   let seq = 0;
   let rows = 0;
   const accounts: Account[] = [];
@@ -92,6 +95,7 @@ export const judge = async (
     for (const { message, readUs } of messagesOf(batch, fileEnd, clock)) {
       seq += 1;
       await chain.push({ ...message, seq }, readUs);
+      while (watchedUs.length < chain.told.length) watchedUs.push(clock.watchedUs);
     }
   }
   await chain.close();
@@ -101,18 +105,12 @@ export const judge = async (
   const all = chain.counters.get('features.stage_vectors') ?? 0;
   return {
     hours: clock.watchedUs / 3.6e9,
-    incidents: incidentsOf(chain.told, clock.firstUs),
+    incidents: incidentsOf(chain.told, watchedUs),
     flows: rows > 0 ? flows.votes : [],
     labels,
     abstained: all === 0 ? undefined : 1 - scored / all,
   };
 };
-
-/** The files that are still to be judged, in their order; captures and tables apart. */
-type Queue = { readonly kind: FileSource['kind']; readonly files: readonly InputFile[] };
-
-/** Tells what a user should know of a file that is read all the same. */
-type Say = (text: string) => void;
 
 export type Judging = Input & {
   /** What 5/7/2017 is in tables that do not tell. */
@@ -156,39 +154,33 @@ const runNext = async (
   }
 };
 
-const queuesIn = (folder: string, say: Say): readonly Queue[] => {
-  const captures = usableFiles({ kind: 'pcap', path: folder });
-  const tables = usableFiles({ kind: 'flows', path: folder });
-  if (!captures.ok && !tables.ok) throw new Error(`${captures.error}\n${tables.error}`);
-  const files = [captures, tables].map((found) => (found.ok ? found.value.files : []));
-  // Each file is looked at as both: what one has left out may be the other's.
-  const skipped = [tables, captures].find((found) => found.ok)?.value.skipped ?? [];
-  for (const text of skipped) {
-    if (!files.flat().some((file) => text.startsWith(`${file.path} `))) say(`left out: ${text}`);
-  }
-  return [
-    { kind: 'pcap', files: files[0]! },
-    { kind: 'flows', files: files[1]! },
-  ];
+export type Found = {
+  /** Its path within the folder. */
+  readonly file: string;
+  /** The further files that were judged as pieces of the same recording. */
+  readonly joined: readonly string[];
+  readonly run: Run | Error;
 };
 
-/** Each recording and table of a folder, or the one file. Throws where there is neither. */
+/** Each recording and table of a folder and of those in it, or the one file. Throws where there is neither. */
 export async function* runsIn(
   folder: string,
   say: Say,
   input: Judging = { ml: true },
-): AsyncGenerator<{ readonly file: string; readonly run: Run | Error }, void, void> {
-  for (const { kind, files } of queuesIn(folder, say)) {
-    for (let at = 0; at < files.length; ) {
-      const file = files[at]!.name;
-      try {
-        const next = await runNext({ kind, files: files.slice(at) }, input, say);
-        at += next.files;
-        yield { file, run: next.run };
-      } catch (fault) {
-        at += 1;
-        yield { file, run: fault instanceof Error ? fault : new Error(String(fault)) };
-      }
+): AsyncGenerator<Found, void, void> {
+  for (const queue of queuesIn(folder, say)) {
+    const names = queue.files.map(({ name }) => path.join(queue.within, name));
+    for (let at = 0; at < names.length; ) {
+      const { run, files } = await runNext(
+        { ...queue, files: queue.files.slice(at) },
+        input,
+        say,
+      ).catch((fault: unknown) => ({
+        run: fault instanceof Error ? fault : new Error(String(fault)),
+        files: 1,
+      }));
+      yield { file: names[at]!, joined: names.slice(at + 1, at + files), run };
+      at += files;
     }
   }
 }

@@ -1,5 +1,5 @@
 /** From runs to figures: by class, and how often a confidence is right. */
-import { classOf, type Expected, expectedOf } from './classes.ts';
+import { classOf, type Expected, expectedOf, isPlaceholder } from './classes.ts';
 import { type FlowVote, isNamed } from './flow-votes.ts';
 import type { Incident, Sighted } from './incidents.ts';
 import type { Run } from './run.ts';
@@ -50,7 +50,7 @@ type Subject = {
 
 const figure = (value: number): number => Number(value.toFixed(4));
 
-const isRight = (expected: Expected, { threat }: Incident): boolean =>
+export const isRight = (expected: Expected, { threat }: Incident): boolean =>
   expected?.includes(threat) === true;
 
 const captureSubject = ({ file, run }: FileRun): Subject => {
@@ -63,15 +63,19 @@ const captureSubject = ({ file, run }: FileRun): Subject => {
   };
 };
 
-/** Rows without a label are of the class of their file. */
-const labelOf = (flow: FlowVote, { file, run }: FileRun): string =>
-  run.labels[flow.label] || classOf(file);
+/** The class of each flow of a table. Rows without a label, or with a mere placeholder, are of the class of their file. */
+const classesOf = ({ file, run }: FileRun) => {
+  const labelled = (name: string) => ({ name, expected: expectedOf(name) });
+  const ofFile = labelled(classOf(file));
+  const classes = run.labels.map((label) => (isPlaceholder(label) ? ofFile : labelled(label)));
+  return (flow: FlowVote) => classes[flow.label] ?? ofFile;
+};
 
-const flowSubjects = (one: FileRun): Subject[] =>
-  one.run.flows.map((flow) => {
-    const name = labelOf(flow, one);
+const flowSubjects = (one: FileRun): Subject[] => {
+  const classOfFlow = classesOf(one);
+  return one.run.flows.map((flow) => {
+    const { name, expected } = classOfFlow(flow);
     const accused = flow.accused || isNamed(flow, one.run.incidents);
-    const expected = expectedOf(name);
     const isAttack = expected !== undefined && expected.length > 0;
     return {
       ...{ class: name, of: 'flows', abstained: flow.judged ? 0 : 1 },
@@ -79,6 +83,7 @@ const flowSubjects = (one: FileRun): Subject[] =>
       wrong: accused && !isAttack,
     };
   });
+};
 
 const mean = (values: readonly number[]): number =>
   figure(values.reduce((sum, value) => sum + value, 0) / values.length);
@@ -96,21 +101,30 @@ const classFigures = (subjects: readonly Subject[]): ClassFigures[] =>
     };
   });
 
-/** In a table the flows tell who attacked whom; in a capture its class tells what it holds. */
-const verdictOn = (incident: Sighted, one: FileRun): boolean | undefined => {
-  if (one.run.flows.length === 0) {
+/**
+ * In a table the flows tell who attacked whom; in a capture its class tells what it holds. Undefined where nobody knows:
+ * the class of the capture, or of all the flows that the incident is about, says nothing.
+ */
+const verdictsOn = (one: FileRun): ((incident: Sighted) => boolean | undefined) => {
+  const { flows } = one.run;
+  if (flows.length === 0) {
     const expected = expectedOf(classOf(one.file));
-    return expected === undefined ? undefined : isRight(expected, incident);
+    return (incident) => (expected === undefined ? undefined : isRight(expected, incident));
   }
-  const { source, target, fromMs, toMs } = incident;
-  return one.run.flows.some(
-    (flow) =>
-      isRight(expectedOf(labelOf(flow, one)), incident) &&
-      (source === '' || source === flow.source) &&
-      (target === '' || target === flow.target) &&
-      flow.fromMs <= toMs &&
-      flow.toMs >= fromMs,
-  );
+  const classOfFlow = classesOf(one);
+  return (incident) => {
+    const { source, target, fromMs, toMs } = incident;
+    const meant = flows.filter(
+      (flow) =>
+        (source === '' || source === flow.source) &&
+        (target === '' || target === flow.target) &&
+        flow.fromMs <= toMs &&
+        flow.toMs >= fromMs,
+    );
+    const isUnknown = (flow: FlowVote): boolean => classOfFlow(flow).expected === undefined;
+    if ((meant.length > 0 ? meant : flows).every(isUnknown)) return undefined;
+    return meant.some((flow) => isRight(classOfFlow(flow).expected, incident));
+  };
 };
 
 /** Lower ends of the classes of confidence. */
@@ -131,11 +145,13 @@ export const calibrationOf = (judged: readonly Outcome[]): Calibration[] =>
     };
   });
 
-const outcomesOf = (one: FileRun): Outcome[] =>
-  one.run.incidents.flatMap((incident) => {
-    const right = verdictOn(incident, one);
+const outcomesOf = (one: FileRun): Outcome[] => {
+  const verdictOn = verdictsOn(one);
+  return one.run.incidents.flatMap((incident) => {
+    const right = verdictOn(incident);
     return right === undefined ? [] : [{ confidence: incident.confidence, right }];
   });
+};
 
 const shown = ({ fromMs: _, toMs: __, alertUs: ___, ...incident }: Sighted): Incident => incident;
 

@@ -1,0 +1,59 @@
+/** Everything that an evaluation of a folder has to tell: the figures, and what a reader has to know to trust them. */
+import { byName } from '#actors/telemetry/files.ts';
+import { plain } from '#proto/text.ts';
+import { isKnown } from './classes.ts';
+import type { Say } from './folder.ts';
+import { type Judging, runsIn } from './run.ts';
+import { type FileRun, type Report, reportOf } from './score.ts';
+
+export type Findings = {
+  readonly report: Report;
+  /** A line for each recording that was put together from several files. */
+  readonly joins: readonly string[];
+  /** The other lines that were said: what was left out, damaged or not understood. */
+  readonly notes: readonly string[];
+  /** Files that looked right and could not be judged. */
+  readonly failed: number;
+};
+
+const LINE_MAX = 2_000;
+const NAMES_SHOWN = 12;
+
+/** The first ones and the last. */
+const listed = (names: readonly string[]): string =>
+  names.length <= NAMES_SHOWN
+    ? names.join(', ')
+    : `${names.slice(0, NAMES_SHOWN - 1).join(', ')} ... ${names.at(-1)} (${names.length} in all)`;
+
+/** Each note and join is also given to `say`, as soon as it is known. */
+export const findingsIn = async (folder: string, say: Say, input: Judging): Promise<Findings> => {
+  const [runs, joins, notes]: [FileRun[], string[], string[]] = [[], [], []];
+  const keepingIn = (lines: string[]) => (text: string) => {
+    const line = plain(text, LINE_MAX);
+    lines.push(line);
+    say(line);
+  };
+  const [join, note] = [keepingIn(joins), keepingIn(notes)];
+  let failed = 0;
+  for await (const { file, joined, run } of runsIn(folder, note, input)) {
+    if (run instanceof Error) {
+      note(`${file}: ${run.message}`);
+      failed += 1;
+      continue;
+    }
+    runs.push({ file, run });
+    if (joined.length > 0)
+      join(`judged as the pieces of one recording: ${listed([file, ...joined])}`);
+  }
+  const report = reportOf(runs.sort((a, b) => byName(a.file, b.file)));
+  const unknown = [...new Set(report.perClass.map((one) => one.class))]
+    .filter((name) => !isKnown(name))
+    .map((name) => `"${plain(name, 60)}"`);
+  if (unknown.length > 0) {
+    note(
+      `unknown class, whose incidents count as neither right nor false: ${listed(unknown)}; ` +
+        'begin the name of a file with benign__, port_scan__, brute_force__, ddos__, malware_c2__, data_exfil__ or anomaly__',
+    );
+  }
+  return { report, joins, notes, failed };
+};
