@@ -17,6 +17,9 @@ const said = () => seen.flatMap((event) => (event.kind === 'log' ? event.text : 
 let home: System;
 let away: System;
 
+const waiting = (system: System, actor: string): number =>
+  system.tree().children!.find(({ name }) => name === actor)!.mailboxDepth!;
+
 const nodeOf = async (name: string) => {
   mkdirSync(join(folder.path, name));
   const { publicKey } = writeKeyPair(join(folder.path, name, 'node.pem'));
@@ -81,7 +84,7 @@ test('a sender that begins anew may deliver beside all that its last life has le
     for (let n = 1; n <= 1_000; n++)
       fx.deliver(to('store'), { kind: 'job', key: '', n }, n, { kind: 'old' });
   });
-  await until(() => away.tree().children!.find(({ name }) => name === 'store')!.mailboxDepth! > 0);
+  await until(() => waiting(away, 'store') > 0);
   await run(home, 'sender', () => JSON.parse(''));
   await run(home, 'sender', ({ fx, to }) => {
     for (let n = 1; n <= 1_000; n++) {
@@ -89,6 +92,8 @@ test('a sender that begins anew may deliver beside all that its last life has le
     }
   });
   await until(async () => (await who(home, 'sender')) === 'sender');
+  await until(() => waiting(home, 'store') === 0);
+  await who(home, 'slow');
   await away.inside.resume('store');
   await counted(home, 'sender', 'fresh', 1_000);
   expect(await counted(away, 'store', 'job', 2_000)).toBe(2_000);
