@@ -86,7 +86,7 @@ const ONE_WAY =
 const FULL = 'more flows wait than source.flowsMax allows: some are left out';
 const LATE =
   'flows are left out that were told more than a quarter of an hour after their last packet: ' +
-  'give the exporter shorter timeouts';
+  'give the exporter shorter timeouts, and have one that reads a capture go by the clock of that (softflowd -a)';
 const SLOW =
   'exporters tell flows late, so these wait longer than source.waitS and attacks are found later: ' +
   'give them an inactive timeout of 15 seconds';

@@ -24,6 +24,8 @@ export const untilOf = ({ sentUs, offUs }: Clock): number => sentUs + offUs + OF
 export const sinceStart = ({ sentUs, uptimeMs = 0 }: Clock, then: number): number =>
   sentUs - ((uptimeMs - then) | 0) * 1e3;
 
+const ROUND_US = 2 ** 32 * 1e3;
+
 type Times = {
   readonly firstUs: number;
   readonly lastUs: number;
@@ -41,7 +43,10 @@ const momentOf = (
   if (!Number.isNaN(absoluteUs)) return absoluteUs;
   if (!Number.isNaN(agoUs)) return clock.sentUs - agoUs;
   if (Number.isNaN(uptime)) return Number.NaN;
-  return clock.uptimeMs === undefined ? start + uptime * 1e3 : sinceStart(clock, uptime);
+  if (clock.uptimeMs !== undefined) return sinceStart(clock, uptime);
+  // IPFIX counts from the start in 32 bits as well: the round that is closest to the packet is meant.
+  const us = start + uptime * 1e3;
+  return us + Math.round((clock.sentUs - us) / ROUND_US) * ROUND_US;
 };
 
 /** Times of the first and last packet of a record. Without any, the flow was when it was told. */

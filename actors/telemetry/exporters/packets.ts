@@ -17,8 +17,9 @@ import {
 } from './domain.ts';
 import { type Cells, N, newCells, translate } from './elements.ts';
 import { completeEvent } from './firewall-events.ts';
+import { CUT_OFF, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
 import { clockOf, timesOf, untilOf } from './moments.ts';
-import { type FlowRecord, recordOf, type Way } from './record.ts';
+import { type FlowRecord, recordOf, type Said, type Way } from './record.ts';
 import { unscaled } from './scaled-counts.ts';
 import { follow } from './sequence.ts';
 import { datagramOf, type SampleReader, sampleReader } from './sflow.ts';
@@ -73,6 +74,24 @@ const optionsFrom = ({ domain, cells: { numbers } }: Message): void => {
   domain.bootUs = said(numbers[N.bootUs]) ?? domain.bootUs;
 };
 
+const leaveOut = (why: string, domain: Domain, told: Told): void => {
+  told.count('exporter_records_malformed', 1);
+  told.say(why, domain.name);
+};
+
+/** Undefined where no flow can be like that, which is counted and said. */
+const checked = (flow: Said, clock: Clock, domain: Domain, told: Told): FlowRecord | undefined => {
+  const record = recordOf(flow, untilOf(clock));
+  if (record === undefined) leaveOut(whyRefused(flow, untilOf(clock)), domain, told);
+  return record;
+};
+
+const giveUp = (sets: number, domain: Domain, told: Told): void => {
+  if (sets === 0) return;
+  told.count('exporter_sets_unread', sets);
+  told.say(NO_TEMPLATE, domain.name);
+};
+
 /** The first of two numbers that was said. */
 const either = (one: number, other: number): number => (Number.isNaN(one) ? other : one);
 
@@ -94,11 +113,13 @@ const flowFrom = ({ domain, clock, cells, told }: Message): void => {
   const back = wayOf(numbers[N.backPackets]!, numbers[N.backBytes]!, numbers[N.backFlags]!);
   const isTurned = there?.packets === 0 && back !== undefined && back.packets > 0;
   const forward = isTurned ? back : there;
+  // Events of firewalls need not count anything.
+  if (forward === undefined && Number.isNaN(numbers[N.event])) leaveOut(UNCOUNTED, domain, told);
   if (forward === undefined || forward.packets === 0) return;
   translate(cells);
   const own = numbers[N.samplingInterval]!;
   const times = timesOf(numbers, clock, domain.bootUs);
-  const record = recordOf(
+  const record = checked(
     {
       addresses: isTurned ? turned(addresses) : addresses,
       sourcePort: numbers[isTurned ? N.destinationPort : N.sourcePort]!,
@@ -112,12 +133,14 @@ const flowFrom = ({ domain, clock, cells, told }: Message): void => {
       forward,
       backward: isTurned ? there : back,
     },
-    untilOf(clock),
+    clock,
+    domain,
+    told,
   );
   // Open vSwitch is known by its way to say times. Equal counts of other exporters are a flood of equal flows.
   const mayBeScaled = !Number.isNaN(numbers[N.firstAgoUs]);
-  if (record === undefined) told.count('exporter_records_malformed', 1);
-  else tell(mayBeScaled ? unscaled(domain.scale, record) : record, domain, told);
+  if (record !== undefined)
+    tell(mayBeScaled ? unscaled(domain.scale, record) : record, domain, told);
 };
 
 const TCP = 6;
@@ -153,7 +176,7 @@ const readSet = (
   while (end - at >= template.bytesMin) {
     at = readRecord(template, view, at, end, message.cells);
     if (at === -1) {
-      message.told.count('exporter_records_malformed', 1);
+      leaveOut(CUT_OFF, message.domain, message.told);
       break;
     }
     records += 1;
@@ -206,7 +229,7 @@ const readSets = (
     }
     records = undefined;
     const given = keepUnread(domains, domain, { id, bytes: packet.slice(first, end), clock });
-    if (given > 0) told.count('exporter_sets_unread', given);
+    giveUp(given, domain, told);
   }
   return records;
 };
@@ -221,7 +244,7 @@ const noteStart = (domains: Domains, domain: Domain, uptimeMs: number, told: Tol
   domain.sequence.last = undefined;
   domain.templates = newTemplates();
   domain.samplings.clear();
-  told.count('exporter_sets_unread', forgetUnread(domains, domain));
+  giveUp(forgetUnread(domains, domain), domain, told);
   told.say('an exporter started anew', domain.name);
 };
 
@@ -277,10 +300,12 @@ const readFlows = (
   }
   if (clock.uptimeMs !== undefined) noteStart(domains, domain, clock.uptimeMs, told);
   if (version === 5) {
-    const read = version5(view, clock, (record) => tell(record, domain, told));
-    if (read === undefined) return 'a packet of NetFlow v5 has another length than it says';
-    if (read.malformed > 0) told.count('exporter_records_malformed', read.malformed);
-    lostIn(domain, view.getUint32(16, false), read.count, 'records', told);
+    const count = version5(view, clock, (flow) => {
+      const record = checked(flow, clock, domain, told);
+      if (record !== undefined) tell(record, domain, told);
+    });
+    if (count === undefined) return 'a packet of NetFlow v5 has another length than it says';
+    lostIn(domain, view.getUint32(16, false), count, 'records', told);
     return undefined;
   }
   const isIpfix = version === 10;

@@ -1,7 +1,7 @@
 /** NetFlow v5: records of one fixed form, without templates. */
 import type { Clock } from './domain.ts';
-import { sinceStart, untilOf } from './moments.ts';
-import { ADDRESSES_BYTES, type FlowRecord, recordOf } from './record.ts';
+import { sinceStart } from './moments.ts';
+import { ADDRESSES_BYTES, type Said } from './record.ts';
 
 const HEAD_BYTES = 24;
 const RECORD_BYTES = 48;
@@ -15,40 +15,34 @@ const addressesAt = (view: DataView, at: number): Uint8Array => {
   return addresses;
 };
 
-/** Tells each flow of a packet whose head is complete; undefined where it is not as long as its records. */
+/** Tells each record of a packet whose head is complete, and returns their number; undefined where it is not as long as its records. */
 export const version5 = (
   view: DataView,
   clock: Clock,
-  tell: (record: FlowRecord) => void,
-): { readonly count: number; readonly malformed: number } | undefined => {
+  tell: (said: Said) => void,
+): number | undefined => {
   const count = view.getUint16(2, false);
   if (view.byteLength !== HEAD_BYTES + count * RECORD_BYTES) return undefined;
   // Two bits of mode, then the interval.
   const sampling = Math.max(1, view.getUint16(22, false) & 0x3fff);
-  let malformed = 0;
   for (let row = 0; row < count; row++) {
     const at = HEAD_BYTES + row * RECORD_BYTES;
-    const record = recordOf(
-      {
-        addresses: addressesAt(view, at),
-        sourcePort: view.getUint16(at + 32, false),
-        destinationPort: view.getUint16(at + 34, false),
-        protocol: view.getUint8(at + 38),
-        icmp: Number.NaN,
-        firstUs: sinceStart(clock, view.getUint32(at + 24, false)) + clock.offUs,
-        lastUs: sinceStart(clock, view.getUint32(at + 28, false)) + clock.offUs,
-        isTimeUnknown: false,
-        sampling,
-        forward: {
-          packets: view.getUint32(at + 16, false),
-          bytes: view.getUint32(at + 20, false),
-          flags: view.getUint8(at + 37),
-        },
+    tell({
+      addresses: addressesAt(view, at),
+      sourcePort: view.getUint16(at + 32, false),
+      destinationPort: view.getUint16(at + 34, false),
+      protocol: view.getUint8(at + 38),
+      icmp: Number.NaN,
+      firstUs: sinceStart(clock, view.getUint32(at + 24, false)) + clock.offUs,
+      lastUs: sinceStart(clock, view.getUint32(at + 28, false)) + clock.offUs,
+      isTimeUnknown: false,
+      sampling,
+      forward: {
+        packets: view.getUint32(at + 16, false),
+        bytes: view.getUint32(at + 20, false),
+        flags: view.getUint8(at + 37),
       },
-      untilOf(clock),
-    );
-    if (record === undefined) malformed += 1;
-    else tell(record);
+    });
   }
-  return { count, malformed };
+  return count;
 };

@@ -315,18 +315,21 @@ test('an exporter whose clock is wrong tells times by ours', () => {
   expect(said).toHaveLength(1);
 });
 
-test('what no flow can be is counted and left out', () => {
-  const { read, flows, counters } = reader();
+test('what no flow can be is counted and left out, and the log says why', () => {
+  const { read, flows, counters, said } = reader();
   read(
     packet5(HEAD, [
       { ...FLOW5, packets: 0 },
       { ...FLOW5, bytes: 3 },
       { ...FLOW5, uptimes: [95_000, 90_000] },
+      { ...FLOW5, uptimes: [95_000, 200_000] },
       FLOW5,
     ]),
   );
   expect(flows).toHaveLength(1);
-  expect(counters.exporter_records_malformed).toBe(3);
+  expect(counters.exporter_records_malformed).toBe(4);
+  const causes = ['no flow can have', 'no flow can have', 'before they begin', 'after the packet'];
+  expect(said).toEqual(causes.map((cause) => expect.stringContaining(cause)));
 });
 
 test('whatever a packet holds, it is read or counted, and the next good one is read', () => {

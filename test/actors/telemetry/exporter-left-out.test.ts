@@ -1,0 +1,49 @@
+/** Records of exporters are not left out in silence, nor for a time that has only gone round. */
+import { expect, test } from 'vitest';
+import {
+  data,
+  type Field,
+  packet9,
+  packetIpfix,
+  set,
+  template,
+} from '#test/kit/traffic/exporter-packets.ts';
+import { reader, SECONDS } from '#test/kit/traffic/exporter-reader.ts';
+
+/** Addresses, packets, bytes, protocol, and the uptimes of the first and the last packet. */
+const FIELDS: readonly Field[] = [8, 12, 2, 1, 4, 22, 21].map((id) => [id, id === 4 ? 1 : 4]);
+const FLOW = ['198.18.1.12', '10.5.12.254', 12, 3_000, 17, 90_000, 95_000] as const;
+const HEAD = { seconds: SECONDS, uptimeMs: 100_000 };
+
+test.each([
+  [4, 'name no protocol'],
+  [2, 'count no packets'],
+])('records without element %i are left out, and the log says what to export', (id, cause) => {
+  const { read, said, counters } = reader();
+  const at = FIELDS.findIndex(([one]) => one === id);
+  const [fields, flow] = [FIELDS.toSpliced(at, 1), FLOW.toSpliced(at, 1)];
+  read(packet9(HEAD, set(0, template(256, fields)), data(256, fields, flow)));
+  expect(counters.exporter_records_malformed).toBe(1);
+  expect(said).toEqual([expect.stringContaining(cause)]);
+});
+
+test('the log says when records are given up whose template does not come', () => {
+  const { read, said, counters } = reader();
+  for (let sequence = 0; counters.exporter_sets_unread === undefined; sequence += 1) {
+    expect(said).toEqual([]);
+    read(packet9({ ...HEAD, sequence }, data(256, FIELDS, FLOW)));
+  }
+  expect(said).toEqual([expect.stringContaining('send its templates')]);
+});
+
+test.each([
+  ['has run for more than 49 days', 60 * 86_400, 5],
+  ['tells of flows before its start, as softflowd does of a capture', 0, 7 * 86_400],
+])('uptimes of IPFIX go round, where an exporter %s', (_, runsS, agoS) => {
+  const { read, flows } = reader();
+  const fields: readonly Field[] = [...FIELDS, [160, 8]];
+  const uptime = ((runsS - agoS) * 1e3) >>> 0;
+  const flow = [...FLOW.slice(0, -2), uptime, uptime, (SECONDS - runsS) * 1e3];
+  read(packetIpfix(HEAD, set(2, template(256, fields)), data(256, fields, flow)));
+  expect(flows.map(({ lastUs }) => lastUs)).toEqual([(SECONDS - agoS) * 1e6]);
+});
