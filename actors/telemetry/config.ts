@@ -191,6 +191,23 @@ const eve = z
     "Suricata's eve.json, of which flows, names, handshakes of TLS, web requests and logins count, while it grows and is rotated",
   );
 
+const dns = z
+  .strictObject({
+    kind: z.literal('dns'),
+    path: log.path,
+    follow: log.follow,
+    waitS: z
+      .int()
+      .min(1)
+      .max(3_600)
+      .default(10)
+      .describe('A question waits so long for the line with its answer, s of the time of the log'),
+    flowsMax: log.flowsMax,
+  })
+  .describe(
+    'The query log of dnsmasq, Unbound or BIND, as its own file or within syslog, while it grows and is rotated',
+  );
+
 const kafka = z
   .strictObject({
     kind: z.literal('kafka'),
@@ -218,7 +235,7 @@ const kafka = z
 export const config = z.strictObject({
   source: z
     .discriminatedUnion('kind', [
-      ...[synthetic, pcap, flows, postgres, live, netflow, zeek, eve, kafka, none],
+      ...[synthetic, pcap, flows, postgres, live, netflow, zeek, eve, dns, kafka, none],
     ] as const)
     .prefault({ kind: 'synthetic' })
     .describe('Where packets or flows come from'),
@@ -253,7 +270,7 @@ export type TelemetryConfig = z.output<typeof config>;
 export type SourceConfig = TelemetryConfig['source'];
 export type LiveConfig = Extract<SourceConfig, { kind: 'live' }>;
 export type ExporterConfig = Extract<SourceConfig, { kind: 'netflow' }>;
-export type LogConfig = Extract<SourceConfig, { kind: 'zeek' | 'eve' }>;
+export type LogConfig = Extract<SourceConfig, { kind: 'zeek' | 'eve' | 'dns' }>;
 export type TopicConfig = Extract<SourceConfig, { kind: 'kafka' }>;
 export type SyntheticConfig = Extract<SourceConfig, { kind: 'synthetic' }>;
 export type PostgresConfig = Extract<SourceConfig, { kind: 'postgres' }>;

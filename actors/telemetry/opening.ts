@@ -105,7 +105,8 @@ export const openerOf = async (
       return (at) => tableReading(source, at.table ?? { rows: 0 }, batchMax, labels, port);
     }
     case 'zeek':
-    case 'eve': {
+    case 'eve':
+    case 'dns': {
       const { logReading } = await import('./logs/reading.ts');
       return (at) => logReading(source, at.table ?? { rows: 0 }, config, port, () => port.now());
     }

@@ -16,7 +16,7 @@ export const TOPOLOGY_OPTIONS = {
 /** What every usage text says about them. */
 export const TOPOLOGY_USAGE = `  --set path=value    set anything in the tree, e.g. --set v1.replica.config.timeoutMs=2000
   --source kind:path  where traffic comes from: pcap:<file>, flows:<file>, live:<interface>, netflow:<host>:<port>,
-                      zeek:<log>, eve:<log>, kafka:<broker>:<port>/<topic>, synthetic or none
+                      zeek:<log>, eve:<log>, dns:<log>, kafka:<broker>:<port>/<topic>, synthetic or none
   --node name         which of the nodes of the topology this is
   --actors folder     load actors from another folder than actors/`;
 

@@ -21,8 +21,8 @@ export type Question = {
   readonly nameHash: number;
   readonly nameBytes: number;
   readonly isUnusual: boolean;
-  /** The answer was that there is no such name. */
-  readonly isLost: boolean;
+  /** An answer has said that there is no such name. The log of a resolver may tell that lines later, or never. */
+  isLost: boolean;
 };
 
 /** A request and its answer, as FLOW has them (proto/exchange.ts). */

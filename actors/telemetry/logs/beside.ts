@@ -53,7 +53,7 @@ export const besidesOf = (
   const [folder, file] = [path.dirname(source.path), path.basename(source.path)];
   if (source.kind !== 'zeek' || !/^conn(?![a-z])/.test(file)) return [];
   return BESIDE.map(([key, name]) => {
-    const log = logOf(source, path.join(folder, file.replace('conn', name)), from?.[key]);
+    const log = logOf(how, path.join(folder, file.replace('conn', name)), from?.[key]);
     return beside(entries, key, log, how);
   });
 };

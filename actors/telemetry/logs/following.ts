@@ -8,10 +8,11 @@ import { eveFormat } from './eve.ts';
 import type { LogFormat } from './format.ts';
 import { growing } from './growing.ts';
 import { type LogLine, logLines } from './lines.ts';
+import { resolverFormat } from './resolvers/format.ts';
 import { headOf, type LogPosition, type Piece, pieceAfter, placeIn, placeOf } from './rotation.ts';
 import { zeekFormat } from './zeek.ts';
 
-const FORMATS = { zeek: zeekFormat, eve: eveFormat } as const;
+const FORMATS = { zeek: zeekFormat, eve: eveFormat, dns: resolverFormat } as const;
 
 export type Log = {
   readonly path: string;
@@ -25,10 +26,14 @@ export type Log = {
   isLast: boolean;
 };
 
-export const logOf = (source: LogConfig, path: string, from: LogPosition | undefined): Log => ({
+export const logOf = (
+  { source, now }: Following,
+  path: string,
+  from: LogPosition | undefined,
+): Log => ({
   path,
   backlog: backlogOf(from),
-  format: FORMATS[source.kind](),
+  format: FORMATS[source.kind](now),
   placeAt: () => from && placeIn(from),
   end: 0,
   isLast: false,
@@ -40,6 +45,8 @@ export type Following = {
   readonly signal: AbortSignal;
   /** Between two looks at a log that has nothing new. */
   readonly everyMs: number;
+  /** Unix ms. */
+  readonly now: () => number;
 };
 
 /** `quiet`: no more has been written yet. `missing`: the log is not there. `fault`: why its file has ended early. */
@@ -71,10 +78,10 @@ async function* written(log: Log, piece: Piece, how: Following): AsyncGenerator<
 }
 
 /** Goes to the place where the piece begins to be read. What stands before it may describe the lines to come. */
-const enter = (log: Log, piece: Piece, { source, report }: Following): void => {
+const enter = (log: Log, piece: Piece, { source, report, now }: Following): void => {
   const { file, offset } = piece;
   report.log('info', 'reading', { file: file.path, from: offset });
-  log.format = FORMATS[source.kind]();
+  if (log.format.outlastsFile !== true) log.format = FORMATS[source.kind](now);
   log.end = offset;
   log.isLast = piece.isCurrent && isEnded(piece, source.follow);
   if (offset === 0) return;

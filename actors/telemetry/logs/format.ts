@@ -28,6 +28,8 @@ export type LogFormat = {
   header(text: string): void;
   /** What to do where a log tells of other things alone. */
   readonly remedy?: string;
+  /** Lines of the next file may refer to those of this one. */
+  readonly outlastsFile?: boolean;
   /** The lines so far show that its program has read a capture, and tells flows whenever it finds the time. */
   isUnordered?(): boolean;
 };

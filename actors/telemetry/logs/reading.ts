@@ -189,7 +189,7 @@ export const logReading = (
   now: () => number,
 ): Reading => {
   const closed = new AbortController();
-  const how: Following = { source, report, signal: closed.signal, everyMs: batchDelayMs };
+  const how: Following = { source, report, signal: closed.signal, everyMs: batchDelayMs, now };
   const positions = parsePositions(mark.after);
   const entries: Entries = {
     ...{ source, report, handshakes: new Map(), reasons: new Map(), flows: 0, newestUs: 0 },
@@ -198,7 +198,7 @@ export const logReading = (
   };
   const work: Work = {
     ...{ entries, batchMax, now, out: [], told: 0, judgedUs: 0, newsMs: now(), isOver: false },
-    log: logOf(source, source.path, positions),
+    log: logOf(how, source.path, positions),
     besides: besidesOf(entries, positions, how),
   };
   const reading = steps(work, how);

@@ -1,0 +1,114 @@
+/**
+ * The query logs of resolvers, alone or among other lines. A question is told at its own line, so that it counts once whether
+ * answers are logged or not, and over a restart. While it waits for its turn, a later line may add that there is no such name.
+ */
+import { renew } from '#proto/bounded-map.ts';
+import { unreachable } from '#proto/result.ts';
+import { DNS_PORT } from '../../capture/question.ts';
+import type { Question } from '../../exporters/record.ts';
+import { isFlow, type LogFormat, type Told, timeFault } from '../format.ts';
+import { questionOf } from '../names.ts';
+import { type Query, type Said, saidIn } from './lines.ts';
+import { stampOf, stampReader } from './stamp.ts';
+
+/** BIND writes a name twice, with up to four characters for each of its 255 bytes. */
+const LINE_LETTERS_MAX = 4_096;
+/** Names whose answers are waited for, and questions for each. Beyond these, the oldest stay without an answer. */
+const NAMES_MAX = 8_192;
+const ALIKE_MAX = 32;
+
+/** The address that is none (RFC 4291, 2.5.2), as in tables without addresses. */
+const UNTOLD = '::';
+const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
+
+const UNTIMED =
+  'it begins with no time: set print-time in the channel of BIND, or give journalctl -o short-iso';
+const NAMELESS = 'dnsmasq does not write names with unprintable characters';
+const OWN = "the resolver's own machine has asked, by an address that names no host (loopback)";
+
+const toldOf = (query: Query, time: string, atUs: number, isLost: boolean): Told => {
+  const { client, port, server = UNTOLD, isTcp, name, type } = query;
+  if (name === undefined) return { fault: NAMELESS };
+  if (!(atUs > 0)) return timeFault(time);
+  const told = questionOf({
+    ends: [
+      { address: client, port },
+      { address: server, port: DNS_PORT },
+    ],
+    protocol: isTcp === true ? 'tcp' : 'udp',
+    ...{ time, firstUs: atUs, lastUs: atUs, name, type, isLost },
+  });
+  return isFlow(told) && LOOPBACK.test(client) ? { fault: OWN } : told;
+};
+
+type Open = {
+  /** By the keys of their answers, the newest last; undefined for one that was of no use. */
+  readonly questions: Map<string, (Question | undefined)[]>;
+  /** The line before was an alias, in the answer for this key. */
+  alias: { readonly key: string; readonly process: string } | undefined;
+};
+
+const expect = ({ questions }: Open, key: string, told: Told): void => {
+  const alike = questions.get(key) ?? [];
+  if (alike.push(isFlow(told) ? told.question : undefined) > ALIKE_MAX) alike.shift();
+  renew(questions, key, alike, NAMES_MAX);
+};
+
+/** Whether the newest question that waited has got this answer. */
+const answerOne = ({ questions }: Open, key: string, isLost: boolean): boolean => {
+  const alike = questions.get(key);
+  if (alike === undefined) return false;
+  const question = alike.pop();
+  if (question !== undefined) question.isLost = isLost;
+  if (alike.length === 0) questions.delete(key);
+  return true;
+};
+
+const answerAll = (open: Open, record: Extract<Said, { kind: 'record' }>): void => {
+  const { process, is } = record;
+  const first = open.alias?.process === process ? open.alias.key : record.key;
+  open.alias = is === 'alias' ? { key: first, process } : undefined;
+  if (is === 'alias') return;
+  for (const key of [first, record.key]) {
+    for (const question of open.questions.get(key) ?? []) {
+      if (question !== undefined) question.isLost = is === 'lost';
+    }
+    open.questions.delete(key);
+  }
+};
+
+/** `now`: Unix ms, for times without a year. */
+export const resolverFormat = (now: () => number): LogFormat => {
+  const microsecondsAt = stampReader(now);
+  const open: Open = { questions: new Map(), alias: undefined };
+  const tell = (query: Query, time: string | undefined, isLost: boolean): Told =>
+    time === undefined ? { fault: UNTIMED } : toldOf(query, time, microsecondsAt(time), isLost);
+  return {
+    header: () => undefined,
+    line: (text) => {
+      if (text.length > LINE_LETTERS_MAX) return 'other';
+      const { time, rest } = stampOf(text);
+      const said = saidIn(rest);
+      if (said === undefined) return 'other';
+      switch (said.kind) {
+        case 'query': {
+          const told = tell(said.query, time, false);
+          if (said.key !== undefined) expect(open, said.key, told);
+          open.alias = undefined;
+          return told;
+        }
+        case 'reply':
+          if (answerOne(open, said.key, said.isLost)) return 'other';
+          return tell(said.query, time, said.isLost);
+        case 'record':
+          answerAll(open, said);
+          return 'other';
+        default:
+          return unreachable(said);
+      }
+    },
+    remedy:
+      'it has no questions for domains: set log-queries in dnsmasq, log-replies in Unbound, or querylog in BIND',
+    outlastsFile: true,
+  };
+};

@@ -1,0 +1,251 @@
+/**
+ * Lines that dnsmasq 2.90, Unbound 1.17 and BIND 9.18 have written when dig asked them: into their own files, through the syslog
+ * of BusyBox, and through journalctl.
+ */
+import fc from 'fast-check';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { asksOf } from '#actors/math/habits/asks.ts';
+import { rowsOf } from '#actors/telemetry/exporters/rows.ts';
+import { isFlow, type Told } from '#actors/telemetry/logs/format.ts';
+import { resolverFormat } from '#actors/telemetry/logs/resolvers/format.ts';
+import { recordsOf } from '#proto/flow-batch.ts';
+import { anyCharacter } from '#test/kit/any-character.ts';
+import { ends } from '#test/kit/traffic/exporter-reader.ts';
+
+/** The clock of these tests: shortly after the lines were written. */
+const WRITTEN_S = 1_798_331_617;
+
+const read = (lines: readonly string[], nowS = WRITTEN_S): readonly Told[] =>
+  lines.map(resolverFormat(() => nowS * 1e3).line).filter((told) => told !== 'other');
+
+const wordsOf = (told: Told): string => {
+  if (!isFlow(told)) return (told as { fault: string }).fault;
+  const asks = asksOf(recordsOf(rowsOf([told], 1).columns), 0)!;
+  const marks = [told.protocol === 6 && 'tcp', asks.unusual && 'unusual', asks.failed && 'lost'];
+  return [ends(told), `${asks.nameBytes}+${asks.domain}`, ...marks.filter(Boolean)].join(' ');
+};
+const said = (lines: readonly string[]): readonly string[] => read(lines).map(wordsOf);
+
+const dnsmasq = (...lines: readonly string[]) =>
+  lines.map((one) => `Dec 27 00:33:30 dnsmasq[98]: ${one}`);
+const unbound = (...lines: readonly string[]) =>
+  lines.map((one) => `[1798331612] unbound[247:0] info: ${one}`);
+const bind = (...lines: readonly string[]) =>
+  lines.map((one) => `27-Dec-2026 00:33:27.416 client @0x7f520b0cf098 ${one}`);
+
+const DNSMASQ = dnsmasq(
+  'started, version 2.90 cachesize 150',
+  'query[A] www.example.org from 10.0.0.20',
+  'forwarded www.example.org to 10.0.0.54',
+  'reply www.example.org is 192.0.2.1',
+  'query[type=999] x.example.org from 10.0.0.20',
+  'cached x.example.org is NXDOMAIN',
+  'query[A] dangling.example.org from 10.0.0.20',
+  'forwarded dangling.example.org to 10.0.0.54',
+  'reply dangling.example.org is <CNAME>',
+  'reply nope.example.org is NXDOMAIN',
+  'query[PTR] 7.0.0.10.in-addr.arpa from 10.0.0.20',
+  'config error is REFUSED (EDE: not ready)',
+  'query[A] <name unprintable> from 10.0.0.20',
+  'reply <name unprintable> is NXDOMAIN',
+  '220 fd00::20/37250 query[A] six.example.org from fd00::20',
+  '220 fd00::20/37250 forwarded six.example.org to 10.0.0.54',
+  '220 fd00::20/37250 reply six.example.org is NXDOMAIN',
+);
+
+const UNBOUND = unbound(
+  'start of service (unbound 1.17.1).',
+  '10.0.0.20 t.example.org. TXT IN',
+  '10.0.0.20 t.example.org. TXT IN NOERROR 0.000671 0 60',
+  '10.0.0.20 a?b?c?d??x??.example.org. A IN',
+  '10.0.0.20 a?b?c?d??x??.example.org. A IN NXDOMAIN 0.000528 0 97',
+  'example.org. transparent 10.0.0.20@55127 www.example.org. A IN',
+  '10.0.0.20 version.bind. TXT CH',
+  '10.0.0.20 . NS IN',
+  '10.0.0.20 . NS IN REFUSED 0.000000 1 28',
+  'fd00::20 six.example.org. A IN',
+  'fd00::20 six.example.org. A IN NXDOMAIN 0.000841 0 88',
+);
+
+const ODD = String.raw`a\032b\.c\010d\200\(x\)\\.example.org`;
+const BIND = bind(
+  '10.0.0.20#42932 (x.example.org): query: x.example.org IN TYPE999 +E(0)K (10.0.0.53)',
+  '10.0.0.20#35861 (www.example.org): view inner: query: www.example.org IN A +E(0)TK (10.0.0.53)',
+  `10.0.0.20#53248 (${ODD}): view inner: query: ${ODD} IN A +E(0)K (10.0.0.53)`,
+  '10.0.0.20#54088 (elsewhere.com): view inner: query failed (REFUSED) for elsewhere.com/IN/A at query.c:5708',
+  '10.0.0.20#55084 (version.bind): query: version.bind CH TXT +E(0)K (10.0.0.53)',
+  '10.0.0.20#55439 (WwW.eXample.org): view inner: query: WwW.eXample.org IN MX +E(0)K (10.0.0.53) [ECS 1.2.3.0/24/0]',
+  'fd00::20#38920 (six.example.org): view inner: query: six.example.org IN A +E(0)K (fd00::53)',
+);
+
+describe('a log tells who asked for what, and no port or server that it does not name', () => {
+  test('dnsmasq', () => {
+    expect(said(DNSMASQ)).toEqual([
+      '10.0.0.20:0 > :::53 4+example.org',
+      '10.0.0.20:0 > :::53 2+example.org unusual lost',
+      '10.0.0.20:0 > :::53 9+example.org lost',
+      'dnsmasq does not write names with unprintable characters',
+      'fd00::20:37250 > :::53 4+example.org lost',
+    ]);
+  });
+
+  test('Unbound: each question once, whether it logs queries, replies or both', () => {
+    const all = [
+      '10.0.0.20:0 > :::53 2+example.org unusual',
+      '10.0.0.20:0 > :::53 13+example.org lost',
+      'fd00::20:0 > :::53 4+example.org lost',
+    ];
+    expect(said(UNBOUND)).toEqual(all);
+    expect(said(UNBOUND.filter((line) => !line.endsWith('IN')))).toEqual(all);
+    const unanswered = all.map((words) => words.replace(' lost', ''));
+    expect(said(UNBOUND.filter((line) => line.endsWith('IN')))).toEqual(unanswered);
+  });
+
+  test('Unbound: a name of 253 letters, whose last label it leaves out', () => {
+    const name = `${[63, 63, 63, 50].map((count) => 'a'.repeat(count)).join('.')}.tunnel.&`;
+    expect(said(unbound(`10.0.0.20 ${name} A IN`))).toEqual(['10.0.0.20:0 > :::53 243+tunnel.-']);
+  });
+
+  test('BIND', () => {
+    expect(said(BIND)).toEqual([
+      '10.0.0.20:42932 > 10.0.0.53:53 2+example.org unusual',
+      '10.0.0.20:35861 > 10.0.0.53:53 4+example.org tcp',
+      '10.0.0.20:53248 > 10.0.0.53:53 13+example.org',
+      '10.0.0.20:55439 > 10.0.0.53:53 4+example.org',
+      'fd00::20:38920 > fd00::53:53 4+example.org',
+    ]);
+  });
+});
+
+test('an answer of dnsmasq is that of all who wait for the name, whatever stands between', () => {
+  const lines = dnsmasq(
+    'query[A] nope.example.org from 10.0.0.20',
+    'query[CNAME] alias.example.org from 10.0.0.21',
+    'query[A] www.example.org from 10.0.0.22',
+    'query[AAAA] NOPE.example.org from 10.0.0.23',
+    'reply www.example.org is 192.0.2.1',
+    'reply alias.example.org is <CNAME>',
+    'reply nope.example.org is NXDOMAIN',
+  );
+  const lost = said(lines).map((words) => words.endsWith('lost'));
+  expect([lost[0], lost[2], lost[3]]).toEqual([true, false, true]);
+});
+
+test('those who wait for answers are bounded: the oldest stays without one', () => {
+  const asked = (k: number): string => `query[A] n${k}.example.org from 10.0.0.20`;
+  const lost = (k: number): string => `reply n${k}.example.org is NXDOMAIN`;
+  const told = read(
+    dnsmasq(...Array.from({ length: 8_193 }, (_, k) => asked(k)), lost(0), lost(1)),
+  );
+  expect(told.slice(0, 2).map((one) => wordsOf(one).endsWith('lost'))).toEqual([false, true]);
+});
+
+test('what would accuse nobody, or somebody else, is left out', () => {
+  const asked = 'query[A] www.example.org from';
+  expect(said(dnsmasq(`${asked} 127.0.0.1`, `${asked} ::1`))).toEqual(
+    Array(2).fill(expect.stringContaining('loopback')),
+  );
+  expect(said(dnsmasq('query[A] a from 10.0.0.1 b.example.org from 10.0.0.20'))).toEqual([
+    '10.0.0.20:0 > :::53 18+example.org',
+  ]);
+  const quoting = [DNSMASQ[1]!, UNBOUND[1]!, BIND[0]!].flatMap((line) =>
+    [line, line.replace(/^.*?(?=dnsmasq|unbound|client)/, '')].flatMap((inner) => [
+      `Dec 27 00:33:30 gw sshd[7]: ${inner}`,
+      `Dec 27 00:33:30 sshd: ${inner}`,
+      ...dnsmasq(`reply t.example.org is ${inner}`),
+    ]),
+  );
+  expect(said(quoting)).toEqual([]);
+  // Another resolver asks for a zone of this server.
+  expect(said([BIND[0]!.replace('+E', '-E')])).toEqual([]);
+});
+
+describe('times', () => {
+  const inZone = (zone: string): void => {
+    const before = process.env.TZ;
+    process.env.TZ = zone;
+    onTestFinished(() => {
+      if (before === undefined) delete process.env.TZ;
+      else process.env.TZ = before;
+    });
+  };
+  const D = 'dnsmasq[463]: query[A] nope.example.org from 10.0.0.53';
+  const U = '10.0.0.20 nope.example.org. A IN NXDOMAIN 0.000566 0 89';
+  const B = BIND[0]!.slice(BIND[0]!.indexOf('client'));
+  const secondsOf = (lines: readonly string[], nowS?: number) =>
+    read(lines, nowS).map((told) => (isFlow(told) ? told.lastUs / 1e6 : wordsOf(told)));
+  const HOUR_S = 3_600;
+
+  test.each([
+    [`Dec 27 00:33:37 vm ${D}`, 0.5 - HOUR_S],
+    [`Dec 27 00:33:37.403764 vm ${D}`, 0.403764 - HOUR_S],
+    [`2026-12-27T00:33:37+0000 vm ${D}`, 0.5],
+    [`2026-12-27T00:33:37.403764+0000 vm ${D}`, 0.403764],
+    [`2026-12-26T19:33:37.403764-05:00 vm ${D}`, 0.403764],
+    [`1798331617.403764 vm ${D}`, 0.403764],
+    [`Sun 2026-12-27 00:33:37 UTC vm ${D}`, 0.5],
+    [`Sun 2026-12-27 01:33:37 CET vm ${D}`, 0.5],
+    [`[1798331617] unbound[247:0] info: ${U}`, 0.5],
+    [`Dec 27 01:33:37 unbound[319:0] reply: ${U}`, 0.5],
+    [`Dec 27 01:33:37 vm daemon.info unbound: [391:0] info: ${U}`, 0.5],
+    [`Dec 27 01:33:37 vm unbound[391]: [391:0] info: ${U}`, 0.5],
+    [`Dec 27 01:33:37 vm daemon.info named[19]: ${B}`, 0.5],
+    [`27-Dec-2026 01:33:37.416 ${B}`, 0.416],
+    [`2026-12-27T01:33:37.416 queries: info: ${B}`, 0.416],
+    [`2026-12-27T00:33:37.416Z ${B}`, 0.416],
+  ])('without a zone they are those of this machine: %s', (line, afterS) => {
+    inZone('Europe/Berlin');
+    expect(secondsOf([line])).toEqual([expect.closeTo(WRITTEN_S + afterS, 5)]);
+  });
+
+  test('without a year they are the latest that have been', () => {
+    inZone('UTC');
+    const lines = ['Dec 31 23:59:59', 'Jan  1 00:00:00', 'Feb 29 12:00:00'].map(
+      (at) => `${at} ${D}`,
+    );
+    const newYearS = Date.UTC(2027, 0, 1) / 1e3;
+    const leapS = Date.UTC(2024, 1, 29, 12) / 1e3;
+    for (const nowS of [newYearS - HOUR_S, newYearS + HOUR_S]) {
+      expect(secondsOf(lines, nowS)).toEqual([newYearS - 0.5, newYearS + 0.5, leapS + 0.5]);
+    }
+  });
+
+  test('they go on through the hour that clocks show twice', () => {
+    inZone('Europe/Berlin');
+    const clocks = ['01:59:59', '02:00:00', '02:59:59', '02:00:00', '02:59:59', '03:00:00'];
+    const lines = clocks.flatMap((at) => [
+      at,
+      ...(at === '02:00:00' ? ['02:25:00', '02:45:00'] : []),
+    ]);
+    const seconds = secondsOf(lines.map((at) => `Oct 25 ${at} ${D}`)) as number[];
+    expect(seconds).toEqual(seconds.toSorted((one, other) => one - other));
+    expect(seconds.at(-1)! - seconds[0]!).toBe(2 * HOUR_S + 1);
+  });
+
+  test('a question without one that can be read is left out, with the remedy', () => {
+    expect(secondsOf([B, `Dez 27 00:33:37 ${D}`, `Feb 30 00:33:37 ${D}`])).toEqual([
+      expect.stringContaining('print-time'),
+      'its time is "Dez 27 00:33:37", which cannot be read',
+      'its time is "Feb 30 00:33:37", which cannot be read',
+    ]);
+  });
+});
+
+test('whatever is put into a line, it is a question, a short fault of one line, or passed over', () => {
+  const piece = fc.oneof(
+    fc.string({ unit: anyCharacter, maxLength: 80 }),
+    fc.constantFrom('..', '\\', '\\999', ' is ', ' from ', '9'.repeat(30), 'a '.repeat(1_900)),
+  );
+  const lines = fc.constantFrom(...DNSMASQ, ...UNBOUND, ...BIND);
+  const format = resolverFormat(() => WRITTEN_S * 1e3);
+  fc.assert(
+    fc.property(lines, fc.nat(), fc.nat(4), piece, (line, place, cut, text) => {
+      const at = place % line.length;
+      const told = format.line(line.slice(0, at) + text + line.slice(at + cut));
+      if (told === 'other') return;
+      expect(wordsOf(told)).toMatch(/^[^\n\r]{1,500}$/);
+      if (isFlow(told)) expect(Number.isSafeInteger(told.lastUs)).toBe(true);
+    }),
+    { seed: 13, numRuns: 1_500 },
+  );
+});
