@@ -19,7 +19,8 @@ ${Object.values(ACTIONS)
   .map(({ usage }) => usage)
   .join('\n\n')}
 
-The folder is a data folder (by default ./data), or a copy of the log's own. The node may run or not.`,
+The folder is a data folder (by default ./data), or a copy of the log's own. A topology file, with --set as at the
+start of the node, stands for its data folder. The node may run or not.`,
   run: async ([word, ...args], io) => {
     if (word === undefined) return refuse(io, audit, `${WORDS.join(', ')} is missing`);
     if (Object.hasOwn(ACTIONS, word)) return ACTIONS[word]!.run(args, io);

@@ -1,15 +1,22 @@
 /** The log that a command's argument means. */
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { err, ok, type Result } from '#proto/result.ts';
 import { type CliIo, EXIT } from '#runtime/cli/command.ts';
+import { actorsOf } from '#runtime/topology/view.ts';
 
-export const DATA_DIR = './data';
+const DATA_DIR = './data';
+const TOPOLOGY = /\.(?:ya?ml|json)$/;
 
-/** Of a data folder the log in it, else the folder itself. */
-export const logIn = (folder: string = DATA_DIR): string => {
-  const inside = join(resolve(folder), 'audit');
-  return existsSync(inside) ? inside : resolve(folder);
+export const SET_OPTION = { set: { type: 'string', multiple: true } } as const;
+
+export type Place = {
+  /** Where the genesis file may be. */
+  readonly folder: string;
+  readonly log: string;
 };
+
+const isFolder = (path: string): boolean => existsSync(path) && statSync(path).isDirectory();
 
 export const fail = (io: CliIo, reason: string): number => {
   if (io.json) io.out(JSON.stringify({ ok: false, error: reason }));
@@ -19,3 +26,39 @@ export const fail = (io: CliIo, reason: string): number => {
 
 export const noLog = (io: CliIo, log: string): number =>
   fail(io, `there is no audit log in ${log}`);
+
+const ofTopology = async (
+  io: CliIo,
+  file: string,
+  sets: readonly string[] | undefined,
+): Promise<Result<Place, number>> => {
+  const topology = await io.topology(file, sets);
+  if (topology === undefined) return err(EXIT.configuration);
+  const [keeper] = actorsOf(topology, 'audit');
+  if (keeper === undefined) return err(fail(io, `${file} has no actor audit, and so no log`));
+  const folder = topology.node.dataDir;
+  const log = join(folder, ...keeper.path.split('.'));
+  return isFolder(log) ? ok({ folder, log }) : err(noLog(io, log));
+};
+
+/**
+ * `word`: a data folder, the folder of a log, or a topology, which `sets` change. An error is the exit code, and has been
+ * said.
+ */
+export const placeOf = async (
+  io: CliIo,
+  word: string | undefined,
+  sets?: readonly string[],
+): Promise<Result<Place, number>> => {
+  const folder = resolve(word ?? DATA_DIR);
+  if (word !== undefined && TOPOLOGY.test(word) && !isFolder(folder)) {
+    return ofTopology(io, word, sets);
+  }
+  if (sets !== undefined) return err(fail(io, '--set changes a topology: name it, too'));
+  if (!existsSync(folder)) return err(noLog(io, folder));
+  if (!isFolder(folder)) {
+    return err(fail(io, `${folder} is a file: give a data folder, that of a log, or a topology`));
+  }
+  const inside = join(folder, 'audit');
+  return ok({ folder, log: isFolder(inside) ? inside : folder });
+};

@@ -1,11 +1,10 @@
 /** `audit list` and `audit export`: entries that fit, for people and for collectors of logs. */
-import { existsSync } from 'node:fs';
 import { err, ok, type Result } from '#proto/result.ts';
 import { plain } from '#proto/text.ts';
 import { type Parsed, readArguments, readDuration } from '#runtime/cli/arguments.ts';
 import { type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import type { Sealed } from './entry.ts';
-import { logIn, noLog } from './folder.ts';
+import { placeOf, SET_OPTION } from './folder.ts';
 import { FORMATS, type Format, formatted } from './formats.ts';
 import { OUTCOMES, VIAS } from './protocol.ts';
 import { every, newest, type Wanted } from './reading.ts';
@@ -60,15 +59,21 @@ export const listed: Command = {
 Shows the newest entries first.
 ${FILTER_USAGE}`,
   run: async (args, io) => {
-    const parsed = readArguments(args, { ...FILTERS, max: { type: 'string' } } as const, [], 1);
+    const parsed = readArguments(
+      args,
+      { ...FILTERS, ...SET_OPTION, max: { type: 'string' } } as const,
+      [],
+      1,
+    );
     if (!parsed.ok) return refuse(io, listed, parsed.error);
     const { options, positionals } = parsed.value;
     const limit = Number(options.max ?? MAX_DEFAULT);
     if (!(limit >= 1)) return refuse(io, listed, `--max takes a number from 1 on`);
     const wanted = wantedOf(options, Date.now());
     if (!wanted.ok) return refuse(io, listed, wanted.error);
-    const log = logIn(positionals[0]);
-    if (!existsSync(log)) return noLog(io, log);
+    const place = await placeOf(io, positionals[0], options.set);
+    if (!place.ok) return place.error;
+    const { log } = place.value;
     const found = await newest(log, { ...wanted.value, limit });
     if (io.json) io.out(JSON.stringify({ entries: found }));
     else io.out(found.length === 0 ? 'no entry fits' : found.map(lineOf).join('\n'));
@@ -83,7 +88,12 @@ export const exported: Command = {
 Prints the entries that fit, the oldest first, a line of JSON for each: as they stand in the log, for the Elastic
 Common Schema, or as API Activity of the Open Cybersecurity Schema Framework. It takes the filters of audit list.`,
   run: async (args, io) => {
-    const parsed = readArguments(args, { ...FILTERS, format: { type: 'string' } } as const, [], 1);
+    const parsed = readArguments(
+      args,
+      { ...FILTERS, ...SET_OPTION, format: { type: 'string' } } as const,
+      [],
+      1,
+    );
     if (!parsed.ok) return refuse(io, exported, parsed.error);
     const { options, positionals } = parsed.value;
     const { format = 'jsonl' } = options;
@@ -91,8 +101,9 @@ Common Schema, or as API Activity of the Open Cybersecurity Schema Framework. It
     if (fault !== undefined) return refuse(io, exported, fault);
     const wanted = wantedOf(options, Date.now());
     if (!wanted.ok) return refuse(io, exported, wanted.error);
-    const log = logIn(positionals[0]);
-    if (!existsSync(log)) return noLog(io, log);
+    const place = await placeOf(io, positionals[0], options.set);
+    if (!place.ok) return place.error;
+    const { log } = place.value;
     for await (const entry of every(log, wanted.value)) io.out(formatted(entry, format as Format));
     return EXIT.ok;
   },

@@ -1,6 +1,6 @@
 /** `audit verify`: whether somebody has tampered with the log, without a node. */
 import { existsSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { crypto } from '#native/crypto.ts';
 import { parseGenesis } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -8,13 +8,14 @@ import { roleBook } from '#proto/roles.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { hashOf } from './entry.ts';
-import { DATA_DIR, fail, logIn, noLog } from './folder.ts';
+import { fail, noLog, placeOf, SET_OPTION } from './folder.ts';
 import type { Head } from './heads.ts';
 import { heldIn } from './held.ts';
 import { linesIn, segmentsIn } from './log-file.ts';
 import { type Checked, checking } from './verification.ts';
 
 const OPTIONS = {
+  ...SET_OPTION,
   genesis: { type: 'string' },
   against: { type: 'string', multiple: true },
 } as const;
@@ -106,13 +107,19 @@ Names the first entry that does not fit; the exit code is 1 then.
     const parsed = readArguments(args, OPTIONS, [], 1);
     if (!parsed.ok) return refuse(io, verify, parsed.error);
     const { options, positionals } = parsed.value;
-    const folder = positionals[0] ?? DATA_DIR;
-    const keys = keysIn(resolve(folder), options.genesis);
+    const place = await placeOf(io, positionals[0], options.set);
+    if (!place.ok) return place.error;
+    const { folder, log } = place.value;
+    const keys = keysIn(folder, options.genesis);
     if (!keys.ok) return fail(io, keys.error);
-    const log = logIn(folder);
-    const others = (options.against ?? []).flatMap((one) => heldIn(logIn(one), crypto));
-    const found = existsSync(log) ? await check(log, keys.value, others) : undefined;
-    if (found === undefined || (found.count === 0 && found.fault === '')) return noLog(io, log);
+    const others: Head[] = [];
+    for (const word of options.against ?? []) {
+      const other = await placeOf(io, word);
+      if (!other.ok) return other.error;
+      for (const head of heldIn(other.value.log, crypto)) others.push(head);
+    }
+    const found = await check(log, keys.value, others);
+    if (found.count === 0 && found.fault === '') return noLog(io, log);
     if (found.fault !== '') return fail(io, `${log}: ${found.fault}`);
     if (io.json) io.out(JSON.stringify({ ok: true, ...found }));
     else tell(io, found, keys.value);

@@ -8,7 +8,7 @@ import { crypto } from '#native/crypto.ts';
 import { encodeGenesis } from '#proto/genesis.ts';
 import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
-import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { deed, openLog, writeEntries } from './deeds.ts';
 
 const COUNT = 5;
@@ -139,4 +139,20 @@ test('an export for collectors has what their schemas ask for, a line for each e
       src_endpoint: expect.anything(),
     });
   }
+});
+
+test('a topology stands for its data folder, and any other file is refused by its name', async () => {
+  const site = [path.join(ROOT, 'config/local.yaml'), '--set', `node.dataDir=${data.path}`];
+  const listed = await commandLine('audit', 'list', ...site, '-o', 'json');
+  expect(JSON.parse(listed.out).entries).toHaveLength(COUNT);
+  expect((await commandLine('audit', 'verify', ...site)).out).toContain('(detector)');
+  for (const words of [['list'], ['export'], ['verify'], ['verify', data.path, '--against']]) {
+    const { code, err } = await commandLine('audit', ...words, file);
+    expect([code, err]).toEqual([1, expect.stringContaining(`${file} is a file`)]);
+  }
+});
+
+test('a log to compare with that is not there is no proof', async () => {
+  const { code, err } = await verify('--against', path.join(data.path, 'elsewhere'));
+  expect([code, err]).toEqual([1, expect.stringContaining('there is no audit log in')]);
 });
