@@ -24,9 +24,9 @@ const detection: Command = {
 detection accept <topology> <threat> [-o json]
 detection revert <topology> <change> [-o json]
 
-thresholds shows those in force, each change with its number and its cause, and what agents' figures propose. accept
-makes a proposed change. revert takes a change back; what was said by judge until then moves that threshold no more. A
-running node obeys within a minute.
+thresholds shows those in force, what an engine alone needs, each change with its number and its cause, and what
+agents' figures propose. accept makes a proposed change. revert takes a change back; what was said by judge until then
+moves that threshold no more. A running node obeys within a minute.
   --set path=value   set anything in the tree, as at the start of the node`,
   changes: ([action]) => (action === 'accept' || action === 'revert' ? action : undefined),
   run: async (args, io) => (await import('./learning/command.ts')).run(args, io, detection),

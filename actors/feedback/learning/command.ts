@@ -24,7 +24,12 @@ import { raisedBy } from './raise.ts';
 const OPTIONS = { set: { type: 'string', multiple: true } } as const;
 export const ACTIONS = ['thresholds', 'accept', 'revert'] as const;
 
-type Site = { readonly changes: Changes; readonly configured: Thresholds };
+type Site = {
+  readonly changes: Changes;
+  readonly configured: Thresholds;
+  /** What an engine needs at least where all others abstain. */
+  readonly loneThreshold: number;
+};
 
 const moveOf = ({ threat, before, after, cause }: Proposal, of: Thresholds): string => {
   const [from, to] = [before, after].map((raise) => raisedBy(of[threat], raise));
@@ -34,20 +39,24 @@ const moveOf = ({ threat, before, after, cause }: Proposal, of: Thresholds): str
 const lineOf = (change: Change, of: Thresholds): string =>
   `${change.id}  ${new Date(change.atMs).toISOString()}  ${moveOf(change, of)}`;
 
-const show = (io: CliIo, { changes, configured }: Site, file: string): number => {
+const show = (io: CliIo, { changes, configured, loneThreshold }: Site, file: string): number => {
   const list = changes.list();
   const proposals = changes.proposals(configured, Date.now());
   const inForce = inForceBy(list, configured);
+  const alone = (threat: Threat): number => Math.max(inForce[threat], loneThreshold);
   if (io.json) {
     const thresholds = THREATS.map((threat) => ({
-      ...{ threat, configured: configured[threat], inForce: inForce[threat] },
+      ...{ threat, configured: configured[threat], inForce: inForce[threat], alone: alone(threat) },
     }));
-    io.out(JSON.stringify({ thresholds, changes: list, proposals }));
+    io.out(JSON.stringify({ thresholds, loneThreshold, changes: list, proposals }));
     return EXIT.ok;
   }
   const noteOf = (threat: Threat): string =>
     inForce[threat] === configured[threat] ? '' : ` (configured: ${configured[threat]})`;
   for (const threat of THREATS) io.out(`${threat.padEnd(12)} ${inForce[threat]}${noteOf(threat)}`);
+  io.out(
+    `an engine that judges alone needs at least ${loneThreshold} (loneThreshold); nobody's word moves that`,
+  );
   io.out(list.length === 0 ? 'nothing has changed them' : 'changes, oldest first:');
   for (const change of list) io.out(lineOf(change, configured));
   for (const proposal of proposals) {
@@ -72,13 +81,16 @@ const withSite = (io: CliIo, topology: TopologyView, act: (site: Site) => number
   if (detector === undefined || keeper === undefined) {
     return failure(io, 'this topology detects nothing: give that of a detector with feedback');
   }
-  const { thresholds: configured } = detector.config as { readonly thresholds: Thresholds };
+  const { thresholds: configured, loneThreshold } = detector.config as {
+    readonly thresholds: Thresholds;
+    readonly loneThreshold: number;
+  };
   const file = join(topology.node.dataDir, ...keeper.path.split('.'), STORE_FILE);
   if (!existsSync(file)) return failure(io, `there is no ${file}: this node has never run here`);
   try {
     const store = openStore(file, { migrations: MIGRATIONS, checked: false });
     try {
-      return act({ changes: openChanges(store), configured });
+      return act({ changes: openChanges(store), configured, loneThreshold });
     } finally {
       store.close();
     }

@@ -41,7 +41,7 @@ const detection = async (folder: string, ...args: string[]) => {
     },
   };
   const actors = [
-    { actor: 'ensemble', path: 'ensemble', config: { thresholds } },
+    { actor: 'ensemble', path: 'ensemble', config: config.parse({}) },
     { actor: 'feedback', path: 'feedback' },
   ];
   const topology = { node: { name: 'n', dataDir: folder }, actors } as unknown as TopologyView;
@@ -79,6 +79,7 @@ test('the command shows each change with its cause, and takes one back for good'
   await host.scanAt(2);
   const shown = await detection(folder, 'thresholds', 'x.yaml');
   expect(shown.said).toContain('port_scan    0.72 (configured: 0.7)\n');
+  expect(shown.said).toContain('an engine that judges alone needs at least 0.9 ');
   expect(shown.said).toContain('port_scan 0.7 -> 0.72: at 0.74, 6 wrong and 0 right incidents');
   const reverted = await detection(folder, 'revert', 'x.yaml', '1');
   expect(reverted).toMatchObject({
