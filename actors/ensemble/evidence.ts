@@ -7,7 +7,7 @@ import { type Cidr, contains, parseIp } from '#proto/ip.ts';
 import type { JsonObject } from '#proto/json.ts';
 import type { EnsembleConfig } from './config.ts';
 import { countsOf } from './counts.ts';
-import { type Incident, isDroppable, soleName } from './incidents.ts';
+import { type Incident, isDroppable, NAMES_MAX, soleName } from './incidents.ts';
 import type { Engine } from './protocol.ts';
 import type { Subject } from './subjects.ts';
 import type { Reason, Vote } from './vote.ts';
@@ -71,6 +71,10 @@ export const modelVersionOf = (models: Models): string =>
     .join('+')
     .slice(0, MODEL_VERSION_MAX) || 'none';
 
+/** All addresses of one end; none where some sighting had many, or more came than are kept. */
+const everyName = (names: ReadonlyMap<string, number>): string[] =>
+  names.has('') || names.size >= NAMES_MAX ? [] : [...names.keys()].sort();
+
 export type Decision = {
   readonly incident: Incident;
   readonly subject: Subject;
@@ -103,6 +107,12 @@ export const tellingOf = (
       confidence: vote.confidence,
       threshold: vote.threshold,
       engines,
+      // `engines` is the vote on one sighting; a drop rests on all of them.
+      accusers: [...incident.accusers].sort(),
+      ends: {
+        sources: source === '' ? everyName(incident.sources) : [source],
+        targets: target === '' ? everyName(incident.peers) : [target],
+      },
       unreached,
       models,
       settings: settingsOf(config),

@@ -40,6 +40,8 @@ export type Incident = {
   readonly accusers: Set<Engine>;
   readonly sources: Map<string, number>;
   readonly targets: Map<string, number>;
+  /** The targets again, with those of what is held against the source alone. */
+  readonly peers: Map<string, number>;
   readonly ports: Set<number>;
   confidence: number;
   severity: number;
@@ -104,7 +106,7 @@ export const isDroppable = (incident: Incident, source: string): boolean => {
   return isAlone && accusers.size >= ACCUSERS_MIN && !isSlight(incident) && !incident.isPresumed;
 };
 
-const NAMES_MAX = 16;
+export const NAMES_MAX = 16;
 const PORTS_MAX = 64;
 /** The address behind this share of the sightings is the address of the incident. */
 const SOLE_SHARE = 0.9;
@@ -152,6 +154,7 @@ const newIncident = (number: number, { subject, vote }: Sighting): Incident => (
   accusers: new Set(),
   sources: new Map(),
   targets: new Map(),
+  peers: new Map(),
   ports: new Set(),
   confidence: 0,
   severity: 0,
@@ -204,6 +207,7 @@ const add = (incident: Incident, { subject, vote, severity }: Sighting): void =>
     if (score >= ACCUSES_FROM) incident.accusers.add(engine);
   }
   addName(incident.targets, subject.target);
+  addName(incident.peers, subject.peer ?? subject.target);
   for (const port of subject.ports) if (incident.ports.size < PORTS_MAX) incident.ports.add(port);
   if (vote.confidence >= incident.confidence) {
     incident.confidence = vote.confidence;

@@ -12,6 +12,7 @@ import {
   WINDOW,
   windowSide,
 } from '#proto/flow-batch.ts';
+import { isGroup } from '#proto/group-address.ts';
 import { formatIp } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
 import { nameAt } from '#proto/known-addresses.ts';
@@ -33,6 +34,8 @@ export type Subject = {
   /** '' where there are many. */
   readonly source: string;
   readonly target: string;
+  /** The target of what is held against the source alone: people may know it, policies must not. */
+  readonly peer?: string;
   readonly ports: readonly number[];
   /** Of a window: the port where sessions logged in; 0 or absent where none did. */
   readonly loginPort?: number;
@@ -109,12 +112,9 @@ export const flowSubject = (view: DataView, row: number): Subject => {
   };
 };
 
-/** 224.0.0.0/3 and ff00::/8 are nobody, nor is the unspecified address. */
-const isNobody = (address: Uint8Array): boolean => {
-  if (address[0] === 0xff) return true;
-  if (address[10] === 0xff && address[0] === 0) return (address[12] ?? 0) >= 224;
-  return address.every((byte) => byte === 0);
-};
+/** A group is nobody, nor is the unspecified address. */
+const isNobody = (address: Uint8Array): boolean =>
+  isGroup(address) || address.every((byte) => byte === 0);
 
 /** An attack that makes up less of a window is not told from the traffic beside it. */
 const ATTACK_SHARE_MIN = 0.1;
@@ -182,7 +182,7 @@ const loginPortOf = (view: DataView, row: number): number => {
  * alone (`isOfSource`) names no target, so that no policy is made against one.
  */
 export const subjectOf = (threat: Threat, subject: Subject, isOfSource = false): Subject => {
-  if (isOfSource) return { ...subject, target: '', ports: [] };
+  if (isOfSource) return { ...subject, target: '', peer: subject.target, ports: [] };
   const { loginPort = 0 } = subject;
   if (threat !== 'brute_force' || loginPort === 0) return subject;
   return { ...subject, protocol: subject.isByDatagram ? 'udp' : 'tcp', ports: [loginPort] };

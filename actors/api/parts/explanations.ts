@@ -24,11 +24,19 @@ type Ask = (request: Request) => Promise<Answer>;
 const OK = 200;
 const NOT_FOUND: Got = { status: 404, body: {} };
 
-/** What an explanation asks for: single incidents by their whole ids, and the agent; no lists are searched here. */
+/**
+ * What an explanation asks for: single incidents by their whole ids, the policies of one target, and the agent. The
+ * beginning of an id is not searched for here.
+ */
 const requestOf = (path: string): Request | undefined => {
   const [, kind, id] = /^\/(anomalies|policies)\/([^/?]+)$/.exec(path) ?? [];
   if (id !== undefined) {
     return { kind: kind === 'anomalies' ? 'anomaly' : 'policy', id: decodeURIComponent(id) };
+  }
+  const [, search, limit] = /^\/policies\?search=([^&]+)&limit=(\d+)$/.exec(path) ?? [];
+  if (search !== undefined) {
+    const page = { limit: Number(limit), before: { height: 0, id: '' } };
+    return { kind: 'policies', active: undefined, search: decodeURIComponent(search), ...page };
   }
   return path === '/dashboard/overview' ? { kind: 'enforcement' } : undefined;
 };
@@ -49,7 +57,10 @@ const incidentOf = async (ask: Ask, id: string, atMs: number): Promise<IncidentV
     const { view } = answer;
     if (request.kind === 'enforcement') return { status: OK, body: { enforcement: view } };
     if (request.kind === 'anomaly') anomaly = view as AnomalyDetail;
-    else policy = view as PolicyDetail;
+    // The policy that answers a repeated report has the timeline of an earlier one.
+    else if (request.kind === 'policy' && anomaly?.chain?.suppressed !== 'active') {
+      policy = view as PolicyDetail;
+    }
     return { status: OK, body: view };
   };
   const { explainIncident } = (await import(EXPLAIN_MODULE)) as Explaining;

@@ -1,10 +1,17 @@
 /** What people say of incidents, over HTTP; `node runtime judge` says the same on the machine itself. */
 import type { FastifyInstance } from 'fastify';
+import { allowanceFor, NO_TOPOLOGY } from '#proto/expected.ts';
 import type { Answer } from '../core.ts';
 import { ProblemError } from '../http/conventions.ts';
 import { serve } from '../http/serving.ts';
 import type { Request } from '../requests/request.ts';
 import type { AnomalyDetail } from '../views.ts';
+
+/** The API does not know by which name its callers reach the topology. */
+const withAllowance = (anomaly: AnomalyDetail): AnomalyDetail & { readonly allow?: string } => {
+  const allow = allowanceFor(anomaly, NO_TOPOLOGY)?.command;
+  return allow === undefined ? anomaly : { ...anomaly, allow };
+};
 
 export const addJudging = (
   app: FastifyInstance,
@@ -16,7 +23,10 @@ export const addJudging = (
       role: 'operator',
       answer: async ({ params: { id, word }, body: { reason = '' }, identity: { name: by } }) => {
         const answer = await ask({ kind: 'judge', id, word, by, reason });
-        if (answer.kind === 'view') return answer.view as AnomalyDetail;
+        if (answer.kind === 'view') {
+          const anomaly = answer.view as AnomalyDetail;
+          return word === 'expected' ? withAllowance(anomaly) : anomaly;
+        }
         const { status, detail } = answer.problem;
         throw new ProblemError(status === 404 ? 'not-found' : 'unavailable', detail);
       },

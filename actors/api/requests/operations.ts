@@ -3,7 +3,7 @@
  * client, and of the test that compares them with a running node. Only loaded when one of these is needed.
  */
 
-import { anomalyDetail, anomalyList } from '../schemas/anomalies.ts';
+import { anomalyDetail, anomalyList, judgedAnomaly } from '../schemas/anomalies.ts';
 import { auditLog } from '../schemas/audit.ts';
 import { block, blockPage, genesis, stateRoot, stateValue } from '../schemas/chain.ts';
 import { consensus, validator, validatorList } from '../schemas/committee.ts';
@@ -71,7 +71,7 @@ export const OPERATIONS = {
   'POST /anomalies/:id/judge/:word': {
     summary: 'Says whether it was reported rightly; replaces what was said before',
     body: BODIES['POST /anomalies/:id/judge/:word'],
-    answer: anomalyDetail,
+    answer: judgedAnomaly,
   },
   'GET /policies': { summary: 'Policies of the chain', answer: policyList },
   'GET /policies/:id': {

@@ -73,3 +73,14 @@ export const anomalyDetail = z
     chain: anomalyOnChain.optional().describe('once it is committed'),
   })
   .meta({ id: 'AnomalyDetail' });
+
+export const judgedAnomaly = anomalyDetail
+  .extend({
+    allow: z
+      .string()
+      .optional()
+      .describe(
+        'after `expected`: the command that keeps policies off it; absent without an address',
+      ),
+  })
+  .meta({ id: 'JudgedAnomaly' });

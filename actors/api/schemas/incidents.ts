@@ -11,6 +11,28 @@ const ground = z.object({
   text: z.string(),
 });
 
+const actions = z.array(z.strictObject({ purpose: z.string(), command: z.string() }));
+
+const packets = z.strictObject({
+  capture: z
+    .strictObject({ source: z.string(), path: z.string() })
+    .describe('the kind of the source, and the name of its file, interface, table or topic'),
+  fromMs: timeMs.describe('by the clock of the traffic'),
+  toMs: timeMs.describe('included'),
+  bpf: z.string().nullable().describe('for tcpdump, without the times; null without an address'),
+  displayFilter: z.string().nullable().describe('for Wireshark, with the times'),
+  origin: z
+    .strictObject({
+      unit: z.enum(['packet', 'row', 'offset']),
+      number: count.describe('packets and rows count from 1'),
+      file: count.describe('place among the files of the source, from 0; of Kafka, the partition'),
+    })
+    .nullable()
+    .describe('where the flow that decided it begins; null where a window decided'),
+  commands: actions.describe('empty unless the source has packets'),
+  text: lines,
+});
+
 const explanation = z
   .strictObject({
     id: z.string(),
@@ -31,6 +53,10 @@ const explanation = z
       })
       .nullable()
       .describe('null where no detection is behind it, or its content is not known'),
+    packets: packets.nullable().describe('which packets show it; null where `seen` is'),
+    accusers: lines
+      .nullable()
+      .describe('engines that accused it at any time of the incident; null where not recorded'),
     engines: z.array(
       z.strictObject({
         engine: z.string(),
@@ -46,7 +72,7 @@ const explanation = z
     committee: lines.describe('what the validators decided'),
     agents: lines.describe('what the firewalls did'),
     judgement: lines.describe('what a person has said of it'),
-    actions: z.array(z.strictObject({ purpose: z.string(), command: z.string() })),
+    actions,
     missing: lines.describe('what is not known, and why'),
   })
   .meta({ id: 'Explanation', description: 'What `node runtime explain` says' });

@@ -1,14 +1,15 @@
 /** What a person can do now, as commands that can be typed as they stand. */
+import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
+import { allowanceFor, NO_TOPOLOGY } from '#proto/expected.ts';
 import { quoted } from '#runtime/cli/shell-words.ts';
 import type { Known } from './known.ts';
+import { isStorm } from './storms.ts';
 
 export type Action = { readonly purpose: string; readonly command: string };
 
 /** What the node was started with. */
 export type Site = { readonly file: string; readonly sets: readonly string[] };
 
-/** Stands where nobody has said which topology the node runs. */
-export const NO_TOPOLOGY = '<topology>';
 /** More addresses are no line that anybody would type. */
 const TARGETS_MAX = 8;
 
@@ -35,7 +36,11 @@ const replaying = ({ anomaly }: Known, site: Site | undefined): readonly Action[
 };
 
 /** `site` is undefined where nobody has said what the node runs. */
-export const actionsOf = (known: Known, site: Site | undefined): readonly Action[] => {
+export const actionsOf = (
+  known: Known,
+  payload: AnomalyPayload | undefined,
+  site: Site | undefined,
+): readonly Action[] => {
   const { policy, enforcement, anomaly } = known;
   const file = site === undefined ? NO_TOPOLOGY : siteWords(site);
   const decisions = (verb: string, words: readonly string[], options = ''): string =>
@@ -61,11 +66,12 @@ export const actionsOf = (known: Known, site: Site | undefined): readonly Action
     return [...actions, ...judging(known, file), ...replaying(known, site)];
   }
   const source = anomaly?.srcIp ?? '';
-  if (source !== '' && anomaly?.judgement?.word === 'expected') {
-    const command = decisions('allow', [source], ' --for 7d');
-    actions.push({ purpose: `let ${source} through for a week, whatever is detected`, command });
-  } else if (source !== '' && anomaly?.judgement?.word !== 'wrong') {
-    const doubt = anomaly?.chain?.payload?.spoofable === true ? ' (it may be innocent)' : '';
+  const isBlockable = source !== '' && (payload === undefined || !isStorm(payload));
+  if (anomaly?.judgement?.word === 'expected') {
+    const allowance = allowanceFor(anomaly, file);
+    if (allowance !== undefined) actions.push(allowance);
+  } else if (isBlockable && anomaly?.judgement?.word !== 'wrong') {
+    const doubt = payload?.spoofable === true ? ' (it may be innocent)' : '';
     const command = `node runtime decisions add ${file} --block ${quoted(source)} --for 1h`;
     actions.push({ purpose: `block the source by hand${doubt}`, command });
   }

@@ -9,6 +9,8 @@ import { ACCUSERS_MIN, ACCUSES_FROM } from '../incidents.ts';
 import { ENGINES, type Engine } from '../protocol.ts';
 import { type Opinion, vote } from '../vote.ts';
 import { figure } from './figures.ts';
+import { ANY_TIME } from './standing-policy.ts';
+import { isStorm } from './storms.ts';
 import { reasonWords } from './words.ts';
 
 const recordedSettings = z.object({
@@ -26,13 +28,38 @@ const isEngine = (name: string): name is Engine => (ENGINES as readonly string[]
 
 type Alternatives = { readonly texts: readonly string[]; readonly missing: readonly string[] };
 
+const recordedAccusers = z.object({ accusers: z.array(z.string()).max(ENGINES.length) });
+
+/** The engines that have accused it in any sighting; evidence of earlier versions does not say. */
+export const accusersIn = (evidence: Json): readonly string[] | undefined =>
+  recordedAccusers.safeParse(evidence).data?.accusers;
+
+const accusersOfVote = ({ engines }: AnomalyPayload): readonly string[] =>
+  engines.filter(({ score }) => score >= ACCUSES_FROM).map(({ engine }) => engine);
+
+/** A drop rests on all sightings of the incident, and a report shows the vote on one. */
+const otherAccusers = (payload: AnomalyPayload, evidence: Json): Alternatives => {
+  const [all, now] = [accusersIn(evidence), accusersOfVote(payload)];
+  if (all === undefined) {
+    const isUnexplained = !payload.spoofable && now.length < ACCUSERS_MIN;
+    const missing = 'which engines accused it in other flows or windows: the evidence does not say';
+    return { texts: [], missing: isUnexplained ? [missing] : [] };
+  }
+  const others = all.filter((engine) => !now.includes(engine));
+  const text = `In other flows or windows of this incident ${others.join(' and ')} accused it, too: ${all.length} engines in all, and a drop needs ${ACCUSERS_MIN}.`;
+  return { texts: others.length === 0 ? [] : [text], missing: [] };
+};
+
 /** Each engine left out in turn, as if it had abstained. */
 const withoutOne = (payload: AnomalyPayload, evidence: Json): Alternatives => {
   const { engines, type } = payload;
   const [only, ...others] = engines;
   if (only === undefined) return { texts: [], missing: ['the anomaly does not say who judged it'] };
   if (others.length === 0) {
-    const text = `Only ${only.engine} judged it: without that engine nothing would have been reported.`;
+    const isAlone = (accusersIn(evidence)?.length ?? (payload.spoofable ? 1 : ACCUSERS_MIN)) <= 1;
+    const text = isAlone
+      ? `Only ${only.engine} judged it: without that engine nothing would have been reported.`
+      : `This report rests on a flow or window that only ${only.engine} judged.`;
     return { texts: [text], missing: [] };
   }
   const recorded = recordedSettings.safeParse(evidence);
@@ -67,24 +94,17 @@ const withoutOne = (payload: AnomalyPayload, evidence: Json): Alternatives => {
 
 /** The rule of the chain, but for its limits on confidence and time, which do not depend on the address. */
 const answerTo = (payload: AnomalyPayload, spoofable: boolean): string | undefined => {
-  const parameters = { ttlLadderS: [1], minConfidencePpm: 0 };
-  const derived = derivePolicy(
-    { id: '', payload: { ...payload, spoofable } },
-    parameters,
-    0,
-    crypto,
-  );
+  const derived = derivePolicy({ id: '', payload: { ...payload, spoofable } }, ANY_TIME, 0, crypto);
   if (!derived.ok) return undefined;
   const { action, target } = derived.value;
   return `${action} ${target.ips?.join(', ') ?? ''}`;
 };
 
 /** What else may have stood against a drop; see `isDroppable`. */
-const furtherDoubt = ({ type, engines }: AnomalyPayload): string => {
-  const accusers = engines.filter(({ score }) => score >= ACCUSES_FROM);
+const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
+  const accusers = accusersIn(evidence) ?? accusersOfVote(payload);
   if (accusers.length < ACCUSERS_MIN) return ', or only one engine was sure';
-  const isRuled = accusers.some(({ engine }) => engine === 'rules');
-  return type === 'dos' && !isRuled ? ', or its flows were too few' : '';
+  return payload.type === 'dos' && !accusers.includes('rules') ? ', or its flows were too few' : '';
 };
 
 const presumed = z.object({ subject: z.object({ presumedLogins: z.literal(1) }) });
@@ -97,12 +117,12 @@ const doubtOf = (payload: AnomalyPayload, evidence: Json): string => {
   }
   return flagless.safeParse(evidence).success
     ? 'flows without TCP flags do not show whether its address was forged'
-    : `its address could be forged or is shared${furtherDoubt(payload)}`;
+    : `its address could be forged or is shared${furtherDoubt(payload, evidence)}`;
 };
 
 const otherAddress = (payload: AnomalyPayload, evidence: Json): readonly string[] => {
   const [sure, doubtful] = [answerTo(payload, false), answerTo(payload, true)];
-  if (sure === doubtful) return [];
+  if (sure === doubtful || isStorm(payload)) return [];
   if (!payload.spoofable) {
     return [
       `Had the source been one that somebody else could have forged or shares, the answer would have been ${doubtful ?? 'none'} instead of ${sure ?? 'none'}.`,
@@ -136,6 +156,7 @@ const notPassed = (evidence: Json): Alternatives => {
 export const alternativesOf = (payload: AnomalyPayload, evidence: Json): Alternatives => {
   const parts = [
     withoutOne(payload, evidence),
+    otherAccusers(payload, evidence),
     ...(evidence === null ? [] : [notPassed(evidence)]),
     { texts: otherAddress(payload, evidence), missing: [] },
   ];

@@ -1,5 +1,6 @@
 /** Gathers what the HTTP API of a running node knows of an incident. */
 import { z } from 'zod';
+import type { PolicyRule } from '#proto/policy.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import {
   anomalySchema,
@@ -9,6 +10,7 @@ import {
   type KnownPolicy,
   policySchema,
 } from './known.ts';
+import { candidatesFor, isOfRule, policyList, repeatedRule } from './standing-policy.ts';
 
 /** One `GET` below /api/v1: its status and its JSON. Rejects where nobody answers. */
 export type Get = (path: string) => Promise<{ readonly status: number; readonly body: unknown }>;
@@ -75,8 +77,27 @@ const told = <T>(
   return undefined;
 };
 
-/** The policy that came of an anomaly. */
+const STANDING = 'which policy was in force already';
+
+/** The policy that has the action and the target of `rule`, which therefore came to nothing. */
+const withStanding = async (get: Get, anomaly: KnownAnomaly, rule: PolicyRule): Promise<Found> => {
+  const missing: string[] = [];
+  const search = encodeURIComponent([rule.action, ...(rule.target.ips ?? [])].join(' '));
+  const path = `/policies?search=${search}&limit=${LISTS[1].limit}`;
+  const list = told(missing, STANDING, await one(get, path, policyList)) ?? { policies: [] };
+  for (const id of candidatesFor(rule, anomaly.chain?.committedMs ?? 0, list)) {
+    const policy = told(missing, STANDING, await policyOf(get, id));
+    if (policy !== undefined && isOfRule(rule, policy)) return { anomaly, policy, missing: [] };
+    if (missing.length > 0) break;
+  }
+  if (missing.length === 0) missing.push(`${STANDING}: the state keeps none whose time is over`);
+  return { anomaly, policy: undefined, missing };
+};
+
+/** The policy that came of an anomaly, or that answered it already. */
 const withPolicy = async (get: Get, anomaly: KnownAnomaly): Promise<Found> => {
+  const rule = repeatedRule(anomaly);
+  if (rule !== undefined) return withStanding(get, anomaly, rule);
   const id = anomaly.chain?.policy?.id;
   if (id === undefined) return { anomaly, policy: undefined, missing: [] };
   const missing: string[] = [];

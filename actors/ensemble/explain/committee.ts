@@ -1,7 +1,9 @@
 /** What the validators have decided about an anomaly or an operator's order, in words. */
 
+import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { utf8 } from '#proto/bytes.ts';
 import { parsePolicyRule } from '#proto/policy.ts';
+import { withheldIn } from './ends.ts';
 import { lasting, moment } from './figures.ts';
 import type { Known, KnownAnomaly, KnownPolicy } from './known.ts';
 import { SUPPRESSED_WORDS } from './words.ts';
@@ -53,18 +55,45 @@ const standingOf = ({ active, status, expiresMs }: KnownPolicy, atMs: number): s
   return status === 'removed' ? 'An operator has taken it back.' : 'Its time is over.';
 };
 
-export const committeeOf = ({ anomaly, policy, atMs }: Known): readonly string[] => {
+/** A payload lacks an address for three reasons, and the chain knows only that it does. */
+const lackOf = (
+  payload: AnomalyPayload | undefined,
+  { chain }: KnownAnomaly,
+): string | undefined => {
+  if (withheldIn(chain?.evidence ?? null)?.length) {
+    return 'the detector does not name an address that its settings protect';
+  }
+  if (payload?.type !== 'malware_c2' || payload.src_ip === '') return undefined;
+  return `a policy would name the other end, which may be a victim or a bystander: a person has to look at ${payload.src_ip}`;
+};
+
+const suppressionOf = (
+  anomaly: KnownAnomaly,
+  policy: KnownPolicy | undefined,
+  payload: AnomalyPayload | undefined,
+): readonly string[] => {
+  const { suppressed = '', height = 0 } = anomaly.chain ?? {};
+  if (suppressed === '') return [];
+  const usual = SUPPRESSED_WORDS[suppressed] ?? 'a rule of the chain forbids it';
+  let why = suppressed === 'no-address' ? (lackOf(payload, anomaly) ?? usual) : usual;
+  if (suppressed === 'active' && policy !== undefined) {
+    const isLater = policy.height > height && policy.status !== 'removed';
+    why += isLater ? `; ${policy.id} has followed it` : `, ${policy.id}`;
+  }
+  return [`No policy came of it (${suppressed}): ${why}.`];
+};
+
+export const committeeOf = (
+  { anomaly, policy, atMs }: Known,
+  payload: AnomalyPayload | undefined,
+): readonly string[] => {
   const decided: Decided | null | undefined = policy ?? anomaly?.chain?.policy;
-  const suppressed = anomaly?.chain?.suppressed ?? '';
   return [
-    ...(anomaly === undefined ? [] : [reportOf(anomaly), fateOf(anomaly)]),
+    ...(anomaly === undefined
+      ? []
+      : [reportOf(anomaly), fateOf(anomaly), ...suppressionOf(anomaly, policy, payload)]),
     ...(policy?.anomaly === '' ? [orderOf(policy)] : []),
     ...(decided ? [policyText(decided)] : []),
     ...(policy === undefined ? [] : [standingOf(policy, atMs)]),
-    ...(suppressed === ''
-      ? []
-      : [
-          `No policy came of it (${suppressed}): ${SUPPRESSED_WORDS[suppressed] ?? 'a rule of the chain forbids it'}.`,
-        ]),
   ];
 };

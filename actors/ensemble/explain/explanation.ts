@@ -1,13 +1,15 @@
 /** Why an incident was reported and what was done about it. Pure: nothing is said that is not known, and gaps are named. */
-import { z } from 'zod';
 import { type AnomalyPayload, checkAnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';
 import { type Action, actionsOf, type Site } from './actions.ts';
 import { agentsOf } from './agents.ts';
-import { alternativesOf } from './alternatives.ts';
+import { accusersIn, alternativesOf } from './alternatives.ts';
 import { committeeOf } from './committee.ts';
-import { figure, lasting, moment, percent } from './figures.ts';
+import { endWords } from './ends.ts';
+import { figure, lasting, moment } from './figures.ts';
 import type { Known, KnownAnomaly } from './known.ts';
+import { type Packets, packetsOf } from './packets.ts';
+import { isArpStorm, isStorm, STORM_ADVICE } from './storms.ts';
 import { reasonWords, THREAT_WORDS } from './words.ts';
 
 export type Judgement = {
@@ -41,7 +43,12 @@ export type Explanation = {
         readonly text: readonly string[];
       })
     | null;
+  /** Which packets show it; null where `seen` is. */
+  readonly packets: Packets | null;
+  /** The vote on the window or flow that decided this report. */
   readonly engines: readonly Judgement[];
+  /** The engines that have accused it at any time of the incident; null where the evidence does not say. */
+  readonly accusers: readonly string[] | null;
   /** How sure it was, and how sure it had to be; null where that is not known. */
   readonly confidence: number | null;
   readonly threshold: number | null;
@@ -56,8 +63,6 @@ export type Explanation = {
 
 const PORTS_SHOWN = 12;
 const KIB = 1024;
-/** The detector names one address or none, and withholds those that its settings protect. */
-const MANY = 'many addresses (or a protected one)';
 
 const bytesText = (bytes: number): string => {
   if (bytes < KIB) return `${bytes} bytes`;
@@ -73,41 +78,21 @@ const portsText = (ports: readonly number[]): string => {
   return `port${ports.length === 1 ? '' : 's'} ${shown}${more > 0 ? ` and ${more} more` : ''}`;
 };
 
-const withheldAddresses = z.object({ withheld: z.array(z.string()).min(1) });
-
-const withheldText = (evidence: Json): readonly string[] => {
-  const recorded = withheldAddresses.safeParse(evidence);
-  if (!recorded.success) return [];
-  const names = recorded.data.withheld.join(', ');
-  return [`The settings of the detector protect ${names}: never named for a block.`];
-};
-
-const sideOf = z.object({
-  subject: z.object({ side: z.literal('source'), topPeer: z.string(), topPeerShare: z.number() }),
-});
-
-/** What is held against the source alone names no target; but people want to know where to look. */
-const mostlyText = ({ dst_ip }: AnomalyPayload, evidence: Json): readonly string[] => {
-  const recorded = sideOf.safeParse(evidence);
-  if (dst_ip !== '' || !recorded.success) return [];
-  const { topPeer, topPeerShare } = recorded.data.subject;
-  return topPeerShare < 0.5 ? [] : [`${percent(topPeerShare)} of what it sent went to ${topPeer}.`];
-};
-
 const seenOf = (payload: AnomalyPayload, evidence: Json): NonNullable<Explanation['seen']> => {
   const { src_ip, dst_ip, dst_ports, protocol, first_seen_ms, last_seen_ms } = payload;
   const { flows, packets, bytes, capture, previous } = payload;
-  const over = protocol === '' ? 'several protocols' : protocol;
+  const over = isArpStorm(payload) ? 'ARP' : protocol || 'several protocols';
   const lasted = lasting(last_seen_ms - first_seen_ms);
+  const { from, to, notes } = endWords(payload, evidence);
   return {
     ...{ source: src_ip, target: dst_ip, ports: dst_ports, protocol, flows, packets, bytes },
     ...{ firstSeenMs: first_seen_ms, lastSeenMs: last_seen_ms },
     text: [
-      `From ${src_ip || MANY} to ${dst_ip || MANY}, ${over}, ${portsText(dst_ports)}.`,
+      `From ${from} to ${to}, ${over}, ${portsText(dst_ports)}.`,
       `${moment(first_seen_ms)} to ${moment(last_seen_ms)} (${lasted}), by the clock of the traffic.`,
       `At least ${figure(packets)} packets, ${bytesText(bytes)}, in ${figure(flows)} flows; source: ${capture.source}${capture.path === '' ? '' : ` ${capture.path}`}.`,
-      ...mostlyText(payload, evidence),
-      ...withheldText(evidence),
+      ...notes,
+      ...(isStorm(payload) ? [STORM_ADVICE] : []),
       ...(previous === '' ? [] : [`It had been reported before, as ${previous}, and went on.`]),
     ],
   };
@@ -173,14 +158,16 @@ export const explain = (known: Known, site: Site | undefined): Explanation => {
   return {
     ...{ id, kind, headline: headlineOf(known) },
     seen: payload === undefined ? null : seenOf(payload, evidence),
+    packets: payload === undefined ? null : packetsOf(payload, evidence),
+    accusers: accusersIn(evidence) ?? null,
     engines: payload === undefined ? [] : judgementsOf(payload),
     confidence: payload?.confidence ?? anomaly?.confidence ?? null,
     threshold: payload?.thresholds.confidence ?? null,
     alternatives: alternatives.texts,
-    committee: committeeOf(known),
+    committee: committeeOf(known, payload),
     agents: agentsOf(known),
     judgement: judgementOf(anomaly),
-    actions: actionsOf(known, site),
+    actions: actionsOf(known, payload, site),
     missing: [...known.missing, ...missing, ...alternatives.missing, ...unheard],
   };
 };

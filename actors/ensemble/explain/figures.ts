@@ -14,6 +14,10 @@ export const moment = (ms: number): string => {
   return `${date.toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 };
 
+/** `2026-12-20 03:12:09.250 UTC`, to find a packet by. */
+export const instant = (ms: number): string =>
+  moment(ms).replace(' UTC', `.${String(Math.floor(ms) % 1000).padStart(3, '0')} UTC`);
+
 const UNITS = [
   ['day', 86_400],
   ['hour', 3600],

@@ -1,7 +1,9 @@
 /** An explanation for a terminal. Names and reasons come from traffic and peers: none of them can steer the terminal. */
-import { NO_TOPOLOGY } from './actions.ts';
+import { NO_TOPOLOGY } from '#proto/expected.ts';
+import type { Action } from './actions.ts';
 import type { Explanation, Judgement } from './explanation.ts';
 import { figure, percent } from './figures.ts';
+import type { Packets } from './packets.ts';
 
 /** One line that only prints. */
 export const plain = (line: string): string => line.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ');
@@ -14,6 +16,20 @@ const judgementLines = ({ engine, score, weight, passed, noticed }: Judgement): 
   ...noticed.map(({ text }) => `  ${text}`),
   ...(passed.length + noticed.length === 0 ? ['  it names no limit that was passed'] : []),
 ];
+
+const actionLines = ({ purpose, command }: Action): string[] => [`${purpose}:`, `  ${command}`];
+
+/** A filter that stands in a command is not said twice. */
+const packetLines = ({ text, commands, bpf, displayFilter }: Packets): string[] => {
+  const isUnsaid = (filter: string | null): boolean =>
+    filter !== null && !commands.some(({ command }) => command.includes(filter));
+  return [
+    ...text,
+    ...commands.flatMap(actionLines),
+    ...(isUnsaid(displayFilter) ? [`Wireshark, for a capture of it: ${displayFilter}`] : []),
+    ...(isUnsaid(bpf) ? [`tcpdump, for a capture of it: ${bpf}`] : []),
+  ];
+};
 
 const section = (title: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  ${line}`)];
@@ -28,15 +44,13 @@ export const explanationText = (of: Explanation): string => {
     `${of.kind} ${of.id}`,
     of.headline,
     ...section('What was seen', of.seen?.text ?? []),
+    ...section('Which packets show it', of.packets === null ? [] : packetLines(of.packets)),
     ...section('What the engines said', of.engines.flatMap(judgementLines)),
     ...section('What decided it', [...sure, ...of.alternatives]),
     ...section('What the committee decided', of.committee),
     ...section('What the agents did', of.agents),
     ...section('What people said of it', of.judgement),
-    ...section(
-      'What you can do',
-      of.actions.flatMap(({ purpose, command }) => [`${purpose}:`, `  ${command}`]),
-    ),
+    ...section('What you can do', of.actions.flatMap(actionLines)),
     ...(of.actions.some(({ command }) => command.includes(NO_TOPOLOGY)) ? [TOPOLOGY_HINT] : []),
     ...section('What is not known', of.missing),
   ];

@@ -5,7 +5,7 @@ import { habitWords } from './habit-words.ts';
 
 export const THREAT_WORDS: { readonly [threat: string]: string } = {
   ddos: 'denial of service from many sources',
-  dos: 'denial of service from one source',
+  dos: 'denial of service',
   port_scan: 'port scan',
   brute_force: 'password guessing',
   malware_c2: 'intrusion, or command and control',
@@ -62,6 +62,7 @@ const STATISTICS: { readonly [name: string]: string } = {
   failedTcpPeersPerPort: 'hosts tried in vain at the same port',
   soughtPeersPerPort: 'hosts tried in vain at the same port',
   failedPeersOfTopPort: 'hosts tried in vain at the same port',
+  failedDatagramPeersOfTopPort: 'hosts tried in vain at the same port of UDP',
   oddFlags: 'TCP packets with flags that no system sends',
   fatalPackets: 'packets made to bring their receiver down',
   probes: 'connections opened and reset without a word',

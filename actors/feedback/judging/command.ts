@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { openStore, type Store } from '#native/store.ts';
 import { utf8Bytes } from '#proto/bytes.ts';
-import { parseIp } from '#proto/ip.ts';
+import { type Allowance, allowanceFor } from '#proto/expected.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
@@ -53,25 +53,27 @@ const meant = (found: readonly Found[], start: string): Result<string, string> =
   return err(`several ids begin with ${start}: ${shown}`);
 };
 
-/** What lets a known scanner or backup server through; '' where no single source is known. */
-const allowing = (store: Store, id: string, file: string, sets: readonly string[]): string => {
+/** What lets a known scanner, backup or server through; undefined where no single address is known. */
+const allowing = (
+  store: Store,
+  id: string,
+  file: string,
+  sets: readonly string[],
+): Allowance | undefined => {
   const row = store
     .statement<[string], { readonly body: string }>('SELECT body FROM anomalies WHERE id = ?')
     .get(id);
-  const { srcIp } = JSON.parse(row?.body ?? '{"srcIp":""}') as Pick<Anomaly, 'srcIp'>;
-  if (parseIp(srcIp) === undefined) return '';
   const site = [quoted(file), ...sets.map((set) => `--set ${quoted(set)}`)].join(' ');
-  return `node runtime decisions allow ${site} --for 7d ${srcIp}`;
+  return row && allowanceFor(JSON.parse(row.body) as Anomaly, site);
 };
 
-const tell = (io: CliIo, id: string, judgement: Judgement, allow: string): void => {
+const tell = (io: CliIo, id: string, judgement: Judgement, allow: Allowance | undefined): void => {
   if (io.json) {
-    io.out(JSON.stringify({ ok: true, id, judgement, ...(allow === '' ? {} : { allow }) }));
+    io.out(JSON.stringify({ ok: true, id, judgement, allow: allow?.command }));
     return;
   }
   io.out(`${id}: ${judgement.word}`);
-  if (allow !== '')
-    io.out(`so that its source is not blocked for a week (repeat it in time):\n  ${allow}`);
+  if (allow !== undefined) io.out(`${allow.purpose} (repeat it in time):\n  ${allow.command}`);
 };
 
 /** Resolves to the exit code; `command` is what a mistake in the arguments is explained with. */
@@ -100,7 +102,7 @@ export const run = async (
     if (!id.ok) return failure(io, id.error);
     const judgement = { word, by: operatorName(), reason, atMs: Date.now() };
     for (const { store } of found) openJudgements(store).judge(id.value, judgement);
-    const allow = word === 'expected' ? allowing(found[0]!.store, id.value, file, set) : '';
+    const allow = word === 'expected' ? allowing(found[0]!.store, id.value, file, set) : undefined;
     tell(io, id.value, judgement, allow);
     return EXIT.ok;
   } catch (fault) {

@@ -22,6 +22,7 @@ import {
   policyOf,
   SOURCE,
   settings,
+  TARGET,
   unreached,
   voice,
 } from './explained-incidents.ts';
@@ -229,7 +230,7 @@ test('what a person has said of it is told, and changes what there is to do', ()
   const again = `node runtime replay ${SITE.file} ${ID}`;
   expect(of('wrong').actions.map((one) => one.command)).toEqual([again]);
   expect(of('expected').actions.map((one) => one.command)).toEqual([
-    `node runtime decisions allow ${SITE.file} --for 7d ${SOURCE}`,
+    `node runtime decisions allow ${SITE.file} --for 7d ${SOURCE} ${TARGET}`,
     again,
   ]);
 });
@@ -358,4 +359,36 @@ test('of flows without flags, it says why nobody is dropped', () => {
     alternativesOf(payload, { settings, subject: { presumedFlags: 1 } }),
   );
   expect(words).toContain('may be innocent (flows without TCP flags');
+});
+
+test('of the policies of one address, a repeated report names that of its own ports', async () => {
+  const limiting = (id: string, ports: readonly number[], ip = TARGET): KnownPolicy => {
+    const target = { ips: [ip], direction: 'ingress', ports, protocols: ['tcp'] };
+    const criteria = { attempts_per_window: 100, window_s: 1 };
+    const rule = JSON.stringify({
+      ...{ policy_id: id, rule_type: 'block', action: 'rate_limit', target, criteria },
+      guardrails: { ttl_seconds: 600 },
+    });
+    return policyOf({ id, action: 'rate_limit', targets: [ip], rule });
+  };
+  const others = [
+    limiting(ID.replace('7d', 'aa'), [80]),
+    limiting(ID.replace('7d', 'bb'), [22], `${TARGET}0`),
+  ];
+  const anomaly = anomalyOf('ddos', { policy: null, suppressed: 'active' });
+  const toldAmong = async (policies: readonly KnownPolicy[]): Promise<string> => {
+    const get: Get = async (path) =>
+      path.includes('search=')
+        ? { status: 200, body: { policies } }
+        : apiOf([anomaly], policies)(path);
+    const known = await gather(get, ID, AT_MS);
+    if (!known.ok) throw new Error(known.error);
+    return textOf(known.value);
+  };
+  const own = limiting(POLICY, [22]);
+  expect(await toldAmong([...others, own])).toContain(`in force already, ${POLICY}.`);
+  expect(await toldAmong([{ ...own, height: 13 }])).toContain(`${POLICY} has followed it`);
+  const over = await toldAmong(others);
+  expect(over).toContain('which policy was in force already: the state keeps none');
+  expect(over).not.toContain('decisions delete');
 });

@@ -8,7 +8,9 @@ import { type JudgeAgain, replay } from '#actors/ensemble/replay/replay.ts';
 import { judgeAgain } from '#actors/rules/judge-again-task.ts';
 import { config } from '#actors/telemetry/config.ts';
 import { generator } from '#actors/telemetry/synthetic/generator.ts';
-import type { JsonObject } from '#proto/json.ts';
+import { crypto } from '#native/crypto.ts';
+import { hex } from '#proto/bytes.ts';
+import { canonicalJsonBytes, type JsonObject } from '#proto/json.ts';
 import { err } from '#proto/result.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 import { openChain, type Told } from '../../../bench/detection/chain.ts';
@@ -58,6 +60,19 @@ test('each comes out as the same bytes, with the rules asked once more', () => {
     }
   }
   expect(judged).toBeGreaterThan(2);
+});
+
+test('evidence records the engines that a drop rests on; that of earlier versions comes out the same without them', () => {
+  expect(told.some(({ payload }) => !payload.spoofable)).toBe(true);
+  for (const one of told) {
+    const { accusers, ends: _, ...earlier } = evidenceOf(one);
+    const needed = one.payload.spoofable ? 1 : 2;
+    expect((accusers as string[]).length).toBeGreaterThanOrEqual(needed);
+    const signed = { evidence_hash: hex(crypto.sha256(canonicalJsonBytes(earlier))) };
+    expect(replay(signed, earlier, () => err('not asked'))).toMatchObject({
+      value: { same: true },
+    });
+  }
 });
 
 /** One that the rules had the whole window for. */

@@ -1,4 +1,5 @@
 /** What was seen and what decided it. The words come from the code that the command line explains with. */
+import type { Packets } from '#actors/ensemble/explain/packets.ts';
 import type { WholeAnomaly, WholePolicy } from '../node/answers.ts';
 import { useLive } from '../node/live.ts';
 import { percent } from '../words/format.ts';
@@ -6,6 +7,27 @@ import { whyOf } from '../words/why.ts';
 
 /** Times of the traffic's own clock are shown above, in the reader's zone. */
 const TIMES = / UTC /;
+
+const WhichPackets = ({ packets }: { packets: Packets }) => (
+  <details>
+    <summary>Which packets show it</summary>
+    <ul className="soft">
+      {packets.text.map((line) => (
+        <li key={line}>{line}</li>
+      ))}
+      {packets.displayFilter !== null && (
+        <li>
+          Wireshark: <code>{packets.displayFilter}</code>
+        </li>
+      )}
+      {packets.bpf !== null && (
+        <li>
+          tcpdump: <code>{packets.bpf}</code>
+        </li>
+      )}
+    </ul>
+  </details>
+);
 
 const Why = ({ anomaly, policy }: { anomaly: WholeAnomaly; policy: WholePolicy | undefined }) => {
   const { overview } = useLive();
@@ -45,6 +67,7 @@ const Why = ({ anomaly, policy }: { anomaly: WholeAnomaly; policy: WholePolicy |
           </ul>
         </details>
       ))}
+      {why.packets !== null && <WhichPackets packets={why.packets} />}
       {why.missing.length > 0 && (
         <div>
           <h3>Not known here</h3>

@@ -3,7 +3,7 @@ import { type Attack, isDry } from './attacks.ts';
 
 const THREATS: { readonly [type: string]: string } = {
   ddos: 'Flood from many sources',
-  dos: 'Flood from one source',
+  dos: 'Flood',
   port_scan: 'Port scan',
   brute_force: 'Password guessing',
   malware_c2: 'Intrusion, or command and control',

@@ -15,11 +15,15 @@ const tx = anomalyTx({}, { counter: 1 });
 const event = decodeAnomaly(tx.bytes);
 if (!event.ok) throw new Error('the message of this test is no anomaly');
 const { id } = event.value;
+/** The same attack, reported once more. */
+const again = anomalyTx({ packets: 99_999 }, { counter: 2 });
+const repeated = decodeAnomaly(again.bytes);
+if (!repeated.ok) throw new Error('the second message of this test is no anomaly');
 let chain: CommittedChain;
 const open: HttpHost[] = [];
 
 beforeAll(async () => {
-  chain = await committedChain(testGenesis(), [[tx], []]);
+  chain = await committedChain(testGenesis(), [[tx], [again], []]);
 });
 afterAll(async () => {
   await Promise.all(open.map((one) => one.close()));
@@ -51,6 +55,21 @@ test('an anomaly is explained in the words of the command, and so is its policy'
   OPERATIONS['GET /policies/:id/trace'].answer.parse(trace);
   expect(trace.explanation).toMatchObject({ kind: 'policy', id: params.id });
   expect(trace.timeline.map(({ event: what }) => what)).toContain('policy');
+});
+
+test('a repeated report names the policy that answers it, and how to take that back', async () => {
+  const second = anomalyOf(repeated.value.id, { state: 'COMMITTED', height: 2 });
+  const first = await (await apiOver()).ask('GET /anomalies/:id', { params: { id } });
+  const policyId = first.chain!.policy!.id;
+  const api = await apiOver({ 'feedback.one': () => ({ found: true, anomaly: json(second) }) });
+  const why = await api.ask('GET /anomalies/:id/explanation', { params: { id: second.id } });
+  const { committee, actions } = why.explanation;
+  expect(committee.join(' ')).toContain(`was in force already, ${policyId}.`);
+  expect(actions.slice(0, 2).map(({ command }) => command)).toEqual([
+    `node runtime decisions delete <topology> ${policyId}`,
+    'node runtime decisions allow <topology> --for 24h 198.51.100.7',
+  ]);
+  expect(why.timeline.map(({ event: what }) => what)).not.toContain('policy');
 });
 
 test('what nobody knows is 404, and what cannot be told now is 503', async () => {

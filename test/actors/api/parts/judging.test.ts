@@ -1,6 +1,7 @@
 /** A person's word on an anomaly, on its way through the API. */
 import { expect, test } from 'vitest';
 import type { Answer } from '#actors/api/core.ts';
+import { OPERATIONS } from '#actors/api/requests/operations.ts';
 import type { Request } from '#actors/api/requests/request.ts';
 import { openAccounts } from '../accounts/host.ts';
 import { anomalyOf, hostOf, json } from '../core-host.ts';
@@ -49,5 +50,24 @@ test('only an operator judges, under their own name, and the audit log has the w
   expect(host.calls.at(-1)).toMatchObject({
     ...{ path: '/api/v1/anomalies/a1/judge/wrong', outcome: 'done', reason: 'a printer' },
   });
+  await host.close();
+});
+
+test('the answer to expected has the command that allows it, and no other answer has', async () => {
+  const view = anomalyOf('a1', { type: 'malware_c2', dstIp: '203.0.113.9' }) as never;
+  const host = await openAccounts({ respond: () => ({ kind: 'view', view }) });
+  const cookie = await host.as('operator');
+  const allowAfter = async (word: string) => {
+    const sent = await host.send(`/anomalies/a1/judge/${word}`, {
+      method: 'POST',
+      cookie,
+      body: {},
+    });
+    return OPERATIONS['POST /anomalies/:id/judge/:word'].answer.parse(await sent.json()).allow;
+  };
+  expect(await allowAfter('expected')).toBe(
+    'node runtime decisions allow <topology> --for 7d 203.0.113.9',
+  );
+  expect(await allowAfter('right')).toBeUndefined();
   await host.close();
 });

@@ -1,0 +1,95 @@
+/**
+ * Between whom an incident took place. Its payload names only what a policy may name; the evidence also has the addresses that
+ * are protected, and the other ends of what is held against a source alone.
+ */
+import { z } from 'zod';
+import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
+import { formatIp, parseIp } from '#proto/ip.ts';
+import type { Json } from '#proto/json.ts';
+import { NAMES_MAX } from '../incidents.ts';
+import { percent } from './figures.ts';
+
+/** Addresses in their own form, so that they can stand in a filter. A list is empty where they are many, or not known. */
+export type Ends = { readonly sources: readonly string[]; readonly targets: readonly string[] };
+
+const names = z.array(z.string()).max(NAMES_MAX);
+const recordedEnds = z.object({ ends: z.object({ sources: names, targets: names }) });
+const flow = z.object({ subject: z.object({ source: z.string(), destination: z.string() }) });
+const sender = z.object({
+  subject: z.object({ side: z.literal('source'), topPeer: z.string(), topPeerShare: z.number() }),
+});
+
+/** None unless each is an address: a part of them would hide the others. A row without addresses has `::`. */
+const addressesIn = (texts: readonly string[]): readonly string[] => {
+  const parsed = texts.flatMap((text) => {
+    const address = parseIp(text);
+    return address?.some((byte) => byte !== 0) ? [formatIp(address)] : [];
+  });
+  return parsed.length === texts.length ? parsed : [];
+};
+
+/** Evidence of earlier versions has no `ends`; where it is of one flow alone, that has them. */
+const recordedIn = ({ flows }: AnomalyPayload, evidence: Json): Ends => {
+  const ends = recordedEnds.safeParse(evidence).data?.ends;
+  if (ends !== undefined) return ends;
+  const only = flows === 1 ? flow.safeParse(evidence).data?.subject : undefined;
+  return { sources: only ? [only.source] : [], targets: only ? [only.destination] : [] };
+};
+
+export const endsOf = (payload: AnomalyPayload, evidence: Json): Ends => {
+  const { src_ip, dst_ip } = payload;
+  const { sources, targets } = recordedIn(payload, evidence);
+  return {
+    sources: addressesIn(src_ip === '' ? sources : [src_ip]),
+    targets: addressesIn(dst_ip === '' ? targets : [dst_ip]),
+  };
+};
+
+const withheldAddresses = z.object({ withheld: z.array(z.string()) });
+
+/** Addresses that the settings of the detector protect; undefined where the evidence does not say. */
+export const withheldIn = (evidence: Json): readonly string[] | undefined =>
+  withheldAddresses.safeParse(evidence).data?.withheld;
+
+const SHOWN = 4;
+
+const listed = (addresses: readonly string[]): string => {
+  const more = addresses.length - SHOWN;
+  return `${addresses.slice(0, SHOWN).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+};
+
+/** Where the targets are not known one by one, people still want to know where to look. */
+const hintOf = (evidence: Json): readonly string[] => {
+  const [newest] = addressesIn([flow.safeParse(evidence).data?.subject.destination ?? '']);
+  if (newest !== undefined) return [`The flow that decided it went to ${newest}.`];
+  const window = sender.safeParse(evidence).data?.subject;
+  if (window === undefined || window.topPeerShare < 0.5) return [];
+  return [`${percent(window.topPeerShare)} of what it sent went to ${window.topPeer}.`];
+};
+
+export type EndWords = {
+  readonly from: string;
+  readonly to: string;
+  /** Sentences that say more of them. */
+  readonly notes: readonly string[];
+};
+
+export const endWords = (payload: AnomalyPayload, evidence: Json): EndWords => {
+  const { sources, targets } = endsOf(payload, evidence);
+  const withheld = withheldIn(evidence);
+  const orProtected = withheld?.length === 0 ? '' : ' (or a protected one)';
+  // The rules call a flood `dos` where it has fewer senders than `ddosSourcesMin`.
+  const senders = payload.type === 'dos' ? 'a few addresses' : 'many addresses';
+  const hints = targets.length === 0 ? hintOf(evidence) : [];
+  const receivers = hints.length > 0 ? 'one or more addresses' : 'many addresses';
+  return {
+    from: listed(sources) || payload.src_ip || `${senders}${orProtected}`,
+    to: listed(targets) || payload.dst_ip || `${receivers}${orProtected}`,
+    notes: [
+      ...hints,
+      ...(withheld?.length
+        ? [`The settings of the detector protect ${withheld.join(', ')}: never named for a block.`]
+        : []),
+    ],
+  };
+};

@@ -1,0 +1,154 @@
+/**
+ * The traffic of an incident as filters: BPF (https://www.tcpdump.org/manpages/pcap-filter.7.html) and Wireshark's display
+ * filters (https://www.wireshark.org/docs/man-pages/wireshark-filter.html). Only addresses and numbers get into them, no text of a
+ * detector.
+ */
+import { z } from 'zod';
+import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
+import type { Json } from '#proto/json.ts';
+import { type Ends, endsOf } from './ends.ts';
+import { countedIn, isArpStorm } from './storms.ts';
+
+/** One condition in both languages. */
+export type Filter = { readonly bpf: string; readonly display: string };
+
+export type Selection = Ends & {
+  /** '' where it is not known, or there are several. */
+  readonly protocol: 'tcp' | 'udp' | 'icmp' | 'arp' | '';
+  /** Of the targets; empty where they would leave out a part of the attack. */
+  readonly ports: readonly number[];
+  /** Of reflected answers; 0 where there is no single one. */
+  readonly sourcePort: number;
+  /** The attack is nothing but requests for connections. */
+  readonly isSyn: boolean;
+  readonly hasFragments: boolean;
+};
+
+const PORTS_MAX = 8;
+const PORT_MAX = 65_535;
+const SOLE_SHARE = 0.9;
+const OF_SYN = ['halfOpen', 'synPerHandshake'];
+/** More of a window than this is no accident of the traffic beside an attack. */
+const NOTABLE_SHARE = 0.1;
+
+const port = z.int().min(0).max(PORT_MAX);
+const window = z.object({
+  subject: z.object({
+    ...{ packets: z.number(), fragments: z.number(), otherPackets: z.number() },
+    ...{ topSourcePort: port, topSourcePortShare: z.number() },
+  }),
+});
+
+export const selectionOf = (payload: AnomalyPayload, evidence: Json): Selection => {
+  const ends = endsOf(payload, evidence);
+  const plain = { ports: [], sourcePort: 0, isSyn: false, hasFragments: false };
+  if (isArpStorm(payload)) return { ...plain, sources: ends.sources, targets: [], protocol: 'arp' };
+  const seen = window.safeParse(evidence).data?.subject;
+  // A payload names only three protocols, though most of a scan or a flood may have others.
+  if (seen !== undefined && seen.otherPackets > NOTABLE_SHARE * seen.packets) {
+    return { ...plain, ...ends, protocol: '' };
+  }
+  const protocol = (['tcp', 'udp', 'icmp'] as const).find((one) => one === payload.protocol) ?? '';
+  const hasFragments = seen !== undefined && seen.fragments > 0;
+  // Later fragments have no ports.
+  if (hasFragments || (protocol !== 'tcp' && protocol !== 'udp')) {
+    return { ...plain, ...ends, protocol, hasFragments };
+  }
+  const counted = countedIn(payload);
+  const isOnly = (names: readonly string[]): boolean =>
+    counted.length > 0 && counted.every((name) => names.includes(name));
+  // The ports of a payload are those that stood out at some time; whoever scans one host has tried others.
+  const isVertical = payload.type === 'port_scan' && ends.targets.length === 1;
+  const ports = payload.dst_ports.filter((one) => port.safeParse(one).success);
+  const isReflected = counted.includes('reflectedPackets') && seen !== undefined;
+  return {
+    ...{ ...ends, protocol, hasFragments },
+    ports: isVertical || ports.length > PORTS_MAX ? [] : ports,
+    sourcePort: isReflected && seen.topSourcePortShare >= SOLE_SHARE ? seen.topSourcePort : 0,
+    isSyn: protocol === 'tcp' && ends.sources.length === 0 && isOnly(OF_SYN),
+  };
+};
+
+const joined = (filters: readonly Filter[], bpf: string, display: string): Filter => ({
+  bpf: filters.map((one) => one.bpf).join(bpf),
+  display: filters.map((one) => one.display).join(display),
+});
+
+/** No condition where there is none to choose from. */
+const anyOf = (filters: readonly Filter[]): readonly Filter[] => {
+  if (filters.length < 2) return filters;
+  const { bpf, display } = joined(filters, ' or ', ' || ');
+  return [{ bpf: `(${bpf})`, display: `(${display})` }];
+};
+
+const isV6 = (address: string): boolean => address.includes(':');
+
+const host = (address: string, side: 'dst' | 'either'): Filter => {
+  const layer = isV6(address) ? 'ipv6' : 'ip';
+  return side === 'dst'
+    ? { bpf: `dst host ${address}`, display: `${layer}.dst == ${address}` }
+    : { bpf: `host ${address}`, display: `${layer}.addr == ${address}` };
+};
+
+const arpSender = (address: string): Filter => ({
+  bpf: `arp src host ${address}`,
+  display: `arp.src.proto_ipv4 == ${address}`,
+});
+
+/** Whoever scans his own network asks for its hosts by ARP, and of dead ones nothing else is seen. */
+const hostOrArp = (address: string): readonly Filter[] => {
+  const own = host(address, 'either');
+  if (isV6(address)) return [own];
+  return [{ bpf: own.bpf, display: `(${own.display} || ${arpSender(address).display})` }];
+};
+
+const NUMBERS = { tcp: 6, udp: 17, icmp: 1, icmp6: 58 } as const;
+
+const protocolFilter = (name: keyof typeof NUMBERS, v6: boolean, isCut: boolean): Filter => {
+  const whole = name === 'icmp6' ? 'icmpv6' : name;
+  if (!isCut) return { bpf: name, display: whole };
+  // Wireshark knows no protocol above IP in a fragment that it has not put together.
+  const fragment = `${v6 ? 'ipv6.fraghdr.nxt' : 'ip.proto'} == ${NUMBERS[name]}`;
+  return { bpf: name, display: `(${whole} || ${fragment})` };
+};
+
+/** BPF reads the header of TCP only behind IPv4; behind that of IPv6 its flags are byte 53. */
+const syn = (v6: boolean): Filter => ({
+  bpf: `${v6 ? 'ip6[53]' : 'tcp[13]'} & 0x12 == 0x02`,
+  display: 'tcp.flags.syn == 1 && tcp.flags.ack == 0',
+});
+
+/** Undefined where no address is known: such a filter would select everybody. */
+export const filterOf = (selection: Selection): Filter | undefined => {
+  const { sources, targets, protocol, ports, sourcePort, isSyn, hasFragments } = selection;
+  if (protocol === 'arp') {
+    const senders = anyOf(sources.filter((one) => !isV6(one)).map(arpSender));
+    return senders[0] ?? { bpf: 'arp', display: 'arp' };
+  }
+  const [first] = [...targets, ...sources];
+  if (first === undefined) return undefined;
+  // Without its senders, what the target sends could be an answer to anybody.
+  const isInbound = sources.length === 0;
+  const mayAsk = protocol === '' && targets.length === 0;
+  const name = protocol === 'icmp' && isV6(first) ? 'icmp6' : protocol;
+  const portFilter = (one: number): Filter =>
+    isInbound
+      ? { bpf: `dst port ${one}`, display: `${protocol}.dstport == ${one}` }
+      : { bpf: `port ${one}`, display: `${protocol}.port == ${one}` };
+  const from = { bpf: `src port ${sourcePort}`, display: `${protocol}.srcport == ${sourcePort}` };
+  const conditions = [
+    ...anyOf(sources.flatMap((one) => (mayAsk ? hostOrArp(one) : [host(one, 'either')]))),
+    ...anyOf(targets.map((one) => host(one, isInbound ? 'dst' : 'either'))),
+    ...(name === '' ? [] : [protocolFilter(name, isV6(first), hasFragments)]),
+    ...anyOf(ports.map(portFilter)),
+    ...(sourcePort === 0 ? [] : [from]),
+    ...(isSyn ? [syn(isV6(first))] : []),
+  ];
+  return joined(conditions, ' and ', ' && ');
+};
+
+/** `fromMs` to `toMs`, both whole and both included: packets have finer times than incidents. */
+export const during = (display: string, fromMs: number, toMs: number): string => {
+  const seconds = (ms: number): string => (ms / 1000).toFixed(3);
+  return `${display} && frame.time_epoch >= ${seconds(fromMs)} && frame.time_epoch < ${seconds(toMs + 1)}`;
+};

@@ -1,0 +1,162 @@
+/** Which packets show an incident: where they are, and how to see them. Of flows and logs, what to look for there. */
+import { z } from 'zod';
+import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
+import type { Json } from '#proto/json.ts';
+import { quoted } from '#runtime/cli/shell-words.ts';
+import { instant } from './figures.ts';
+import { during, type Filter, filterOf, type Selection, selectionOf } from './filters.ts';
+import { isStorm } from './storms.ts';
+
+/** Where the flow that decided it begins. */
+type Origin = {
+  readonly unit: 'packet' | 'row' | 'offset';
+  /** Packets and rows count from 1. */
+  readonly number: number;
+  /** Place of its file among those of the source, from 0; of Kafka, the partition. */
+  readonly file: number;
+};
+
+export type Packets = {
+  /** The kind of the source, and the name of its file, interface, table or topic. */
+  readonly capture: AnomalyPayload['capture'];
+  /** By the clock of the traffic; both are included. */
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** Null where no address is known. BPF knows no times; the display filter has them. */
+  readonly bpf: string | null;
+  readonly displayFilter: string | null;
+  readonly origin: Origin | null;
+  /** Empty unless the source has packets. */
+  readonly commands: readonly { readonly purpose: string; readonly command: string }[];
+  readonly text: readonly string[];
+};
+
+/** Collectors and logs count since the node has opened them, which finds nothing again. */
+const UNITS = new Map<string, Origin['unit']>([
+  ['pcap', 'packet'],
+  ['flows', 'row'],
+  ['kafka', 'offset'],
+]);
+
+const recordedOrigin = z.object({
+  subject: z.object({ origin: z.object({ file: z.int().min(0), number: z.int().min(0) }) }),
+});
+
+const originOf = (source: string, evidence: Json): Origin | null => {
+  const unit = UNITS.get(source);
+  const origin = recordedOrigin.safeParse(evidence).data?.subject.origin;
+  return unit === undefined || origin === undefined ? null : { unit, ...origin };
+};
+
+const originText = ({ unit, number, file }: Origin): string => {
+  if (unit === 'offset')
+    return `The flow that decided it has offset ${number} in partition ${file}.`;
+  const place = file === 0 ? '' : ` of the source's file number ${file + 1}`;
+  return unit === 'packet'
+    ? `The flow that decided it begins with packet ${number}${place}.`
+    : `The flow that decided it is row ${number}${place}, not counting the header.`;
+};
+
+/** What the fields of a record are called: source, target, the target's port. */
+const FIELDS = new Map([
+  ['zeek', ['id.orig_h', 'id.resp_h', 'id.resp_p']],
+  ['eve', ['src_ip', 'dest_ip', 'dest_port']],
+]);
+
+const soughtIn = (source: string, { sources, targets, ports, protocol }: Selection): string => {
+  const names = FIELDS.get(source) ?? ['source', 'destination', 'destination port'];
+  const conditions = [sources, targets, ports, protocol === '' ? [] : [protocol]].flatMap(
+    (values, k) =>
+      values.length === 0 ? [] : [`${names[k] ?? 'protocol'} ${values.join(' or ')}`],
+  );
+  return conditions.length === 0 ? '' : ` with ${conditions.join(', ')}`;
+};
+
+const placeText = (
+  { source, path }: Packets['capture'],
+  selection: Selection,
+  times: string,
+): string => {
+  if (source === 'pcap') return `They are in the capture ${path}, ${times}.`;
+  if (source === 'live') return `They passed ${path} ${times}. The node keeps no packets.`;
+  if (source === 'synthetic') return `They were made up by the node, ${times}; no file has them.`;
+  const place = source === 'netflow' ? 'what the routers have exported' : path || source;
+  return `The node saw records, not packets. Look in ${place} for those${soughtIn(source, selection)}, ${times}.`;
+};
+
+const UNPACKERS = new Map([
+  ['gz', 'gzip'],
+  ['zst', 'zstd'],
+  ['xz', 'xz'],
+]);
+
+/** The words of a reader around its `-r`. With `./` no name is taken for an option, or for the standard input. */
+const reading = (path: string, program: string, rest: string): string => {
+  const file = quoted(`./${path}`);
+  const unpacker = UNPACKERS.get(path.slice(path.lastIndexOf('.') + 1));
+  return unpacker === undefined
+    ? `${program} -r ${file} ${rest}`
+    : `${unpacker} -dc ${file} | ${program} -r - ${rest}`;
+};
+
+const commandsOf = (payload: AnomalyPayload, { bpf, display }: Filter): Packets['commands'] => {
+  const { source, path } = payload.capture;
+  const [tcpdump, hardware] = isStorm(payload)
+    ? ['tcpdump -n -e', ', with the hardware addresses of their senders']
+    : ['tcpdump -n', ''];
+  if (path === '') return [];
+  if (source === 'live') {
+    const command = `${tcpdump} -i ${quoted(path)} ${quoted(bpf)}`;
+    return [{ purpose: `see such packets now${hardware}`, command }];
+  }
+  if (source !== 'pcap') return [];
+  return [
+    {
+      purpose: 'see them, in the folder of the capture',
+      command: reading(path, 'tshark -n', `-Y ${quoted(display)}`),
+    },
+    {
+      purpose: `see such packets of any time${hardware}`,
+      command: reading(path, tcpdump, quoted(bpf)),
+    },
+  ];
+};
+
+/** What a filter cannot do. */
+const limitsOf = ({ engines }: AnomalyPayload, { sources, targets }: Selection): string[] => {
+  const isHabit = engines.some(({ reasons }) =>
+    reasons.some(({ feature }) => feature.startsWith('habit.')),
+  );
+  return [
+    ...(sources.length === 0
+      ? ['Its senders are not known one by one: the like of honest hosts fits, too.']
+      : []),
+    ...(sources.length > 0 && targets.length === 0
+      ? ['Its targets are not known one by one: other business of the source fits, too.']
+      : []),
+    ...(isHabit ? ['What the host did before counted, too: leave out the times to see it.'] : []),
+  ];
+};
+
+/** `evidence` is null where it is not known. */
+export const packetsOf = (payload: AnomalyPayload, evidence: Json): Packets => {
+  const { source, path } = payload.capture;
+  const capture = { source, path };
+  const [fromMs, toMs] = [Math.floor(payload.first_seen_ms), Math.floor(payload.last_seen_ms)];
+  const selection = selectionOf(payload, evidence);
+  const timeless = filterOf(selection);
+  const filter = timeless && { ...timeless, display: during(timeless.display, fromMs, toMs) };
+  const origin = originOf(source, evidence);
+  return {
+    ...{ capture, fromMs, toMs, origin },
+    ...{ bpf: filter?.bpf ?? null, displayFilter: filter?.display ?? null },
+    commands: filter === undefined ? [] : commandsOf(payload, filter),
+    text: [
+      placeText(capture, selection, `from ${instant(fromMs)} to ${instant(toMs)}`),
+      ...(origin === null ? [] : [originText(origin)]),
+      ...(filter === undefined
+        ? ['No address is known, so there is no filter.']
+        : limitsOf(payload, selection)),
+    ],
+  };
+};

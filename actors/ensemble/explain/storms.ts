@@ -1,0 +1,25 @@
+/** Floods that stay on one link. They pass no router, and a firewall of IP does not even see ARP. */
+import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
+import { isGroup } from '#proto/group-address.ts';
+import { parseIp } from '#proto/ip.ts';
+
+/** What the rules have counted beyond their limits, by the names of the statistics. */
+export const countedIn = ({ engines }: AnomalyPayload): readonly string[] =>
+  engines
+    .filter(({ engine }) => engine === 'rules')
+    .flatMap(({ reasons }) =>
+      reasons.map(({ feature }) => feature.slice(feature.indexOf('.') + 1)),
+    );
+
+export const isArpStorm = (payload: AnomalyPayload): boolean =>
+  countedIn(payload).includes('arpMessages');
+
+/** ARP, DHCP and the advertisements of routers go to everybody. */
+export const isStorm = (payload: AnomalyPayload): boolean => {
+  if (payload.type !== 'dos' && payload.type !== 'ddos') return false;
+  const target = parseIp(payload.dst_ip);
+  return isArpStorm(payload) || (target !== undefined && isGroup(target));
+};
+
+export const STORM_ADVICE =
+  'It went to all hosts of one link, so no block of an address ends it: find the switch port that it comes from.';

@@ -1,0 +1,57 @@
+/** What `explain` says that a decision rests on, and what undoes it. */
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { explain } from '#actors/ensemble/explain/explanation.ts';
+import { explanationText } from '#actors/ensemble/explain/text.ts';
+import { reasonWords } from '#actors/ensemble/explain/words.ts';
+import { parseRules } from '#actors/rules/table.ts';
+import { payloadOf } from '#test/kit/chain/messages.ts';
+import { ROOT } from '#test/kit/node/processes.ts';
+import {
+  AT_MS,
+  anomalyOf,
+  knownOf,
+  settings,
+  TARGET,
+  unreached,
+  voice,
+} from './explained-incidents.ts';
+
+const SITE = { file: 'config/local.yaml', sets: [] };
+
+test('beside a drop, a report of one engine says which others accused the source', () => {
+  const payload = payloadOf({ type: 'dos', dst_ip: TARGET, engines: [voice('ml', 1, 1)] });
+  const of = (more: object) =>
+    explain(
+      knownOf({
+        anomaly: anomalyOf('dos', { payload, evidence: { settings, unreached, ...more } }),
+      }),
+      SITE,
+    );
+  const recorded = of({ accusers: ['ml', 'rules'] });
+  expect(recorded.accusers).toEqual(['ml', 'rules']);
+  expect(recorded.alternatives.join(' ')).toContain('rules accused it, too: 2 engines in all');
+  const earlier = of({});
+  expect(earlier.missing).toEqual([expect.stringContaining('which engines accused it')]);
+  for (const one of [recorded, earlier]) expect(explanationText(one)).not.toContain('Only ml');
+});
+
+test('an expected callback is allowed at its server', () => {
+  const judgement = { word: 'expected', by: 'anna', reason: '', atMs: AT_MS };
+  const anomaly = anomalyOf('malware_c2', { policy: null }, { judgement });
+  expect(explanationText(explain(knownOf({ anomaly }), SITE))).toContain(
+    `allow ${SITE.file} --for 7d ${TARGET}\n`,
+  );
+});
+
+test('every statistic that the rules of the package count has words', () => {
+  const rules = parseRules(readFileSync(`${ROOT}/config/rules.yaml`, 'utf8'), '');
+  if (!rules.ok) throw new Error(rules.error);
+  const features = rules.value.windows.map(({ feature }) => feature);
+  expect(features.length).toBeGreaterThan(50);
+  const raw = features.filter((feature) => {
+    const statistic = feature.slice(feature.indexOf('.') + 1);
+    return reasonWords('rules', { feature, value: 2, limit: 2 }).text.includes(`2 ${statistic} (`);
+  });
+  expect(raw).toEqual([]);
+});

@@ -1,0 +1,146 @@
+/** Which packets show an incident, and between whom it took place: on captures of the lab, with generated labels. */
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import fc from 'fast-check';
+import { afterAll, expect, test } from 'vitest';
+import { explain } from '#actors/ensemble/explain/explanation.ts';
+import { packetsOf } from '#actors/ensemble/explain/packets.ts';
+import { explanationText } from '#actors/ensemble/explain/text.ts';
+import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
+import { formatIp } from '#proto/ip.ts';
+import type { Json } from '#proto/json.ts';
+import { payloadOf } from '#test/kit/chain/messages.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
+import { selectedByBpf } from '#test/kit/traffic/bpf.ts';
+import { hasTshark } from '#test/kit/traffic/tshark.ts';
+import { anomalyOf, knownOf, limit, SOURCE, TARGET, voice } from './explained-incidents.ts';
+import { evidenceIn, recordingOf } from './lab-packets.ts';
+
+const folder = temporaryFolder('cybermesh-packets-');
+afterAll(() => folder.remove());
+
+const FILE = "-it's a $(name) *.pcap";
+
+const textOf = (payload: AnomalyPayload, evidence: Json, suppressed: string): string => {
+  const { type, src_ip: srcIp, dst_ip: dstIp } = payload;
+  const chain = { payload, evidence, policy: null, suppressed };
+  const anomaly = anomalyOf(type, chain, { srcIp, dstIp });
+  return explanationText(explain(knownOf({ anomaly }), undefined));
+};
+
+test.skipIf(!hasTshark).for([
+  ['ssh', 2, 'ip.addr'],
+  ['syn-flood', 6, 'ipv6.dst'],
+] as const)(
+  'the filters select the packets of the attack and none of bystanders: %s, %i, %s (needs tshark)',
+  async ([name, variant, field]) => {
+    const { bytes, packets, told } = await recordingOf(name, variant, FILE, 1_000);
+    const file = path.join(folder.path, FILE);
+    writeFileSync(file, bytes);
+    const last = told.at(-1)!;
+    const { fromMs, toMs, bpf, displayFilter, commands } = packetsOf(
+      last.payload,
+      evidenceIn(last),
+    );
+    expect(displayFilter).toContain(field);
+    const then = packets
+      .map((one, k) => ({ ...one, number: k + 1, ms: Math.floor(one.timeUs / 1000) }))
+      .filter(({ ms }) => ms >= fromMs && ms <= toMs);
+    // Of a flood from forged addresses, the answers go to bystanders.
+    const isSought = ({ isAttack, to }: (typeof then)[number]): boolean =>
+      isAttack && (last.payload.src_ip !== '' || formatIp(to) === last.payload.dst_ip);
+    const attack = then.filter(isSought).map(({ number }) => number);
+    expect(attack.length).toBeGreaterThan(100);
+    expect(then.filter(({ isAttack }) => !isAttack).length).toBeGreaterThan(5);
+
+    const typed = `${commands[0]!.command} -T fields -e frame.number`;
+    const options = { cwd: folder.path, stdio: 'pipe', timeout: PATIENCE_MS } as const;
+    const shown = execFileSync('sh', ['-c', typed], options).toString();
+    expect(shown.trimEnd().split('\n').map(Number)).toEqual(attack);
+    const inTime = new Set(then.map(({ number }) => number));
+    expect(selectedByBpf(file, bpf!).filter((number) => inTime.has(number))).toEqual(attack);
+  },
+);
+
+test('of lateral movement the other host is named, and the packet with which it began', async () => {
+  const { packets, told } = await recordingOf('remote-start', 1, 'a.pcap', 1_000);
+  const [{ payload }, evidence] = [told[0]!, evidenceIn(told[0]!)];
+  const { origin, bpf } = packetsOf(payload, evidence);
+  const { from, to, isAttack } = packets[origin!.number - 1]!;
+  expect([formatIp(from), isAttack, payload.dst_ip]).toEqual([payload.src_ip, true, '']);
+  expect(bpf).toBe(`host ${payload.src_ip} and host ${formatIp(to)} and tcp`);
+  const text = textOf(payload, evidence, 'no-address');
+  expect(text).toContain(`From ${payload.src_ip} to ${formatIp(to)}, tcp`);
+  expect(text).toContain(`begins with packet ${origin!.number}.`);
+  expect(text).toContain(`a bystander: a person has to look at ${payload.src_ip}`);
+  expect(text).not.toMatch(/many addresses|no single address/);
+});
+
+test('a flood of a few is not said to come from one source, nor from many', () => {
+  const payload = payloadOf({ type: 'dos', src_ip: '', dst_ip: TARGET });
+  const text = textOf(payload, { withheld: [] }, '');
+  expect(text).toContain(`denial of service against ${TARGET}`);
+  expect(text).toContain(`From a few addresses to ${TARGET}`);
+});
+
+test.for([
+  ['255.255.255.255', 'arp_storm.arpMessages', SOURCE, `arp src host ${SOURCE}`],
+  ['ff02::1', 'icmp_flood.icmpPackets', 'fe80::7', 'host fe80::7 and host ff02::1 and icmp6'],
+])('of a storm for %s nobody is advised to block an address', ([dst_ip, feature, src_ip, bpf]) => {
+  const engines = [voice('rules', 1, 1, limit(feature!, 256, 45))];
+  const ends = { src_ip: src_ip!, dst_ip: dst_ip!, protocol: 'icmp', spoofable: true };
+  const capture = { source: 'live', path: 'eth0' };
+  const text = textOf(payloadOf({ type: 'dos', ...ends, engines, capture }), {}, 'never-block');
+  expect(text).toContain('find the switch port');
+  expect(text).toContain(`tcpdump -n -e -i eth0 '${bpf}'`);
+  expect(text).not.toMatch(/--block|would have been drop/);
+});
+
+test.for([
+  ['flows', `in a for those with source ${SOURCE}, destination ${TARGET}, destination port 22`],
+  ['flows', "is row 41 of the source's file number 3"],
+  ['zeek', `id.orig_h ${SOURCE}, id.resp_h ${TARGET}, id.resp_p 22`],
+  ['eve', `src_ip ${SOURCE}, dest_ip ${TARGET}, dest_port 22`],
+  ['kafka', 'offset 41 in partition 2'],
+  ['netflow', 'in what the routers have exported'],
+])('of %s it says what to look for: %s', ([source, words]) => {
+  const payload = payloadOf({
+    type: 'dos',
+    dst_ip: TARGET,
+    capture: { source: source!, path: 'a' },
+  });
+  const { text, commands } = packetsOf(payload, { subject: { origin: { file: 2, number: 41 } } });
+  expect([text.join(' '), commands]).toEqual([expect.stringContaining(words!), []]);
+});
+
+test('a packed capture is unpacked for its readers, and fragments are not lost for their ports', () => {
+  const capture = { source: 'pcap', path: 'a b.pcap.xz' };
+  const payload = payloadOf({ type: 'ddos', src_ip: '', dst_ip: TARGET, protocol: 'udp', capture });
+  const counts = { packets: 90, fragments: 80, otherPackets: 0 };
+  const subject = { ...counts, topSourcePort: 53, topSourcePortShare: 1 };
+  const { commands, displayFilter } = packetsOf(payload, { subject });
+  expect(commands[1]?.command).toBe(
+    `xz -dc './a b.pcap.xz' | tcpdump -n -r - 'dst host ${TARGET} and udp'`,
+  );
+  expect(displayFilter).toContain('(udp || ip.proto == 17) && frame.time_epoch');
+});
+
+test('no text of a detector gets into a filter', () => {
+  const evil = fc.string({ unit: fc.constantFrom(...'1.: \'"!;$\n') }).map((text) => `${text}X`);
+  const name = fc.oneof(evil, fc.constant(''), fc.ipV4(), fc.ipV6());
+  const names = fc.array(name, { maxLength: 3 });
+  const fields = fc.record({
+    src_ip: name,
+    dst_ip: name,
+    protocol: fc.oneof(evil, fc.constant('udp')),
+  });
+  fc.assert(
+    fc.property(fields, fc.record({ sources: names, targets: names }), (own, ends) => {
+      const { bpf, displayFilter } = packetsOf({ ...payloadOf(), ...own }, { ends });
+      expect(`${bpf} ${displayFilter}`).toMatch(/^[a-z0-9_.:()|&<>= ]+$/);
+    }),
+    { seed: 17, numRuns: 200 },
+  );
+});
