@@ -51,7 +51,7 @@ const originOf = (source: string, evidence: Json): Origin | null => {
 const originText = ({ unit, number, file }: Origin): string => {
   if (unit === 'offset')
     return `The flow that decided it has offset ${number} in partition ${file}.`;
-  const place = file === 0 ? '' : ` of the source's file number ${file + 1}`;
+  const place = file === 0 ? '' : ` (in file ${file + 1} of those that the node has read)`;
   return unit === 'packet'
     ? `The flow that decided it begins with packet ${number}${place}.`
     : `The flow that decided it is row ${number}${place}, not counting the header.`;
@@ -123,7 +123,10 @@ const commandsOf = (payload: AnomalyPayload, { bpf, display }: Filter): Packets[
 };
 
 /** What a filter cannot do. */
-const limitsOf = ({ engines }: AnomalyPayload, { sources, targets }: Selection): string[] => {
+const limitsOf = (
+  { engines }: AnomalyPayload,
+  { sources, targets, protocol }: Selection,
+): string[] => {
   const isHabit = engines.some(({ reasons }) =>
     reasons.some(({ feature }) => feature.startsWith('habit.')),
   );
@@ -131,7 +134,7 @@ const limitsOf = ({ engines }: AnomalyPayload, { sources, targets }: Selection):
     ...(sources.length === 0
       ? ['Its senders are not known one by one: the like of honest hosts fits, too.']
       : []),
-    ...(sources.length > 0 && targets.length === 0
+    ...(sources.length > 0 && targets.length === 0 && protocol !== 'arp'
       ? ['Its targets are not known one by one: other business of the source fits, too.']
       : []),
     ...(isHabit ? ['What the host did before counted, too: leave out the times to see it.'] : []),

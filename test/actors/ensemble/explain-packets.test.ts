@@ -95,12 +95,12 @@ test.for([
   const text = textOf(payloadOf({ type: 'dos', ...ends, engines, capture }), {}, 'never-block');
   expect(text).toContain('find the switch port');
   expect(text).toContain(`tcpdump -n -e -i eth0 '${bpf}'`);
-  expect(text).not.toMatch(/--block|would have been drop/);
+  expect(text).not.toMatch(/--block|Its targets|would have been drop/);
 });
 
 test.for([
   ['flows', `in a for those with source ${SOURCE}, destination ${TARGET}, destination port 22`],
-  ['flows', "is row 41 of the source's file number 3"],
+  ['flows', 'is row 41 (in file 3 of'],
   ['zeek', `id.orig_h ${SOURCE}, id.resp_h ${TARGET}, id.resp_p 22`],
   ['eve', `src_ip ${SOURCE}, dest_ip ${TARGET}, dest_port 22`],
   ['kafka', 'offset 41 in partition 2'],
