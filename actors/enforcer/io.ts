@@ -13,6 +13,7 @@ import { reconcile, restore, suspend } from './backends/reconciliation.ts';
 import { brakeCommands, brakeReader } from './brake/commands.ts';
 import type { EnforcerConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
+import { exemptNetworks } from './guardrails/exemptions.ts';
 import { surveyor } from './guardrails/host-survey.ts';
 import { type HostNetwork, NO_HOST } from './guardrails/protected-addresses.ts';
 import type { Entry } from './policies/registry.ts';
@@ -58,13 +59,13 @@ const queue = () => {
 
 export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
   const disk = openDisk(join(port.dataDir, 'enforcer.sqlite'));
-  const backend = await backendOf(config, port.now);
+  const genesis = readGenesis(port.node.genesis);
+  const backend = await backendOf(config, port.now, exemptNetworks(genesis, config.neverBlock));
   const brake = brakeReader(config, port);
   const survey = surveys(config, backend, port);
   const inTurn = queue();
   const keys = join(port.node.dataDir, 'keys');
   const pair = readPrivateKey(isAbsolute(config.key) ? config.key : join(keys, config.key));
-  const genesis = readGenesis(port.node.genesis);
   const verifications = verificationPool(port);
   const deliver = (message: Self): void => {
     // One result a command, commands come in batches of one fetch: a full mailbox here is a bug.

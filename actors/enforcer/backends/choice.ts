@@ -1,4 +1,5 @@
 /** Makes the backend that a configuration names, and loads only that one. */
+import type { Cidr } from '#proto/ip.ts';
 import { unreachable } from '#proto/result.ts';
 import type { EnforcerConfig } from '../config.ts';
 import { parseFailsafe } from '../guardrails/failsafe-ports.ts';
@@ -10,6 +11,7 @@ export const backendOf = async (
     'backend' | 'failsafePorts' | 'netns' | 'firewallTimeoutMs' | 'instance' | 'kubernetes'
   >,
   now: () => number,
+  exempt: readonly Cidr[] = [],
 ): Promise<Backend> => {
   const options = {
     failsafe: config.failsafePorts.flatMap((text) => parseFailsafe(text) ?? []),
@@ -22,9 +24,9 @@ export const backendOf = async (
     case 'noop':
       return (await import('./noop.ts')).noopBackend();
     case 'nftables':
-      return (await import('./nftables/backend.ts')).nftablesBackend(options);
+      return (await import('./nftables/backend.ts')).nftablesBackend({ ...options, exempt });
     case 'iptables':
-      return (await import('./iptables/backend.ts')).iptablesBackend(options);
+      return (await import('./iptables/backend.ts')).iptablesBackend({ ...options, exempt });
     case 'kubernetes':
       return (await import('./kubernetes/backend.ts')).kubernetesBackend({
         ...config.kubernetes,

@@ -10,7 +10,8 @@ export type Family = 4 | 6;
 export type Direction = 'in' | 'out';
 
 export type Effect = {
-  readonly action: 'drop' | 'reject' | 'rate_limit';
+  /** `allow`: packets from the network pass the limits on those to whom they go. */
+  readonly action: 'drop' | 'reject' | 'rate_limit' | 'allow';
   /** Counts what it would have dropped and lets it pass. */
   readonly dryRun: boolean;
   /** Of a rate_limit: so many packets a window pass; else 0. */
@@ -56,14 +57,15 @@ const WITH_PORTS: ReadonlySet<number> = new Set([TCP, UDP, 33, 132, 136]);
 const EVERY_PROTOCOL: ReadonlySet<string> = new Set(['any', 'all', '*']);
 const PROTOCOL_MAX = 255;
 const V4_MASK = 0xffff_ffffn;
+/** The last of the IPv6 addresses that stand for those of IPv4. */
+const MAPPED_LAST = 0xffff_ffff_ffffn;
 const BYTE_BITS = 8n;
 
 /** What the firewall of a host cannot do is said, not left out. */
 export const firewallRulesOf = (rule: PolicyRule): Result<readonly FirewallRule[], string> => {
   const { target } = rule;
   if (rule.action === 'remove') return err('a removal asks for nothing');
-  // The agent itself keeps to it: what it touches is in no firewall.
-  if (rule.action === 'allow') return ok([]);
+  if (rule.action === 'allow') return ok(exemptionsOf(targetNetworks(target)));
   if (Object.keys(target.selectors ?? {}).length > 0 || target.namespace !== undefined) {
     return err('selectors and namespaces need a backend that knows workloads');
   }
@@ -81,6 +83,20 @@ export const firewallRulesOf = (rule: PolicyRule): Result<readonly FirewallRule[
     ),
   );
 };
+
+const ALLOW: Effect = { action: 'allow', dryRun: false, packets: 0, windowS: 0 };
+
+/**
+ * The agent writes no policy that names one of these networks. A limit on a victim names nobody who talks to it, so the
+ * firewall itself has to know them.
+ */
+export const exemptionsOf = (networks: readonly Cidr[]): readonly FirewallRule[] =>
+  networks
+    .map((network) =>
+      firewallRuleOf(network, 'in', ALLOW, { protocol: undefined, ports: undefined }),
+    )
+    // The end of a network such as ::/80 is spelled as IPv4, which nft refuses in a set of IPv6. No packet comes from there.
+    .filter(({ high }) => high !== MAPPED_LAST);
 
 /** Without a direction the target is cut off: nothing from it, nothing to it. */
 const directionsOf = (direction: PolicyRule['target']['direction']): readonly Direction[] => {

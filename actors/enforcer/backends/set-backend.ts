@@ -3,6 +3,7 @@
  * A change normally touches elements only. All of our rules are written anew at the start, when a set of a new kind is
  * needed, and when the kernel no longer holds what we wrote.
  */
+import type { Cidr } from '#proto/ip.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { FailsafePorts } from '../guardrails/failsafe-ports.ts';
 import { type Entry, ruleInForce } from '../policies/registry.ts';
@@ -17,7 +18,7 @@ import {
   NO_PACKETS,
   takenOut,
 } from './backend.ts';
-import { type FirewallRule, firewallRulesOf } from './firewall-rules.ts';
+import { exemptionsOf, type FirewallRule, firewallRulesOf } from './firewall-rules.ts';
 import {
   NOTHING_OBSERVED,
   type Observed,
@@ -36,6 +37,8 @@ import {
 
 export type FirewallOptions = {
   readonly failsafe: readonly FailsafePorts[];
+  /** Networks that pass limits on others for as long as our rules stand. */
+  readonly exempt?: readonly Cidr[];
   /** Name of the network namespace whose firewall is changed; '' for the one of this process. */
   readonly netns: string;
   readonly timeoutMs: number;
@@ -91,6 +94,7 @@ export type Driver = {
 type Site = {
   readonly driver: Driver;
   readonly now: () => number;
+  readonly exempt: readonly Cidr[];
   wanted: DesiredElements;
   /** Names of the sets in the kernel; undefined while it is not known what the kernel holds. */
   sets: ReadonlySet<string> | undefined;
@@ -109,6 +113,15 @@ type Site = {
 
 /** Every packet is compared with every set, and each rate needs a set of its own. */
 const SETS_MAX = 256;
+
+/** The exempt networks are wanted like a policy without an end, under an id that no policy can have. */
+const EXEMPT_ID = '';
+
+const withoutPolicies = ({ layout }: Driver, exempt: readonly Cidr[]): DesiredElements => {
+  const wanted = desiredElements(layout);
+  wanted.put(EXEMPT_ID, exemptionsOf(exempt), Number.POSITIVE_INFINITY);
+  return wanted;
+};
 
 const unverified = (reason: string): Fault => ({
   code: 'not-verified',
@@ -241,22 +254,30 @@ const census = async (site: Site, atMs: number): Promise<Result<Inspection, Faul
     return ok({ ids: new Set(), foreign: found === undefined ? 0 : 1, packets, effects });
   }
   const comparison = compared(site, found, atMs);
+  const ids = new Set(comparison.ids);
+  // No policy is missing when exempt networks are, so they count as altered.
+  const foreign = comparison.foreign + (ids.delete(EXEMPT_ID) ? 0 : 1);
   // Elements that end before their policies are given more time.
   const written = await write(site);
-  return written.ok ? ok({ ...comparison, packets, effects }) : written;
+  return written.ok ? ok({ ids, foreign, packets, effects }) : written;
 };
 
 const forgetAll = (site: Site): void => {
-  site.wanted = desiredElements(site.driver.layout);
+  site.wanted = withoutPolicies(site.driver, site.exempt);
   site.sets = undefined;
 };
 
-export const setBackend = (driver: Driver, now: () => number): Backend => {
-  const wanted = desiredElements(driver.layout);
+export const setBackend = (
+  driver: Driver,
+  now: () => number,
+  exempt: readonly Cidr[] = [],
+): Backend => {
+  const wanted = withoutPolicies(driver, exempt);
   const site: Site = {
     ...{
       driver,
       now,
+      exempt,
       wanted,
       effects: policyEffects(),
       regulars: regulars(),

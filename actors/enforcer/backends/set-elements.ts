@@ -18,6 +18,10 @@ export type SetSpec = {
   readonly protocol?: number;
 };
 
+/** The set of the addresses that limits on others let through; undefined where a family has none. */
+export const exemptSetOf = (sets: readonly SetSpec[], family: Family): SetSpec | undefined =>
+  sets.find((set) => set.effect.action === 'allow' && set.family === family);
+
 /** Where a rule goes: into an element, given by its text, or into a box of a ranged set. */
 export type SetMember =
   | { readonly set: SetSpec; readonly key: string }
@@ -31,6 +35,7 @@ export type Layout = {
   readonly pieceText: (set: SetSpec, piece: Box) => string;
 };
 
+/** `expiresMs` is Unix ms, or infinite for an element without an end. */
 export type Element = { readonly key: string; readonly expiresMs: number };
 export type SetChange = {
   readonly set: SetSpec;
@@ -113,7 +118,9 @@ export const desiredElements = (layout: Layout) => {
     has: (id: string): boolean => policies.has(id),
     ids: (): IterableIterator<string> => policies.keys(),
     setNames: (): IterableIterator<string> => tables.keys(),
-    setCount: (): number => tables.size,
+    /** Without the sets of exempt addresses, which no number of blocks may keep out. */
+    setCount: (): number =>
+      tables.values().reduce((count, { set }) => count + Number(set.effect.action !== 'allow'), 0),
     changes,
     everything,
     /** Finds the policies of which every element was read, and counts elements that nobody asked for. */
@@ -179,7 +186,7 @@ const decompose = ({ set, boxes }: Table, layout: Layout): Table['pieces'] =>
  */
 const endOf = (wantedMs: number, hasMs: number, atMs: number, lastsMsMax: number): number => {
   if (wantedMs <= atMs) return 0;
-  if (wantedMs - atMs <= lastsMsMax) return wantedMs;
+  if (wantedMs - atMs <= lastsMsMax || !Number.isFinite(wantedMs)) return wantedMs;
   return hasMs - atMs > lastsMsMax / 2 ? hasMs : atMs + lastsMsMax;
 };
 
@@ -233,7 +240,8 @@ const compare = (
     const actual = read.get(name) ?? NOTHING;
     const lost = new Set<string>();
     for (const [key, untilMs] of table.written) {
-      const overMs = (actual.get(key) ?? 0) - untilMs;
+      const hasMs = actual.get(key) ?? 0;
+      const overMs = hasMs === untilMs ? 0 : hasMs - untilMs;
       const isDue = untilMs <= atMs + earlyMs;
       if (!isDue && (overMs < -earlyMs || overMs > lateMs)) lost.add(key);
     }

@@ -24,8 +24,8 @@ export const allow: Command = {
   usage: `decisions allow <topology> <address or network>... [options] [-o json]
 
 Signs it with the key of an operator and gives it to the validators. While it lasts they commit no policy that touches
-the address, and every agent takes out what blocks it already; that does not come back by itself. It ends with its
-time, or is taken back with decisions delete.
+the address, and every agent takes out what blocks it already; that does not come back by itself. Its packets pass
+the rate limit of a flooded host. It ends with its time, or is taken back with decisions delete.
   --for 1h        how long; nothing is let through for ever
   --reason text   stands in the policy on the chain
   --key file      key of the operator: a name under <data folder>/keys (operator.pem), or a path

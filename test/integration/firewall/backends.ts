@@ -4,6 +4,7 @@ import { iptablesBackend } from '#actors/enforcer/backends/iptables/backend.ts';
 import { nftablesBackend } from '#actors/enforcer/backends/nftables/backend.ts';
 import { parseFailsafe } from '#actors/enforcer/guardrails/failsafe-ports.ts';
 import type { Entry } from '#actors/enforcer/policies/registry.ts';
+import { parseCidr } from '#proto/ip.ts';
 import type { PolicyRule } from '#proto/policy.ts';
 import { ATTACKER, isRoot, type Namespace } from '#test/kit/machine/namespaces.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
@@ -14,7 +15,8 @@ export const hasIptables = isRoot && hasPrograms('ip', 'nft', 'iptables', 'ipset
 /** Of the tests: not 22, which the machine may use. */
 export const FAILSAFE_PORT = 2222;
 
-const optionsFor = ({ name }: Pick<Namespace, 'name'>) => ({
+const optionsFor = ({ name }: Pick<Namespace, 'name'>, exempt: readonly string[] = []) => ({
+  exempt: exempt.map((text) => parseCidr(text)!),
   failsafe: [parseFailsafe(`tcp/${FAILSAFE_PORT}`)!, parseFailsafe(`udp/${FAILSAFE_PORT}`)!],
   netns: name,
   timeoutMs: 20_000,
@@ -27,7 +29,7 @@ export type Kind = {
   readonly needs: string;
   /** An element may last so much longer than asked: ipset counts whole seconds. */
   readonly lateMs: number;
-  readonly backend: (within: Pick<Namespace, 'name'>) => Backend;
+  readonly backend: (within: Pick<Namespace, 'name'>, exempt?: readonly string[]) => Backend;
   /** The rules and sets of the kernel as a text. */
   readonly shown: (within: Namespace) => string;
 };
@@ -38,7 +40,7 @@ export const KINDS: readonly Kind[] = [
     has: hasNft,
     needs: '(needs root and ip and nft and ping)',
     lateMs: 150,
-    backend: (within) => nftablesBackend(optionsFor(within)),
+    backend: (within, exempt) => nftablesBackend(optionsFor(within, exempt)),
     shown: (within) => within.exec('nft', 'list', 'ruleset'),
   },
   {
@@ -46,7 +48,7 @@ export const KINDS: readonly Kind[] = [
     has: hasIptables,
     needs: '(needs root and ip and nft and iptables and ipset and ping)',
     lateMs: 1150,
-    backend: (within) => iptablesBackend(optionsFor(within)),
+    backend: (within, exempt) => iptablesBackend(optionsFor(within, exempt)),
     shown: (within) =>
       ['iptables-save', 'ip6tables-save'].map((one) => within.exec(one)).join('') +
       within.exec('ipset', 'save'),

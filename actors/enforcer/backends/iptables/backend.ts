@@ -248,5 +248,6 @@ export const iptablesBackend = (options: FirewallOptions): Backend => {
       remove: () => remove(tools),
     },
     options.now,
+    options.exempt,
   );
 };

@@ -22,7 +22,7 @@ const effectCode = ({ action, dryRun, packets, windowS }: Effect): string => {
   const code =
     action === 'rate_limit'
       ? `l${packets.toString(BASE)}_${windowS.toString(BASE)}`
-      : { drop: 'd', reject: 'r' }[action];
+      : { drop: 'd', reject: 'r', allow: 'a' }[action];
   return dryRun ? `y${code}` : code;
 };
 
@@ -38,6 +38,13 @@ const place = (claim: FirewallRule): readonly SetMember[] => {
   const name = `${SET_PREFIX}${direction[0]}${family}${effectCode(effect)}_${shape}`;
   const set: SetSpec = { name, family, direction, effect, shape, ranged: false };
   const address = addressText(family, low);
+  // ipset has no network of all addresses, so that is given in two halves.
+  if (prefix === 0) {
+    const half = (high + 1n) / 2n;
+    return [0n, half].flatMap((from) =>
+      place({ ...claim, low: from, high: from + half - 1n, prefix: 1 }),
+    );
+  }
   const network = low === high ? address : `${address}/${prefix}`;
   if (ports === undefined) return [{ set, key: network }];
   const carrier = PORT_NAMES.get(protocol ?? 0);

@@ -2,7 +2,7 @@
 import { type FailsafePorts, portList } from '../../guardrails/failsafe-ports.ts';
 import { type Family, rateOf } from '../firewall-rules.ts';
 import type { ProxyOptions } from '../proxy-options.ts';
-import type { Element, SetChange, SetSpec } from '../set-elements.ts';
+import { type Element, exemptSetOf, type SetChange, type SetSpec } from '../set-elements.ts';
 import {
   ADDRESSES_MAX,
   countFor,
@@ -46,14 +46,16 @@ export const CHAINS: readonly string[] = [
   `${CHAIN}-DO-PROXY`,
 ];
 
-const stageOf = ({ effect }: SetSpec): Stage => {
+/** Undefined for exempt addresses, to whose packets nothing is done. */
+const stageOf = ({ effect }: SetSpec): Stage | undefined => {
+  if (effect.action === 'allow') return undefined;
   if (effect.dryRun) return 'DRY';
   return ({ drop: 'DROP', reject: 'REJECT', rate_limit: 'LIMIT' } as const)[effect.action];
 };
 
-/** ipset counts whole seconds, so the last one is rounded up. */
+/** ipset counts whole seconds, so the last one is rounded up. It takes 0 for an element without an end. */
 const secondsLeft = (expiresMs: number, atMs: number): number =>
-  Math.max(1, Math.ceil((expiresMs - atMs) / MS_PER_S));
+  Number.isFinite(expiresMs) ? Math.max(1, Math.ceil((expiresMs - atMs) / MS_PER_S)) : 0;
 
 const create = (name: string, { shape, family }: SetSpec): string => {
   const type = shape === 'port' ? 'hash:net,port' : 'hash:net';
@@ -161,16 +163,17 @@ const limitOf = (set: SetSpec, match: string, side: 'src' | 'dst', meter: Meter)
 
 /**
  * A limit names an address without saying whose it is: it may be that of an attacker, or that of a victim of packets with
- * forged sources. So there are rules for both.
+ * forged sources. So there are rules for both. Those for a victim do not look at addresses of the set `exempt`.
  */
-const limitRules = (set: SetSpec): readonly string[] => {
+const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[] => {
   const { direction, family } = set;
   const own = direction === 'in' ? 'src' : 'dst';
   const ownMatch = matchOf(set, own);
   const strangers = strangersOf(family);
   const rules = [countFor(strangers, own, ownMatch), ...limitOf(set, ownMatch, own, 'own')];
   if (direction === 'in') {
-    const victim = `${isStranger(family)} ${matchOf(set, 'dst')}`;
+    const others = exempt === undefined ? '' : ` -m set ! --match-set ${exempt.name} src`;
+    const victim = `${isStranger(family)} ${matchOf(set, 'dst')}${others}`;
     const unasked =
       `-m conntrack --ctstate NEW,INVALID -m multiport --sports ${REFLECTOR_PORTS}` +
       ` -m multiport ! --dports ${REFLECTOR_PORTS}`;
@@ -185,8 +188,19 @@ const limitRules = (set: SetSpec): readonly string[] => {
   return rules.map((rule) => `-A ${chain} ${rule}`);
 };
 
-const setRules = (set: SetSpec): readonly string[] => {
-  if (set.effect.action === 'rate_limit') return limitRules(set);
+/**
+ * What an exempt address sends to a limited victim leaves our chains before the limits. So a gateway does not count it against
+ * the outward half of a limit in both directions either.
+ */
+const exemptMatches = (sets: readonly SetSpec[], exempt: SetSpec | undefined): readonly string[] =>
+  exempt === undefined
+    ? []
+    : sets
+        .filter((set) => set.direction === 'in' && stageOf(set) === 'LIMIT')
+        .map((set) => `${matchOf(set, 'dst')} ${matchOf(exempt, 'src')}`);
+
+const setRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[] => {
+  if (set.effect.action === 'rate_limit') return limitRules(set, exempt);
   const [chain, side] =
     set.direction === 'in' ? (['IN', 'src'] as const) : (['OUT', 'dst'] as const);
   return [`-A ${CHAIN}-${chain} ${matchOf(set, side)} -j ${CHAIN}-DO-${stageOf(set)}`];
@@ -196,13 +210,15 @@ const hookRules = (
   hook: Hook,
   family: Family,
   { failsafe, proxyOptions }: RuleOptions,
+  passing: readonly string[],
 ): readonly string[] => {
   const chain = `-A ${CHAIN}-${hook}`;
   const established = `${chain} -m conntrack --ctstate ESTABLISHED,RELATED -j RETURN`;
   const learning = `${chain} ${learningRule(family)}`;
+  const passes = passing.map((match) => `${chain} ${match} -j RETURN`);
   if (hook === 'FORWARD') {
     const jumps = ['IN', 'OUT'].map((one) => `${chain} -j ${CHAIN}-${one}`);
-    return [...jumps, learning, established, ...jumps.map((jump) => `${jump}-LIMIT`)];
+    return [...jumps, learning, established, ...passes, ...jumps.map((jump) => `${jump}-LIMIT`)];
   }
   const inward = hook === 'INPUT';
   const rules = [`${chain} ${inward ? '-i' : '-o'} lo -j RETURN`];
@@ -219,7 +235,7 @@ const hookRules = (
   const jump = `${chain} -j ${CHAIN}-${inward ? 'IN' : 'OUT'}`;
   rules.push(jump, ...(inward ? [learning] : []), established);
   if (inward && proxyOptions !== undefined) rules.push(`${chain} -p tcp -j ${CHAIN}-PROXY`);
-  rules.push(`${jump}-LIMIT`);
+  rules.push(...(inward ? passes : []), `${jump}-LIMIT`);
   return rules;
 };
 
@@ -256,14 +272,15 @@ export const rulesScript = (
   const proxy = { chain: `${CHAIN}-PROXY`, end: `${CHAIN}-DO-PROXY` };
   const own = sets.filter((set) => set.family === family);
   const ordered = STAGES.flatMap((stage) => own.filter((set) => stageOf(set) === stage));
+  const exempt = exemptSetOf(own, family);
   return [
     '*filter',
     ...CHAINS.map((name) => `:${name} - [0:0]`),
     ...endings(family),
-    ...ordered.flatMap(setRules),
+    ...ordered.flatMap((set) => setRules(set, exempt)),
     `-A ${CHAIN}-IN-LIMIT ${talkerRule(family)}`,
     ...(proxyOptions === undefined ? [] : proxyRules(family, own, proxyOptions, proxy)),
-    ...HOOKS.flatMap((hook) => hookRules(hook, family, options)),
+    ...HOOKS.flatMap((hook) => hookRules(hook, family, options, exemptMatches(own, exempt))),
     ...jumps.map((jump) => jump.replace(/^-A/, '-D')),
     ...HOOKS.map((hook) => `-I ${hook} 1 -j ${CHAIN}-${hook}`),
     'COMMIT\n',

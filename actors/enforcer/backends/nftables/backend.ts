@@ -24,7 +24,8 @@ const LIMIT_PACKETS_MAX = 4_294_967_295;
  */
 const RULES = ['-j', '-n', '-t', 'list', 'ruleset', FAMILY];
 
-export const nftablesBackend = ({ failsafe, netns, timeoutMs, now }: FirewallOptions): Backend => {
+export const nftablesBackend = (firewall: FirewallOptions): Backend => {
+  const { failsafe, exempt, netns, timeoutMs, now } = firewall;
   const nft = program({ name: 'nft', packageName: 'nftables', netns, timeoutMs });
   const script = async (text: string, ...options: readonly string[]) => {
     const run = await nft([...options, '-f', '-'], text);
@@ -66,6 +67,7 @@ export const nftablesBackend = ({ failsafe, netns, timeoutMs, now }: FirewallOpt
       remove: () => script(removalScript),
     },
     now,
+    exempt,
   );
 };
 

@@ -13,8 +13,9 @@ type Shape = 'host' | 'net' | 'proto' | 'protos' | 'port' | 'ports';
 
 const PORT_MAX = 65_535;
 
-const shapeOf = ({ low, high, protocol, ports }: FirewallRule): Shape => {
-  const isHost = low === high;
+const shapeOf = ({ low, high, protocol, ports, effect }: FirewallRule): Shape => {
+  // Exempt hosts and networks share one set, so that a limit needs one rule for them.
+  const isHost = low === high && effect.action !== 'allow';
   if (protocol === undefined) return isHost ? 'host' : 'net';
   if (ports === undefined) return isHost ? 'proto' : 'protos';
   return isHost && ports.from === ports.to ? 'port' : 'ports';

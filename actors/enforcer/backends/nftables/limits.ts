@@ -39,7 +39,8 @@ const unaskedAnswers = (chain: string, end: string): string => {
   return `add rule ${OURS} ${chain} udp sport ${ports} udp dport != ${ports} ct state new,invalid ${end}`;
 };
 
-export const limitRules = (set: SetSpec): readonly string[] => {
+/** `exempt`: the set of those who pass a limit on a victim, and do not count as a part of the attack. */
+export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[] => {
   const { direction, effect, family } = set;
   // A policy that names several protocols has one allowance for all of them.
   const name = kindOf(set);
@@ -55,9 +56,13 @@ export const limitRules = (set: SetSpec): readonly string[] => {
     `add rule ${OURS} ${direction}_${stage} ${matchOf(set, own)} jump ${name}_own`,
   ];
   if (direction === 'out') return rules;
+  const pass = effect.dryRun ? 'return' : 'accept';
   return [
     ...rules,
     `add chain ${OURS} ${name}_victim`,
+    ...(exempt === undefined
+      ? []
+      : [`add rule ${OURS} ${name}_victim ${matchOf(exempt, 'saddr')} ${pass}`]),
     `add rule ${OURS} ${name}_victim ${addressField(family, 'saddr')} @${clientsOf(family)} return`,
     `add rule ${OURS} ${name}_victim ${strangers('daddr')}`,
     unaskedAnswers(`${name}_victim`, end),

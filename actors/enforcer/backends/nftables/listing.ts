@@ -80,7 +80,7 @@ const keyOf = (one: z.output<typeof value>): string =>
 const contentsOf = (elements: readonly Element[], atMs: number): Contents =>
   new Map(
     elements.map((one) => {
-      // An element without a timeout never ends: nobody of us made it.
+      // An element without a timeout never ends.
       if (typeof one !== 'object' || !('elem' in one))
         return [keyOf(one), Number.POSITIVE_INFINITY];
       const { val, expires } = one.elem;

@@ -3,7 +3,7 @@ import { type FailsafePorts, portList } from '../../guardrails/failsafe-ports.ts
 import { type Inspection, PACKET_COUNTS } from '../backend.ts';
 import type { Direction } from '../firewall-rules.ts';
 import type { ProxyOptions } from '../proxy-options.ts';
-import type { Contents, SetChange, SetSpec } from '../set-elements.ts';
+import { type Contents, exemptSetOf, type SetChange, type SetSpec } from '../set-elements.ts';
 import { COUNTING_HITS, clientSets, LEARNING, NOTING_TALKERS, rememberClients } from './clients.ts';
 import { limitRules } from './limits.ts';
 import { PROXY_CHAIN, proxyChains, proxyRules } from './syn-proxy.ts';
@@ -21,23 +21,23 @@ const BLOCKING = ['dry', 'drop', 'reject'] as const;
 const LIMITING = ['watch', 'limit'] as const;
 const STAGES = [...BLOCKING, ...LIMITING] as const;
 
-const stageOf = ({ dryRun, action }: SetSpec['effect']): (typeof STAGES)[number] => {
-  if (action === 'rate_limit') return dryRun ? 'watch' : 'limit';
-  return dryRun ? 'dry' : action;
-};
-
 const declare = (set: SetSpec): string =>
   `add set ${OURS} ${set.name} { type ${typeOf(set)}; flags ${set.ranged ? 'interval,' : ''}timeout; }`;
 
 const blockingRule = (set: SetSpec): string => {
-  const stage = stageOf(set.effect);
+  const stage = set.effect.dryRun ? 'dry' : set.effect.action;
   const end = stage === 'dry' ? 'counter name dry_run' : `goto do_${stage}`;
   const side = set.direction === 'in' ? 'saddr' : 'daddr';
   return `add rule ${OURS} ${set.direction}_${stage} ${matchOf(set, side)} ${end}`;
 };
 
-const rulesOf = (set: SetSpec): readonly string[] =>
-  set.effect.action === 'rate_limit' ? limitRules(set) : [blockingRule(set)];
+const rulesOf = (set: SetSpec, all: readonly SetSpec[]): readonly string[] => {
+  const { action } = set.effect;
+  if (action === 'allow') return [];
+  return action === 'rate_limit'
+    ? limitRules(set, exemptSetOf(all, set.family))
+    : [blockingRule(set)];
+};
 
 const hookRules = (
   hook: 'input' | 'forward' | 'output',
@@ -145,8 +145,9 @@ export const tableScript = (
       [...clients].map(([key, expiresMs]) => ({ key, expiresMs })),
       atMs,
     ),
+    ...specs.map(declare),
     // Limits of one kind share their chains, which are written once.
-    ...new Set(specs.flatMap((set) => [declare(set), ...rulesOf(set)])),
+    ...new Set(specs.flatMap((set) => rulesOf(set, specs))),
     ...(proxyOptions === undefined ? [] : proxyRules(specs, failsafe, proxyOptions)),
     ...NOTING_TALKERS.map((rule) => `add rule ${OURS} in_limit ${rule}`),
     ...sets

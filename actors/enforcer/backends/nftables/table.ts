@@ -45,6 +45,8 @@ const timeoutText = (ms: number): string =>
   `${Math.floor(ms / MS_PER_S)}s${Math.max(1, Math.floor(ms % MS_PER_S))}ms`;
 
 export const addElements = (set: string, elements: readonly Element[], atMs: number): string => {
-  const texts = elements.map((one) => `${one.key} timeout ${timeoutText(one.expiresMs - atMs)}`);
+  const texts = elements.map(({ key, expiresMs }) =>
+    Number.isFinite(expiresMs) ? `${key} timeout ${timeoutText(expiresMs - atMs)}` : key,
+  );
   return `add element ${OURS} ${set} { ${texts.join(', ')} }`;
 };
