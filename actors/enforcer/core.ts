@@ -19,9 +19,9 @@ import { approved } from './guardrails/held-policies.ts';
 import { NO_HOST } from './guardrails/protected-addresses.ts';
 import { batchSaved, fetched, judgeHeldForHost, pollUpdates, verified } from './policies/intake.ts';
 import {
+  endProhibited,
   enforced,
   reconciled,
-  removeProhibited,
   surveyed,
   tellLimitations,
 } from './policies/outcomes.ts';
@@ -77,10 +77,12 @@ const opened = (
   const { sinceMs } = message;
   state.agentRules = { limits, peersShareMax, canaryScopes: new Set(canaryScopes), sinceMs };
   state.chain = { genesis, committee };
-  removeProhibited(state, fx, atMs);
+  const prohibited = endProhibited(state, atMs);
   // Policies from before a restart are in force again before the first new policy is read.
   state.comparedAtMs = atMs;
   fx.io('restore', allDesired(state.registry, atMs));
+  // A backend that has restored nothing yet would answer this with an empty firewall.
+  if (prohibited !== undefined) fx.io('enforce', prohibited);
   judgeHeldForHost(state, fx, atMs);
   postAcks(state, message.acks, fx);
   fx.after(config.tickMs, { kind: 'tick' }, 'tick');

@@ -7,7 +7,7 @@ import { heldForHost } from '../guardrails/held-policies.ts';
 import { HOST_UNSEEN, type HostNetwork } from '../guardrails/protected-addresses.ts';
 import { prohibitionOf } from '../guardrails/verdict.ts';
 import type { Refusal } from '../proof/verification.ts';
-import type { Fx, Self, State } from '../state.ts';
+import type { Batch, Fx, Self, State } from '../state.ts';
 import { allDesired, allowances, desired, type Entry, isLeaving, viewOf } from './registry.ts';
 import { reviewEffects } from './review.ts';
 
@@ -239,7 +239,13 @@ export const surveyed = (state: State, host: HostNetwork, fx: Fx, atMs: number):
 };
 
 /** What may not be blocked wins over what is blocked already. */
-export const removeProhibited = (state: State, fx: Fx, atMs: number): void => {
+const removeProhibited = (state: State, fx: Fx, atMs: number): void => {
+  const batch = endProhibited(state, atMs);
+  if (batch !== undefined) fx.io('enforce', batch);
+};
+
+/** Marks what may not be blocked as removed. Returns what the backend has to do for that; undefined for nothing. */
+export const endProhibited = (state: State, atMs: number): Batch | undefined => {
   const remove: Entry[] = [];
   const refused: Refusal[] = [];
   const allowed = allowances(state.registry, atMs);
@@ -252,8 +258,8 @@ export const removeProhibited = (state: State, fx: Fx, atMs: number): void => {
     remove.push(entry);
     refused.push({ policyId: entry.id, ...why, ruleHash: entry.ruleHash });
   }
-  if (remove.length === 0) return;
+  if (remove.length === 0) return undefined;
   state.activeTotals = undefined;
   const nothing = { apply: [], renewed: [], held: [], admitted: [], positions: [] };
-  fx.io('enforce', { ...nothing, remove, refused, sinceMs: atMs });
+  return { ...nothing, remove, refused, sinceMs: atMs };
 };

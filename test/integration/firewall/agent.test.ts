@@ -90,6 +90,27 @@ describe.skipIf(!hasNft)('the agent over nftables (needs root and ip and nft and
     await again.close();
   });
 
+  test('a start that has to take one policy out leaves the others in force at every step', async () => {
+    await agent.receive(updateOf(policy), updateOf(second));
+    await agent.close();
+    const ruleset = (): string => world.victim.exec('nft', 'list', 'ruleset');
+    const seen = new Set<boolean>();
+    agent = await agentIn({
+      ...{ dataDir: folder.path, genesis, netns: world.victim.name, now },
+      keyFile: path.join(folder.path, 'agent.pem'),
+      settings: { neverBlock: ['203.0.113.50'] },
+      diesBefore: ({ effect }) => {
+        if (effect === 'io') seen.add(ruleset().includes(ATTACKER[4]));
+        return false;
+      },
+    });
+    expect(agent.acks()).toEqual(['failed never-block']);
+    expect([...seen]).toEqual([true]);
+    expect(
+      world.victim.exec('nft', 'list', 'set', 'inet', 'cybermesh', 'in4_drop_host'),
+    ).not.toContain('203.0.113.50');
+  });
+
   test('while the brake is pulled nothing is enforced, and the acknowledgements say so', async () => {
     await agent.receive(updateOf(policy));
     expect(agent.acks()).toEqual(['applied']);
