@@ -38,10 +38,11 @@ export const selectorOf = (text: string): PolicySelector => {
   return network === undefined ? { kind: 'id', id: text } : { kind: 'network', network };
 };
 
+const overlapsAny = (target: PolicyTarget, networks: readonly Cidr[]): boolean =>
+  targetNetworks(target).some((one) => networks.some((other) => overlaps(one, other)));
+
 const touches = (wanted: PolicySelector, id: string, target: PolicyTarget): boolean =>
-  wanted.kind === 'id'
-    ? wanted.id === id
-    : targetNetworks(target).some((one) => overlaps(one, wanted.network));
+  wanted.kind === 'id' ? wanted.id === id : overlapsAny(target, [wanted.network]);
 
 /** What one update proves; undefined for what is forged, broken or about something else. */
 const provenBy = (value: Uint8Array, wanted: readonly PolicySelector[], chainTrust: ChainTrust) => {
@@ -103,18 +104,21 @@ export const activePolicies = async (
   );
 };
 
-/** What goes on blocking addresses of `chosen` once these are taken back. */
+/**
+ * What goes on blocking addresses of `chosen` once these are taken back. The chain still has the policies that an allowance
+ * touches, but agents have taken them out for good.
+ */
 export const stillBlocking = (
   chosen: readonly ActivePolicy[],
   standing: readonly ActivePolicy[],
 ): readonly ActivePolicy[] => {
   const freed = chosen.flatMap(({ target }) => targetNetworks(target));
   const ids = new Set(chosen.map(({ id }) => id));
+  const allowed = standing.flatMap(({ action, target }) =>
+    action === 'allow' ? targetNetworks(target) : [],
+  );
   return standing.filter(
-    ({ id, action, target }) =>
-      !ids.has(id) &&
-      action !== 'allow' &&
-      targetNetworks(target).some((one) => freed.some((other) => overlaps(one, other))),
+    ({ id, target }) => !ids.has(id) && overlapsAny(target, freed) && !overlapsAny(target, allowed),
   );
 };
 

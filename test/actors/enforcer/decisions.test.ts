@@ -269,6 +269,10 @@ test('what stands is what the bus proves, less what was removed or has ended', a
   const first = standing.filter(({ id }) => id === 'policy-1');
   expect(stillBlocking(first, standing).map(({ id }) => id)).toEqual(['policy-2']);
   expect(stillBlocking(standing, standing)).toEqual([]);
+  // Agents took out what an allowance touches, and its end brings nothing back.
+  const allowed = { ...first[0]!, id: 'allowed', action: 'allow' };
+  expect(stillBlocking([allowed], [...standing, allowed])).toEqual([]);
+  expect(stillBlocking(first, [...standing, allowed])).toEqual([]);
   expect(await look('policy-1', ordered.added.state.expiresMs)).toEqual([[], []]);
   await publish('policy-1', ordered.removal);
   await publish('policy-1', updateOf(ordered.added));
