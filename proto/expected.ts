@@ -14,28 +14,28 @@ export type Allowance = {
 export const NO_TOPOLOGY = '<topology>';
 
 /** A detector may have written anything; an address in its own form needs no quotes. */
-const hostsIn = (text: string): readonly string[] => {
+const hostIn = (text: string): string | undefined => {
   const address = parseIp(text);
-  return address === undefined || isGroup(address) ? [] : [formatIp(address)];
+  return address === undefined || isGroup(address) ? undefined : formatIp(address);
 };
 
 /**
- * An allowance lifts only policies that name its address, so it takes the side that they name (policy-derivation.ts): of
- * command and control the server, and of a flood both ends, since its target is limited until its source is proven.
+ * An allowance lifts policies that name its address (policy-derivation.ts): of command and control that is the server. The source of
+ * a flood passes the limit on its target, too, so the target itself is allowed only where its sources are many.
  * `site`: the topology and its settings, as words of a shell. Undefined where no address is known.
  */
 export const allowanceFor = (
   { type, srcIp, dstIp }: Reported,
   site: string,
 ): Allowance | undefined => {
-  const [source, target] = [hostsIn(srcIp), hostsIn(dstIp)];
+  const [source, target] = [hostIn(srcIp), hostIn(dstIp)];
   const isFlood = type === 'dos' || type === 'ddos';
-  const isServer = type === 'malware_c2' && target.length > 0;
-  const addresses = isFlood ? [...source, ...target] : isServer ? target : source;
-  if (addresses.length === 0) return undefined;
-  const cost = isFlood && target.length > 0 ? `; no flood against ${target} is limited then` : '';
+  const isVictim = isFlood && source === undefined;
+  const address = isVictim ? target : type === 'malware_c2' ? (target ?? source) : source;
+  if (address === undefined) return undefined;
+  const cost = isVictim ? `; no flood against ${address} is limited then` : '';
   return {
-    purpose: `let ${addresses.join(' and ')} through for a week, whatever is detected${cost}`,
-    command: `node runtime decisions allow ${site} --for 7d ${addresses.join(' ')}`,
+    purpose: `let ${address} through for a week, whatever is detected${cost}`,
+    command: `node runtime decisions allow ${site} --for 7d ${address}`,
   };
 };

@@ -230,7 +230,7 @@ test('what a person has said of it is told, and changes what there is to do', ()
   const again = `node runtime replay ${SITE.file} ${ID}`;
   expect(of('wrong').actions.map((one) => one.command)).toEqual([again]);
   expect(of('expected').actions.map((one) => one.command)).toEqual([
-    `node runtime decisions allow ${SITE.file} --for 7d ${SOURCE} ${TARGET}`,
+    `node runtime decisions allow ${SITE.file} --for 7d ${SOURCE}`,
     again,
   ]);
 });

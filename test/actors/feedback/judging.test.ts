@@ -86,7 +86,7 @@ test('what is expected is allowed at the end that its policies name', async () =
     [of('malware_c2', '203.0.113.9'), '203.0.113.9'],
     [of('malware_c2', ''), '198.51.100.7'],
     [of('brute_force', '192.0.2.10'), '198.51.100.7'],
-    [of('dos', '192.0.2.10'), '198.51.100.7 192.0.2.10'],
+    [of('dos', '192.0.2.10'), '198.51.100.7'],
     [of('dos', 'ff02::1'), '198.51.100.7'],
     [{ ...of('ddos', '2001:db8::1'), srcIp: '' }, '2001:db8::1'],
   ] as const;
@@ -94,7 +94,7 @@ test('what is expected is allowed at the end that its policies name', async () =
   for (const [{ id }, addresses] of cases) {
     expect((await judging(folder, id, 'expected')).said).toContain(` --for 7d ${addresses}\n`);
   }
-  const flood = await judging(folder, 'dos192', 'expected');
-  expect(flood.said).toContain('no flood against 192.0.2.10 is limited then');
+  const flood = await judging(folder, cases.at(-1)![0].id, 'expected');
+  expect(flood.said).toContain('no flood against 2001:db8::1 is limited then');
   await actor.close();
 });
