@@ -61,6 +61,22 @@ export const config = z.strictObject({
     .max(1e12)
     .default(20e6)
     .describe('within two hours to one network; less is never taken for exfiltration, bytes'),
+  forest: z
+    .strictObject({
+      learnHours: z
+        .int()
+        .min(1)
+        .max(8_760)
+        .default(24)
+        .describe('the isolation forest abstains until it has watched so much traffic, hours'),
+      lastsMinutes: z
+        .int()
+        .min(2)
+        .max(1_440)
+        .default(10)
+        .describe('a host is reported when it has behaved as no other for so long, minutes'),
+    })
+    .prefault({}),
 });
 
 export type MathConfig = z.output<typeof config>;

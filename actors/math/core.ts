@@ -4,6 +4,7 @@ import { unreachable } from '#proto/result.ts';
 import { ABSTAINED, encodeVerdict, FINDINGS_MAX } from '#proto/verdict.ts';
 import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { MathConfig } from './config.ts';
+import { type Forest, judgeConduct, newForest } from './forest/forest.ts';
 import { type Habits, heedGuesses, judgeHabits, newHabits, resume } from './habits/habits.ts';
 import { accuseHabits, judge, type Memory, newMemory } from './judge.ts';
 import type { math } from './protocol.ts';
@@ -27,6 +28,7 @@ export type State = {
   memory: Memory;
   habits: Habits;
   tries: Tries;
+  forest: Forest;
   ending: boolean;
 };
 
@@ -40,6 +42,7 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
     state.epoch = epoch;
     state.memory = newMemory();
     state.tries = newTries(state.config);
+    state.forest = newForest();
     resume(state.habits);
   }
   const verdict = { kind: 'verdict', engine: 'math', epoch, seq } as const;
@@ -55,7 +58,10 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
   const judgement = judge(state.config, state.memory, batch);
   // Only its finding says that the other end is a bystander: whoever has none is not accused.
   accuseHabits(judgement, accusations.slice(0, FINDINGS_MAX));
-  const { scores, confidences, findings } = judgement;
+  const { scores, confidences, findings, charged } = judgement;
+  const strange = judgeConduct(state.config, state.habits, state.forest, batch, charged);
+  // What has no name takes only the room that the rest has left.
+  accuseHabits(judgement, strange.slice(0, Math.max(0, FINDINGS_MAX - findings.length)));
   fx.emit('findings', findings.length);
   fx.gauge('baselines', state.memory.hosts.size);
   fx.tell(ensemble, {
@@ -69,7 +75,7 @@ const saveLater = (fx: Fx): void => fx.after(SAVE_EVERY_MS, { kind: 'saveDue' },
 export const core: Core<MathConfig, State, Self, Commands> = {
   init: (config) => ({
     ...{ config, epoch: 0, memory: newMemory(), ending: false },
-    ...{ habits: newHabits(config), tries: newTries(config) },
+    ...{ habits: newHabits(config), tries: newTries(config), forest: newForest() },
   }),
   start: (_state, fx) => fx.io('recall', null),
   step: (state, message, fx) => {

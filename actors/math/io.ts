@@ -31,7 +31,8 @@ const read = (file: string, settings: string): Habits | undefined => {
 
 export const io: Io<MathConfig, Self, Commands> = (config, port) => {
   const file = join(port.dataDir, 'habits');
-  const settings = JSON.stringify(config);
+  // What the forest has learnt holds under any of its settings, and files of versions without it stay valid.
+  const settings = JSON.stringify({ ...config, forest: undefined });
   return {
     commands: {
       recall: () => {

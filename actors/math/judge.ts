@@ -39,6 +39,8 @@ export type Judgement = {
   readonly scores: Float32Array<ArrayBuffer>;
   readonly confidences: Float32Array<ArrayBuffer>;
   readonly findings: Finding[];
+  /** Subjects whose source is accused by what was counted; a distance from a baseline is only an opinion. */
+  readonly charged: number[];
 };
 
 /** Samples at which a baseline is trusted by half. */
@@ -220,6 +222,7 @@ const COUNTED_SUPPORT = 0.9;
 /** Where the baseline has said more already, that stands. */
 const accuse = (judgement: Judgement, subject: number, outcome: Outcome): void => {
   const { threat, feature, value, limit } = outcome;
+  judgement.charged.push(subject);
   const known = scoreAt(judgement.scores, subject, threat);
   if (known >= scoreOf(value / limit)) return;
   const at = judgement.findings.findIndex(
@@ -317,6 +320,7 @@ export const accuseHabits = (judgement: Judgement, accusations: readonly Accusat
     const [{ value, limit }] = reasons;
     setScore(judgement.scores, subject, threat, 1 - (HABIT_DOUBT * limit) / value);
     setScore(judgement.confidences, subject, threat, COUNTED_SUPPORT);
+    judgement.charged.push(subject);
     judgement.findings.unshift({ subject, threat, reasons, about });
   }
 };
@@ -332,6 +336,7 @@ export const judge = (
     scores: newScores(subjects),
     confidences: newScores(subjects),
     findings: [],
+    charged: [],
   };
   const view = recordsOf(batch.aggregates);
   for (let row = 0; row < batch.windows; row += 1) {

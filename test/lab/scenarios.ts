@@ -5,6 +5,7 @@ import * as floods from './floods.ts';
 import { before, callbacks, pingChannel, spreading, theft } from './intruders.ts';
 import { guessing, type Service } from './logins.ts';
 import { LOOKALIKES } from './lookalikes.ts';
+import { nameless, ordinaryDay } from './nameless.ts';
 import { nameChannel, nameFlood, nameSearch } from './names.ts';
 import {
   blindReports,
@@ -145,6 +146,7 @@ const intruders: readonly Scenario[] = [
   ).map(([name, of, make]) => ({ name, class: of, views: OFFICE, make })),
   { name: 'ping-channel', class: 'c2', views: BOTH_WAYS, make: pingChannel },
   { name: 'theft', class: 'exfil', views: OFFICE, past: before(26), make: theft },
+  { name: 'nameless', class: 'anomaly', views: OFFICE, past: ordinaryDay, make: nameless },
 ];
 
 const exploits: readonly Scenario[] = [

@@ -1,6 +1,7 @@
 /** What the habits of a host are called in words: the reasons that `math` gives for what takes minutes to days. */
 import { DOUBT_WORDS } from './doubt-words.ts';
 import { figure, lasting, percent } from './figures.ts';
+import { forestWords } from './forest-words.ts';
 
 type Words = {
   readonly text: (value: number) => string;
@@ -207,6 +208,7 @@ export type HabitWords = { readonly text: string; readonly isLimit: boolean };
 
 const DOMAIN = 'domain.';
 const DOUBT = 'doubt.';
+const FOREST = 'forest.';
 
 export const habitWords = (name: string, value: number, limit: number): HabitWords => {
   if (name.startsWith(DOMAIN)) {
@@ -218,6 +220,7 @@ export const habitWords = (name: string, value: number, limit: number): HabitWor
   if (name.startsWith(DOUBT)) {
     return { text: DOUBT_WORDS[name.slice(DOUBT.length)] ?? name, isLimit: false };
   }
+  if (name.startsWith(FOREST)) return forestWords(name.slice(FOREST.length), value, limit);
   const words = HABITS[name];
   if (words === undefined) return { text: `${name} is ${figure(value)}`, isLimit: false };
   const held = words.limit === undefined ? '' : ` (limit ${words.limit(limit)})`;

@@ -6,6 +6,7 @@ import { hex } from '#proto/bytes.ts';
 import { floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
 import type { Threat } from '#proto/threats.ts';
 import type { MathConfig } from '../config.ts';
+import { type Customs, newCustoms } from '../forest/customs.ts';
 import { type Fetches, isAfterProgram } from './after-program.ts';
 import { type Callbacks, listen, newCallbacks } from './callbacks.ts';
 import { type Contact, contactOf } from './contact.ts';
@@ -60,7 +61,7 @@ import { carryOff, gather, isInbox, newThefts, type Thefts } from './thefts.ts';
 import { newUploads, type Uploads, weigh } from './uploads.ts';
 
 export type Accusation = {
-  /** Row of the flow in its batch. */
+  /** Row of the flow in its batch; windows follow the flows. */
   readonly subject: number;
   readonly threat: Threat;
   /** The first has just passed its limit, or is beyond it. */
@@ -94,6 +95,7 @@ export type Habits = {
   readonly knocks: Knocks;
   readonly takings: Takings;
   readonly tunnels: Tunnels;
+  readonly customs: Customs;
   /** Capture time of the newest end of a flow, s. */
   newestS: number;
   /** Up to here flows were counted by an earlier run, s; what the source repeats after a restart is left out. */
@@ -125,6 +127,7 @@ export const newHabits = ({ habitHostsMax, habitPairsMax }: MathConfig): Habits 
   knocks: new Map(),
   takings: newTakings(habitPairsMax),
   tunnels: newTunnels(habitPairsMax),
+  customs: newCustoms(),
   newestS: 0,
   countedS: 0,
 });

@@ -1,0 +1,151 @@
+/**
+ * Finds a host that behaves as no host of this network does. Windows slide, so that one burst is in sixty of them: of each host
+ * only the fullest window of a minute is judged and learnt, when that minute is over. It speaks of `anomaly` alone.
+ */
+import { renew } from '#proto/bounded-map.ts';
+import { FLOW, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
+import { addressAt, digitsAt } from '#proto/known-addresses.ts';
+import type { MathConfig } from '../config.ts';
+import type { Accusation } from '../habits/habits.ts';
+import { type Home, isHome } from '../habits/home.ts';
+import type { Reasons } from '../habits/reasons.ts';
+import { pointOf, readCounts } from './conduct.ts';
+import { type Customs, newCustoms } from './customs.ts';
+import { type Grown, grow, isStrange, reason, reasonsOf } from './grown.ts';
+import { keep, offer, pointsOf } from './sample.ts';
+import { endSpells, prolong } from './spells.ts';
+
+/** What is made again within a minute after a restart. */
+export type Forest = {
+  grown: Grown | undefined;
+  grownHour: number;
+  /** By host, the counts of its fullest window in this minute; hosts beyond the bound wait for the next one. */
+  readonly fullest: Map<string, number[]>;
+  /** By host, the minute in which it was last accused of something with a name. */
+  readonly named: Map<string, number>;
+  /** Hosts whose windows of this minute are accused, for what they did in the one before. */
+  readonly accused: Map<string, Reasons>;
+};
+
+export const newForest = (): Forest => ({
+  grown: undefined,
+  grownHour: 0,
+  fullest: new Map(),
+  named: new Map(),
+  accused: new Map(),
+});
+
+const MINUTE_MS = 60_000;
+const HOUR_MINUTES = 60;
+/** Traffic from so much earlier or later is another recording, whose hosts are others. */
+const EARLIER_MINUTES_MAX = HOUR_MINUTES;
+const LATER_MINUTES_MAX = 30 * 24 * HOUR_MINUTES;
+/** A host is neither judged nor learnt from for so long after it was accused by name. */
+const NAMED_MINUTES = 10;
+/** A spell is accused for so long: the ensemble wants several windows, and tells again what goes on for longer. */
+const ACCUSED_MINUTES = 8;
+
+/** The forest of this hour; undefined while it learns. */
+const grownFor = (config: MathConfig, customs: Customs, forest: Forest): Grown | undefined => {
+  if (customs.watchedMinutes < config.forest.learnHours * HOUR_MINUTES) return undefined;
+  const hour = Math.floor(customs.minute / HOUR_MINUTES);
+  if (hour !== forest.grownHour) {
+    forest.grown = grow(pointsOf(customs.sample), hour);
+    forest.grownHour = hour;
+  }
+  return forest.grown;
+};
+
+const closeMinute = (config: MathConfig, customs: Customs, forest: Forest): void => {
+  const { sample, spells, minute } = customs;
+  const { lastsMinutes } = config.forest;
+  const hour = Math.floor(minute / HOUR_MINUTES);
+  const grown = grownFor(config, customs, forest);
+  for (const point of endSpells(spells, minute)) keep(sample, point);
+  forest.accused.clear();
+  for (const [host, counts] of forest.fullest) {
+    if (minute - (forest.named.get(host) ?? 0) <= NAMED_MINUTES) {
+      spells.open.delete(host);
+      continue;
+    }
+    const point = pointOf(counts);
+    if (grown === undefined || !isStrange(grown, point)) {
+      offer(sample, point, hour);
+      continue;
+    }
+    const spell = prolong(spells, host, point, minute, lastsMinutes);
+    if (spell?.state === 'shared') offer(sample, point, hour);
+    if (spell?.state === 'reported' && spell.minutes < lastsMinutes + ACCUSED_MINUTES) {
+      const lasted = reason('minutes', spell.minutes, lastsMinutes);
+      forest.accused.set(host, [lasted, ...reasonsOf(grown, point)]);
+    }
+  }
+  forest.fullest.clear();
+};
+
+/** Moves the clock. False for a window that is too late, as those are that a source repeats after a restart. */
+const advance = (config: MathConfig, customs: Customs, forest: Forest, minute: number): boolean => {
+  const ahead = minute - customs.minute;
+  if (ahead < -EARLIER_MINUTES_MAX || ahead > LATER_MINUTES_MAX) {
+    Object.assign(customs, newCustoms(), { minute });
+    Object.assign(forest, newForest());
+    return true;
+  }
+  if (ahead <= 0) return ahead >= -1;
+  closeMinute(config, customs, forest);
+  // What the host does after a pause is not what it was accused for.
+  if (ahead > 1) forest.accused.clear();
+  // A sensor that was switched off has not watched.
+  customs.watchedMinutes += Math.min(ahead, HOUR_MINUTES);
+  customs.minute = minute;
+  return true;
+};
+
+type Batch = {
+  readonly flows: number;
+  readonly windows: number;
+  readonly columns: Uint8Array;
+  readonly aggregates: Uint8Array;
+};
+
+const { get, size, offset } = WINDOW;
+
+const sourceOf = ({ flows, columns }: Batch, windows: DataView, subject: number): string =>
+  subject < flows
+    ? digitsAt(recordsOf(columns), subject * FLOW.size + FLOW.offset.source)
+    : digitsAt(windows, (subject - flows) * size + offset.address);
+
+/** `charged`: the subjects of the batch whose source the engine accuses of something with a name. */
+export const judgeConduct = (
+  config: MathConfig,
+  { customs, home }: { readonly customs: Customs; readonly home: Home },
+  forest: Forest,
+  batch: Batch,
+  charged: readonly number[],
+): Accusation[] => {
+  const view = recordsOf(batch.aggregates);
+  const accusations: Accusation[] = [];
+  for (let row = 0; row < batch.windows; row += 1) {
+    if (get.spanMs(view, row) !== MINUTE_MS || windowSide(view, row) !== 'source') continue;
+    const minute = Math.floor(get.lastMs(view, row) / MINUTE_MS);
+    if (!(minute > 0) || !advance(config, customs, forest, minute)) continue;
+    const at = row * size + offset.address;
+    const host = digitsAt(view, at);
+    let counts = forest.fullest.get(host);
+    if (counts === undefined) {
+      if (forest.fullest.size >= config.hostsMax || !isHome(home, addressAt(view, at))) continue;
+      counts = [-1];
+      forest.fullest.set(host, counts);
+    }
+    if (get.flows(view, row) > counts[0]!) readCounts(view, row, counts);
+    const reasons = forest.accused.get(host);
+    if (reasons === undefined) continue;
+    accusations.push({ subject: batch.flows + row, threat: 'anomaly', reasons, about: 'source' });
+  }
+  for (const subject of charged) {
+    const host = sourceOf(batch, view, subject);
+    if (forest.named.get(host) === customs.minute) continue;
+    renew(forest.named, host, customs.minute, config.hostsMax);
+  }
+  return accusations;
+};

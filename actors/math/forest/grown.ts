@@ -1,0 +1,48 @@
+/** The forest of one hour, and what it holds against a point. */
+import type { Reason } from '../habits/reasons.ts';
+import { countOf, type Point, TRAITS, unlikeness } from './conduct.ts';
+import { blameOf, growTrees, isolationOf, SUBSAMPLE, type Trees } from './trees.ts';
+
+export type Grown = {
+  readonly trees: Trees;
+  /** The sample as it was then: what is learnt within the hour is no precedent, or a host could creep anywhere. */
+  readonly points: readonly Point[];
+};
+
+/** Undefined where there is too little to grow it from. */
+export const grow = (points: readonly Point[], seed: number): Grown | undefined =>
+  points.length < SUBSAMPLE ? undefined : { trees: growTrees(points, seed), points };
+
+const ISOLATION_MIN = 0.65;
+/** Points that differ by less than this factor in every trait are the same conduct. */
+export const UNLIKE_MIN = 3;
+
+/** A forest isolates the rarest part of any sample, however honest. So nothing in the whole sample may be like the point either. */
+export const isStrange = ({ trees, points }: Grown, point: Point): boolean =>
+  isolationOf(trees, point) >= ISOLATION_MIN && unlikeness(point, points) >= UNLIKE_MIN;
+
+const TRAITS_SHOWN = 3;
+const BLAME_MIN = 0.1;
+
+export const reason = (name: string, value: number, limit: number): Reason => ({
+  feature: `habit.forest.${name}`,
+  value: Number(value.toFixed(2)),
+  limit,
+});
+
+const medianOf = (points: readonly Point[], trait: number): number =>
+  Float32Array.from(points, (point) => point[trait]!).sort()[points.length >> 1]!;
+
+/** The limits that a strange point has passed, and the traits that isolated it most, each with the median of the network. */
+export const reasonsOf = ({ trees, points }: Grown, point: Point): readonly Reason[] => [
+  reason('isolation', isolationOf(trees, point), ISOLATION_MIN),
+  reason('unlike', unlikeness(point, points), UNLIKE_MIN),
+  ...blameOf(trees, point)
+    .map((share, trait) => ({ share, trait }))
+    .filter(({ share }) => share >= BLAME_MIN)
+    .sort((a, b) => b.share - a.share)
+    .slice(0, TRAITS_SHOWN)
+    .map(({ trait }) =>
+      reason(TRAITS[trait]!, countOf(point[trait]!), countOf(medianOf(points, trait))),
+    ),
+];

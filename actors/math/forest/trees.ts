@@ -1,0 +1,134 @@
+/**
+ * An isolation forest (Liu, Ting and Zhou, ICDM 2008): random cuts part what is few and different from the rest sooner than what
+ * is common. The original gives a point far outside its sample the path of the outermost point inside, and never cuts a trait that
+ * was always the same, which is where new behaviour shows. So, as in random cut forests (Guha, Mishra, Roy and Schrijvers, ICML
+ * 2016), a trait is cut in proportion to its range, and a path is as long as it would be had the point been in the sample.
+ */
+import { type Point, TRAITS } from './conduct.ts';
+import { draw, type Lots } from './lots.ts';
+
+/** The size of the paper's subsamples; a tree ends at the depth of a balanced one. */
+export const SUBSAMPLE = 256;
+const DEPTH_MAX = Math.log2(SUBSAMPLE);
+const TREES = 64;
+const T = TRAITS.length;
+
+type Node = {
+  /** The box around its points, and the sum of its sides. */
+  readonly low: readonly number[];
+  readonly high: readonly number[];
+  readonly extent: number;
+  /** Of a leaf: the cuts that its points would still need. */
+  readonly rest: number;
+  readonly cut: Cut | undefined;
+};
+type Cut = {
+  readonly trait: number;
+  readonly at: number;
+  readonly below: Node;
+  readonly above: Node;
+};
+
+export type Trees = readonly Node[];
+
+/** The mean length of a path among so many points: c(n) of the paper. */
+const meanPath = (n: number): number =>
+  n <= 2 ? Math.max(0, n - 1) : 2 * (Math.log(n - 1) + 0.5772156649) - (2 * (n - 1)) / n;
+
+const growNode = (points: readonly Point[], depth: number, lots: Lots): Node => {
+  const low: number[] = [];
+  const high: number[] = [];
+  let extent = 0;
+  for (let i = 0; i < T; i += 1) {
+    let least = points[0]![i]!;
+    let most = least;
+    for (const point of points) {
+      if (point[i]! < least) least = point[i]!;
+      else if (point[i]! > most) most = point[i]!;
+    }
+    low.push(least);
+    high.push(most);
+    extent += most - least;
+  }
+  const leaf = { low, high, extent, rest: meanPath(points.length), cut: undefined };
+  if (depth === DEPTH_MAX || extent === 0) return leaf;
+  let along = draw(lots) * extent;
+  let trait = 0;
+  for (; trait < T - 1 && along >= high[trait]! - low[trait]!; trait += 1) {
+    along -= high[trait]! - low[trait]!;
+  }
+  const at = low[trait]! + along;
+  const left: Point[] = [];
+  const right: Point[] = [];
+  for (const point of points) (point[trait]! <= at ? left : right).push(point);
+  // Rounding can put a cut on the edge of the box.
+  if (right.length === 0) return leaf;
+  const below = growNode(left, depth + 1, lots);
+  const above = growNode(right, depth + 1, lots);
+  return { low, high, extent, rest: 0, cut: { trait, at, below, above } };
+};
+
+/** Of at least SUBSAMPLE points. The same points and seed give the same trees. */
+export const growTrees = (points: readonly Point[], seed: number): Trees => {
+  const lots = { state: seed };
+  const deck = [...points];
+  return Array.from({ length: TREES }, () => {
+    for (let i = 0; i < SUBSAMPLE; i += 1) {
+      const other = i + Math.floor(draw(lots) * (deck.length - i));
+      const drawn = deck[other]!;
+      deck[other] = deck[i]!;
+      deck[i] = drawn;
+    }
+    return growNode(deck.slice(0, SUBSAMPLE), 0, lots);
+  });
+};
+
+const beyond = ({ low, high }: Node, point: Point, trait: number): number => {
+  const value = point[trait]!;
+  if (value > high[trait]!) return value - high[trait]!;
+  return value < low[trait]! ? low[trait]! - value : 0;
+};
+
+/** The expected number of cuts until the point is alone. `blame` gets, by trait, the cuts that it has saved. */
+const pathIn = (root: Node, point: Point, blame?: Float64Array): number => {
+  let length = 0;
+  // The chance that no cut has parted the point from the box so far.
+  let together = 1;
+  for (let node = root, depth = 0; ; depth += 1) {
+    let outside = 0;
+    for (let i = 0; i < T; i += 1) outside += beyond(node, point, i);
+    const parted = outside === 0 ? 0 : (together * outside) / (outside + node.extent);
+    for (let i = 0; blame !== undefined && parted > 0 && i < T; i += 1) {
+      blame[i]! += (parted * (DEPTH_MAX + 1 - depth) * beyond(node, point, i)) / outside;
+    }
+    const { cut } = node;
+    if (cut === undefined) return length + parted + (together - parted) * node.rest;
+    length += together;
+    together -= parted;
+    node = point[cut.trait]! <= cut.at ? cut.below : cut.above;
+  }
+};
+
+const scoreOf = (path: number): number => 2 ** (-path / meanPath(SUBSAMPLE));
+
+/** Most points are common, which so few trees show by a score below this. */
+const FIRST_TREES = 8;
+const COMMON_BELOW = 0.55;
+
+/** 0..1: about 0.5 and less for what is common, towards 1 for what the first cut isolates. */
+export const isolationOf = (trees: Trees, point: Point): number => {
+  let sum = 0;
+  for (let i = 0; i < trees.length; i += 1) {
+    if (i === FIRST_TREES && scoreOf(sum / i) < COMMON_BELOW) return scoreOf(sum / i);
+    sum += pathIn(trees[i]!, point);
+  }
+  return scoreOf(sum / trees.length);
+};
+
+/** By trait, its share 0..1 in isolating the point. */
+export const blameOf = (trees: Trees, point: Point): readonly number[] => {
+  const blame = new Float64Array(T);
+  for (const tree of trees) pathIn(tree, point, blame);
+  const total = blame.reduce((sum, one) => sum + one, 0);
+  return Array.from(blame, (one) => (total === 0 ? 0 : one / total));
+};
