@@ -10,7 +10,8 @@ import { draw, type Lots } from './lots.ts';
 /** The size of the paper's subsamples; a tree ends at the depth of a balanced one. */
 export const SUBSAMPLE = 256;
 const DEPTH_MAX = Math.log2(SUBSAMPLE);
-const TREES = 64;
+/** Fewer than the paper's hundred, since an expected path varies less than a drawn one. */
+const TREES = 32;
 const T = TRAITS.length;
 
 type Node = {
@@ -35,36 +36,46 @@ export type Trees = readonly Node[];
 const meanPath = (n: number): number =>
   n <= 2 ? Math.max(0, n - 1) : 2 * (Math.log(n - 1) + 0.5772156649) - (2 * (n - 1)) / n;
 
-const growNode = (points: readonly Point[], depth: number, lots: Lots): Node => {
-  const low: number[] = [];
-  const high: number[] = [];
+/** Puts the points up to the cut before the others, and returns where those begin. */
+const part = (deck: Point[], from: number, to: number, trait: number, at: number): number => {
+  let middle = from;
+  for (let i = from; i < to; i += 1) {
+    const point = deck[i]!;
+    if (point[trait]! > at) continue;
+    deck[i] = deck[middle]!;
+    deck[middle] = point;
+    middle += 1;
+  }
+  return middle;
+};
+
+const growNode = (deck: Point[], from: number, to: number, depth: number, lots: Lots): Node => {
+  const low = new Array<number>(T);
+  const high = new Array<number>(T);
   let extent = 0;
   for (let i = 0; i < T; i += 1) {
-    let least = points[0]![i]!;
+    let least = deck[from]![i]!;
     let most = least;
-    for (const point of points) {
-      if (point[i]! < least) least = point[i]!;
-      else if (point[i]! > most) most = point[i]!;
+    for (let k = from + 1; k < to; k += 1) {
+      const value = deck[k]![i]!;
+      if (value < least) least = value;
+      if (value > most) most = value;
     }
-    low.push(least);
-    high.push(most);
+    low[i] = least;
+    high[i] = most;
     extent += most - least;
   }
-  const leaf = { low, high, extent, rest: meanPath(points.length), cut: undefined };
-  if (depth === DEPTH_MAX || extent === 0) return leaf;
   let along = draw(lots) * extent;
   let trait = 0;
   for (; trait < T - 1 && along >= high[trait]! - low[trait]!; trait += 1) {
     along -= high[trait]! - low[trait]!;
   }
   const at = low[trait]! + along;
-  const left: Point[] = [];
-  const right: Point[] = [];
-  for (const point of points) (point[trait]! <= at ? left : right).push(point);
-  // Rounding can put a cut on the edge of the box.
-  if (right.length === 0) return leaf;
-  const below = growNode(left, depth + 1, lots);
-  const above = growNode(right, depth + 1, lots);
+  // Points that are all alike stay on one side.
+  const middle = depth === DEPTH_MAX ? to : part(deck, from, to, trait, at);
+  if (middle === to) return { low, high, extent, rest: meanPath(to - from), cut: undefined };
+  const below = growNode(deck, from, middle, depth + 1, lots);
+  const above = growNode(deck, middle, to, depth + 1, lots);
   return { low, high, extent, rest: 0, cut: { trait, at, below, above } };
 };
 
@@ -79,14 +90,13 @@ export const growTrees = (points: readonly Point[], seed: number): Trees => {
       deck[other] = deck[i]!;
       deck[i] = drawn;
     }
-    return growNode(deck.slice(0, SUBSAMPLE), 0, lots);
+    return growNode(deck, 0, SUBSAMPLE, 0, lots);
   });
 };
 
-const beyond = ({ low, high }: Node, point: Point, trait: number): number => {
-  const value = point[trait]!;
-  if (value > high[trait]!) return value - high[trait]!;
-  return value < low[trait]! ? low[trait]! - value : 0;
+const beyond = (value: number, low: number, high: number): number => {
+  if (value > high) return value - high;
+  return value < low ? low - value : 0;
 };
 
 /** The expected number of cuts until the point is alone. `blame` gets, by trait, the cuts that it has saved. */
@@ -96,12 +106,13 @@ const pathIn = (root: Node, point: Point, blame?: Float64Array): number => {
   let together = 1;
   for (let node = root, depth = 0; ; depth += 1) {
     let outside = 0;
-    for (let i = 0; i < T; i += 1) outside += beyond(node, point, i);
+    const { low, high, cut } = node;
+    for (let i = 0; i < T; i += 1) outside += beyond(point[i]!, low[i]!, high[i]!);
     const parted = outside === 0 ? 0 : (together * outside) / (outside + node.extent);
     for (let i = 0; blame !== undefined && parted > 0 && i < T; i += 1) {
-      blame[i]! += (parted * (DEPTH_MAX + 1 - depth) * beyond(node, point, i)) / outside;
+      blame[i]! +=
+        (parted * (DEPTH_MAX + 1 - depth) * beyond(point[i]!, low[i]!, high[i]!)) / outside;
     }
-    const { cut } = node;
     if (cut === undefined) return length + parted + (together - parted) * node.rest;
     length += together;
     together -= parted;
@@ -112,7 +123,7 @@ const pathIn = (root: Node, point: Point, blame?: Float64Array): number => {
 const scoreOf = (path: number): number => 2 ** (-path / meanPath(SUBSAMPLE));
 
 /** Most points are common, which so few trees show by a score below this. */
-const FIRST_TREES = 8;
+const FIRST_TREES = 4;
 const COMMON_BELOW = 0.55;
 
 /** 0..1: about 0.5 and less for what is common, towards 1 for what the first cut isolates. */

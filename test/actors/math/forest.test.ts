@@ -160,6 +160,8 @@ test('what three hosts begin together, and what ends soon, becomes the way of th
 
 test('a host cannot creep away from the others within the hour of one forest', () => {
   const { run } = learnt();
+  // An hour has just begun, whose reservoir takes every point.
+  run(7);
   for (const icmpPackets of [10, 30, 70, 150]) run(1, [NEWCOMER, { ...PINGS, icmpPackets }]);
   expect(run(11, [NEWCOMER, PINGS])).not.toEqual([]);
 });
@@ -213,6 +215,9 @@ test('trees isolate a combination of usual values, and the further out a point i
     return pointAt(flows, flows * (0.8 + 0.2 * rng.unit()));
   });
   const trees = growTrees(points, 1);
+  const [same, other] = [1, 2].map((seed) => isolationOf(growTrees(points, seed), points[0]!));
+  expect(same).toBe(isolationOf(trees, points[0]!));
+  expect(other).not.toBe(same);
   expect(isolationOf(trees, pointAt(100, 90))).toBeLessThan(0.55);
   expect(isolationOf(trees, pointAt(800, 12))).toBeGreaterThan(0.65);
   const near = isolationOf(trees, pointAt(100, 90, 20));
