@@ -109,10 +109,10 @@ ${names.join('\n')}
 export { ${list.join(', ')} };`;
 };
 
-type Place = Found | { readonly url: string; readonly format: string } | undefined;
+type ResolvedModule = Found | { readonly url: string; readonly format: string } | undefined;
 
 /** Among the files of the bundle, which lie in one folder, and from elsewhere to them. */
-const bundledModule = (specifier: string, parent: string | undefined): Place => {
+const bundledModule = (specifier: string, parent: string | undefined): ResolvedModule => {
   if (specifier.startsWith(HERE)) return { url: specifier, format: 'module' };
   if (parent?.startsWith(HERE)) {
     return specifier.startsWith('./') && specifier.endsWith('.mjs')
@@ -127,7 +127,7 @@ const bundledModule = (specifier: string, parent: string | undefined): Place => 
 
 /** For what this thread imports from now on. */
 export const findOwnModules = (): void => {
-  const find: (specifier: string, parent: string | undefined) => Place = isBundled
+  const find: (specifier: string, parent: string | undefined) => ResolvedModule = isBundled
     ? bundledModule
     : ownModule;
   const url = importable(`${ROOT}runtime/library.ts`);

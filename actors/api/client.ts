@@ -24,9 +24,9 @@ export const KNOWN = 'known';
 
 export type OperationName = keyof Operations;
 type PathOf<O extends OperationName> = O extends `${string} ${infer P}` ? P : never;
-type Taken<O extends OperationName, Place extends 'params' | 'query'> =
+type Taken<O extends OperationName, Part extends 'params' | 'query'> =
   PathOf<O> extends keyof typeof PARAMETERS
-    ? (typeof PARAMETERS)[PathOf<O>][Place]['_zod']['output']
+    ? (typeof PARAMETERS)[PathOf<O>][Part]['_zod']['output']
     : Record<string, never>;
 
 /** Left out where there is nothing to give. */

@@ -122,7 +122,7 @@ export const config = z.strictObject({
     .min(1)
     .optional()
     .describe(
-      'File with the token that may use the kill switch; without it the API writes nothing. Relative to the working directory',
+      'File with the token that may use the emergency brake; without it the API writes nothing. Relative to the working directory',
     ),
   tls: tls.optional().describe('HTTPS instead of HTTP'),
   accounts: accounts

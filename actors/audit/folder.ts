@@ -10,7 +10,7 @@ const TOPOLOGY = /\.(?:ya?ml|json)$/;
 
 export const SET_OPTION = { set: { type: 'string', multiple: true } } as const;
 
-export type Place = {
+export type AuditPaths = {
   /** Where the genesis file may be. */
   readonly folder: string;
   readonly log: string;
@@ -31,7 +31,7 @@ const ofTopology = async (
   io: CliIo,
   file: string,
   sets: readonly string[] | undefined,
-): Promise<Result<Place, number>> => {
+): Promise<Result<AuditPaths, number>> => {
   const topology = await io.topology(file, sets);
   if (topology === undefined) return err(EXIT.configuration);
   const [keeper] = actorsOf(topology, 'audit');
@@ -49,7 +49,7 @@ export const placeOf = async (
   io: CliIo,
   word: string | undefined,
   sets?: readonly string[],
-): Promise<Result<Place, number>> => {
+): Promise<Result<AuditPaths, number>> => {
   const folder = resolve(word ?? DATA_DIR);
   if (word !== undefined && TOPOLOGY.test(word) && !isFolder(folder)) {
     return ofTopology(io, word, sets);

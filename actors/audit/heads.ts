@@ -25,7 +25,7 @@ export type Head = {
   readonly key: string;
 };
 
-type Place = { readonly partition: number; readonly offset: number };
+type PartitionOffset = { readonly partition: number; readonly offset: number };
 
 export type HeadsSelf =
   | { readonly kind: 'give' }
@@ -36,11 +36,11 @@ export type HeadsSelf =
     }
   | { readonly kind: 'listen' }
   | { readonly kind: 'heard'; readonly result: Answered<typeof bus, 'fetch'> }
-  | { readonly kind: 'held'; readonly places: readonly Place[] };
+  | { readonly kind: 'held'; readonly places: readonly PartitionOffset[] };
 
 export type HeadsCommands = {
   /** Keeps those that are signed by another node of the genesis. */
-  hold: { readonly lines: readonly string[]; readonly places: readonly Place[] };
+  hold: { readonly lines: readonly string[]; readonly places: readonly PartitionOffset[] };
 };
 
 export type Heads = {

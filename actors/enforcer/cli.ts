@@ -89,7 +89,7 @@ Removes what the agents of this node have put into its firewall and keeps them f
 (at most 24h, then they go on by themselves). Works whether the node runs or not. Until then policies
 are acknowledged as failed with the code panic; they come into force when it ends, if their time is not over.
   --for 30m      how long: a number with s, m, h or d
-  --reason text  goes into the audit log, panic.log in the data folder
+  --reason text  is written to panic.log in the data folder
   --end          enforce again now`,
   changes: () => '',
   run: async (args, io) => {

@@ -66,7 +66,9 @@ const settings = z.strictObject({
   killSwitch: z
     .boolean()
     .default(false)
-    .describe('Enforce nothing and remove what is in force; policies fail with kill-switch'),
+    .describe(
+      'Engage the emergency brake: enforce nothing and remove what is in force; policies fail with kill-switch',
+    ),
   netns: z
     .string()
     .regex(/^[\w.-]*$/)

@@ -4,7 +4,7 @@
  */
 import { address, blob, bool, oneOf, question, str, u32 } from '#runtime/actor.ts';
 
-/** in-topology: the switch in the topology stays on, whatever the panic file says. */
+/** in-topology: the switch in the topology stays on, whatever the brake file says. */
 const HANDLED = oneOf('done', 'failed', 'in-topology');
 
 /** The module that carries out what operators order; whoever takes such orders loads it then. */

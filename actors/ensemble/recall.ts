@@ -10,7 +10,7 @@ import type { Engine } from './protocol.ts';
 import type { Opinion, Reason } from './vote.ts';
 
 /** Where the reasons of an opinion stand. */
-export type Place = {
+export type FindingRef = {
   readonly findings: Findings;
   readonly subject: number;
   readonly threat: Threat;
@@ -20,7 +20,7 @@ type Remembered = {
   score: number;
   confidence: number;
   /** Until somebody wants to know, or the batch is over, only where they stand. */
-  reasons: readonly Reason[] | Place;
+  reasons: readonly Reason[] | FindingRef;
   count: number;
   atMs: number;
 };
@@ -76,7 +76,7 @@ export const remember = (
   recall: Recall,
   keys: Keys,
   { engine, score, confidence }: Opinion,
-  reasons: Place,
+  reasons: FindingRef,
   atMs: number,
 ): void => {
   const place = keys[engine];

@@ -4,7 +4,7 @@ import type { Genesis } from '#proto/genesis.ts';
 import type { RoleBook } from '#proto/roles.ts';
 import type { Answered, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
-import type { Place, Reading, ReadingSelf } from '#runtime/bus/reading.ts';
+import type { Reading, ReadingSelf, RecordPosition } from '#runtime/bus/reading.ts';
 import type { persistence } from '../persistence/protocol.ts';
 import type { FeedbackConfig } from './config.ts';
 import type { Change } from './learning/changes.ts';
@@ -90,7 +90,7 @@ export type Self =
       readonly counts: { readonly [state: string]: number };
     };
 
-export type Finished = Place<HeardTopic>;
+export type Finished = RecordPosition<HeardTopic>;
 
 export type Commands = {
   open: null;

@@ -4,7 +4,7 @@ import type { Genesis } from '#proto/genesis.ts';
 import type { RoleBook } from '#proto/roles.ts';
 import type { Answered, Effects } from '#runtime/actor.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
-import type { Place, Reading, ReadingSelf } from '#runtime/bus/reading.ts';
+import type { Reading, ReadingSelf, RecordPosition } from '#runtime/bus/reading.ts';
 import type { NotifyConfig } from './config.ts';
 import type { Channel, Facts, Notice, NoticeKind } from './notice.ts';
 
@@ -85,7 +85,7 @@ export const newKept = (): Kept => ({
   ...{ minute: new Map(), queue: new Map(), dropped: new Map() },
 });
 
-export type Finished = Place<HeardTopic>;
+export type Finished = RecordPosition<HeardTopic>;
 
 /** A value that is undefined is taken off its shelf. */
 export type Change = { readonly shelf: Shelf; readonly key: string; readonly value: unknown };

@@ -16,7 +16,7 @@ import {
 } from './subscription.ts';
 
 /** A record that was heard. */
-export type Place<T extends string> = {
+export type RecordPosition<T extends string> = {
   readonly topic: T;
   readonly partition: number;
   readonly offset: number;
@@ -38,7 +38,7 @@ export type Reading<T extends string> = {
   /** What is heard within this time is one transaction and one fsync. */
   readonly saveMs: number;
   /** Heard, and not yet durable. */
-  unsaved: Place<T>[];
+  unsaved: RecordPosition<T>[];
   saving: boolean;
 };
 
@@ -95,7 +95,7 @@ export const received = <T extends string>(
 };
 
 /** What is to be saved together with all that it has changed; nothing else is, until `saved`. */
-export const saveNow = <T extends string>(reading: Reading<T>): readonly Place<T>[] => {
+export const saveNow = <T extends string>(reading: Reading<T>): readonly RecordPosition<T>[] => {
   const { unsaved } = reading;
   reading.saving = true;
   reading.unsaved = [];
@@ -105,7 +105,7 @@ export const saveNow = <T extends string>(reading: Reading<T>): readonly Place<T
 /** These are on the disk, so the bus may forget them. */
 export const saved = <T extends string>(
   reading: Reading<T>,
-  places: readonly Place<T>[],
+  places: readonly RecordPosition<T>[],
   fx: Fx<T>,
 ): void => {
   for (const { topic, partition, offset } of places) done(reading.subs[topic], partition, offset);

@@ -105,18 +105,18 @@ const connect = async (
   });
 };
 
-type Place = {
+type TopicContext = {
   readonly topic: string;
   readonly driver: Bus;
   readonly port: IoPort<Self>;
   readonly closing: AbortSignal;
 };
 
-const rest = (ms: number, { closing }: Place): Promise<void> =>
+const rest = (ms: number, { closing }: TopicContext): Promise<void> =>
   pause(ms, undefined, { signal: closing }).catch(() => {}); // it closes
 
 /** Writes what is sent, and tells the core when the brokers have it. */
-const writer = (place: Place) => {
+const writer = (place: TopicContext) => {
   const { topic, driver, port, closing } = place;
   const waiting: Sent[] = [];
   let most = LETTERS_MAX;
@@ -161,7 +161,11 @@ const writer = (place: Place) => {
 };
 
 /** Brings what is new in the topic to the desk, until the end. `appended` resolves when there may be more. */
-const readAll = async (place: Place, desk: Desk, appended: () => Promise<void>): Promise<void> => {
+const readAll = async (
+  place: TopicContext,
+  desk: Desk,
+  appended: () => Promise<void>,
+): Promise<void> => {
   const { topic, driver, port, closing } = place;
   while (!closing.aborted) {
     const more = appended();

@@ -1,5 +1,5 @@
 /**
- * The brake stops all enforcement of a node. This file reads whether it is engaged (by the panic file of the node, or
+ * The brake stops all enforcement of a node. This file reads whether it is engaged (by the brake file of the node, or
  * by `killSwitch` in the topology), engages it and releases it.
  */
 import type { IoAdapter, IoPort } from '#runtime/actor.ts';
@@ -46,7 +46,7 @@ const STILL_THERE =
 
 const failure = (fault: unknown): Done => {
   const why = fault instanceof Error ? fault.message : String(fault);
-  return { outcome: 'failed', text: `the panic file cannot be written: ${why}` };
+  return { outcome: 'failed', text: `the brake file cannot be written: ${why}` };
 };
 
 const NOT_WRITTEN = 'nobody can read later who it was: ';

@@ -1,6 +1,6 @@
 /**
- * The panic file, `panic.json` in the data folder of a node: while it is there and its time is not over, no agent of
- * the node enforces anything. Each use of the brake goes into the audit log, `panic.log`.
+ * The brake file, `panic.json` in the data folder of a node: while it is there and its time is not over, no agent of
+ * the node enforces anything. Each use of the brake is written to `panic.log`.
  */
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ const BROKEN: BrakeFile = {
   atMs: 0,
   untilMs: Number.POSITIVE_INFINITY,
   by: 'unknown',
-  reason: 'the panic file cannot be read',
+  reason: 'the brake file cannot be read',
 };
 
 /** undefined while nothing stands in the way of enforcing. */

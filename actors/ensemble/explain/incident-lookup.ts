@@ -54,14 +54,14 @@ const ask = async (url: string, id: string): Promise<Result<Known, string>> => {
 
 type Options = { readonly data?: string; readonly set?: readonly string[] };
 
-type Place = { readonly dataDir: string; readonly topology?: TopologyView };
+type NodeFolder = { readonly dataDir: string; readonly topology?: TopologyView };
 
 /** The data folder of the node, or an exit code after what was wrong has been said. */
 const placeOf = async (
   { data, set }: Options,
   file: string | undefined,
   io: CliIo,
-): Promise<Result<Place, number>> => {
+): Promise<Result<NodeFolder, number>> => {
   if (file === undefined || data !== undefined) {
     const dataDir = await dataDirOf(data, undefined, io);
     return dataDir.ok ? ok({ dataDir: dataDir.value }) : dataDir;

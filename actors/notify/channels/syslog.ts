@@ -12,7 +12,7 @@ const REFUSAL_MS = 200;
 /** A server that has taken the message closes the connection; some keep it open. */
 const LINGER_MS = 1000;
 
-type Place = { readonly host: string; readonly port: number };
+type SyslogEndpoint = { readonly host: string; readonly port: number };
 
 const ended = (signal: AbortSignal): Promise<never> =>
   new Promise((_, reject) => {
@@ -20,7 +20,7 @@ const ended = (signal: AbortSignal): Promise<never> =>
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });
   });
 
-const sendUdp = async ({ host, port }: Place, bytes: Buffer): Promise<void> => {
+const sendUdp = async ({ host, port }: SyslogEndpoint, bytes: Buffer): Promise<void> => {
   const { address, family } = await lookup(host);
   const socket = createSocket(family === 6 ? 'udp6' : 'udp4');
   try {
@@ -39,7 +39,11 @@ const sendUdp = async ({ host, port }: Place, bytes: Buffer): Promise<void> => {
   }
 };
 
-const sendTcp = async (place: Place, bytes: Buffer, signal: AbortSignal): Promise<void> => {
+const sendTcp = async (
+  place: SyslogEndpoint,
+  bytes: Buffer,
+  signal: AbortSignal,
+): Promise<void> => {
   const socket = connect({ ...place, allowHalfOpen: true });
   try {
     const taken = new Promise<void>((resolve, reject) => {

@@ -202,7 +202,7 @@ const labelIndex = (labels: LabelTable, label: string): number => {
 const hasAll = (cells: readonly string[], count: number): boolean =>
   cells.length >= count && cells.slice(count).every((cell) => cell.trim() === '');
 
-type Place = { readonly fileIndex: number; readonly number: number };
+type RowPosition = { readonly fileIndex: number; readonly number: number };
 
 /** Writes a row behind those of `writer`; says why where it is malformed. `fill` puts in its numbers, or says the same. */
 const putRow = (
@@ -211,7 +211,7 @@ const putRow = (
   cells: readonly string[],
   columns: Columns,
   notation: Notation,
-  place: Place,
+  place: RowPosition,
   labels: LabelTable,
   fill: (vector: Float32Array) => string | undefined,
 ): string | undefined => {

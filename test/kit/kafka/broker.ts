@@ -11,7 +11,13 @@ import { programOf } from '../machine/programs.ts';
 import { makeCertificates } from '../servers/certificates.ts';
 import { madeOnce } from '../test-run/once.ts';
 import { endBroker, gone, isStopped, jars, java, newClusterId, startBroker } from './process.ts';
-import { freePortsOfKafka, type KafkaPorts, type Place, propertiesOf, USER } from './properties.ts';
+import {
+  type BrokerSetup,
+  freePortsOfKafka,
+  type KafkaPorts,
+  propertiesOf,
+  USER,
+} from './properties.ts';
 
 export const KAFKA_VERSIONS = { three: '3.9.1', four: '4.1.1' } as const;
 
@@ -64,7 +70,7 @@ const format = async (lib: string, properties: string): Promise<void> => {
 };
 
 /** The same for all brokers of a run: the tool takes seconds of a processor. They never meet. */
-const layFormatted = async (lib: string, version: string, place: Place): Promise<void> => {
+const layFormatted = async (lib: string, version: string, place: BrokerSetup): Promise<void> => {
   const made = await madeOnce(`kafka-${version}`, async (folder) => {
     const properties = path.join(folder, 'server.properties');
     writeFileSync(properties, propertiesOf({ ...place, folder }));

@@ -7,7 +7,7 @@ import type { BusRecord } from '#runtime/bus/record.ts';
 import type { KafkaPorts } from './properties.ts';
 
 /** Where a broker listens without TLS. */
-type Place = { readonly ports: Pick<KafkaPorts, 'plain'> };
+type PlainBroker = { readonly ports: Pick<KafkaPorts, 'plain'> };
 
 export type Said = {
   readonly level: string;
@@ -26,7 +26,7 @@ export const CREATE = { partitions: 3, replication: 1, retentionMs: 3_600_000 } 
 
 /** A driver on the plain listener; `given` changes its settings. */
 export const openBus = async (
-  broker: Place,
+  broker: PlainBroker,
   topics: readonly string[],
   given: Partial<KafkaSettings> = {},
 ): Promise<KafkaBus> => {
@@ -83,7 +83,7 @@ export const readAll = async (
 
 /** Topics `a` and `b` of each storage are topics of their own on the broker, and so are its groups. */
 export const contractBus =
-  (broker: () => Place) =>
+  (broker: () => PlainBroker) =>
   async (storage: string): Promise<Bus> => {
     const named = (topic: string): string => `${storage}-${topic}`;
     const bus = await openBus(broker(), ['a', 'b'].map(named), {

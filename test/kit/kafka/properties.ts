@@ -23,7 +23,7 @@ export const freePortsOfKafka = async (): Promise<KafkaPorts> => ({
   controller: await freePort(),
 });
 
-export type Place = {
+export type BrokerSetup = {
   readonly ports: KafkaPorts;
   readonly folder: string;
   /** PEM: private key and certificate. */
@@ -52,7 +52,7 @@ export const LITTLE: readonly (readonly [string, string])[] = [
   ['broker.heartbeat.interval.ms', '500'],
 ];
 
-const securityOf = ({ keystore, ca }: Place): readonly (readonly [string, string])[] => {
+const securityOf = ({ keystore, ca }: BrokerSetup): readonly (readonly [string, string])[] => {
   const plain = 'org.apache.kafka.common.security.plain.PlainLoginModule';
   const scram = 'org.apache.kafka.common.security.scram.ScramLoginModule';
   const { username, password } = USER;
@@ -81,7 +81,7 @@ const RIGHTS: readonly (readonly [string, string])[] = [
   ['allow.everyone.if.no.acl.found', 'true'],
 ];
 
-export const propertiesOf = (place: Place): string => {
+export const propertiesOf = (place: BrokerSetup): string => {
   const { ports, folder } = place;
   const clients = [
     ['PLAIN', 'PLAINTEXT', ports.plain],

@@ -141,7 +141,7 @@ test('what cannot be taken away at once is said, and stands in the audit log', a
   expect(events).toMatch(/"event":"clear".*"agent":"enforcer".*"reason":"nft: busy"/);
 });
 
-test('a panic file that nobody can read holds until somebody ends it, and is shown so', async () => {
+test('a brake file that nobody can read holds until somebody ends it, and is shown so', async () => {
   const agent = await begin();
   writeFileSync(path.join(folder.path, 'panic.json'), 'stop!');
   await agent.tell({ kind: 'tick' });

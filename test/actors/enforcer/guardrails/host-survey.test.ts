@@ -153,7 +153,7 @@ test('a panic stands until its time is over or somebody ends it, and is written 
   expect(events.map((one) => JSON.parse(one).event)).toEqual(['panic', 'end']);
 });
 
-test('a panic file that cannot be understood counts as a panic', () => {
+test('a brake file that cannot be understood counts as a panic', () => {
   writeFileSync(path.join(folder.path, 'panic.json'), 'stop!');
   expect(readBrake(folder.path, 1)?.reason).toMatch(/cannot be read/);
   const other = path.join(folder.path, 'other');
