@@ -5,11 +5,10 @@ import { unreachable } from '#proto/result.ts';
 import type { Address, LogLevel, SystemEvent, TreeNode } from './actor.ts';
 import { type ControlServer, serveControl } from './control/control.ts';
 import { type Inside, insideOf } from './control/inside.ts';
-import type { Crash, DeadLetters, RuntimeEvent } from './events.ts';
+import type { Crash, RuntimeEvent } from './events.ts';
 import type { Dump } from './flight/report.ts';
 import { openWitness, type Witness } from './flight/witness.ts';
 import {
-  deadLettersOf,
   figuresOf,
   type MetricsSnapshot,
   numbersOf,
@@ -22,11 +21,13 @@ import { openTelemetry, type Telemetry } from './metrics/telemetry.ts';
 import { openPool } from './pool.ts';
 import { SHUTDOWN_PHASES, type SystemSpec } from './spec.ts';
 import { Children } from './system/children.ts';
+import { DeadLetterBook } from './system/dead-letters.ts';
 import { deathOf } from './system/death.ts';
 import { Deciders } from './system/deciders.ts';
 import type { Member } from './system/member.ts';
 import { Population } from './system/population.ts';
 import { type ProgramCalls, programCalls } from './system/program-calls.ts';
+import { ProgramTells } from './system/program-tells.ts';
 import { openRecord } from './system/record.ts';
 import type { Stopped, System } from './system/running-system.ts';
 import { hurried, STOP_MS, shutDown } from './system/shutdown.ts';
@@ -74,6 +75,8 @@ class Running {
   private readonly record = openRecord();
   private readonly pool = openPool();
   private readonly population: Population;
+  private readonly letters: DeadLetterBook;
+  private readonly tells: ProgramTells;
   private readonly calls: ProgramCalls;
   private readonly supervision: Supervision;
   private readonly children: Children;
@@ -87,14 +90,7 @@ class Running {
   /** Threads whose crash has been reported by themselves. */
   private readonly reported = new Map<number, Crash>();
   private readonly deciders = new Deciders((path, text) => this.log('error', text, path));
-  /** Messages that nobody will read: their receiver has ended for good. */
-  private unreadCount = 0;
   private stopping: Promise<Stopped> | undefined;
-  /**
-   * What was under way to an actor that ends in the shutdown is no dead letter: what must not be lost is durable or read
-   * again by the next start.
-   */
-  private lettersAtStop: DeadLetters | undefined;
   private readonly stopped = Promise.withResolvers<Stopped>();
 
   constructor(spec: SystemSpec) {
@@ -114,13 +110,17 @@ class Running {
       exit: (thread, exit) => this.onExit(thread, exit),
       broken: (error) => this.log('warn', `no spare threads any more: ${error.message}`),
     });
-    this.calls = programCalls(this.population, (m, count) => this.unread(m, count));
+    this.letters = new DeadLetterBook(this.population, this.record, (letter) =>
+      this.report({ kind: 'dead', letter }),
+    );
+    this.tells = new ProgramTells(this.population, (m, n) => this.letters.unreadOfProgram(m, n));
+    this.calls = programCalls(this.population, this.tells);
     this.witness = openWitness(spec.node, spec.seed ?? 1, (path, { level, text }) =>
       this.log(level, text, path),
     );
     this.supervision = new Supervision(spec.root, this.population, spec.seed ?? 1, {
       report: (event) => this.report(event),
-      unread: (member, count) => this.unread(member, count),
+      unread: (member, count) => this.letters.unread(member, count),
       left: (members) => this.children.left(members),
       stuck: (member) => this.stuck(member.place.thread),
       broken: (error) => this.log('error', `the supervision has failed: ${error.stack}`),
@@ -191,7 +191,7 @@ class Running {
       snapshot: () => this.snapshot(),
       facts: record.facts,
       notices: record.notices,
-      deadLetters: () => this.deadLetters(),
+      deadLetters: () => this.letters.all(),
       inside: this.inside,
       kill: (path) => this.kill(path),
       held: () => this.held(),
@@ -214,20 +214,12 @@ class Running {
     const { population } = this;
     const [sparesReady, slabsFree] = [population.sparesReady(), population.slabsFree()];
     const runtime = this.telemetry.numbers();
-    return { actors, threads, deadLetters: this.deadLetters(), sparesReady, slabsFree, runtime };
-  }
-
-  private deadLetters(): DeadLetters {
-    return this.lettersAtStop ?? this.countedLetters();
-  }
-
-  private countedLetters(): DeadLetters {
-    return deadLettersOf(this.population, this.unreadCount, this.record.letters());
+    return { actors, threads, deadLetters: this.letters.all(), sparesReady, slabsFree, runtime };
   }
 
   private snapshot(): Snapshot {
     const [tree, readings] = [this.tree(), readingsOf(this.population)];
-    const [deadLetters, notices] = [this.deadLetters(), this.record.notices()];
+    const [deadLetters, notices] = [this.letters.all(), this.record.notices()];
     return { atMs: unixMs(), tree, readings, deadLetters, notices };
   }
 
@@ -323,15 +315,6 @@ class Running {
     this.supervision.died(inside, reason, error);
   }
 
-  private unread({ place: { path } }: Member, count: number): void {
-    if (count === 0 || this.lettersAtStop !== undefined) return;
-    const from = { atMs: unixMs(), path, peer: path, kind: `${count} unread`, trace: '' };
-    const letter = { ...from, reason: 'actor-stopped' as const };
-    this.unreadCount += count;
-    this.record.letter(letter);
-    this.report({ kind: 'dead', letter });
-  }
-
   private held(): readonly string[] {
     const threads = this.population.threads().filter((t) => t.clings());
     return threads.flatMap((t) => this.population.residents(t.index).map((m) => m.place.path));
@@ -367,11 +350,13 @@ class Running {
     // A start that is under way is not waited for much longer: its thread is terminated.
     const haltMs = first.isOver ? HALT_MS : HALT_HURRIED_MS;
     await withDeadline(this.supervision.halt(), haltMs, 'halt').catch(() => {});
-    this.lettersAtStop = this.countedLetters();
+    this.letters.close();
     const shutdown = await shutDown(this.population, beganMs, times, {
       report: (event) => this.report(event),
       ended: (member) => this.drained(member),
+      told: (member) => this.tells.begun(member),
     });
+    this.tells.end();
     await this.release();
     const stopped = { ...shutdown, reason };
     this.stopped.resolve(stopped);

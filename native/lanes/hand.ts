@@ -20,6 +20,8 @@ const BROKEN = 7;
 const DELIVERY = 4;
 const SUSPECT_DELIVERY = 5;
 const TOLD = 6;
+/** A 32-bit word again, behind those numbers. It is set during a step whose message did not come by a lane. */
+const OWN_STEP = 14;
 /** Two cache lines for each actor. */
 const STRIDE = 32;
 
@@ -33,7 +35,8 @@ export const handsBytes = (actors: number): number => actors * STRIDE * 4;
 /** Tells other threads whether an actor handles a message just now. The answer may be a moment old. */
 export const busyIn = (memory: SharedArrayBuffer): ((actor: number) => boolean) => {
   const words = new Int32Array(memory);
-  return (actor) => Atomics.load(words, actor * STRIDE + INPUT) !== 0;
+  const word = (actor: number, at: number): number => Atomics.load(words, actor * STRIDE + at);
+  return (actor) => (word(actor, INPUT) | word(actor, OWN_STEP)) !== 0;
 };
 
 /** The message by which an actor died: the index of its sender, and its position in that lane. */
@@ -75,6 +78,11 @@ export class Hand {
 
   set toldUpTo(n: number) {
     this.numbers[TOLD] = n;
+  }
+
+  /** A step begins or ends whose message came from a timer, its io or the program. */
+  ownStep(isUnderWay: boolean): void {
+    this.words[OWN_STEP] = Number(isUnderWay);
   }
 
   /** The message is a stashed delivery with this number. It is not in a lane any more. */

@@ -268,7 +268,9 @@ export class Mailbox implements ActorContext {
     this.kind = newest.kind;
     this.out.nextSpan();
     this.hand.step(this.out.span0, this.out.span1);
+    this.hand.ownStep(true);
     this.step(newest, this.switches[SWITCHES] !== 0);
+    this.hand.ownStep(false);
     if (delivered !== undefined) this.hand.done();
     ticket?.handled?.();
   }

@@ -80,10 +80,11 @@ export class ProgramQuestions {
     const replyTo = { from: PROGRAM, ask, incarnation: 0, kind, dueMs };
     const asked = { dueMs, givenUp: () => !this.open.has(ask) };
     return new Promise((resolve) => {
-      const timer = setTimeout(
-        () => this.finish(ask, err('timeout')),
-        Math.min(deadlineMs, DELAY_MAX_MS),
-      );
+      const expire = (): void => {
+        this.finish(ask, err('timeout'));
+        this.queues.expired(actor.index);
+      };
+      const timer = setTimeout(expire, Math.min(deadlineMs, DELAY_MAX_MS));
       const end = (outcome: ProgramOutcome): void => {
         clearTimeout(timer);
         resolve(outcome);

@@ -23,6 +23,8 @@ type Line = {
   reader: ActorContext | undefined;
   /** Of the message that the reader has. */
   ticket: Ticket | undefined;
+  /** How many questions have expired since the last look for them. */
+  expired: number;
 };
 
 /**
@@ -77,6 +79,23 @@ export class ProgramQueues {
     }
   }
 
+  /**
+   * A question has run out of time. Such questions are taken out once they may make up half of the queue, because they would pile
+   * up without a bound in front of an actor that reads nothing.
+   */
+  expired(actor: number): void {
+    const line = this.lines.get(actor);
+    if (line === undefined || ++line.expired * 2 < line.items.length) return;
+    line.expired = 0;
+    const { items, reader, ticket } = line;
+    for (let k = 0, all = items.length; k < all; k++) {
+      const item = items.shift();
+      const isWithReader = k === 0 && ticket !== undefined;
+      if (isWithReader || item.asked?.givenUp() !== true) items.push(item);
+      else if (reader !== undefined) this.dead(reader, 'expired', 'program', item.message.kind);
+    }
+  }
+
   /** Somebody else may stand in this place from now on. */
   forget(actor: number): void {
     this.lines.delete(actor);
@@ -85,7 +104,7 @@ export class ProgramQueues {
   private lineOf(actor: number): Line {
     const known = this.lines.get(actor);
     if (known !== undefined) return known;
-    const line: Line = { items: new Queue(), reader: undefined, ticket: undefined };
+    const line: Line = { items: new Queue(), reader: undefined, ticket: undefined, expired: 0 };
     this.lines.set(actor, line);
     return line;
   }

@@ -5,7 +5,7 @@
 import { availableParallelism } from 'node:os';
 import { giveUpMemory } from '#native/lanes/ballast.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
-import { Hand } from '#native/lanes/hand.ts';
+import { busyIn, Hand } from '#native/lanes/hand.ts';
 import { laneView } from '#native/lanes/lane.ts';
 import { type EndReason, openRegister, type Register } from '#native/lanes/register.ts';
 import { arenaTable, SlabPool } from '#native/lanes/slab.ts';
@@ -115,6 +115,10 @@ export class Population {
       const lane = laneView(l.memory);
       return n + Math.max(lane.depth(), lane.tail() === lane.cursor() ? 0 : 1);
     }, 0);
+  }
+
+  isBusy(actor: number): boolean {
+    return busyIn(this.memory.hands)(actor);
   }
 
   /** Looks for slabs that the dead held; says how many are still in doubt. */

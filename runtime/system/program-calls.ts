@@ -10,7 +10,7 @@ import { DELAY_MAX_MS } from '../mailbox/timers.ts';
 import { type Found, resolve } from './directory.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
-import { ProgramTells } from './program-tells.ts';
+import type { ProgramTells } from './program-tells.ts';
 import type { Thread } from './threads.ts';
 
 export type ProgramCalls = {
@@ -119,15 +119,13 @@ const firstOf = async (outcomes: readonly Promise<ProgramOutcome>[]): Promise<Pr
   return Promise.any(good).catch(({ errors }: AggregateError) => errors.at(-1) as ProgramOutcome);
 };
 
-/** `unread` hears of messages whose actor has ended for good. */
-export const programCalls = (
-  population: Population,
-  unread: (member: Member, count: number) => void,
-): ProgramCalls => {
+export const programCalls = (population: Population, tells: ProgramTells): ProgramCalls => {
   const { call, openAt } = openCalls();
-  const tells = new ProgramTells(population, unread);
-  const loadOf = (member: Member): number =>
-    openAt(member.place.index) + tells.count(member) + population.depth(member);
+  const loadOf = (member: Member): number => {
+    const { index } = member.place;
+    const waiting = openAt(index) + tells.count(member) + population.depth(member);
+    return Math.max(waiting, Number(population.isBusy(index)));
+  };
   const choosing: Choosing = { population, loadOf, turns: new WeakMap() };
   let copy: LayoutCopy | undefined;
   const addressed = (to: Address, message: Message) => {

@@ -21,6 +21,8 @@ type Backlog = {
   readonly waiting: Queue<(isTaken: boolean) => void>;
   /** The thread that has all of them. */
   thread: Thread | undefined;
+  /** Resolves when none is left. */
+  readonly emptied: PromiseWithResolvers<void>;
 };
 
 export class ProgramTells {
@@ -52,6 +54,16 @@ export class ProgramTells {
   /** How many wait for this actor. */
   count(member: Member): number {
     return this.backlogs.get(member)?.told.length ?? 0;
+  }
+
+  /** Resolves when the actor has begun to handle all that wait. Undefined when none do. */
+  begun(member: Member): Promise<void> | undefined {
+    return this.backlogs.get(member)?.emptied.promise;
+  }
+
+  /** All actors have ended, so what still waits is reported as unread. */
+  end(): void {
+    for (const member of this.backlogs.keys()) this.update(member);
   }
 
   /** Forgets what has begun, and gives the rest to the actor's next thread if it has one. */
@@ -87,7 +99,12 @@ export class ProgramTells {
     const known = this.backlogs.get(member);
     if (known !== undefined) return known;
     const thread = this.population.thread(member);
-    const backlog: Backlog = { told: new Queue(), waiting: new Queue(), thread };
+    const backlog: Backlog = {
+      told: new Queue(),
+      waiting: new Queue(),
+      thread,
+      emptied: Promise.withResolvers(),
+    };
     this.backlogs.set(member, backlog);
     this.looking ??= setInterval(() => {
       for (const one of this.backlogs.keys()) this.update(one);
@@ -95,7 +112,8 @@ export class ProgramTells {
     return backlog;
   }
 
-  private close(member: Member, { waiting }: Backlog): void {
+  private close(member: Member, { waiting, emptied }: Backlog): void {
+    emptied.resolve();
     while (waiting.length > 0) waiting.shift()(false);
     this.backlogs.delete(member);
     if (this.backlogs.size > 0) return;

@@ -78,6 +78,8 @@ export type ShutdownListener = {
   readonly report: (event: RuntimeEvent) => void;
   /** Resolves when the actor has ended by itself. */
   readonly ended: (member: Member) => Promise<void>;
+  /** Resolves when the actor has taken what the program has told it. Undefined when nothing waits. */
+  readonly told: (member: Member) => Promise<void> | undefined;
 };
 
 type Course = {
@@ -96,8 +98,12 @@ const drainPhase = async (
   const members = population.members.filter((m) => (m.spec.phase ?? PHASE_DEFAULT) === name);
   if (members.length > 0) on.report({ kind: 'phase', phase: name });
   for (const [k, member] of members.entries()) {
-    const mayMs = shareOf(untilMs - performance.now(), members.length - k - 1);
-    const inTime = await drainOne(population, member, mayMs, on.ended);
+    const mayMs = (): number => shareOf(untilMs - performance.now(), members.length - k - 1);
+    const told = on.told(member);
+    // The other half of its time is for its drain. What it has not read by then becomes dead letters.
+    const readMs = Math.min(budgetOf(member), mayMs()) / 2;
+    if (told !== undefined) await withDeadline(told, readMs, member.place.path).catch(() => {});
+    const inTime = await drainOne(population, member, mayMs(), on.ended);
     if (member.state === 'stopped' && inTime) course.order.push(member.place.path);
     if (!inTime && budgetOf(member) > 0) course.late.add(member.place.path);
   }

@@ -202,11 +202,9 @@ class Pulse {
     watched.askedAtTick = this.ticks;
     watched.worked = this.population.worked(thread.index);
     try {
-      const beat = await withDeadline(
-        thread.control.ping(monotonicMs()),
-        this.limits.silentMs,
-        'ping',
-      );
+      // A thread that is ended meanwhile never answers, and the process must not wait for that.
+      const answer = thread.control.ping(monotonicMs());
+      const beat = await withDeadline(answer, this.limits.silentMs, 'ping', { holds: false });
       const lagMs = watched.lag.with(beat.lagMs, this.ticks);
       this.beats.set(thread.index, { ...beat, lagMs });
       watched.silent.end();

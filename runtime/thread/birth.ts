@@ -106,6 +106,7 @@ export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {
   const { path } = setup.places[index]!;
   const received = wiring.links.filter((link) => link.to === index);
   const hand = new Hand(setup.hands, index, attempts);
+  hand.ownStep(false); // The last incarnation may have died in one.
   const routes = routesOf(place, loaded, hand);
   const poison = poisonOf(hand, received);
   const ends = { inputs: [] as Lane[], receipts: new Receipts(), routes };

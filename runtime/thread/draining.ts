@@ -11,10 +11,12 @@ export const beginDrain = (mailbox: Mailbox, shell: Shell, host: Host): boolean 
   const { drain } = mailbox.actor.core;
   if (drain === undefined || mailbox.rest !== 'awake') return false;
   mailbox.suspended = false;
-  if (draining.has(mailbox)) return true;
+  // One that has stopped itself only waits until its last messages have found room.
+  if (draining.has(mailbox) || mailbox.ending !== undefined) return true;
   draining.add(mailbox);
   // After the answer to this call, so that the caller knows what the end means.
   setImmediate(() => {
+    if (mailbox.closed || mailbox.ending !== undefined) return;
     try {
       shell.enter(mailbox, 'drain', () => drain(mailbox.state, mailbox.fx, mailbox.atMs));
     } catch (error) {

@@ -10,11 +10,20 @@ import type { MainControl } from '../system/thread.ts';
 const VIEW_DEADLINE_MS = 2000;
 const POOL_DEADLINE_MS = 60_000;
 
-/** Rejects when `promise` has not settled in time; what it does later is nobody's concern any more. */
-export const withDeadline = <T>(promise: Promise<T>, ms: number, what: string): Promise<T> => {
+/**
+ * Rejects when `promise` has not settled in time; what it does later is nobody's concern any more. With `holds: false` the wait
+ * does not keep the process alive.
+ */
+export const withDeadline = <T>(
+  promise: Promise<T>,
+  ms: number,
+  what: string,
+  { holds = true } = {},
+): Promise<T> => {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new Error(`${what}: no answer within ${ms} ms`)), ms);
+    if (!holds) timer.unref();
   });
   return Promise.race([promise, late]).finally(() => clearTimeout(timer));
 };

@@ -1,4 +1,6 @@
 /** What the program tells is in a mailbox like any other message; and how pools choose for it and for actors. */
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
@@ -115,4 +117,36 @@ test('each pool has its own turn, and an idle member gets the next message', asy
     });
     await counted(system, 'host', 'answered', k);
   }
+});
+
+test('a member that is in the middle of a long step gets no more while another one is idle', async () => {
+  await start('busy', { pool: { size: 2, threads: 2, route: 'least-loaded' } });
+  const [begun, done] = [join(folder.path, 'begun'), join(folder.path, 'done')];
+  const code = `() => {
+    const { existsSync, writeFileSync } = process.getBuiltinModule('fs');
+    writeFileSync(${JSON.stringify(begun)}, '');
+    const idle = new Int32Array(new SharedArrayBuffer(4));
+    while (!existsSync(${JSON.stringify(done)})) Atomics.wait(idle, 0, 0, 10);
+  }`;
+  await system.tell(to('busy.busy-1'), { kind: 'run', key: '', code });
+  await until(() => existsSync(begun));
+  // A question to the member brings up to date how many of the program's messages wait for it.
+  await system.ask(to('busy.busy-1'), { kind: 'who', key: '' }, 1);
+  for (let k = 0; k < 4; k++) expect(await who(system, 'busy')).toBe('busy.busy-2');
+  writeFileSync(done, '');
+});
+
+test('questions that have expired do not pile up in front of an actor that reads nothing', async () => {
+  await start('deaf', SHARED);
+  await system.inside.suspend('deaf');
+  await system.tell(to('deaf'), note(1));
+  const patient = who(system, 'deaf');
+  const asked = Array.from({ length: 200 }, () =>
+    system.ask(to('deaf'), { kind: 'who', key: '' }, 1),
+  );
+  await Promise.all(asked);
+  await until(() => (system.deadLetters().byReason.expired ?? 0) >= 195);
+  await system.inside.resume('deaf');
+  expect(await patient).toBe('deaf');
+  expect(numbersOf(system, 'deaf')!.counters.note).toBe(1);
 });

@@ -190,3 +190,12 @@ test('an actor that waits for a slab is named after two seconds, once a stall', 
   await seconds(6);
   expect(thread.starved).toEqual(['first', 'first']);
 });
+
+test('a question that a thread never answers does not keep the process alive', async () => {
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  const thread = watched();
+  thread.answers = false;
+  await seconds(2);
+  expect(timers.mock.results.map(({ value }) => value.hasRef())).toEqual([false]);
+  timers.mockRestore();
+});
