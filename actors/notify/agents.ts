@@ -1,25 +1,12 @@
 /** What agents say of policies, and which of them say nothing. */
 import { hex } from '#proto/bytes.ts';
 import { plain } from '#proto/text.ts';
-import { HARMS_CLIENTS, NOT_CANARY, type PolicyAckEvent } from '#proto/wire/ack.ts';
+import { HARMS_CLIENTS, HELD, NOT_CANARY, type PolicyAckEvent } from '#proto/wire/ack.ts';
 import { type News, raise, settle } from './matters.ts';
 import { bound, keep, type State } from './state.ts';
 
 const AGENTS_MAX = 10_000;
 const AWAITED_MAX = 10_000;
-
-/** Codes with which an agent holds a policy until a person approves it. */
-export const HELD: ReadonlySet<string> = new Set([
-  'approval-required',
-  'too-many-in-window',
-  'too-many-of-tenant',
-  'too-many-of-region',
-  'escalation-cooldown',
-  'too-many-active',
-  'too-many-a-minute',
-  'too-many-peers',
-  'host-unseen',
-]);
 
 /** The policy was for others, had ended, or somebody lets its target through: all as it should be. */
 const NO_NEWS: ReadonlySet<string> = new Set([NOT_CANARY, 'expired', 'allowed']);

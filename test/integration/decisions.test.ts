@@ -178,7 +178,7 @@ test('what is beyond the cap of the agent is committed, held, and in force once 
   const last = await decide('add', '--block', beyond);
   expect([last.code, last.out]).toEqual([
     1,
-    expect.stringMatching(/committed at height \d+\n {2}agent-1: failed \(too-many-active: 2 of/),
+    expect.stringMatching(/committed at height \d+\n {2}agent-1: held \(too-many-active: 2 of/),
   ]);
   expect((await decide('list')).out).toMatch(/held {5}drop {7}198\.51\.100\.22 .*too-many-active/);
   const [id] = /op-[\da-f-]{36}/.exec(last.out) ?? [];

@@ -4,7 +4,7 @@ import { count, height } from './values.ts';
 
 export const orderOutcome = z
   .strictObject({
-    ok: z.boolean().describe('committed, and no agent has failed'),
+    ok: z.boolean().describe('committed, and no agent has failed or holds it'),
     decisions: z.array(
       z.strictObject({
         policyId: z.string(),
@@ -19,9 +19,14 @@ export const orderOutcome = z
         acks: z.array(
           z.strictObject({
             agent: z.string(),
-            result: z.string(),
+            result: z.string().describe('applied or failed; what is held is failed, too'),
             code: z.string(),
             reason: z.string(),
+            heldBy: z
+              .enum(['approval', 'host', 'brake'])
+              .nullable()
+              .describe('what it waits for; null where it is applied or has really failed'),
+            remedy: z.string().describe("what ends the waiting, or ''"),
           }),
         ),
         silent: z.array(z.string()).describe('agents that have not answered yet'),

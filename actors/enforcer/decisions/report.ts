@@ -1,6 +1,7 @@
 /** Prints the outcome of an operator's orders. */
 import { type CliIo, EXIT } from '#runtime/cli/command.ts';
-import { type Verdict, verdictOf } from './outcome.ts';
+import { type Holding, holdingOf } from './holding.ts';
+import { type Acknowledged, type Verdict, verdictOf } from './outcome.ts';
 import type { TrackedOrder } from './tracking.ts';
 
 const LATER = 'it may yet be committed: look with `decisions list`, and at `dlq list`';
@@ -22,12 +23,8 @@ export type Outcome = {
   readonly code: string;
   readonly detail: string;
   readonly refusedBy: number;
-  readonly acks: readonly {
-    readonly agent: string;
-    readonly result: string;
-    readonly code: string;
-    readonly reason: string;
-  }[];
+  /** `result` is the agent's own word, which is `failed` for what it holds, too. */
+  readonly acks: readonly (Acknowledged & Holding)[];
   /** Enforcers of the genesis that have not answered, by name. */
   readonly silent: readonly string[];
 };
@@ -45,7 +42,10 @@ export const outcomeOf = ({ order, state }: TrackedOrder, enforcers: Enforcers):
     code: first?.code ?? '',
     detail: first?.detail ?? '',
     refusedBy: state.refusals.length,
-    acks: [...state.acks.values()],
+    acks: [...state.acks.values()].map((ack) => ({
+      ...ack,
+      ...holdingOf(ack.code, order.policyId),
+    })),
     silent: [...enforcers].flatMap(([key, name]) => (state.answered.has(key) ? [] : [name])),
   };
 };
@@ -60,8 +60,9 @@ const linesOf = (one: Outcome, validators: number): readonly string[] => {
     const detail = one.detail === '' ? '' : ` (${one.detail})`;
     return [`${name}: refused by ${one.refusedBy} of ${validators}: ${one.code}${detail}`];
   }
-  const acks = one.acks.map(({ agent, result, code, reason }) => {
+  const acks = one.acks.flatMap(({ agent, result, code, reason, heldBy, remedy }) => {
     const how = [code, reason].filter((word) => word !== '').join(': ');
+    if (heldBy !== null) return [`  ${agent}: held (${how})`, `    ${remedy}`];
     return `  ${agent}: ${result}${how === '' ? '' : ` (${how})`}`;
   });
   const silent = one.silent.map((agent) => `  ${agent}: no acknowledgement yet`);
@@ -75,7 +76,7 @@ export type LeftInForce = {
   readonly networks: readonly string[];
 };
 
-/** 0 when every order is committed and no agent has failed. */
+/** 0 when every order is committed and no agent has failed or holds it. */
 export const reportOutcomes = (
   io: CliIo,
   outcomes: readonly Outcome[],

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { HELD } from '#actors/notify/agents.ts';
 import { config } from '#actors/notify/config.ts';
 import { createCore } from '#actors/notify/core.ts';
 import { type Commands, newKept, type Self } from '#actors/notify/state.ts';
 import { crypto } from '#native/crypto.ts';
+import { HELD } from '#proto/wire/ack.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';
 import { lostFunctions } from '#test/kit/actors/replayable.ts';

@@ -21,6 +21,8 @@ export type Agent = {
   /** Acknowledgements since the last call: result and code. */
   readonly acks: () => readonly string[];
   readonly ackIds: readonly string[];
+  /** All of them, signed, as they go onto the bus. */
+  readonly published: readonly Uint8Array[];
   /** From where it asked the bus for policies last, by partition. */
   readonly readsFrom: () => readonly number[];
   /** Answers since the last call. */
@@ -57,6 +59,7 @@ export const agentIn = async (options: AgentOptions): Promise<Agent> => {
   const fx = recorder<Self, Commands>();
   const said: PolicyAckEvent[] = [];
   const ids: string[] = [];
+  const published: Uint8Array[] = [];
   const replies: unknown[] = [];
   let offset = 0;
   let from: readonly number[] = [];
@@ -75,6 +78,7 @@ export const agentIn = async (options: AgentOptions): Promise<Agent> => {
     if (!ack.ok) throw new Error(ack.error.detail);
     said.push(ack.value);
     ids.push(ack.value.ackEventId);
+    published.push(message.value.slice());
     const value = { outcome: 'ok', partition: 0, offset: 0 } as const;
     mailbox.push({
       ...(one.resume as { kind: 'published'; topic: string; id: number }),
@@ -113,6 +117,7 @@ export const agentIn = async (options: AgentOptions): Promise<Agent> => {
     },
     acks: () => said.splice(0).map((one) => `${one.result} ${one.errorCode}`.trim()),
     ackIds: ids,
+    published,
     readsFrom: () => from,
     replies: () => replies.splice(0),
     close: async () => adapter.close?.(),
