@@ -4,11 +4,14 @@ import { count, height } from './values.ts';
 
 export const orderOutcome = z
   .strictObject({
-    ok: z.boolean().describe('committed, and no agent has failed or holds it'),
+    ok: z
+      .boolean()
+      .describe('committed, and no agent has failed or holds it, except an allowance by its brake'),
     decisions: z.array(
       z.strictObject({
         policyId: z.string(),
         action: z.enum(['add', 'remove']),
+        allows: z.boolean().describe('it lets addresses through'),
         fate: z
           .enum(['committed', 'refused', 'unanswered'])
           .describe('unanswered: it may yet be committed'),

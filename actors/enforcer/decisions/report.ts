@@ -5,6 +5,7 @@ import { type Acknowledged, type Verdict, verdictOf } from './outcome.ts';
 import type { TrackedOrder } from './tracking.ts';
 
 const LATER = 'it may yet be committed: look with `decisions list`, and at `dlq list`';
+const STANDS = 'the allowance stands: this agent blocks nobody while its brake is on';
 
 export const failure = (io: CliIo, error: string, more: object = {}): number => {
   if (io.json) io.out(JSON.stringify({ ok: false, error, ...more }));
@@ -15,6 +16,8 @@ export const failure = (io: CliIo, error: string, more: object = {}): number => 
 export type Outcome = {
   readonly policyId: string;
   readonly action: 'add' | 'remove';
+  /** It lets addresses through. */
+  readonly allows: boolean;
   /** This name is promised to programs that read the command's JSON. */
   readonly fate: Verdict;
   /** null before the commit. */
@@ -32,11 +35,15 @@ export type Outcome = {
 /** Enforcers by their public key, hex. */
 export type Enforcers = ReadonlyMap<string, string>;
 
-export const outcomeOf = ({ order, state }: TrackedOrder, enforcers: Enforcers): Outcome => {
+export const outcomeOf = (
+  { signed, order, state }: TrackedOrder,
+  enforcers: Enforcers,
+): Outcome => {
   const [first] = state.refusals;
   return {
     policyId: order.policyId,
     action: order.action,
+    allows: signed.rule.action === 'allow',
     fate: verdictOf(state),
     height: state.height ?? null,
     code: first?.code ?? '',
@@ -50,8 +57,13 @@ export const outcomeOf = ({ order, state }: TrackedOrder, enforcers: Enforcers):
   };
 };
 
-const isDone = ({ fate, acks }: Outcome): boolean =>
-  fate === 'committed' && acks.every((ack) => ack.result === 'applied');
+/** An agent under the brake blocks nobody, and keeps the allowance for afterwards: the operator has what was asked for. */
+const passesAnyway = ({ allows }: Outcome, { heldBy }: Holding): boolean =>
+  allows && heldBy === 'brake';
+
+const isDone = (one: Outcome): boolean =>
+  one.fate === 'committed' &&
+  one.acks.every((ack) => ack.result === 'applied' || passesAnyway(one, ack));
 
 const linesOf = (one: Outcome, validators: number): readonly string[] => {
   const name = `${one.action === 'add' ? 'policy' : 'removal of'} ${one.policyId}`;
@@ -60,9 +72,12 @@ const linesOf = (one: Outcome, validators: number): readonly string[] => {
     const detail = one.detail === '' ? '' : ` (${one.detail})`;
     return [`${name}: refused by ${one.refusedBy} of ${validators}: ${one.code}${detail}`];
   }
-  const acks = one.acks.flatMap(({ agent, result, code, reason, heldBy, remedy }) => {
+  const acks = one.acks.flatMap((ack) => {
+    const { agent, result, code, reason, heldBy, remedy } = ack;
     const how = [code, reason].filter((word) => word !== '').join(': ');
-    if (heldBy !== null) return [`  ${agent}: held (${how})`, `    ${remedy}`];
+    const notes = passesAnyway(one, ack) ? [STANDS, remedy] : [remedy];
+    if (heldBy !== null)
+      return [`  ${agent}: held (${how})`, ...notes.map((note) => `    ${note}`)];
     return `  ${agent}: ${result}${how === '' ? '' : ` (${how})`}`;
   });
   const silent = one.silent.map((agent) => `  ${agent}: no acknowledgement yet`);
@@ -76,7 +91,7 @@ export type LeftInForce = {
   readonly networks: readonly string[];
 };
 
-/** 0 when every order is committed and no agent has failed or holds it. */
+/** 0 when every order is committed and no agent has failed or holds it, except an allowance by its brake. */
 export const reportOutcomes = (
   io: CliIo,
   outcomes: readonly Outcome[],

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { orderOutcome } from '#actors/api/schemas/orders.ts';
 import type { EnforcerConfig } from '#actors/enforcer/config.ts';
-import { addition } from '#actors/enforcer/decisions/rule.ts';
+import { addition, allowance } from '#actors/enforcer/decisions/rule.ts';
 import { freshStamp } from '#actors/enforcer/decisions/signing.ts';
 import { submitOrders } from '#actors/enforcer/decisions/submission.ts';
 import type { Self } from '#actors/enforcer/state.ts';
@@ -56,6 +56,8 @@ const ruleIn = (made: Result<PolicyRule, string>): PolicyRule =>
   made.ok ? made.value : expect.unreachable(made.error);
 const block = (address: string): PolicyRule =>
   ruleIn(addition({ block: [address] }, { ...freshStamp(), ttlS: 600 }));
+const allow = (address: string): PolicyRule =>
+  ruleIn(allowance([address], { ...freshStamp(), ttlS: 600 }));
 
 type Said = { readonly code: number; readonly out: string };
 
@@ -123,4 +125,37 @@ test('what an agent refuses for good has failed', async () => {
   const { order } = await site({ neverBlock: ['198.51.100.0/24'] });
   const { code, out } = await order(block('198.51.100.7'));
   expect([code, out]).toEqual([1, expect.stringMatching(/agent-1: failed \(never-block: .*\)$/)]);
+});
+
+test('an allowance under the brake succeeds, and what it lifts does not come back after the brake', async () => {
+  const { agent, order } = await site();
+  await order(block('198.51.100.7'));
+  await agent.tell(PULL);
+  const { code, out } = await order(allow('198.51.100.7'));
+  await agent.tell(RELEASE);
+  agent.replies();
+  const standing = (await viewsOf(agent)).map(({ action, status }) => `${action} ${status}`);
+  expect(standing.sort()).toEqual(['allow applied', 'drop removed']);
+  expect(code).toBe(0);
+  expect(out).toMatch(/committed at height \d+\n {2}agent-1: held \(panic: /);
+  expect(out).toContain('the allowance stands: this agent blocks nobody while its brake is on');
+});
+
+test('in JSON an allowance under the brake is ok, and still says that the brake holds it', async () => {
+  const { order } = await site({ killSwitch: true });
+  const { code, out } = await order(allow('198.51.100.7'), true);
+  const acks = [{ result: 'failed', code: 'kill-switch', heldBy: 'brake' }];
+  expect(orderOutcome.parse(JSON.parse(out))).toMatchObject({ ok: true, decisions: [{ acks }] });
+  expect(code).toBe(0);
+});
+
+test('an allowance that an agent refuses is no success, brake or not', async () => {
+  const { order } = await site({ killSwitch: true });
+  const rule = allow('198.51.100.7');
+  const { code, out } = await order({
+    ...rule,
+    target: { ...rule.target, scope: 'cluster' },
+    guardrails: { ...rule.guardrails, canary_scope: true },
+  });
+  expect([code, out]).toEqual([1, expect.stringContaining('failed (not-canary')]);
 });
