@@ -32,8 +32,8 @@ const countIn = (payload: JsonObject, field: string): number => {
 };
 
 const placesOf = (source: string, target: string): string =>
-  `${source === '' ? ' from many sources' : ` from ${source}`}${
-    target === '' ? ' to many targets' : ` to ${target}`
+  `${source === '' ? ' from several sources (or a protected one)' : ` from ${source}`}${
+    target === '' ? ' to several targets (or a protected one)' : ` to ${target}`
   }`;
 
 /**

@@ -74,14 +74,19 @@ export type EndWords = {
   readonly notes: readonly string[];
 };
 
+/** The rules call a flood `dos` where it has fewer senders than `ddosSourcesMin`. Nobody counts those of other threats. */
+const SENDERS: { readonly [threat: string]: string } = {
+  dos: 'a few addresses',
+  ddos: 'many addresses',
+};
+
 export const endWords = (payload: AnomalyPayload, evidence: Json): EndWords => {
   const { sources, targets } = endsOf(payload, evidence);
   const withheld = withheldIn(evidence);
   const orProtected = withheld?.length === 0 ? '' : ' (or a protected one)';
-  // The rules call a flood `dos` where it has fewer senders than `ddosSourcesMin`.
-  const senders = payload.type === 'dos' ? 'a few addresses' : 'many addresses';
+  const senders = SENDERS[payload.type] ?? 'several addresses';
   const hints = targets.length === 0 ? hintOf(evidence) : [];
-  const receivers = hints.length > 0 ? 'one or more addresses' : 'many addresses';
+  const receivers = hints.length > 0 ? 'one or more addresses' : 'several addresses';
   return {
     from: listed(sources) || payload.src_ip || `${senders}${orProtected}`,
     to: listed(targets) || payload.dst_ip || `${receivers}${orProtected}`,

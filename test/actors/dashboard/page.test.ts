@@ -157,3 +157,31 @@ test.skipIf(!hasBrowser)(
   },
   PATIENCE_MS,
 );
+
+test.skipIf(!hasBrowser)(
+  'an attack without one source is not said to come from many, and is counted where its evidence names them (needs chromium)',
+  async () => {
+    const page = await browser.newPage();
+    page.setDefaultTimeout(PATIENCE_MS);
+    const few = { ...reportAt(0, Date.now()), srcIp: '', dstIp: '' };
+    const evidence = { ends: { sources: ['203.0.113.1', '203.0.113.2', '203.0.113.3'] } };
+    const payload = { first_seen_ms: few.detectedAtMs, previous: '' };
+    const chain = { height: 1, committedMs: few.detectedAtMs, payload, evidence, policy: null };
+    const list = { anomalies: [few], total: 1, next: null };
+    await page.route('**/api/v1/anomalies?*', (route) => route.fulfill({ json: list }));
+    await page.route(`**/api/v1/anomalies/${few.id}`, (route) =>
+      route.fulfill({ json: { ...few, chain } }),
+    );
+    await page.goto(`${host.url}/incidents`);
+    const row = await page.getByRole('row', { name: /Flood/ }).textContent();
+    expect(row).toContain('from several addresses, or a protected one');
+    expect(row).not.toContain('many');
+    await page.goto(host.url);
+    await page.getByRole('listitem').filter({ hasText: 'first packet' }).waitFor();
+    const card = page.getByRole('region', { name: 'The gravest attack' });
+    expect(await card.textContent()).toContain('from at least 3 addresses');
+    expect(await page.getByRole('row', { name: /Flood/ }).textContent()).not.toContain('many');
+    await page.close();
+  },
+  PATIENCE_MS,
+);

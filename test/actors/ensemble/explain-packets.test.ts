@@ -85,6 +85,13 @@ test('a flood of a few is not said to come from one source, nor from many', () =
   expect(text).toContain(`From a few addresses to ${TARGET}`);
 });
 
+test('ends that nobody has counted are not said to be many', () => {
+  const unnamed = (over: Partial<AnomalyPayload>): string =>
+    textOf(payloadOf(over), { withheld: [] }, '');
+  expect(unnamed({ type: 'anomaly', src_ip: '' })).toContain('From several addresses to');
+  expect(unnamed({ type: 'port_scan', dst_ip: '' })).toContain('to several addresses,');
+});
+
 test.for([
   ['255.255.255.255', 'arp_storm.arpMessages', SOURCE, `arp src host ${SOURCE}`],
   ['ff02::1', 'icmp_flood.icmpPackets', 'fe80::7', 'host fe80::7 and host ff02::1 and icmp6'],

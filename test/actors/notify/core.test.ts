@@ -32,6 +32,13 @@ test('an incident is told when f+1 validators have committed it, and not on the 
   });
 });
 
+test('an incident without one source is not said to come from many', () => {
+  const { commit, pass, sent } = notifier();
+  commit(detection(6, { source: '' }, 'dos'));
+  pass(MINUTE_MS);
+  expect(sent[0]?.text).toContain('from several sources (or a protected one) to 10.0.0.1');
+});
+
 test('the word of validators may come before the detection', () => {
   const { hear, pass, sent } = notifier();
   const scan = detection(6);

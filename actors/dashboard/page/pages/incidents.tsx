@@ -4,6 +4,7 @@ import { useAnomalies, usePolicies } from '../node/queries.ts';
 import { Moment, useNow } from '../parts/moment.tsx';
 import { Answer, Blank, Chip } from '../parts/states.tsx';
 import { type Attack, attacksOf, isUnderWay } from '../words/attacks.ts';
+import { UNNAMED_TARGET, unnamedSource } from '../words/ends.ts';
 import { count, inWords, span } from '../words/format.ts';
 import { ATTACK_STATES, threat } from '../words/terms.ts';
 
@@ -29,7 +30,7 @@ const Row = ({ attack, nowMs }: { attack: Attack; nowMs: number }) => {
         <br />
         <small>
           {srcIp === '' ? (
-            'from many addresses'
+            unnamedSource()
           ) : (
             <>
               from <code>{srcIp}</code>
@@ -37,9 +38,7 @@ const Row = ({ attack, nowMs }: { attack: Attack; nowMs: number }) => {
           )}
         </small>
       </td>
-      <td className="narrow-hidden">
-        <code>{dstIp || 'many'}</code>
-      </td>
+      <td className="narrow-hidden">{dstIp === '' ? UNNAMED_TARGET : <code>{dstIp}</code>}</td>
       <td className="number narrow-hidden">{severity} of 10</td>
       <td className="narrow-hidden">
         {isUnderWay(attack, nowMs) ? (

@@ -10,6 +10,7 @@ import { Pipeline } from '../parts/pipeline.tsx';
 import { Chip } from '../parts/states.tsx';
 import { Waits } from '../parts/waits.tsx';
 import { type Attack, attacksOf, isUnderWay } from '../words/attacks.ts';
+import { UNNAMED_TARGET } from '../words/ends.ts';
 import { figure, percent } from '../words/format.ts';
 import { headline, heardWeight, type Part } from '../words/now.ts';
 import { ATTACK_STATES, threat } from '../words/terms.ts';
@@ -60,7 +61,7 @@ const Incidents = ({ attacks }: { attacks: readonly Attack[] }) => (
                 )}
               </td>
               <td className="narrow-hidden">
-                <code>{one.dstIp || 'many'}</code>
+                {one.dstIp === '' ? UNNAMED_TARGET : <code>{one.dstIp}</code>}
               </td>
               <td>
                 <Chip {...ATTACK_STATES[one.state]} />

@@ -2,6 +2,7 @@
 import { Link } from 'wouter';
 import { useFirstReport } from '../node/queries.ts';
 import type { Attack } from '../words/attacks.ts';
+import { unnamedSource } from '../words/ends.ts';
 import { count, percent, span } from '../words/format.ts';
 import { ATTACK_STATES, action, threat } from '../words/terms.ts';
 import { type Step, wayOf } from '../words/way.ts';
@@ -47,7 +48,7 @@ export const AttackCard = ({ attack, others }: { attack: Attack; others: number 
           </strong>
           <p className="soft">
             {attack.srcIp === '' ? (
-              'from many addresses'
+              unnamedSource(data?.chain?.evidence)
             ) : (
               <>
                 from <code>{attack.srcIp}</code>
