@@ -18,6 +18,7 @@ import { TIMEOUTS, type Timeouts } from '#test/lab/router.ts';
 import { isRouterQuirk, ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
 import { SCENARIOS, type Scenario, SPLITS, type Split } from '#test/lab/scenarios.ts';
 import { markdown } from '../kit/markdown.ts';
+import { type Course, courseOf } from './evaluation/allowance.ts';
 import { expectedOf } from './evaluation/classes.ts';
 import { calibrationTable } from './evaluation/page.ts';
 import { calibrationOf, type Outcome } from './evaluation/score.ts';
@@ -59,6 +60,23 @@ const rowOf = (scenario: Scenario, judged: readonly Judged[]): string[] => {
     quantile(times, 0.95),
     `${wrong.length}, ${drops.length}`,
     isAttack ? String(dropped.length) : '-',
+  ];
+};
+
+/** What the allowance of a scenario has changed, in all its variants; nothing where it has none. */
+const allowanceLines = async ({ name }: Scenario, judged: readonly Judged[]): Promise<string[]> => {
+  const courses: Course[] = [];
+  for (const { told, allowed } of judged) {
+    if (allowed !== undefined) courses.push(await courseOf(told, allowed));
+  }
+  if (courses.length === 0) return [];
+  const sum = (of: (one: Course) => number): number =>
+    courses.reduce((all, one) => all + of(one), 0);
+  const counts = (when: 'before' | 'after'): string =>
+    `${sum((one) => one[when].reported)} reported and ${sum((one) => one[when].blocked)} blocked ${when}`;
+  const lifted = `${sum((one) => Number(one.isLifted))} of ${courses.length}`;
+  return [
+    `${name}: ${counts('before')} the allowance, ${counts('after')} it; it lifted a block in ${lifted} variants`,
   ];
 };
 
@@ -146,6 +164,7 @@ const main = async (): Promise<void> => {
   ];
   console.log(markdown(head, []));
   const outcomes: Outcome[] = [];
+  const allowances: string[] = [];
   for (const scenario of scenarios) {
     const judged: Judged[] = [];
     for (let variant = first; variant < first + variants; variant += 1) {
@@ -161,7 +180,9 @@ const main = async (): Promise<void> => {
     }
     // Each line as soon as it is known: all of them take minutes.
     console.log(`| ${rowOf(scenario, judged).join(' | ')} |`);
+    allowances.push(...(await allowanceLines(scenario, judged)));
   }
+  for (const line of allowances) console.log(`\n${line}`);
   console.log(`\n${calibrationTable(calibrationOf(outcomes))}`);
 };
 

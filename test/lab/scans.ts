@@ -105,28 +105,40 @@ const targetsOf = (scene: Scene, kind: 'vertical' | 'horizontal', count: number)
 const PROBES_FAST = [150, 900] as const;
 const PROBES_SLOW = [90, 240] as const;
 
+type Manner = {
+  readonly probe: Probe;
+  readonly kind: 'vertical' | 'horizontal';
+  readonly slow: boolean;
+};
+
 /** Fast: 30 to 2,000 probes a second. Slow: one every 0.3 to 2 s, as nmap's polite template. */
+export const sweep = (scene: Scene, manner: Manner, from: Address, beginsUs: number): void => {
+  const { rng } = scene;
+  const { probe, kind, slow } = manner;
+  const perSecond = slow ? spread(rng, 0.5, 3.3) : spread(rng, 30, 2_000);
+  const [low, high] = slow ? PROBES_SLOW : PROBES_FAST;
+  const count = Math.min(rng.between(low, high), kind === 'horizontal' ? 245 : high);
+  const fixed = rng.unit() < 0.5 ? ephemeral(rng) : undefined;
+  const flags = probe === 'any' ? rng.pick(ODD as [number, ...number[]]) : undefined;
+  let atUs = beginsUs;
+  for (const target of targetsOf(scene, kind, count)) {
+    const fromPort = fixed ?? ephemeral(rng);
+    if (probe === 'connect') connect(scene, target, from, atUs);
+    else if (probe === 'udp') probeUdp(scene, target, { from, fromPort, flags: 0 }, atUs);
+    else {
+      const own = flags ?? FLAGS[probe as keyof typeof FLAGS];
+      probeTcp(scene, target, { from, fromPort, flags: own }, atUs);
+    }
+    atUs += Math.round((1e6 / perSecond) * (0.5 + rng.unit()));
+  }
+};
+
 export const scan =
   (probe: Probe, kind: 'vertical' | 'horizontal', slow: boolean) =>
   (scene: Scene): void => {
     const { rng, inside, outside, beganUs } = scene;
     const from = rng.unit() < 0.25 ? inside(251) : outside();
-    const perSecond = slow ? spread(rng, 0.5, 3.3) : spread(rng, 30, 2_000);
-    const [low, high] = slow ? PROBES_SLOW : PROBES_FAST;
-    const count = Math.min(rng.between(low, high), kind === 'horizontal' ? 245 : high);
-    const fixed = rng.unit() < 0.5 ? ephemeral(rng) : undefined;
-    const flags = probe === 'any' ? rng.pick(ODD as [number, ...number[]]) : undefined;
-    let atUs = beganUs + 2e6;
-    for (const target of targetsOf(scene, kind, count)) {
-      const fromPort = fixed ?? ephemeral(rng);
-      if (probe === 'connect') connect(scene, target, from, atUs);
-      else if (probe === 'udp') probeUdp(scene, target, { from, fromPort, flags: 0 }, atUs);
-      else {
-        const own = flags ?? FLAGS[probe as keyof typeof FLAGS];
-        probeTcp(scene, target, { from, fromPort, flags: own }, atUs);
-      }
-      atUs += Math.round((1e6 / perSecond) * (0.5 + rng.unit()));
-    }
+    sweep(scene, { probe, kind, slow }, from, beganUs + 2e6);
   };
 
 const [IPV4, IPV6] = [4, 41];

@@ -1,5 +1,6 @@
 /** All that the lab can make: a name, the class that it is evidence of, and how. */
 import { random } from '#actors/telemetry/synthetic/random.ts';
+import { type Allowed, hourlyScans, ROUNDS, scannerAllowed } from './allowed-scanner.ts';
 import { EXPLOITS, exploiting, obeying, wordy } from './exploits.ts';
 import * as floods from './floods.ts';
 import { before, callbacks, pingChannel, spreading, theft } from './intruders.ts';
@@ -45,6 +46,8 @@ export type Scenario = {
   readonly timeouts?: Timeouts | undefined;
   /** The right incident names the source and no target: there are many, or the target is a bystander. */
   readonly ofSource?: boolean;
+  /** Whom a person allows meanwhile. It draws nothing from the seed. */
+  readonly allowed?: (scene: Scene) => Allowed;
 };
 
 const ANY: Views = { oneWay: true, v6: true };
@@ -183,6 +186,11 @@ const ordinary: readonly Scenario[] = [
   { name: 'rush-hour', class: 'benign', views: OFFICE, make: rushHour },
   { name: 'attack-words', class: 'benign', views: OFFICE, make: writing },
   { name: 'working-week', class: 'benign', views: OFFICE, make: routines(100) },
+  // It is meant to be, and a scan all the same: a report of it is no false alarm.
+  {
+    ...{ name: 'allowed-scanner', class: 'allowed_scan', views: OFFICE },
+    ...{ past: routines(ROUNDS), make: hourlyScans, allowed: scannerAllowed },
+  },
 ];
 
 export const SCENARIOS: readonly Scenario[] = [
@@ -226,6 +234,7 @@ export type Made = {
   readonly packets: readonly LabPacket[];
   /** When the attack began, microseconds since 1970. */
   readonly attackUs: number;
+  readonly allowed: Allowed | undefined;
 };
 
 export const make = (scenario: Scenario, split: Split, variant: number): Made => {
@@ -238,7 +247,7 @@ export const make = (scenario: Scenario, split: Split, variant: number): Made =>
   for (const packet of scene.packets.slice(before)) attackUs = Math.min(attackUs, packet.timeUs);
   const { heard = recorded, sampling = 1 } = scenario;
   const isLookedAt = (): boolean => sampling === 1 || scene.rng.unit() * sampling < 1;
-  return { packets: heard(scene).filter(isLookedAt), attackUs };
+  return { packets: heard(scene).filter(isLookedAt), attackUs, allowed: scenario.allowed?.(scene) };
 };
 
 export const fileOf = (scenario: Scenario, split: Split, variant: number): string =>

@@ -11,7 +11,7 @@ import { recordingReading } from '#actors/telemetry/opening.ts';
 import { fileReading } from '#actors/telemetry/reading.ts';
 import type { Reporter, Step } from '#actors/telemetry/step.ts';
 import { FLOW, PACKET, recordsOf } from '#proto/flow-batch.ts';
-import { type ChainOptions, openChain, type Tell } from '../chain.ts';
+import { type ChainOptions, openChain, type Tell, type Told } from '../chain.ts';
 import { type Clock, newClock, tick } from './clock.ts';
 import { type FlowVote, flowVotes } from './flow-votes.ts';
 import { type Queue, queuesIn, type Say } from './folder.ts';
@@ -81,7 +81,7 @@ export const judge = async (
   steps: Steps,
   input: Input,
   labels: readonly string[] = [],
-): Promise<Run> => {
+): Promise<Run & { readonly told: readonly Told[] }> => {
   const flows = flowVotes();
   const chain = await openChain({ ...input, rules: RULES, watch: flows.watch });
   const clock = newClock();
@@ -104,6 +104,7 @@ export const judge = async (
   const scored = chain.counters.get('ml.flows_scored') ?? 0;
   const all = chain.counters.get('features.stage_vectors') ?? 0;
   return {
+    told: chain.told,
     hours: clock.watchedUs / 3.6e9,
     incidents: incidentsOf(chain.told, watchedUs),
     flows: rows > 0 ? flows.votes : [],
@@ -148,7 +149,8 @@ const runNext = async (
     }
   };
   try {
-    return { run: await judge(steps(), input, labels), files: ended };
+    const { told: _, ...run } = await judge(steps(), input, labels);
+    return { run, files: ended };
   } finally {
     reading.close();
   }

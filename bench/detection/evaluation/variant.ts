@@ -12,6 +12,7 @@ import { logReading } from '#actors/telemetry/logs/reading.ts';
 import type { Reporter, Step } from '#actors/telemetry/step.ts';
 import { BATCH_MAX, bytesOf } from '#proto/flow-batch.ts';
 import { suricataLogOf, wholeCaptureOf } from '#test/kit/traffic/suricata.ts';
+import type { Allowed } from '#test/lab/allowed-scanner.ts';
 import { captureOf, isArp, type LabPacket, UDP } from '#test/lab/packet.ts';
 import { exportsOf } from '#test/lab/router.ts';
 import { ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
@@ -19,6 +20,7 @@ import { make, type Scenario, type Split } from '#test/lab/scenarios.ts';
 import { address } from '#test/lab/scene.ts';
 import { eveLogOf } from '#test/lab/suricata.ts';
 import { zeekLogsOf } from '#test/lab/zeek.ts';
+import type { Told } from '../chain.ts';
 import { expectedOf } from './classes.ts';
 import type { Sighted } from './incidents.ts';
 import { judge, type Steps } from './run.ts';
@@ -28,6 +30,8 @@ export type Judged = {
   readonly incidents: readonly Sighted[];
   /** From the first packet of the attack to the first incident with a right name, s. */
   readonly rightS: number | undefined;
+  readonly told: readonly Told[];
+  readonly allowed: Allowed | undefined;
 };
 
 const stepsOf = function* (heard: readonly LabPacket[]): Generator<Step, void, void> {
@@ -155,8 +159,8 @@ export const judgeVariant = async (
   ml: boolean,
   ensemble: { readonly [setting: string]: unknown } = {},
 ): Promise<Judged> => {
-  const { packets, attackUs } = make(scenario, split, variant);
-  const { incidents, hours } = await judge(stepsTo(scenario, packets), { ml, ensemble });
+  const { packets, attackUs, allowed } = make(scenario, split, variant);
+  const { incidents, hours, told } = await judge(stepsTo(scenario, packets), { ml, ensemble });
   const expected = expectedOf(scenario.class) ?? [];
   const right = incidents.filter(
     ({ threat, target }) =>
@@ -164,5 +168,5 @@ export const judgeVariant = async (
   );
   const alertUs = Math.min(...right.map((one) => one.alertUs));
   const rightS = right.length === 0 ? undefined : (alertUs - attackUs) / 1e6;
-  return { hours, incidents, rightS };
+  return { hours, incidents, rightS, told, allowed };
 };
