@@ -2,16 +2,21 @@
 import { rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
+import { parseArgs } from 'node:util';
 import { KAFKA_VERSIONS, provideKafka } from './broker.ts';
 import { USER } from './properties.ts';
 
-const version = process.argv[2] ?? KAFKA_VERSIONS.four;
+const { values, positionals } = parseArgs({
+  options: { fresh: { type: 'boolean' } },
+  allowPositionals: true,
+});
+const [version = KAFKA_VERSIONS.four] = positionals;
 const PORTS = { plain: 9092, tls: 9093, sasl: 9094, saslTls: 9095, mtls: 9097, controller: 9096 };
 
 const main = async (): Promise<void> => {
   const cache = process.env.XDG_CACHE_HOME ?? path.join(homedir(), '.cache');
   const folder = path.join(cache, 'cybermesh', `kafka-${version}-data`);
-  if (process.argv.includes('--fresh')) rmSync(folder, { recursive: true, force: true });
+  if (values.fresh) rmSync(folder, { recursive: true, force: true });
   console.log(`Kafka ${version}: fetching it at the first time, then starting ...`);
   const broker = await provideKafka(version, { folder, ports: PORTS });
   await broker.start();
