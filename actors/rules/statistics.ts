@@ -53,8 +53,35 @@ const SOURCES_MANY = 10;
 /** A scanner asks each port once, and now and then again; whoever floods a port does not stop. */
 const ASKED_PER_PORT_MAX = 4;
 
+/** A window counts ports up to about 3,200, and roughly from here on. A scan of so many may be one of all ports. */
+const PORTS_COUNTED_MAX = 2_000;
+const PORTS_ALL = 65_535;
+/** Forged senders are different in nearly every packet. */
+const PROBES_PER_PEER_MIN = 20;
+/** On average: nmap sends 40 bytes to half of all UDP ports, and none to most others. */
+const PROBE_PAYLOAD_BYTES_MAX = 28;
+
+/**
+ * 1 where a single peer tries port after port with empty packets, however fast: `nmap -p-` needs a second for all of them. That
+ * peer is a scanner, and its target needs no limit. A flood beside the scan has other senders, or a port of its own.
+ */
+const isSweep: WindowStatistic = (view, row) => {
+  const probes = unasked(view, row);
+  const counted = get.distinctPorts(view, row);
+  const ports = counted < PORTS_COUNTED_MAX ? counted : PORTS_ALL;
+  if (probes >= ASKED_PER_PORT_MAX * ports || get.topPortShare(view, row) >= 0.05) return 0;
+  const isOfOne =
+    get.topPeerShare(view, row) * get.packets(view, row) >= 0.9 * probes &&
+    get.distinctPeers(view, row) * PROBES_PER_PEER_MIN <= probes;
+  const isEmpty =
+    halfOpen(view, row) >= 0.9 * probes ||
+    get.payloadBytes(view, row) <= PROBE_PAYLOAD_BYTES_MAX * probes;
+  return Number(isOfOne && isEmpty);
+};
+
 /** 1 where what was not asked for is more than a scan: it comes from many, or again and again to the same ports. */
 const isFlood: WindowStatistic = (view, row) => {
+  if (isSweep(view, row) === 1) return 0;
   const isOfMany =
     get.distinctPeers(view, row) >= SOURCES_MANY && get.topPeerShare(view, row) < 0.5;
   const perPort = unasked(view, row) / atLeastOne(get.distinctPorts(view, row));
@@ -173,7 +200,8 @@ const derived: { readonly [name: string]: WindowStatistic } = {
   isInside,
   mayAskMore,
   /** SYN for each port asked: high at a flood, about 1 at a scan. */
-  synPerPort: (view, row) => asked(view, row) / atLeastOne(get.distinctPorts(view, row)),
+  synPerPort: (view, row) =>
+    isSweep(view, row) === 1 ? 1 : asked(view, row) / atLeastOne(get.distinctPorts(view, row)),
   packetsPerPort: (view, row) => get.packets(view, row) / atLeastOne(get.distinctPorts(view, row)),
   /** Of the SYN, those that were refused. */
   closedShare: (view, row) => get.rst(view, row) / atLeastOne(get.synOnly(view, row)),
@@ -238,6 +266,7 @@ const derived: { readonly [name: string]: WindowStatistic } = {
     get.topPortShare(view, row),
   unasked,
   isFlood,
+  isSweep,
   ...intruded,
   /** Another name of `strays`. */
   tcpStrays: get.strays,

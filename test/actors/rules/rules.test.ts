@@ -105,6 +105,23 @@ test('a vertical scan is a port_scan of its source, and no flood of its target',
   expect(best(run, 'ddos')).toBeLessThan(0.5);
 });
 
+test('a scan of all ports is no flood however fast it is, and hides none', () => {
+  const flooded = (packets: readonly Packet[]): boolean => {
+    const run = judged(packets.toSorted((a, b) => a.atMs - b.atMs));
+    return Math.max(best(run, 'dos'), best(run, 'ddos')) > 0.5;
+  };
+  const pass = (k: number): Packet[] =>
+    scan(A, B, 65_535, 0.02).map((p) => ({ ...p, atMs: p.atMs + 1_400 * k, fromPort: 40_000 + k }));
+  const paced = scan(A, B, 6_000, 0.4);
+  expect(flooded(paced)).toBe(false);
+  expect(flooded([0, 1].flatMap(pass))).toBe(false);
+  expect(flooded([0, 1, 2, 3, 4, 5].flatMap(pass))).toBe(true);
+  expect(flooded([...paced, ...synFlood(B, 1_000, 2)])).toBe(true);
+  const atOnePort = scan(A, B, 1_000, 2).map((p, i) => ({ ...p, fromPort: 2_000 + i, toPort: 80 }));
+  expect(flooded([...paced, ...atOnePort])).toBe(true);
+  expect(flooded(paced.map((p) => ({ ...p, protocol: 17, payload: 512 })))).toBe(true);
+});
+
 test('a finding names the nearest limit for the same threat that was not reached', () => {
   const { findings } = judged(synFlood(B, 100, 1)).judgement;
   const named = findings.map(({ reasons, unreached }) => [reasons[0]?.feature, unreached]);

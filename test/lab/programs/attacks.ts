@@ -36,6 +36,8 @@ const SCANS: readonly Trial[] = [
   vertical('udp', '-sU', '--max-scan-delay', '0'),
   vertical('port-of-dns', '-sS', '--source-port', '53'),
   vertical('padded', '-sS', '--data-length', '40'),
+  // The later option wins, so this one is as fast as nmap can be.
+  scan('all-ports', () => ['-sS', '-Pn', '-p-', '--max-rate', '1000000', SERVER]),
   scan('protocols', () => ['-sO', '-Pn', '--max-scan-delay', '0', SERVER]),
   horizontal('sweep-syn', '-sS', [22, 445, 3389, 8080]),
   horizontal('sweep-connect', '-sT', [22, 445, 3389, 8080]),
