@@ -75,11 +75,15 @@ const unkeptOf = (
   found: readonly Found[],
   brokersAt: string | undefined,
 ): readonly Unkept[] => {
+  const byName = new Map(found.toReversed().map(({ path }) => [keeperName(path, ''), path]));
   const faults = found.flatMap(({ path, spec, pool }): readonly Unkept[] => {
+    const first = byName.get(keeperName(path, ''));
+    const twin = `its durable mailbox would have the same folder as that of ${first}; rename one of them`;
     const topic = spec.durable?.topic;
     const route = 'a durable pool needs the route consistent-hash, one receiver each';
     const brokers = `the topic ${topic} needs brokers; name them in ${brokersAt}`;
     return [
+      ...(first === path ? [] : [{ path, message: twin }]),
       ...(pool === undefined || pool.route === 'consistent-hash' ? [] : [{ path, message: route }]),
       ...(topic === undefined || brokersAt === undefined ? [] : [{ path, message: brokers }]),
     ];

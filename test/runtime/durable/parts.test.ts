@@ -154,4 +154,9 @@ test('what cannot be is refused with its place', async () => {
     startSystem({ dataDir: made.path, children: [{ name: 'shop', module, durable: true, pool }] }),
   ).rejects.toThrow('shop: a durable pool needs the route consistent-hash');
   await expect(start({}, 'mailboxes')).rejects.toThrow('mailboxes: this name is taken');
+  const inner = { name: 'a', children: [{ name: 'w', module, durable: true }] };
+  const children = [inner, { name: 'a-w', module, durable: true }];
+  await expect(startSystem({ dataDir: made.path, children })).rejects.toThrow(
+    'a-w: its durable mailbox would have the same folder as that of a.w',
+  );
 });
