@@ -121,7 +121,7 @@ test('agents of other nodes are heard, too', () => {
   expect(text).toContain(
     'edge-1 answered at 2026-05-02 03:12:09 UTC: applied (packets are counted',
   );
-  expect(text).toContain('edge-2 answered at 2026-05-02 03:12:09 UTC: failed (panic: by anna).');
+  expect(text).toContain('edge-2 answered at 2026-05-02 03:12:09 UTC: held (panic: by anna).');
 
   const nobody = explain(knownOf({ policy: policyOf({ enforcement: null, acks: [] }) }), SITE);
   expect(nobody.agents.join(' ')).toContain('No agent has answered yet.');
