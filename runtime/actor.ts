@@ -192,7 +192,7 @@ export type Effects<Self extends Message, Io extends IoCommands = Record<never, 
   unwatch(to: Address): void;
   /**
    * Puts a message aside, with its sender and its deadline, until `unstash`. At the bound (`stash` of the mailbox in the
-   * topology) it becomes a dead letter `stash-full`. A restart loses what was put aside.
+   * topology) it becomes a dead letter `stash-full`; deliveries do not count towards it. A restart loses what was put aside.
    */
   stash(message: Self): void;
   /** What was put aside is handled next, in its order, ahead of everything else. */

@@ -150,3 +150,20 @@ test('questions that have expired do not pile up in front of an actor that reads
   expect(await patient).toBe('deaf');
   expect(numbersOf(system, 'deaf')!.counters.note).toBe(1);
 });
+
+test('more deliveries may be stashed than other messages, and each is confirmed afterwards', async () => {
+  await start('giver', SHARED);
+  await start('hoarder', { ...SHARED, mailbox: { stash: 10 } });
+  await run(system, 'hoarder', ({ state }) => Object.assign(state, { stashes: true }));
+  await who(system, 'hoarder');
+  await run(system, 'giver', ({ fx, to }) => {
+    for (let n = 1; n <= 30; n++)
+      fx.deliver(to('hoarder'), { kind: 'job', key: '', n }, n, { kind: 'done' });
+  });
+  await until(() => numbersOf(system, 'hoarder')!.gauges.stashed === 30);
+  await run(system, 'hoarder', ({ fx, state }) => {
+    state.stashes = false;
+    fx.unstash();
+  });
+  expect(await counted(system, 'giver', 'done', 30)).toBe(30);
+});
