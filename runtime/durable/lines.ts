@@ -37,7 +37,7 @@ const keptLine = (
   const [first] = spec.children;
   const { pool } = spec;
   const isPool = pool !== undefined && first?.kind === 'actor' && first.durable !== undefined;
-  if (isPool) found.push({ path, spec: first, at, pool });
+  if (isPool) found.push({ path, spec: first, at: first.at ?? at, pool });
   const children = spec.children.map(
     (child): ChildSpec =>
       isPool
