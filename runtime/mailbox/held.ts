@@ -131,6 +131,15 @@ export class HeldMessages {
     this.settle();
   }
 
+  /** Drops them as dead letters. */
+  abandon(): void {
+    for (const held of this.items) {
+      const peer = `#${held.route?.target ?? held.to?.from}`;
+      this.host.dead(this.mailbox, 'actor-stopped', peer, kindOf(held));
+    }
+    this.drop();
+  }
+
   private refuse(held: Held): void {
     if (held.ask !== 0) this.refused(held.ask);
     const reason = held.route?.onFull === 'drop-new' ? 'dropped-new' : 'mailbox-full';

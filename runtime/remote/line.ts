@@ -12,6 +12,7 @@ import type { Outbox } from './attention.ts';
 import { Credit, GRANTED_BYTES } from './credit.ts';
 import { KEPT_BYTES } from './frames.ts';
 import { type Hello, newSession } from './hello.ts';
+import { Leftovers } from './leftovers.ts';
 import { LAYOUT, RECORDS_BYTES_MAX } from './records.ts';
 import { Relay } from './relay.ts';
 import { NOW, type Stage } from './stage.ts';
@@ -65,6 +66,7 @@ export class Line implements Way, Outbox {
   /** There is a question or an answer in the outbox. */
   private isAwaited = false;
   private readonly relay: Relay;
+  private readonly leftovers: Leftovers;
   private readonly leave = (): void => this.flush();
   private readonly frame = new Uint8Array(KEPT_BYTES);
   private readonly frameView = new DataView(this.frame.buffer);
@@ -79,6 +81,7 @@ export class Line implements Way, Outbox {
     this.name = name;
     this.stage = stage;
     this.write = write;
+    this.leftovers = new Leftovers(stage);
     this.relay = new Relay(stage, this, FRAME_BYTES + RECORDS_BYTES_MAX);
   }
 
@@ -186,6 +189,8 @@ export class Line implements Way, Outbox {
 
   private begin(): void {
     const { stage } = this;
+    this.leftovers.end();
+    this.credit = new Credit();
     for (const index of stage.standInsOf(this.name)) {
       const fault = this.faultOf(index);
       if (fault === undefined) this.rise(index);
@@ -212,8 +217,12 @@ export class Line implements Way, Outbox {
     this.isUp = false;
     this.session = newSession();
     this.empty();
-    this.credit = new Credit();
-    for (const index of [...this.mailboxes.keys()]) this.fall(index, 'unreachable', false);
+    const program = this.isRefused ? -1 : this.stage.programOf(this.name);
+    for (const [index, mailbox] of this.mailboxes) {
+      if (index === program) this.leftovers.passOn(mailbox);
+      else this.leftovers.drop(mailbox);
+    }
+    this.mailboxes.clear();
     this.stage.log('warn', `${this.name} is unreachable`);
   }
 
@@ -230,11 +239,6 @@ export class Line implements Way, Outbox {
     this.owed.set(index, 0);
   }
 
-  private fall(index: number, reason: EndReason, isForGood: boolean): void {
-    this.mailboxes.delete(index);
-    this.stage.fall(index, reason, isForGood);
-  }
-
   /** After the step in hand: what waits for the stand-in belongs to the next life. */
   left(index: number, { kind, n }: Item): void {
     queueMicrotask(() => {
@@ -243,7 +247,8 @@ export class Line implements Way, Outbox {
       const owed = this.owed.get(index)!;
       const isGone = n === 1;
       const unconfirmed = mailbox.deliveries.unconfirmed();
-      this.fall(index, REASONS[kind] ?? 'crash', isGone);
+      this.mailboxes.delete(index);
+      this.stage.fall(index, REASONS[kind] ?? 'crash', isGone);
       if (isGone) return;
       this.rise(index, this.standIns.get(index));
       this.owed.set(index, owed);

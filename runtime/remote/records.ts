@@ -114,6 +114,16 @@ export const tellRecords = (mailbox: Mailbox, to: Address, bytes: Uint8Array): U
   return bytes.subarray(bytes.length);
 };
 
+/** How many records these are. They have not been checked yet, so a damaged one counts as one, too. */
+export const countOf = (bytes: Uint8Array): number => {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  let count = 0;
+  for (let at = 0; at + 4 <= bytes.length; count++) {
+    at += 4 * Math.max(HEADER_WORDS, view.getInt32(at, true));
+  }
+  return count;
+};
+
 type Single = { readonly bytes: Uint8Array; readonly trace: Trace | undefined };
 
 /** Each by itself with its trace, for those who record or watch traces. Throws a RangeError where one has no header. */

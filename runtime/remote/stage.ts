@@ -149,6 +149,11 @@ export class Stage {
     this.stir();
   }
 
+  /** A message that came for this actor will not reach it. */
+  lost(standIn: Mailbox, to: number): void {
+    this.ground.host.dead(standIn, 'actor-stopped', this.pathOf(to), 'tell');
+  }
+
   /** Its node has not been there in time: whoever watches one that has never run hears that. */
   miss(actor: number): void {
     const { register } = this.ground.machine;

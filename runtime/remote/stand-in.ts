@@ -44,7 +44,8 @@ export type Relayed = {
   readonly isLast: boolean;
 };
 
-type Own =
+export type Own =
+  | { readonly kind: '\0last' }
   | { readonly kind: '\0say'; readonly item: Item; readonly to: number }
   | Relayed
   | {
@@ -266,6 +267,8 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
       return way.send(plainItem('give-up', own.from, { n: own.n }));
     case '\0ended':
       return way.ended(own.actor, own.terminated.reason);
+    case '\0last':
+      return; // It only marks the end of the queue (leftovers.ts).
     default:
       return pass(life, message as Received, fx);
   }

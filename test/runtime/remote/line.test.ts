@@ -28,7 +28,12 @@ const node = (name: string, own: number, scorer: Declaration, other: () => Node)
   const inbox: Uint8Array[] = [];
   const [said, log, ignored] = [[] as Own['message'][], [] as string[], new Set<unknown>()];
   const declarations = [{}, scorer];
-  const mailbox = { own: (one: Own) => said.push(one.message), watches: { add: () => {} } };
+  const mailbox = {
+    own: (one: Own) => said.push(one.message),
+    watches: { add: () => {} },
+    held: { abandon: () => {} },
+    local: { length: 0 },
+  };
   const stage = {
     actors: () =>
       PATHS.map((path, k) => (k === own ? { path, declaration: declarations[k] } : { path })),

@@ -1,5 +1,5 @@
 /** An actor on another node is a neighbour also where mailboxes are full, actors crash, and releases differ. */
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { writeKeyPair } from '#native/crypto.ts';
@@ -155,4 +155,36 @@ test('whoever watches an actor on a node that never comes hears of it', async ()
   await run(lone, 'watcher', ({ fx, to }) => fx.watch(to('far'), { kind: 'ended' }));
   await counted(lone, 'watcher', 'ended_unreachable', 1);
   await lone.stop();
+});
+
+test('when a node stops, what its program has told is still handled, and what its actors have told is counted', async () => {
+  const nodes = { brief: await nodeOf('brief'), lasting: await nodeOf('lasting') };
+  const narrow = { mailbox: { depth: 16 } };
+  const pool = { size: 2, threads: 1, route: 'consistent-hash', by: 'key' } as const;
+  const children = [
+    line('sender', 'brief'),
+    ...['first', 'second', 'witness'].map((name) => line(name, 'lasting', narrow)),
+    scriptedLine('kept', { at: 'lasting', durable: true, pool }),
+  ];
+  const begin = (name: string) =>
+    startSystem({ name, nodes, dataDir: join(folder.path, name), spares: 0, children }, () => {});
+  const [brief, lasting] = await Promise.all([begin('brief'), begin('lasting')]);
+  await until(async () => (await who(brief, 'witness')) === 'witness');
+  // The mailbox of a durable pool is on the pool's node.
+  const keeps = (name: string) => existsSync(join(folder.path, name, 'mailboxes', 'kept'));
+  expect([keeps('brief'), keeps('lasting')]).toEqual([false, true]);
+
+  for (const path of ['first', 'second']) await lasting.inside.suspend(path);
+  await run(brief, 'sender', ({ fx, to }) => {
+    for (let n = 0; n < 100; n++) fx.tell(to('second'), { kind: 'note', key: '', n, text: '' });
+  });
+  await who(brief, 'sender');
+  await until(() => waiting(brief, 'second') === 0);
+  for (let n = 0; n < 300; n++) await brief.tell(to('first'), note(n));
+  await brief.stop();
+  await until(() => lasting.deadLetters().total > 0);
+  for (const path of ['first', 'second']) await lasting.inside.resume(path);
+  expect(await counted(lasting, 'first', 'note', 300)).toBe(300);
+  await counted(lasting, 'second', 'note', 100 - lasting.deadLetters().total);
+  await lasting.stop();
 });

@@ -1,0 +1,50 @@
+/**
+ * What another node has told actors here, and what still waits for room in their mailboxes when its session ends. The messages of
+ * its program go on to their receivers until the next session begins, because a program may stop right after its last `tell`.
+ * Those of its actors become dead letters: watchers have to hear at once that these actors are unreachable.
+ */
+import type { Mailbox } from '../mailbox/mailbox.ts';
+import { CAUSE } from '../trace/ring.ts';
+import { countOf } from './records.ts';
+import type { Stage } from './stage.ts';
+import type { Own } from './stand-in.ts';
+
+export class Leftovers {
+  private readonly stage: Stage;
+  /** The stand-in of the program, while it outlives its session. */
+  private program: Mailbox | undefined;
+
+  constructor(stage: Stage) {
+    this.stage = stage;
+  }
+
+  /** Ends the stand-in of the program once it has passed everything on. */
+  passOn(program: Mailbox): void {
+    if (program.local.length + program.held.length === 0) return this.drop(program);
+    this.program = program;
+    const end = (): void => void (this.program === program && this.end());
+    const ticket = { withdrawn: false, handled: () => queueMicrotask(end) };
+    const message: Own = { kind: '\0last' };
+    program.own({ message, trace: undefined, cause: CAUSE.own, ticket });
+  }
+
+  /** Ends it now, if it is still there. */
+  end(): void {
+    const { program } = this;
+    this.program = undefined;
+    if (program !== undefined) this.drop(program);
+  }
+
+  /** Ends a stand-in, and counts the messages that it has not passed on. Questions and deliveries fail at their senders. */
+  drop(mailbox: Mailbox): void {
+    const { stage } = this;
+    mailbox.held.abandon();
+    while (mailbox.local.length > 0) {
+      const own = mailbox.local.shift().message as Own;
+      if (own.kind === '\0say' && own.item.what === 'tell') stage.lost(mailbox, own.to);
+      if (own.kind !== '\0records') continue;
+      for (let left = countOf(own.bytes); left > 0; left--) stage.lost(mailbox, own.to);
+    }
+    stage.fall(mailbox.index, 'unreachable', false);
+  }
+}
