@@ -192,10 +192,14 @@ test('an actor that waits for a slab is named after two seconds, once a stall', 
 });
 
 test('a question that a thread never answers does not keep the process alive', async () => {
-  const timers = vi.spyOn(globalThis, 'setTimeout');
+  // No spy: vitest would restore it after the file, and so leave the fake timer to the next file of this process.
+  const timers: NodeJS.Timeout[] = [];
+  const fake = setTimeout;
+  const recording = (run: () => void, ms: number) => timers[timers.push(fake(run, ms)) - 1];
+  Object.assign(globalThis, { setTimeout: recording });
   const thread = watched();
   thread.answers = false;
   await seconds(2);
-  expect(timers.mock.results.map(({ value }) => value.hasRef())).toEqual([false]);
-  timers.mockRestore();
+  Object.assign(globalThis, { setTimeout: fake });
+  expect(timers.map((timer) => timer.hasRef())).toEqual([false]);
 });
