@@ -60,31 +60,57 @@ const PORTS_ALL = 65_535;
 const PROBES_PER_PEER_MIN = 20;
 /** On average: nmap sends 40 bytes to half of all UDP ports, and none to most others. */
 const PROBE_PAYLOAD_BYTES_MAX = 28;
+const TOP_PORT_SHARE_MAX = 0.05;
+
+/** `nmap -D RND:10` sends each probe from eleven addresses. */
+const DECOYS_MAX = 16;
+const DECOY_PORTS_MIN = 4;
+/** Each of them asks each port, and once more where no answer comes. Counts of ports and peers are estimates. */
+const DECOY_ROUNDS = { min: 0.7, max: 2.5 } as const;
+
+type Judged = (view: DataView, row: number, probes: number) => boolean;
+
+const isOfOneScanner: Judged = (view, row, probes) => {
+  const counted = get.distinctPorts(view, row);
+  return (
+    get.topPortShare(view, row) < TOP_PORT_SHARE_MAX &&
+    get.distinctPeers(view, row) * PROBES_PER_PEER_MIN <= probes &&
+    probes < ASKED_PER_PORT_MAX * (counted < PORTS_COUNTED_MAX ? counted : PORTS_ALL) &&
+    get.topPeerShare(view, row) * get.packets(view, row) >= 0.9 * probes
+  );
+};
+
+/** Decoys all ask the same ports. Hosts that flood ports at random do not, but that shows only while ports can be counted. */
+const isOfDecoys: Judged = (view, row, probes) => {
+  const peers = get.distinctPeers(view, row);
+  const ports = get.distinctPorts(view, row);
+  if (peers < 2 || peers > DECOYS_MAX) return false;
+  if (ports < DECOY_PORTS_MIN || ports >= PORTS_COUNTED_MAX) return false;
+  if (get.topPortShare(view, row) >= Math.max(TOP_PORT_SHARE_MAX, 2 / ports)) return false;
+  const rounds = probes / (peers * ports);
+  return rounds >= DECOY_ROUNDS.min && rounds <= DECOY_ROUNDS.max;
+};
 
 /**
- * 1 where a single peer tries port after port with empty packets, however fast: `nmap -p-` needs a second for all of them. That
- * peer is a scanner, and its target needs no limit. A flood beside the scan has other senders, or a port of its own.
+ * Whether a scanner, alone or among decoys, tries port after port with empty packets, however fast: `nmap -p-` needs a second
+ * for all of them. Its target needs no limit. A flood beside the scan has other senders, or a port of its own.
  */
-const isSweep: WindowStatistic = (view, row) => {
-  const probes = unasked(view, row);
-  const counted = get.distinctPorts(view, row);
-  const ports = counted < PORTS_COUNTED_MAX ? counted : PORTS_ALL;
-  if (probes >= ASKED_PER_PORT_MAX * ports || get.topPortShare(view, row) >= 0.05) return 0;
-  const isOfOne =
-    get.topPeerShare(view, row) * get.packets(view, row) >= 0.9 * probes &&
-    get.distinctPeers(view, row) * PROBES_PER_PEER_MIN <= probes;
+const sweeps: Judged = (view, row, probes) => {
   const isEmpty =
     halfOpen(view, row) >= 0.9 * probes ||
     get.payloadBytes(view, row) <= PROBE_PAYLOAD_BYTES_MAX * probes;
-  return Number(isOfOne && isEmpty);
+  return isEmpty && (isOfOneScanner(view, row, probes) || isOfDecoys(view, row, probes));
 };
+
+const isSweep: WindowStatistic = (view, row) => Number(sweeps(view, row, unasked(view, row)));
 
 /** 1 where what was not asked for is more than a scan: it comes from many, or again and again to the same ports. */
 const isFlood: WindowStatistic = (view, row) => {
-  if (isSweep(view, row) === 1) return 0;
+  const probes = unasked(view, row);
+  if (sweeps(view, row, probes)) return 0;
   const isOfMany =
     get.distinctPeers(view, row) >= SOURCES_MANY && get.topPeerShare(view, row) < 0.5;
-  const perPort = unasked(view, row) / atLeastOne(get.distinctPorts(view, row));
+  const perPort = probes / atLeastOne(get.distinctPorts(view, row));
   return isOfMany || perPort >= ASKED_PER_PORT_MAX ? 1 : 0;
 };
 

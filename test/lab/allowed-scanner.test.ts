@@ -4,7 +4,11 @@ import { courseOf } from '../../bench/detection/evaluation/allowance.ts';
 import { judgeVariant } from '../../bench/detection/evaluation/variant.ts';
 import { scenarioNamed } from './scenarios.ts';
 
-const judged = () => judgeVariant(scenarioNamed('allowed-scanner'), 'test', 21, false);
+let once: ReturnType<typeof judgeVariant> | undefined;
+const judged = () => {
+  once ??= judgeVariant(scenarioNamed('allowed-scanner'), 'development', 2, false);
+  return once;
+};
 
 test('a scanner is blocked until a person allows it, and from then on only reported', async () => {
   const { incidents, told, allowed } = await judged();

@@ -105,11 +105,25 @@ test('a vertical scan is a port_scan of its source, and no flood of its target',
   expect(best(run, 'ddos')).toBeLessThan(0.5);
 });
 
+const flooded = (packets: readonly Packet[]): boolean => {
+  const run = judged(packets.toSorted((a, b) => a.atMs - b.atMs));
+  return Math.max(best(run, 'dos'), best(run, 'ddos')) > 0.5;
+};
+
+test('a scan among decoys is no flood; hosts that ask again, or each other ports, are one', () => {
+  const from = (hosts: number, change: (p: Packet, k: number) => Partial<Packet> = () => ({})) =>
+    Array.from({ length: hosts }, (_, k) =>
+      scan(`198.51.100.${k + 1}`, B, 1_000, 0.3).map((p) => ({ ...p, ...change(p, k) })),
+    ).flat();
+  expect([3, 11].map((hosts) => flooded(from(hosts)))).toEqual([false, false]);
+  const again = (round: number) => from(3, (p) => ({ atMs: p.atMs + 400 * round }));
+  expect(flooded([0, 1, 2, 3, 4].flatMap(again))).toBe(true);
+  expect(flooded(from(11, (p, k) => ({ toPort: p.toPort! + 1_000 * k })))).toBe(true);
+  expect(flooded(from(30))).toBe(true);
+  expect(flooded([...from(3), ...synFlood(B, 1_000, 2)])).toBe(true);
+});
+
 test('a scan of all ports is no flood however fast it is, and hides none', () => {
-  const flooded = (packets: readonly Packet[]): boolean => {
-    const run = judged(packets.toSorted((a, b) => a.atMs - b.atMs));
-    return Math.max(best(run, 'dos'), best(run, 'ddos')) > 0.5;
-  };
   const pass = (k: number): Packet[] =>
     scan(A, B, 65_535, 0.02).map((p) => ({ ...p, atMs: p.atMs + 1_400 * k, fromPort: 40_000 + k }));
   const paced = scan(A, B, 6_000, 0.4);
