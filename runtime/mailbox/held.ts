@@ -6,6 +6,7 @@
 import type { Lane } from '#native/lanes/lane.ts';
 import type { Protocol } from '#native/lanes/layout.ts';
 import type { ReplyTo } from '../actor.ts';
+import type { DeadReason } from '../events.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { Trace } from './envelope.ts';
 import type { Host } from './host.ts';
@@ -133,16 +134,16 @@ export class HeldMessages {
 
   /** Drops them as dead letters. */
   abandon(): void {
-    for (const held of this.items) {
-      const peer = `#${held.route?.target ?? held.to?.from}`;
-      this.host.dead(this.mailbox, 'actor-stopped', peer, kindOf(held));
-    }
+    for (const held of this.items) this.bury(held, 'actor-stopped');
     this.drop();
   }
 
   private refuse(held: Held): void {
     if (held.ask !== 0) this.refused(held.ask);
-    const reason = held.route?.onFull === 'drop-new' ? 'dropped-new' : 'mailbox-full';
+    this.bury(held, held.route?.onFull === 'drop-new' ? 'dropped-new' : 'mailbox-full');
+  }
+
+  private bury(held: Held, reason: DeadReason): void {
     this.host.dead(this.mailbox, reason, `#${held.route?.target ?? held.to?.from}`, kindOf(held));
   }
 
@@ -168,7 +169,7 @@ export class HeldMessages {
       return true;
     }
     if (held.route?.gone) {
-      host.dead(mailbox, 'actor-stopped', `#${held.route.target}`, kindOf(held));
+      this.bury(held, 'actor-stopped');
       return true;
     }
     if (mailbox.write(held.lane, held.protocol, held.message as Message, held.ask)) return true;

@@ -7,13 +7,15 @@ import type { Message, Received } from './message.ts';
 import type { Own } from './own-messages.ts';
 import type { Receipts } from './receipts.ts';
 
-/** Bound of the private memory for stashed copies of slabs. */
+/** A number of messages, and the private memory for their copies of blobs and slabs. */
+type Amount = { count: number; bytes: number };
+
 const STASHED_BYTES_MAX = 64 * 1024 * 1024;
 /**
  * Deliveries do not count towards the actor's own bound: a dropped one would never be confirmed, and each sender has only 1,024
- * open. Beyond this many, their senders hear that they were given up.
+ * open. Beyond this, their senders hear that they were given up.
  */
-const DELIVERIES_MAX = 65_536;
+const DELIVERIES_MAX: Readonly<Amount> = { count: 65_536, bytes: 1024 * 1024 * 1024 };
 
 /** Bytes of the blobs and slabs in a message. */
 export const bytesOf = (message: object): number =>
@@ -26,17 +28,16 @@ type Owner = ActorContext & { readonly receipts: Receipts };
 
 export class Stash {
   private items: Own[] = [];
-  /** How many of them are no deliveries, and their size. */
-  private others = 0;
-  private bytes = 0;
+  private deliveries: Amount = { count: 0, bytes: 0 };
+  private others: Amount = { count: 0, bytes: 0 };
   private readonly mailbox: Owner;
   private readonly host: Host;
-  private readonly max: number;
+  private readonly max: Readonly<Amount>;
 
   constructor(mailbox: Owner, host: Host, max: number) {
     this.mailbox = mailbox;
     this.host = host;
-    this.max = max;
+    this.max = { count: max, bytes: STASHED_BYTES_MAX };
   }
 
   get pending(): number {
@@ -47,19 +48,15 @@ export class Stash {
     const { mailbox, host } = this;
     const size = bytesOf(message);
     const { delivery } = message as Received;
-    const isFull =
-      delivery === undefined
-        ? this.others >= this.max || this.bytes + size > STASHED_BYTES_MAX
-        : this.items.length - this.others >= DELIVERIES_MAX;
-    if (isFull) {
+    const used = delivery === undefined ? this.others : this.deliveries;
+    const max = delivery === undefined ? this.max : DELIVERIES_MAX;
+    if (used.count >= max.count || used.bytes + size > max.bytes) {
       host.dead(mailbox, 'stash-full', mailbox.path, message.kind);
       if (delivery !== undefined) mailbox.receipts.giveUp(delivery);
       return;
     }
-    if (delivery === undefined) {
-      this.others++;
-      this.bytes += size;
-    }
+    used.count++;
+    used.bytes += size;
     mailbox.hand.putAside();
     const kept = host.pool.detached(message);
     // When it is handled later, its trace continues from the step that stashed it.
@@ -72,8 +69,8 @@ export class Stash {
   take(): readonly Own[] {
     const taken = this.items;
     this.items = [];
-    this.others = 0;
-    this.bytes = 0;
+    this.deliveries = { count: 0, bytes: 0 };
+    this.others = { count: 0, bytes: 0 };
     if (taken.length > 0) this.mailbox.metrics.gauge('stashed', 0);
     return taken;
   }

@@ -5,7 +5,7 @@
  */
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { CAUSE } from '../trace/ring.ts';
-import { countOf } from './records.ts';
+import { recordsIn } from './records.ts';
 import type { Stage } from './stage.ts';
 import type { Own } from './stand-in.ts';
 
@@ -43,7 +43,7 @@ export class Leftovers {
       const own = mailbox.local.shift().message as Own;
       if (own.kind === '\0say' && own.item.what === 'tell') stage.lost(mailbox, own.to);
       if (own.kind !== '\0records') continue;
-      for (let left = countOf(own.bytes); left > 0; left--) stage.lost(mailbox, own.to);
+      for (let left = recordsIn(own.bytes).length; left > 0; left--) stage.lost(mailbox, own.to);
     }
     stage.fall(mailbox.index, 'unreachable', false);
   }

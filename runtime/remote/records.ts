@@ -114,29 +114,27 @@ export const tellRecords = (mailbox: Mailbox, to: Address, bytes: Uint8Array): U
   return bytes.subarray(bytes.length);
 };
 
-/** How many records these are. They have not been checked yet, so a damaged one counts as one, too. */
-export const countOf = (bytes: Uint8Array): number => {
+/** Cuts the bytes where their records say that they end. Nothing is checked yet, so a damaged record is one, too. */
+export const recordsIn = (bytes: Uint8Array): readonly Uint8Array[] => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  let count = 0;
-  for (let at = 0; at + 4 <= bytes.length; count++) {
-    at += 4 * Math.max(HEADER_WORDS, view.getInt32(at, true));
+  const all: Uint8Array[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const words = at + 4 <= bytes.length ? view.getInt32(at, true) : 0;
+    const size = 4 * Math.max(HEADER_WORDS, words);
+    all.push(bytes.subarray(at, at + size));
+    at += size;
   }
-  return count;
+  return all;
 };
 
 type Single = { readonly bytes: Uint8Array; readonly trace: Trace | undefined };
 
 /** Each by itself with its trace, for those who record or watch traces. Throws a RangeError where one has no header. */
-export const singly = (bytes: Uint8Array): readonly Single[] => {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const all: Single[] = [];
-  for (let at = 0; at < bytes.length; ) {
-    const word = (k: number): number => view.getInt32(at + 4 * k, true);
+export const singly = (records: Uint8Array): readonly Single[] =>
+  recordsIn(records).map((bytes) => {
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    const word = (k: number): number => view.getInt32(4 * k, true);
     const trace: Trace = [word(8), word(9), word(10), word(11), word(12), word(13)];
-    const size = 4 * Math.max(HEADER_WORDS, word(0));
     const isTraced = (trace[0] | trace[1] | trace[2] | trace[3]) !== 0;
-    all.push({ bytes: bytes.subarray(at, at + size), trace: isTraced ? trace : undefined });
-    at += size;
-  }
-  return all;
-};
+    return { bytes, trace: isTraced ? trace : undefined };
+  });

@@ -54,6 +54,7 @@ export class Population {
   /** Addresses of `sends` that found nobody. */
   unresolved: readonly string[] = [];
   readonly sightings: Sightings;
+  readonly isBusy: (actor: number) => boolean;
   private readonly spec: SystemSpec;
   private readonly main: MainControl;
   private readonly on: PopulationListener;
@@ -73,6 +74,7 @@ export class Population {
     this.census = new Census(spec.root);
     const { places, threadsMax, actorsMax } = this.census;
     this.memory = sharedMemory(spec.slabs, threadsMax, actorsMax);
+    this.isBusy = busyIn(this.memory.hands);
     const traced = spec.trace ?? TRACE_DEFAULTS;
     this.sightings = new Sightings(places, traced, (taps) => this.tap(taps));
     this.wakers = openWakers(this.memory.wakers);
@@ -115,10 +117,6 @@ export class Population {
       const lane = laneView(l.memory);
       return n + Math.max(lane.depth(), lane.tail() === lane.cursor() ? 0 : 1);
     }, 0);
-  }
-
-  isBusy(actor: number): boolean {
-    return busyIn(this.memory.hands)(actor);
   }
 
   /** Looks for slabs that the dead held; says how many are still in doubt. */
