@@ -2,7 +2,8 @@
  * What feedback keeps in memory: anomalies without a final state, what validators said of blocks, and the
  * policies that wait for an acknowledgement. Pure; everything changed is handed out to be made durable.
  */
-import { NOT_CANARY, type PolicyAckEvent } from '#proto/wire/ack.ts';
+import { NOT_CANARY } from '#proto/ack-codes.ts';
+import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { type Anomaly, believersNeeded, isTerminal, type Report, report } from './lifecycle.ts';
 import type { LifecycleState } from './protocol.ts';
 

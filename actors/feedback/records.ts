@@ -1,7 +1,8 @@
 /** What each record of the bus says to feedback, after its signature and its sender's role are checked. */
+
+import { HARMS_CLIENTS } from '#proto/ack-codes.ts';
 import { hex } from '#proto/bytes.ts';
 import { roleOf, rolesBy } from '#proto/roles.ts';
-import { HARMS_CLIENTS } from '#proto/wire/ack.ts';
 import { messageId, signingBytes } from '#proto/wire/ai-signature.ts';
 import { decodeAnomaly } from '#proto/wire/anomaly.ts';
 import { decodeControl, verifyControl } from '#proto/wire/control.ts';

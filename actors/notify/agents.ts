@@ -1,7 +1,9 @@
 /** What agents say of policies, and which of them say nothing. */
+
+import { HARMS_CLIENTS, holderOf, NOT_CANARY } from '#proto/ack-codes.ts';
 import { hex } from '#proto/bytes.ts';
 import { plain } from '#proto/text.ts';
-import { HARMS_CLIENTS, HELD, NOT_CANARY, type PolicyAckEvent } from '#proto/wire/ack.ts';
+import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { type News, raise, settle } from './matters.ts';
 import { bound, keep, type State } from './state.ts';
 
@@ -26,8 +28,10 @@ const newsOf = (event: PolicyAckEvent, name: string): News => {
     const text = `agent ${name} has taken policy ${policy} back (${why})`;
     return { ...about, kind: 'policy-taken-back', severity: 8, text };
   }
-  if (HELD.has(code)) {
-    const text = `agent ${name} holds policy ${policy} until it is approved (${why})`;
+  const holder = holderOf(code);
+  if (holder === 'approval' || holder === 'host') {
+    const until = holder === 'host' ? 'it can see its host' : 'it is approved';
+    const text = `agent ${name} holds policy ${policy} until ${until} (${why})`;
     return { ...about, kind: 'policy-held', severity: 6, text };
   }
   const text = `agent ${name} does not enforce policy ${policy} (${why})`;

@@ -70,7 +70,7 @@ type Belt = {
 };
 
 type IoFunctions = { readonly [command: string]: (argument: never) => unknown };
-type Detection = {
+type Detection = Tell & {
   readonly epoch: number;
   readonly seq: number;
   readonly payload: Uint8Array;
@@ -81,7 +81,7 @@ type Detection = {
 const play = (belt: Belt, message: Tell): void => {
   if (message.kind === 'ended') belt.ended = true;
   if (message.kind !== 'detection') return;
-  const { epoch, seq, payload, evidence } = message as unknown as Detection;
+  const { epoch, seq, payload, evidence } = message as Detection;
   const parsed = parseAnomalyPayload(payload);
   if (!parsed.ok) throw new Error(`the ensemble wrote what is no payload: ${parsed.error}`);
   const id = messageId(PRODUCER, crypto.sha256(payload), crypto);

@@ -23,28 +23,6 @@ import {
 export const ACK_RESULTS = ['applied', 'failed'] as const;
 export type AckResult = (typeof ACK_RESULTS)[number];
 
-/**
- * The error_code of an agent that is no canary for a policy meant for canaries: it says that the policy is for others,
- * not that it went wrong.
- */
-export const NOT_CANARY = 'not-canary';
-
-/** The error_code with which an agent has taken a policy back, because it stopped clients from before the attack. */
-export const HARMS_CLIENTS = 'harms-known-clients';
-
-/** Codes with which an agent holds a policy until a person approves it. */
-export const HELD: ReadonlySet<string> = new Set([
-  'approval-required',
-  'too-many-in-window',
-  'too-many-of-tenant',
-  'too-many-of-region',
-  'escalation-cooldown',
-  'too-many-active',
-  'too-many-a-minute',
-  'too-many-peers',
-  'host-unseen',
-]);
-
 /** What became of a policy at one agent (`cybermesh.control.v1.PolicyAckEvent`). */
 export type PolicyAckEvent = {
   readonly policyId: string;

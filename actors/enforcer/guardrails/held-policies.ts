@@ -1,10 +1,11 @@
 /** Policies that exceed the limits of this agent. They are held until a person approves them or their time is over. */
+
+import { HOST_UNSEEN } from '#proto/ack-codes.ts';
 import { allHeld, allowances, type Entry, type Registry, viewOf } from '../policies/registry.ts';
 import type { Refusal } from '../proof/verification.ts';
 import type { Fx, Self, State } from '../state.ts';
 import { type Admission, admissionOf } from './admission.ts';
 import { recordAdmission } from './admission-history.ts';
-import { HOST_UNSEEN } from './protected-addresses.ts';
 import { type Cap, prohibitionOf } from './verdict.ts';
 
 /** Stop, alert, ask: nothing is enforced, and whoever watches hears what to do. */

@@ -2,6 +2,7 @@
  * Guardrails of the host: which addresses an agent must never cut off, and how large a share of its recent peers it
  * may. Pure.
  */
+import { HOST_UNSEEN } from '#proto/ack-codes.ts';
 import { type Address, type Cidr, contains, formatIp } from '#proto/ip.ts';
 import { type PolicyRule, targetNetworks, touched } from '#proto/policy.ts';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -30,9 +31,6 @@ export const NO_HOST: HostNetwork = {
   services: [],
   peers: [],
 };
-
-/** Nothing is blocked by an agent that does not know whom it would cut off. */
-export const HOST_UNSEEN = 'host-unseen';
 
 export type LocalCode =
   | 'own-address'

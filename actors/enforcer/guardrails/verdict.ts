@@ -2,6 +2,8 @@
  * Decides whether this agent enforces a policy whose proof is valid. It considers what it already knows of the policy,
  * its own limits, and the host that it protects.
  */
+
+import { HARMS_CLIENTS, HOST_UNSEEN, NOT_CANARY } from '#proto/ack-codes.ts';
 import type { Cidr } from '#proto/ip.ts';
 import {
   checkGuardrails,
@@ -11,13 +13,11 @@ import {
   touched,
 } from '#proto/policy.ts';
 import { ok, type Result } from '#proto/result.ts';
-import { HARMS_CLIENTS, NOT_CANARY } from '#proto/wire/ack.ts';
 import { type Entry, inForce } from '../policies/registry.ts';
 import { type Refusal, refusal, type VerifiedUpdate } from '../proof/verification.ts';
 import {
   type CutOffPeers,
   checkProtectedAddresses,
-  HOST_UNSEEN,
   type HostNetwork,
 } from './protected-addresses.ts';
 

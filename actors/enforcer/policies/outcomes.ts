@@ -1,10 +1,12 @@
 /** Records what became of each policy, acknowledges it, and plans the next comparison with the backend. */
+
+import { HOST_UNSEEN } from '#proto/ack-codes.ts';
 import { formatCidr } from '#proto/ip.ts';
 import { ackApplied, ackFailed, signAcks, type UnsignedAck } from '../acks/acks.ts';
 import { type Applied, PACKET_COUNTS } from '../backends/backend.ts';
 import type { Reconciled } from '../backends/reconciliation.ts';
 import { heldForHost } from '../guardrails/held-policies.ts';
-import { HOST_UNSEEN, type HostNetwork } from '../guardrails/protected-addresses.ts';
+import type { HostNetwork } from '../guardrails/protected-addresses.ts';
 import { prohibitionOf } from '../guardrails/verdict.ts';
 import type { Refusal } from '../proof/verification.ts';
 import type { Batch, Fx, Self, State } from '../state.ts';

@@ -3,7 +3,7 @@
  * and held until a person approves it. A limit that has had nothing to limit for a while is released: from then on it only
  * counts, and limits again as soon as the attack comes back.
  */
-import { HARMS_CLIENTS } from '#proto/wire/ack.ts';
+import { HARMS_CLIENTS } from '#proto/ack-codes.ts';
 import type { PolicyEffect } from '../backends/backend.ts';
 import { passesPerS } from '../guardrails/admission.ts';
 import { hold } from '../guardrails/held-policies.ts';

@@ -1,6 +1,6 @@
 /** What the agents have made of a policy, in words. */
 
-import { HELD } from '#proto/wire/ack.ts';
+import { holderOf } from '#proto/ack-codes.ts';
 import { figure, moment } from './figures.ts';
 import type { Known, KnownPolicy } from './known.ts';
 
@@ -38,15 +38,11 @@ const ownAgent = (policy: KnownPolicy): readonly string[] => {
   ];
 };
 
-/** An acknowledgement says `failed` of a policy that only waits, too. */
-const isHeld = (code: string): boolean =>
-  HELD.has(code) || code === 'panic' || code === 'kill-switch';
-
 const acknowledgements = ({ acks, enforcement }: KnownPolicy): readonly string[] => {
   if (acks?.length === 0 && enforcement === null) return ['No agent has answered yet.'];
   return (acks ?? []).map(({ agent, result, code, reason, atMs }) => {
     const words = [code, REASONS[reason] ?? reason].filter((word) => word !== '').join(': ');
-    return `${agent} answered at ${moment(atMs)}: ${isHeld(code) ? 'held' : result}${words === '' ? '' : ` (${words})`}.`;
+    return `${agent} answered at ${moment(atMs)}: ${holderOf(code) === undefined ? result : 'held'}${words === '' ? '' : ` (${words})`}.`;
   });
 };
 

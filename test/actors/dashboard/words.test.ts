@@ -179,6 +179,9 @@ test('an agent that waits for a person has not failed, and one that fails says w
   const why = 'as many are in force as it allows (6 of at most 6)';
   expect(answerOf(ack)).toEqual({ text: 'held back', why });
   expect(answerOf({ ...ack, code: 'backend' })).toEqual({ text: 'failed', why: '6 of at most 6' });
+  for (const code of ['approval-required', 'too-many-peers', 'host-unseen', 'panic']) {
+    expect(answerOf({ ...ack, code, reason: 'why' })).toEqual({ text: 'held back', why: 'why' });
+  }
   const applied = { result: 'applied', code: '', reason: 'noop' };
   expect(answerOf(applied)).toEqual({ text: 'applied', why: 'touches no firewall' });
 });

@@ -6,7 +6,7 @@ import { crypto, keyPairFromSeed } from '#native/crypto.ts';
 import { hex, utf8 } from '#proto/bytes.ts';
 import { defaultNeverBlock, defaultParameters, type Genesis } from '#proto/genesis.ts';
 import { err, ok } from '#proto/result.ts';
-import { HARMS_CLIENTS, type PolicyAckEvent } from '#proto/wire/ack.ts';
+import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { messageId, signingBytes } from '#proto/wire/ai-signature.ts';
 import { encodeAnomaly } from '#proto/wire/anomaly.ts';
 import { signControl } from '#proto/wire/control.ts';
@@ -339,7 +339,7 @@ test('the word of an agent is kept under its key and name, a forged one is not',
 test('an incident is remembered whose policy an agent has taken back for the sake of clients', () => {
   hear('policyAcks', [ackAt(1)]);
   expect(state.ledger.changes.harms.size).toBe(0);
-  hear('policyAcks', [ackAt(0, { result: 'failed', errorCode: HARMS_CLIENTS })]);
+  hear('policyAcks', [ackAt(0, { result: 'failed', errorCode: 'harms-known-clients' })]);
   expect([...state.ledger.changes.harms]).toEqual([[id, 10]]);
 });
 

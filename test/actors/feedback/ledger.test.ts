@@ -8,7 +8,7 @@ import {
   settle,
   takeChanges,
 } from '#actors/feedback/ledger.ts';
-import { NOT_CANARY } from '#proto/wire/ack.ts';
+import { NOT_CANARY } from '#proto/ack-codes.ts';
 
 const applied = { result: 'applied', errorCode: '' } as const;
 const elsewhere = { result: 'failed', errorCode: NOT_CANARY } as const;

@@ -5,7 +5,7 @@ import { config } from '#actors/notify/config.ts';
 import { createCore } from '#actors/notify/core.ts';
 import { type Commands, newKept, type Self } from '#actors/notify/state.ts';
 import { crypto } from '#native/crypto.ts';
-import { HELD } from '#proto/wire/ack.ts';
+import { holderOf } from '#proto/ack-codes.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';
 import { lostFunctions } from '#test/kit/actors/replayable.ts';
@@ -124,7 +124,7 @@ test('every code with which a policy is held, as the page on error codes lists t
   const section = page.split('### Held until somebody approves')[1]!.split('\n### ')[0]!;
   const named = [...section.matchAll(/`([a-z]+(?:-[a-z]+)+)`/g)].map(([, code]) => code!);
   expect(named.length).toBeGreaterThan(5);
-  expect(named.filter((code) => !HELD.has(code))).toEqual([]);
+  expect(named.filter((code) => holderOf(code) === undefined)).toEqual([]);
 });
 
 test('an agent that no longer answers is told once, and once that it answers again', () => {

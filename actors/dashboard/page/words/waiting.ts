@@ -1,4 +1,5 @@
 /** What waits for a person, the most harmful first. What needs nobody is not here. */
+import { holderOf } from '#proto/ack-codes.ts';
 import { count } from './format.ts';
 import { type Committee, type Enforcement, heardWeight } from './now.ts';
 
@@ -15,7 +16,7 @@ export type Waiting = {
 type Agent = Enforcement & { readonly limitations: readonly string[] };
 
 /** What an agent's codes mean where its reason is no sentence; docs/error-codes.md has them all. */
-const HELD: { readonly [code: string]: string } = {
+const MEANINGS: { readonly [code: string]: string } = {
   'too-many-active': 'as many are in force as it allows',
   'too-many-a-minute': 'as many came within a minute as it allows',
   'too-many-in-window': 'its own rule allows no more of them so soon',
@@ -24,18 +25,19 @@ const HELD: { readonly [code: string]: string } = {
 /** What follows "because"; an agent writes `too-many-active: 5 of at most 5`. */
 export const reasonOf = (said: string): string => {
   const [, code = '', reason = said] = /^([a-z-]+): (.*)$/s.exec(said) ?? [];
-  const words = HELD[code];
+  const words = MEANINGS[code];
   return words === undefined ? reason : `${words} (${reason})`;
 };
 
-/** The answer of an agent: what it holds back for a person has not failed. */
+/** The answer of an agent: what it holds back has not failed. */
 export const answerOf = (ack: {
   readonly result: string;
   readonly code: string;
   readonly reason: string;
 }): { readonly text: string; readonly why: string } => {
   const { result, code, reason } = ack;
-  if (Object.hasOwn(HELD, code)) return { text: 'held back', why: reasonOf(`${code}: ${reason}`) };
+  if (holderOf(code) !== undefined)
+    return { text: 'held back', why: reasonOf(`${code}: ${reason}`) };
   return { text: result, why: reason === 'noop' ? 'touches no firewall' : reason };
 };
 
