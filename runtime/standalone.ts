@@ -2,6 +2,7 @@
 import path from 'node:path';
 import type { GroupOptions } from './child-options.ts';
 import { checkAlone, checkPhases, groupOf, parsed } from './child-spec.ts';
+import { kafkaOptions } from './durable/kafka-options.ts';
 import { withMailboxes } from './durable/lines.ts';
 import type { RuntimeEvent } from './events.ts';
 import type { NodesOptions } from './remote/nodes.ts';
@@ -67,6 +68,7 @@ export const specOf = (options: SystemOptions): SystemSpec => {
   };
   const node = parsed(nodeSection, given, 'system');
   checkPhases(lines, node.shutdown);
+  if (kafka !== undefined) parsed(kafkaOptions, kafka, 'kafka');
   const root = withMailboxes(lines, { me: node.name, kafka });
   return {
     offHeapMb: node.threads.offHeapMb,

@@ -14,6 +14,7 @@ export type Sent = { readonly letter: Letter; readonly delivery: Delivered };
 /** With the actor at once: fewer than a sender may have unconfirmed. */
 const OPEN_MAX = 256;
 const OPEN_BYTES = 16 << 20;
+const NAMED_MAX = 64;
 const MIB = 1 << 20;
 /** It has room again when this share is free, and not after each message. */
 const ROOM_SHARE = 1 / 8;
@@ -22,6 +23,8 @@ const ROOM_SHARE = 1 / 8;
 const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>) => {
   const open = openerOf(declaration);
   const sizes = new Map<number, number>();
+  // After a change of layout a whole backlog fails for one reason, which is said once.
+  const named = new Set<string>();
   let openBytes = 0;
   let last = 0;
   const next = (): boolean => {
@@ -31,8 +34,9 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
     last = seq;
     const message = open(kept);
     if (!message.ok) {
-      const text = `${kind} from ${sender} stays in the mailbox, because it cannot be read`;
-      port.log('error', text, { why: message.error });
+      const text = `${kind} from ${sender} stays in the mailbox, because it cannot be read: ${message.error}`;
+      if (!named.has(text)) port.log('error', text, { why: message.error });
+      if (named.size < NAMED_MAX) named.add(text);
       return true;
     }
     sizes.set(seq, body.length);

@@ -1,12 +1,14 @@
 /** The settings of a durable mailbox. Every actor's thread reads this file, so it has hardly more than types. */
-import type { KafkaSettings } from '../bus/kafka/settings.ts';
+import type { KafkaSettings, NewTopics } from '../bus/kafka/settings.ts';
 
 /** What an actor is called that keeps a mailbox. No actor of a program can have this name. */
 export const KEEPER = 'durable:mailbox';
 
 /** The brokers behind the topics of durable mailboxes. */
 export type KafkaOptions = Pick<KafkaSettings, 'brokers'> &
-  Partial<Pick<KafkaSettings, 'clientId' | 'tls' | 'sasl' | 'create'>>;
+  Partial<Pick<KafkaSettings, 'clientId' | 'tls' | 'sasl'>> & {
+    readonly create?: Partial<NewTopics> | undefined;
+  };
 
 /** What a line of the tree says. */
 export type Durable = {

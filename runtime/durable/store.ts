@@ -1,9 +1,10 @@
 /**
  * Letters on disk, until their receiver has confirmed them. Of each sender the last number is remembered, so that what it
- * delivers again is recognised, in whatever life.
+ * delivers again is recognised, in whatever life. A topic keeps order only within a partition, and a sender writes into another
+ * one when the topic gets more of them. So there is a last number for each: later letters must not hide those that they overtake.
  */
 import { lockFile } from '#native/file-lock.ts';
-import { openStore } from '#native/store.ts';
+import { openStore, type Store } from '#native/store.ts';
 import { READ_MARKS_TABLE, readMarks } from '../bus/read-marks.ts';
 import type { BusPosition } from '../bus/record.ts';
 import type { Letter } from './letter.ts';
@@ -21,7 +22,31 @@ const LETTER_BYTES = 256;
 
 /** `seq` grows and is never used again. */
 export type Kept = Letter & { readonly seq: number };
+/** With its partition, if it comes from a topic. */
+export type Arrived = Letter & { readonly partition?: number };
 export type Letters = ReturnType<typeof openLetters>;
+
+/** The last numbers of the senders. */
+const sendersIn = (store: Store) => {
+  const last = store.statement<[string], { last: number }>(
+    'SELECT last FROM senders WHERE name = ?',
+  );
+  // The names of a sender's partitions sort right behind its own, because no path has a space or `!`.
+  const lastOfAll = store.statement<[string, string], { last: number | null }>(
+    'SELECT max(last) AS last FROM senders WHERE name >= ? AND name < ?',
+  );
+  const markOf = ({ sender, partition }: Arrived): string =>
+    partition === undefined ? sender : `${sender} ${partition}`;
+  const isKnown = (letter: Arrived): boolean => {
+    const { sender, n, partition } = letter;
+    if (partition === undefined) return n <= (lastOfAll.get(sender, `${sender}!`)?.last ?? 0);
+    return [markOf(letter), sender].some((name) => n <= (last.get(name)?.last ?? 0));
+  };
+  const move = store.statement<[string, number]>(
+    'INSERT INTO senders VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET last = excluded.last',
+  );
+  return { isKnown, note: (letter: Arrived): void => void move.run(markOf(letter), letter.n) };
+};
 
 export const openLetters = (file: string) => {
   const store = openStore(file, { migrations: MIGRATIONS });
@@ -31,14 +56,9 @@ export const openLetters = (file: string) => {
     throw new Error(`another system has the mailbox ${file} open: give each its own dataDir`);
   }
   const marks = readMarks(store);
+  const senders = sendersIn(store);
   const insert = store.statement<[string, number, string, string, string, Uint8Array]>(
     'INSERT INTO letters (sender, n, kind, layout, trace, body) VALUES (?, ?, ?, ?, ?, ?)',
-  );
-  const last = store.statement<[string], { last: number }>(
-    'SELECT last FROM senders WHERE name = ?',
-  );
-  const move = store.statement<[string, number]>(
-    'INSERT INTO senders VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET last = excluded.last',
   );
   const page = store.statement<[number, number], Kept>(
     'SELECT * FROM letters WHERE seq > ? ORDER BY seq LIMIT ?',
@@ -56,16 +76,16 @@ export const openLetters = (file: string) => {
     positions: marks.positions,
     /** All are on disk when it returns. `read`: how far they bring the reading of a topic. */
     keep: (
-      letters: readonly Letter[],
+      letters: readonly Arrived[],
       read?: { topic: string; places: readonly BusPosition[] },
     ) => {
       const fresh = store.transaction(() => {
         const added: Letter[] = [];
         for (const letter of letters) {
           const { sender, n, kind, layout, trace, body } = letter;
-          if (n <= (last.get(sender)?.last ?? 0)) continue;
+          if (senders.isKnown(letter)) continue;
           insert.run(sender, n, kind, layout, trace, body);
-          move.run(sender, n);
+          senders.note(letter);
           added.push(letter);
         }
         if (read !== undefined) marks.move(read.topic, read.places);

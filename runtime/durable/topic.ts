@@ -9,11 +9,13 @@ import { decodeNested, encodeNested } from '#native/lanes/nested.ts';
 import type { IoPort } from '../actor.ts';
 import { blob, f64, list, str, struct } from '../actor.ts';
 import type { Bus } from '../bus/driver.ts';
+import type { NewTopics } from '../bus/kafka/settings.ts';
 import type { BusRecord } from '../bus/record.ts';
 import type { Self } from './core.ts';
 import type { Desk, Sent } from './io.ts';
 import type { KafkaOptions } from './keeping.ts';
 import type { Letter } from './letter.ts';
+import type { Arrived } from './store.ts';
 
 const DAY_MS = 86_400_000;
 /** Brokers take 1 MiB in a record unless they are told otherwise. */
@@ -63,10 +65,11 @@ export const written = (bundle: readonly Sent[]): Uint8Array =>
 export const lettersIn = (
   { value, partition, offset }: BusRecord,
   port: IoPort<Self>,
-): readonly Letter[] => {
+): readonly Arrived[] => {
   try {
     const all = decodeNested(letters, value) as readonly Letter[];
-    if (all.every(({ n }) => Number.isSafeInteger(n))) return all;
+    if (all.every(({ n }) => Number.isSafeInteger(n)))
+      return all.map((one) => ({ ...one, partition }));
     throw new RangeError('a number that no sender gives');
   } catch {
     port.log('error', 'a record of the topic has no messages of this program', {
@@ -75,6 +78,13 @@ export const lettersIn = (
     });
     return [];
   }
+};
+
+/** Undefined where `create` is given as that: a missing topic ends the start then. */
+export const newTopicOf = (kafka: KafkaOptions): NewTopics | undefined => {
+  if ('create' in kafka && kafka.create === undefined) return undefined;
+  const { partitions = 3, replication = 1, retentionMs = 7 * DAY_MS, ...more } = kafka.create ?? {};
+  return { partitions, replication, retentionMs, ...more };
 };
 
 const connect = async (
@@ -93,8 +103,8 @@ const connect = async (
   );
   return openKafka({
     ...{ clientId: 'cybermesh', tls: undefined, sasl: undefined, groupPrefix: '' },
-    create: { partitions: 3, replication: 1, retentionMs: 7 * DAY_MS },
     ...kafka,
+    create: newTopicOf(kafka),
     ...{
       topics: [topic],
       recordBytesMax: RECORD_BYTES_MAX + 4096,

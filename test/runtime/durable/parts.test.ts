@@ -1,13 +1,25 @@
 /** The parts of a durable mailbox by themselves: letters of other releases, what a record takes, a full disk of letters. */
+import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { address, delivery, type IoPort, list, oneOf, optional, str, u32 } from '#runtime/actor.ts';
+import {
+  address,
+  delivery,
+  f64,
+  type IoPort,
+  list,
+  oneOf,
+  optional,
+  str,
+  u32,
+} from '#runtime/actor.ts';
 import type { Self } from '#runtime/durable/core.ts';
 import { openDesk, type Sent } from '#runtime/durable/io.ts';
 import { openerOf, sealed } from '#runtime/durable/letter.ts';
 import { openLetters } from '#runtime/durable/store.ts';
-import { bundles, lettersIn, written } from '#runtime/durable/topic.ts';
+import { bundles, lettersIn, newTopicOf, written } from '#runtime/durable/topic.ts';
 import { startSystem } from '#runtime/library.ts';
+import { specOf } from '#runtime/standalone.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { random } from '#test/kit/simulator/random.ts';
@@ -92,6 +104,62 @@ test('each number of a sender is kept once, in whatever life, and never used aga
   second.keep([order(1), order(2), order(3)]);
   expect(second.after(0, 10)).toMatchObject([{ seq: 4, sender: 'till', n: 3 }]);
   second.close();
+});
+
+test('letters are kept that later ones have overtaken in another partition, and each of them once', () => {
+  const letters = openLetters(path.join(made.path, 'partitions.sqlite'));
+  const read = (partition: number, ...numbers: number[]): void => {
+    const all = numbers.map((n) => ({ ...order(n), partition }));
+    letters.keep(all, { topic: 'orders', places: [] });
+  };
+  letters.keep([order(1), order(9, 'till-2')]); // as before the mailbox had a topic
+  read(0, 1, 4, 5, 4);
+  read(2, 1, 2, 3, 2);
+  letters.keep([order(5), order(6)]); // as after it has lost it
+  expect(letters.after(0, 20).map(({ n }) => n)).toEqual([1, 9, 4, 5, 2, 3, 6]);
+  letters.close();
+});
+
+test('letters that cannot be read are named once with what does not fit, and others go on', () => {
+  const heard: Self[] = [];
+  const said: string[] = [];
+  const port = {
+    dataDir: path.join(made.path, 'unread'),
+    deliver: (message: Self) => heard.push(message) > 0,
+    log: (_: string, text: string) => said.push(text),
+    gauge: () => {},
+  } as unknown as IoPort<Self>;
+  mkdirSync(port.dataDir);
+  const desk = openDesk(ours, { actor: 'shop', path: 'shop', isHere: true, maxMb: 1 }, port);
+  const older = of({ id: f64 });
+  desk.letters.keep([order(1, 'till', older), order(2, 'till', older), order(3)]);
+  desk.pump();
+  expect(said).toEqual([expect.stringMatching(/^order from till stays .*order\.id differs/)]);
+  expect(heard).toMatchObject([{ message: { id: 3 } }]);
+  expect(desk.letters.held().count).toBe(3);
+  desk.letters.close();
+});
+
+test.each([
+  [{ brokers: 'kafka:9092' }, /expected array.*at brokers/s],
+  [{ brokers: [] }, /at brokers/],
+  [{ brokers: ['kafka'] }, /host:port/],
+  [{ ssl: true }, /"ssl"/],
+  [{ tls: { ca: 'ca.pem' } }, /not the name of a file.*at tls\.ca/s],
+  [{ sasl: { mechanism: 'plain', username: 'a', passwordFile: 'f' } }, /"passwordFile"/],
+  [{ create: { partitions: 0 } }, /at create\.partitions/],
+])('the option kafka %j is refused by name before anything starts', (wrong, text) => {
+  const kafka = { brokers: ['kafka:9092'], ...wrong } as never;
+  const children = [{ name: 'shop', module: new URL('./receiver.ts', import.meta.url) }];
+  expect(() => specOf({ kafka, children })).toThrow(text);
+});
+
+test('what create leaves out has its default', () => {
+  const brokers = ['kafka:9092'];
+  const usual = { partitions: 3, replication: 1, retentionMs: 7 * 86_400_000 };
+  expect(newTopicOf({ brokers })).toEqual(usual);
+  expect(newTopicOf({ brokers, create: { replication: 3 } })).toEqual({ ...usual, replication: 3 });
+  expect(newTopicOf({ brokers, create: undefined })).toBeUndefined();
 });
 
 test('a record has the oldest letters of one sender, up to its size; a larger one stands alone', () => {

@@ -1,0 +1,28 @@
+/** Checks the option `kafka` of a program. A mistake in it would else look like brokers that are away, or leave TLS out unnoticed. */
+import { z } from 'zod';
+import { sasl } from '../bus/kafka/access.ts';
+
+const pem = z
+  .string()
+  .includes('-----BEGIN', 'expected PEM text, not the name of a file')
+  .or(z.instanceof(Uint8Array))
+  .optional();
+const count = z.int().min(1).optional();
+
+export const kafkaOptions = z.strictObject({
+  brokers: z.array(z.string().regex(/.:\d{1,5}$/, 'expected host:port')).min(1),
+  clientId: z.string().optional(),
+  tls: z
+    .strictObject({ ca: pem, cert: pem, key: pem, servername: z.string().optional() })
+    .optional(),
+  sasl: sasl.pick({ mechanism: true, username: true }).extend({ password: z.string() }).optional(),
+  create: z
+    .strictObject({
+      partitions: count,
+      replication: count,
+      // With -1 Kafka keeps records for ever.
+      retentionMs: z.int().min(-1).optional(),
+      inSyncMin: count,
+    })
+    .optional(),
+});
