@@ -142,6 +142,9 @@ const requestLog = (port: IoPort<Self>) => {
   };
 };
 
+/** Places beyond `requestsMax` that readers cannot take: the emergency brake is needed most when everybody is looking. */
+const ORDERS_RESERVED = 8;
+
 const URGENT = /\/(?:health|ready|session)$/;
 const isUrgent = ({ method, routeOptions: { url = '' } }: FastifyRequest): boolean =>
   method !== 'GET' || URGENT.test(url);
@@ -198,7 +201,7 @@ export const guard = (
       throw new ProblemError('unavailable', detail);
     }
     if (request.routeOptions.url?.endsWith(stream)) return;
-    if (inHand >= config.requestsMax) {
+    if (inHand >= config.requestsMax + (request.method === 'GET' ? 0 : ORDERS_RESERVED)) {
       port.emit('refused', 1);
       const detail = `${config.requestsMax} requests are in hand already; try again`;
       throw new ProblemError('unavailable', detail);
