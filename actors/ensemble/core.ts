@@ -95,6 +95,9 @@ const TOGETHER_MS = 3_000;
 
 const WATCH_AGAIN_MS = 1_000;
 
+/** From these, every flow is known. */
+const PACKET_SOURCES: ReadonlySet<string> = new Set(['pcap', 'live']);
+
 const ENGINE_ADDRESSES: { readonly [E in Engine]: Address } = { rules, math, ml };
 
 const deadlineKey = (seq: number): string => `deadline-${seq}`;
@@ -104,6 +107,7 @@ const freshDeciding = (config: EnsembleConfig, crypto: Pick<Crypto, 'sha256'>): 
   networks: config.protected.flatMap((text) => parseCidr(text) ?? []),
   incidents: newIncidents(),
   recall: newRecall(RECALL_ENTRIES_MAX),
+  loads: PACKET_SOURCES.has(config.capture.source) ? new Map() : undefined,
   growth: new Map(),
   crypto,
 });

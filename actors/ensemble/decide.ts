@@ -1,6 +1,6 @@
 /** Decides one batch: every window and flow is voted on, what is sure enough joins its incident. */
 import type { Crypto } from '#proto/crypto.ts';
-import { flowFirstMs, WINDOW } from '#proto/flow-batch.ts';
+import { F, FEATURE_COUNT, flowFirstMs, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';
 import { scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
 import type { Pending, Verdict } from './batches.ts';
@@ -20,6 +20,7 @@ import {
   recalledReasons,
   remember,
 } from './recall.ts';
+import { burdens, type ServerLoads } from './server-load.ts';
 import {
   flowFacts,
   flowSubject,
@@ -58,6 +59,8 @@ export type Deciding = {
   readonly networks: readonly Cidr[];
   readonly incidents: Incidents;
   readonly recall: Recall;
+  /** Undefined where flows may be a sample, as those of a table are: their number says nothing then. */
+  readonly loads: ServerLoads | undefined;
   /** Of a recording. */
   readonly growth: Growth;
   readonly crypto: Pick<Crypto, 'sha256'>;
@@ -113,6 +116,21 @@ const heardOn = (batch: Pending, row: number, family: Family): readonly Heard[] 
     if (own !== undefined) heard.push(own);
   }
   return heard;
+};
+
+/** Leaves out what `ml` holds against a flow, for as long as such flows are too few to deny anybody anything. */
+const withoutSlight = (
+  { loads }: Deciding,
+  batch: Pending,
+  row: number,
+  subject: Subject,
+  heard: readonly Heard[],
+): readonly Heard[] => {
+  const model = heard.find(({ opinion }) => opinion.engine === 'ml');
+  if (loads === undefined || model === undefined || model.opinion.score < RECALLED_FROM)
+    return heard;
+  const answerBytes = batch.vectors[row * FEATURE_COUNT + F.totlen_bwd_pkts] ?? 0;
+  return burdens(loads, subject, answerBytes) ? heard : heard.filter((one) => one !== model);
 };
 
 /** The threat's name: of a denial, as the rules call it, which count its sources. */
@@ -231,11 +249,12 @@ const decideSubject = (
   let subject: Subject | undefined;
   for (const family of FAMILIES) {
     if ((accusations & family.bits) === 0) continue;
-    const heard = heardOn(batch, row, family);
     subject ??=
       row < batch.flows
         ? flowSubject(batch.columns, row)
         : windowSubject(batch.aggregates, row - batch.flows);
+    const heard = withoutSlight(deciding, batch, row, subject, heardOn(batch, row, family));
+    if (!heard.some(({ opinion }) => opinion.score >= RECALLED_FROM)) continue;
     const address = subject[family.about];
     const keys = address === '' ? undefined : keysOf(recall, family.name, address);
     const opinions = withRecalled(recall, keys, subject, row, heard);

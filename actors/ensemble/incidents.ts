@@ -267,28 +267,19 @@ const isPartOfFlood = (
   return gapMs(flood, subject) <= config.coolDownS * 1000;
 };
 
-/** Whether the incident under this key is about the subject's target, and still open. */
-const hits = (
-  config: EnsembleConfig,
-  { open }: Incidents,
-  key: string,
-  subject: Subject,
-): boolean => {
-  const known = open.get(key);
-  if (known === undefined || !known.targets.has(subject.target)) return false;
-  return gapMs(known, subject) <= config.coolDownS * 1000;
-};
-
 /** Guessing, scanning and flooding are regular calls, too: what they hit is no master of theirs. */
 const isKnownAttack = (
   config: EnsembleConfig,
-  incidents: Incidents,
+  { open }: Incidents,
   { subject, vote }: Sighting,
 ): boolean => {
   const { source, target } = subject;
   if (vote.threat !== 'malware_c2' || source === '' || target === '') return false;
-  const keys = [`brute_force|${source}`, `port_scan|${source}`, `dos|${source}>${target}`];
-  return keys.some((key) => hits(config, incidents, key, subject));
+  return [`brute_force|${source}`, `port_scan|${source}`, `dos|${source}>${target}`].some((key) => {
+    const known = open.get(key);
+    if (known === undefined || !known.targets.has(target)) return false;
+    return gapMs(known, subject) <= config.coolDownS * 1000;
+  });
 };
 
 const find = (
@@ -379,10 +370,6 @@ export const sight = (
   }
   add(incident, sighting);
   if (!isDue(config, incident, subject)) return undefined;
-  // A scanner asks the services that it has found what they are, with a few dozen odd requests at once.
-  if (incident.tellings === 0 && isSlight(incident)) {
-    if (hits(config, incidents, `port_scan|${subject.source}`, subject)) return undefined;
-  }
   incident.toldPackets = Math.max(1, countsOf(incident.counted).packets);
   incident.toldMs = incident.lastMs;
   incident.toldDroppable ||= hasDroppable(incident);

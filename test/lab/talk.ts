@@ -13,6 +13,8 @@ export type Ends = {
   readonly clientPort?: number;
   readonly atUs: number;
   readonly tripUs?: number;
+  /** More than usual where a network card merges segments. */
+  readonly segmentBytes?: number;
 };
 
 export type Talk = {
@@ -30,7 +32,7 @@ const SEGMENT_BYTES = 1_448;
 
 export const talk = (scene: Scene, ends: Ends): Talk => {
   const { rng } = scene;
-  const { client, server, port, clientPort = ephemeral(rng) } = ends;
+  const { client, server, port, clientPort = ephemeral(rng), segmentBytes = SEGMENT_BYTES } = ends;
   const tripUs = ends.tripUs ?? Math.min(250_000, rng.around(15_000, 0.8));
   const next = { client: rng.between(1, 4e9), server: rng.between(1, 4e9) };
   let nowUs = ends.atUs;
@@ -66,9 +68,9 @@ export const talk = (scene: Scene, ends: Ends): Talk => {
       put('client', ack);
     },
     say: (side, bytes, text) => {
-      for (let left = bytes, n = 1; left > 0; left -= SEGMENT_BYTES, n += 1) {
-        const isLast = left <= SEGMENT_BYTES;
-        put(side, isLast ? ack | psh : ack, Math.min(left, SEGMENT_BYTES), n === 1 ? text : '');
+      for (let left = bytes, n = 1; left > 0; left -= segmentBytes, n += 1) {
+        const isLast = left <= segmentBytes;
+        put(side, isLast ? ack | psh : ack, Math.min(left, segmentBytes), n === 1 ? text : '');
         if (isLast || n % 8 === 0) {
           travel();
           put(other(side), ack);

@@ -51,7 +51,7 @@ const messagesOf = function* (
   isLast: boolean,
   clock: Clock,
 ): Generator<{ readonly message: Tell; readonly readUs: number }> {
-  const rest = { capture: 'evaluation', epoch: 1 };
+  const rest = { capture: batch.shape === 'rows' ? 'flows' : 'pcap', epoch: 1 };
   if (batch.shape === 'rows') {
     const { count, vectors, columns } = batch;
     const view = recordsOf(columns);

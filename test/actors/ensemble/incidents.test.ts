@@ -251,16 +251,3 @@ test('a source that completed a handshake in the attack stays proven', () => {
   see(incidents, 'dos', {});
   expect([...incident.proven]).toEqual(['192.0.2.1']);
 });
-
-test('the few flows with which a scanner examines a service are no flood; many are, and so are those of others', () => {
-  const firstTold = (source: string, engines: readonly Engine[]): number => {
-    const incidents = newIncidents();
-    see(incidents, 'port_scan');
-    const flow = { kind: 'flow', source, packets: 10 } as const;
-    const told = Array.from({ length: 60 }, () => see(incidents, 'dos', flow, 4, engines));
-    return 1 + told.findIndex((incident) => incident !== undefined);
-  };
-  expect(firstTold('192.0.2.1', ['ml'])).toBe(50);
-  expect(firstTold('192.0.2.1', ['ml', 'rules'])).toBe(5);
-  expect(firstTold('192.0.2.2', ['ml'])).toBe(5);
-});

@@ -38,6 +38,7 @@ const SCANS: readonly Trial[] = [
   vertical('padded', '-sS', '--data-length', '40'),
   // The later option wins, so this one is as fast as nmap can be.
   scan('all-ports', () => ['-sS', '-Pn', '-p-', '--max-rate', '1000000', SERVER]),
+  vertical('decoys', '-sS', '-D', '198.51.100.7,198.51.100.8,ME,198.51.100.9'),
   scan('protocols', () => ['-sO', '-Pn', '--max-scan-delay', '0', SERVER]),
   horizontal('sweep-syn', '-sS', [22, 445, 3389, 8080]),
   horizontal('sweep-connect', '-sT', [22, 445, 3389, 8080]),

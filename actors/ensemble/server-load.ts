@@ -1,0 +1,48 @@
+/**
+ * Whether the flows that `ml` accuses are enough to burden their server. The model sees each flow by itself, and on a fast network
+ * one request of a flood looks like any download: a dozen files fetched at once get the highest score. What a flood cannot avoid is
+ * to keep the server busy, so a flow that was answered weighs by the time for which it was open. A flood also gets the same answer
+ * again and again, while a mirror or an installer fetches different files.
+ */
+import { renew } from '#proto/bounded-map.ts';
+
+/** A connection that is open for so long weighs 1, and weights fade with this time constant. */
+const SPAN_MS = 60_000;
+const BRIEF_WEIGHT = 1 / 50;
+/** What is left of the weight where the answer has another size than the one before. */
+const VARIED_SHARE = 1 / 10;
+/** Pages that are made for each request differ a little. */
+const SAME_SIZE_SHARE = 0.05;
+/** Reached by 200 brief flows with answers of one size, or by 2,000 with different ones. */
+const LOAD_MIN = 4;
+const TARGETS_MAX = 8_192;
+
+type Load = { weight: number; atMs: number; answerBytes: number };
+export type ServerLoads = Map<string, Load>;
+
+type Flow = { readonly target: string; readonly firstMs: number; readonly lastMs: number };
+
+const weightOf = (flow: Flow, answerBytes: number, bytesBefore: number): number => {
+  const held = Math.min(1, Math.max(BRIEF_WEIGHT, (flow.lastMs - flow.firstMs) / SPAN_MS));
+  const isSame = Math.abs(answerBytes - bytesBefore) <= SAME_SIZE_SHARE * answerBytes;
+  return isSame ? held : held * VARIED_SHARE;
+};
+
+/** Adds an accused flow to the load of its target. A request that got no answer is a burden by itself. */
+export const burdens = (loads: ServerLoads, flow: Flow, answerBytes: number): boolean => {
+  if (!(answerBytes > 0)) return true;
+  const { target, lastMs } = flow;
+  let load = loads.get(target);
+  // Flows come a little out of order, but where time begins anew, so does the load.
+  if (load === undefined || Math.abs(lastMs - load.atMs) > 5 * SPAN_MS) {
+    load = { weight: 0, atMs: lastMs, answerBytes };
+  }
+  renew(loads, target, load, TARGETS_MAX);
+  if (lastMs > load.atMs) {
+    load.weight *= Math.exp((load.atMs - lastMs) / SPAN_MS);
+    load.atMs = lastMs;
+  }
+  load.weight += weightOf(flow, answerBytes, load.answerBytes);
+  load.answerBytes = answerBytes;
+  return load.weight >= LOAD_MIN;
+};

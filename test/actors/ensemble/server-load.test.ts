@@ -1,0 +1,64 @@
+/** Where a network card merges segments, the model takes any download for a request of a flood. Only their number and sameness tell them apart. */
+import { expect, test } from 'vitest';
+import { burdens, type ServerLoads } from '#actors/ensemble/server-load.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
+import type { Scene } from '#test/lab/scene.ts';
+import { talk } from '#test/lab/talk.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+type Flows = { everyMs: number; openMs: number; bytes?: (n: number) => number; target?: string };
+
+/** The number of the first flow that is a burden, from 1; 0 if none of 5,000 is. */
+const firstBurden = (flows: Flows, loads: ServerLoads = new Map(), fromMs = 0): number => {
+  const { everyMs, openMs, bytes = () => 11_000, target = 'a' } = flows;
+  return (
+    1 +
+    Array.from({ length: 5_000 }).findIndex((_, n) => {
+      const firstMs = fromMs + n * everyMs;
+      return burdens(loads, { target, firstMs, lastMs: firstMs + openMs }, bytes(n));
+    })
+  );
+};
+const varied = (n: number): number => 3_000 + 7_000 * (n % 4);
+
+test('answered flows weigh by how long they were open, and less where their answers differ', () => {
+  expect(firstBurden({ everyMs: 1, openMs: 5 })).toBe(201);
+  expect(firstBurden({ everyMs: 1, openMs: 5, bytes: (n) => 11_000 + (n % 90) })).toBe(201);
+  expect(firstBurden({ everyMs: 0.1, openMs: 5, bytes: varied })).toBeCloseTo(2_000, -2);
+  expect(firstBurden({ everyMs: 1, openMs: 12_000 })).toBe(21);
+  expect(firstBurden({ everyMs: 1, openMs: 110_000 })).toBe(5);
+  expect(firstBurden({ everyMs: 1, openMs: 5, bytes: () => 0 })).toBe(1);
+});
+
+test('what comes slowly never adds up, and each server has its own load, which ends with its recording', () => {
+  expect(firstBurden({ everyMs: 500, openMs: 5 })).toBe(0);
+  const loads: ServerLoads = new Map();
+  const flood = { everyMs: 1, openMs: 5 };
+  firstBurden(flood, loads, 1e9);
+  expect(firstBurden({ ...flood, target: 'b' }, loads, 1e9)).toBe(201);
+  expect(firstBurden(flood, loads, 0)).toBe(201);
+});
+
+const fetches =
+  (count: number, everyUs: number, bytes: (n: number) => number) => (scene: Scene) => {
+    const ends = { client: scene.inside(30), server: scene.inside(20), port: 80, tripUs: 300 };
+    for (let n = 0; n < count; n += 1) {
+      const atUs = scene.beganUs + n * everyUs;
+      const line = talk(scene, { ...ends, clientPort: 20_000 + n, atUs, segmentBytes: 7_240 });
+      line.open();
+      line.say('client', 330, `GET /f${n}.js HTTP/1.1\r\n`);
+      line.say('server', bytes(n), 'HTTP/1.1 200 OK\r\n');
+      line.close('server');
+    }
+  };
+
+test('who fetches files from a server next door does not flood it, and the model still finds who does', async () => {
+  const threatsOf = async (make: (scene: Scene) => void) => {
+    const scenario = { ...scenarioNamed('coffee-break'), make };
+    const { incidents } = await judgeVariant(scenario, 'development', 1, true);
+    return incidents.map(({ threat }) => threat);
+  };
+  expect(await threatsOf(fetches(12, 1_000, () => 11_600))).toEqual([]);
+  expect(await threatsOf(fetches(300, 1_000, varied))).toEqual([]);
+  expect(await threatsOf(fetches(400, 40_000, () => 11_600))).toEqual(['dos']);
+});
