@@ -64,7 +64,7 @@ const target = z
   );
 
 const criteria = z.strictObject({
-  min_confidence: fraction.optional(),
+  min_confidence: fraction.optional().describe('accepted and ignored'),
   attempts_per_window: positive.optional(),
   window_s: positive.optional(),
 });

@@ -122,7 +122,7 @@ export const config = z.strictObject({
     .min(1)
     .optional()
     .describe(
-      'File with the token that may use the emergency brake; without it the API writes nothing. Relative to the working directory',
+      'File with the token that may use the emergency brake; without it and without accounts the API changes nothing. Relative to the working directory',
     ),
   tls: tls.optional().describe('HTTPS instead of HTTP'),
   accounts: accounts
@@ -156,7 +156,9 @@ export const config = z.strictObject({
     .min(1)
     .max(10_000)
     .default(64)
-    .describe('Requests in hand at once; further ones get 503 with Retry-After'),
+    .describe(
+      'Requests in hand at once; further reads get 503 with Retry-After, and changes do after 8 more',
+    ),
   processorPercentMax: z
     .int()
     .min(1)

@@ -125,13 +125,15 @@ const settings = z.strictObject({
     .int()
     .min(1)
     .default(10_000)
-    .describe('Policies in force at once; beyond it new ones fail with too-many-active'),
+    .describe(
+      'Policies in force at once; beyond it new ones are held for approval with too-many-active',
+    ),
   perMinuteMax: z
     .int()
     .min(1)
     .default(1200)
     .describe(
-      'New policies in any minute; beyond it they fail with too-many-a-minute. Twice what the chain allows in a minute of header time, two of which may meet here',
+      'New policies in any minute; beyond it they are held for approval with too-many-a-minute. Twice what the chain allows in a minute of header time, two of which may meet here',
     ),
   knownPacketsMax: z
     .int()

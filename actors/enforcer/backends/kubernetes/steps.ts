@@ -34,7 +34,7 @@ const holds = (all: Labels, some: Labels): boolean =>
 
 /**
  * Objects of a group add up, and the first one shuts out what the others would let in. So before the first of
- * several, and before one of several goes, the base is opened; inner blocks are written before those that except
+ * several, and before all of several go, the base is opened; inner blocks are written before those that except
  * them, and what is not wanted any more goes last. After each step, whatever was let through before and will
  * be after is let through, and (but for an opened base) whatever was denied before and will be after is denied.
  * `wanted`: inner blocks first, the base last; empty to take all of the group away.
