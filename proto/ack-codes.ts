@@ -23,6 +23,7 @@ const HOLDERS: ReadonlyMap<string, Holder> = new Map([
   ['too-many-active', 'approval'],
   ['too-many-a-minute', 'approval'],
   ['too-many-peers', 'approval'],
+  [HARMS_CLIENTS, 'approval'],
   [HOST_UNSEEN, 'host'],
   ['panic', 'brake'],
   ['kill-switch', 'brake'],
