@@ -8,7 +8,7 @@ import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
 import { findingAt } from './findings.ts';
 import { type Growth, grown, postpone } from './growth.ts';
-import { type Incidents, sight } from './incidents.ts';
+import { type Incidents, isFlooding, sight } from './incidents.ts';
 import { ENGINES, type Engine } from './protocol.ts';
 import {
   type Keys,
@@ -118,9 +118,9 @@ const heardOn = (batch: Pending, row: number, family: Family): readonly Heard[] 
   return heard;
 };
 
-/** Leaves out what `ml` holds against a flow, for as long as such flows are too few to deny anybody anything. */
+/** Leaves out what `ml` holds against a flow, while such flows are too few to deny anybody anything and no rule has found a flood. */
 const withoutSlight = (
-  { loads }: Deciding,
+  { config, incidents, loads }: Deciding,
   batch: Pending,
   row: number,
   subject: Subject,
@@ -130,7 +130,8 @@ const withoutSlight = (
   if (loads === undefined || model === undefined || model.opinion.score < RECALLED_FROM)
     return heard;
   const answerBytes = batch.vectors[row * FEATURE_COUNT + F.totlen_bwd_pkts] ?? 0;
-  return burdens(loads, subject, answerBytes) ? heard : heard.filter((one) => one !== model);
+  const counts = burdens(loads, subject, answerBytes) || isFlooding(config, incidents, subject);
+  return counts ? heard : heard.filter((one) => one !== model);
 };
 
 /** The threat's name: of a denial, as the rules call it, which count its sources. */

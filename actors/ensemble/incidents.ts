@@ -245,6 +245,17 @@ const coolDownMs = (config: EnsembleConfig, threat: Threat): number => {
 const gapMs = (incident: Incident, subject: Subject): number =>
   Math.max(0, subject.firstMs - incident.lastMs, incident.firstMs - subject.lastMs);
 
+/** Whether the rules have reported that this source floods this target, and it has begun this flow since: a burst is over by then. */
+export const isFlooding = (
+  config: EnsembleConfig,
+  { open }: Incidents,
+  subject: Subject,
+): boolean => {
+  const flood = open.get(`dos|${subject.source}>${subject.target}`);
+  if (flood === undefined || !flood.accusers.has('rules')) return false;
+  return subject.firstMs > flood.toldMs && gapMs(flood, subject) <= config.coolDownS * 1000;
+};
+
 /** What has a name already is not reported as a nameless anomaly, too. */
 const isNamed = (config: EnsembleConfig, incidents: Incidents, subject: Subject): boolean =>
   [subject.source, subject.target].some((address) => {

@@ -5,6 +5,7 @@ import {
   type Incidents,
   incidentKeys,
   isDroppable,
+  isFlooding,
   newIncidents,
   sight,
   soleName,
@@ -250,4 +251,16 @@ test('a source that completed a handshake in the attack stays proven', () => {
   const incident = see(incidents, 'dos', { proof })!;
   see(incidents, 'dos', {});
   expect([...incident.proven]).toEqual(['192.0.2.1']);
+});
+
+test('a flow belongs to a flood that goes on only if it began after the rules had reported that', () => {
+  const goesOn = (engine: Engine, firstMs: number, over: Partial<Subject> = {}): boolean => {
+    const incidents = newIncidents();
+    see(incidents, 'dos', {}, 4, [engine]);
+    const flow = subject({ kind: 'flow', firstMs, lastMs: firstMs + 900, ...over });
+    return isFlooding(settings, incidents, flow);
+  };
+  expect([1_500, 2_500, 70_000].map((atMs) => goesOn('rules', atMs))).toEqual([false, true, false]);
+  expect(goesOn('math', 2_500)).toBe(false);
+  expect(goesOn('rules', 2_500, { source: '192.0.2.2' })).toBe(false);
 });

@@ -15,7 +15,11 @@ const firstBurden = (flows: Flows, loads: ServerLoads = new Map(), fromMs = 0): 
     1 +
     Array.from({ length: 5_000 }).findIndex((_, n) => {
       const firstMs = fromMs + n * everyMs;
-      return burdens(loads, { target, firstMs, lastMs: firstMs + openMs }, bytes(n));
+      return burdens(
+        loads,
+        { source: 'client', target, firstMs, lastMs: firstMs + openMs },
+        bytes(n),
+      );
     })
   );
 };
@@ -40,11 +44,19 @@ test('what comes slowly never adds up, and each server has its own load, which e
 });
 
 const fetches =
-  (count: number, everyUs: number, bytes: (n: number) => number) => (scene: Scene) => {
+  (count: number, everyUs: number, bytes: (n: number) => number, isCrowd = false) =>
+  (scene: Scene) => {
     const ends = { client: scene.inside(30), server: scene.inside(20), port: 80, tripUs: 300 };
     for (let n = 0; n < count; n += 1) {
       const atUs = scene.beganUs + n * everyUs;
-      const line = talk(scene, { ...ends, clientPort: 20_000 + n, atUs, segmentBytes: 7_240 });
+      const client = isCrowd ? scene.outside() : ends.client;
+      const line = talk(scene, {
+        ...ends,
+        client,
+        clientPort: 20_000 + n,
+        atUs,
+        segmentBytes: 7_240,
+      });
       line.open();
       line.say('client', 330, `GET /f${n}.js HTTP/1.1\r\n`);
       line.say('server', bytes(n), 'HTTP/1.1 200 OK\r\n');
@@ -52,7 +64,7 @@ const fetches =
     }
   };
 
-test('who fetches files from a server next door does not flood it, and the model still finds who does', async () => {
+test('neither downloads nor a crowd flood a server, and the model still finds a client that does', async () => {
   const threatsOf = async (make: (scene: Scene) => void) => {
     const scenario = { ...scenarioNamed('coffee-break'), make };
     const { incidents } = await judgeVariant(scenario, 'development', 1, true);
@@ -60,5 +72,12 @@ test('who fetches files from a server next door does not flood it, and the model
   };
   expect(await threatsOf(fetches(12, 1_000, () => 11_600))).toEqual([]);
   expect(await threatsOf(fetches(300, 1_000, varied))).toEqual([]);
+  expect(await threatsOf(fetches(400, 40_000, () => 11_600, true))).toEqual([]);
   expect(await threatsOf(fetches(400, 40_000, () => 11_600))).toEqual(['dos']);
+});
+
+test('a client that goes on after the rules have reported it is dropped, however its answers differ', async () => {
+  const scenario = { ...scenarioNamed('coffee-break'), make: fetches(1_500, 1_200, varied) };
+  const { incidents } = await judgeVariant(scenario, 'development', 1, true);
+  expect(incidents.map(({ action }) => action)).toEqual(['drop']);
 });
