@@ -23,6 +23,8 @@ const [WANTED, KEY, BEAT, DOOR] = [0, 1, 2, 3];
 const NAME_BYTES = 16;
 const KEY_BYTES = 32;
 const BEATS = 4;
+/** After a beat: the sender has heard nothing since its last one, and wants an answer. The other node may beat more slowly. */
+const ANSWER = 1;
 const AGAIN_MS = 50;
 const HANDSHAKE_MS = 10_000;
 const TLS = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
@@ -100,6 +102,7 @@ class Channel {
   /** What the other node says over libp2p. */
   hear(bytes: Buffer): void {
     if (bytes[0] === WANTED) this.give();
+    else if (bytes[0] === BEAT && bytes[1] === ANSWER) this.show(false);
     else if (bytes[0] === DOOR && bytes.length === 1 + DOOR_BYTES) this.door = bytes.subarray(1);
     else if (bytes[0] === KEY && bytes.length === 1 + NAME_BYTES + KEY_BYTES) {
       const name = bytes.toString('hex', 1, 1 + NAME_BYTES);
@@ -192,9 +195,14 @@ class Channel {
     });
   }
 
-  beat(): void {
-    this.say(this.peer.id, Uint8Array.of(BEAT));
+  /** Shows on both connections that this node is there. */
+  private show(wantsAnswer: boolean): void {
+    this.say(this.peer.id, wantsAnswer ? Uint8Array.of(BEAT, ANSWER) : Uint8Array.of(BEAT));
     this.send(Uint8Array.of(BEAT));
+  }
+
+  beat(): void {
+    this.show(this.silentBeats > 0);
     if (++this.silentBeats <= BEATS || !this.isMet) return;
     if (this.socket !== undefined) this.lose();
     else if (this.begins) this.begin();

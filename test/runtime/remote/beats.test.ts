@@ -1,0 +1,31 @@
+import { randomBytes } from 'node:crypto';
+import { expect, onTestFinished, test } from 'vitest';
+import { keyPairFromSeed } from '#native/crypto.ts';
+import { openChannels } from '#runtime/remote/channels.ts';
+import { until } from '#test/kit/actors/system.ts';
+import { freePort } from '#test/kit/machine/ports.ts';
+
+/** Its first beat of its own would come long after the test has given up. */
+const PATIENT_MS = 2 ** 31 - 1;
+
+test('a node that beats slowly answers a neighbour that would take it for unreachable', async () => {
+  const nodeOf = async (silenceMs: number) => {
+    const address = `/ip4/127.0.0.1/tcp/${await freePort()}`;
+    return { silenceMs, address, seed: randomBytes(32), beats: 0 };
+  };
+  const [hasty, patient] = [await nodeOf(1_000), await nodeOf(PATIENT_MS)];
+  for (const own of [hasty, patient]) {
+    const other = own === hasty ? patient : hasty;
+    const { publicKey } = keyPairFromSeed(other.seed);
+    const channels = await openChannels({
+      ...{ seed: own.seed, listen: own.address, protocol: '', headStartMs: 0 },
+      ...{ frameBytesMax: 1024, queueFramesMax: 0, queueBytesMax: 0, silenceMs: own.silenceMs },
+      peers: [{ id: 'other', address: other.address, publicKey }],
+      openDoor: async () => undefined,
+      onFrame: () => ++own.beats > 0,
+      ...{ onRead: () => {}, onPeer: () => {}, onDropped: () => {} },
+    });
+    onTestFinished(channels.close);
+  }
+  await expect(until(() => hasty.beats >= 2)).resolves.toBe(true);
+});
