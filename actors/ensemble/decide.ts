@@ -11,6 +11,7 @@ import { type Growth, grown, postpone } from './growth.ts';
 import { type Incidents, isFlooding, sight } from './incidents.ts';
 import { ENGINES, type Engine } from './protocol.ts';
 import {
+  isRecalledOf,
   type Keys,
   keysOf,
   RECALLED_FROM,
@@ -159,6 +160,8 @@ const withRecalled = (
     // Windows hear of flows, which ml judges; flows hear of windows, which the others judge.
     if ((engine === 'ml') === isFlow) continue;
     if (heard.some(({ opinion }) => opinion.engine === engine)) continue;
+    const { source } = subject;
+    if (engine === 'ml' && source !== '' && !isRecalledOf(recall, engine, keys, source)) continue;
     const countMin = engine === 'ml' ? RECALLED_FLOWS_MIN : 1;
     const said = recalled(recall, engine, keys, subject.lastMs, countMin);
     if (said !== undefined) opinions.push(said);
@@ -166,7 +169,7 @@ const withRecalled = (
   for (const { opinion, threat, verdict } of heard) {
     if ((opinion.engine === 'ml') !== isFlow || opinion.score < RECALLED_FROM) continue;
     const place = { findings: verdict.findings, subject: row, threat };
-    remember(recall, keys, opinion, place, subject.lastMs);
+    remember(recall, keys, opinion, place, subject);
   }
   return opinions;
 };

@@ -3,10 +3,11 @@
  * what its flows said (ml): one attack, seen twice. Only what speaks for an attack is remembered: that a
  * host was not flooded says nothing about one of its flows.
  */
-import { makeRoom } from '#proto/bounded-map.ts';
+import { makeRoom, renew } from '#proto/bounded-map.ts';
 import type { Threat } from '#proto/threats.ts';
 import { type Findings, findingAt } from './findings.ts';
 import type { Engine } from './protocol.ts';
+import type { Subject } from './subjects.ts';
 import type { Opinion, Reason } from './vote.ts';
 
 /** Where the reasons of an opinion stand. */
@@ -23,6 +24,8 @@ type Remembered = {
   reasons: readonly Reason[] | FindingRef;
   count: number;
   atMs: number;
+  /** Of the newest subjects that it was said of, the oldest first. */
+  readonly sources: Map<string, true>;
 };
 
 /** Of a family of threats and an address, the keys under which the engines are remembered. */
@@ -64,6 +67,8 @@ export const RECALLED_FROM = 0.5;
 const RECALL_MAX_MS = 120_000;
 /** Weight of the newest score in the mean over the flows of an address. */
 const NEWEST_WEIGHT = 0.1;
+/** Who floods comes again soon, and so is never among those that are forgotten for long. */
+const SOURCES_MAX = 32;
 
 /** What a batch said is known by then: its text may go. */
 export const readReasons = (recall: Recall): void => {
@@ -77,14 +82,21 @@ export const remember = (
   keys: Keys,
   { engine, score, confidence }: Opinion,
   reasons: FindingRef,
-  atMs: number,
+  { source, lastMs: atMs }: Pick<Subject, 'source' | 'lastMs'>,
 ): void => {
   const place = keys[engine];
   const known = recall.said.get(place);
   recall.said.delete(place);
   if (known === undefined || Math.abs(atMs - known.atMs) > RECALL_MAX_MS) {
     makeRoom(recall.said, recall.entriesMax);
-    const fresh = { score, confidence, reasons, count: 1, atMs };
+    const fresh = {
+      score,
+      confidence,
+      reasons,
+      count: 1,
+      atMs,
+      sources: new Map([[source, true as const]]),
+    };
     recall.said.set(place, fresh);
     recall.unread.push(fresh);
     return;
@@ -94,6 +106,7 @@ export const remember = (
   known.confidence = Math.max(known.confidence, confidence);
   known.reasons = reasons;
   known.count += 1;
+  if (!known.sources.has(source)) renew(known.sources, source, true, SOURCES_MAX);
   known.atMs = Math.max(known.atMs, atMs);
   recall.said.set(place, known);
 };
@@ -111,6 +124,14 @@ export const recalled = (
   if (Math.abs(atMs - known.atMs) > RECALL_MAX_MS) return undefined;
   return { engine, score: known.score, confidence: known.confidence, reasons: [] };
 };
+
+/** Whether the engine has said it of this source. What others did to a target is not held against its visitors. */
+export const isRecalledOf = (
+  { said }: Recall,
+  engine: Engine,
+  keys: Keys,
+  source: string,
+): boolean => said.get(keys[engine])?.sources.has(source) === true;
 
 export const recalledReasons = ({ said }: Recall, engine: Engine, keys: Keys): readonly Reason[] =>
   listOf(said.get(keys[engine])?.reasons ?? []);

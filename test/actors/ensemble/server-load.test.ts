@@ -81,3 +81,19 @@ test('a client that goes on after the rules have reported it is dropped, however
   const { incidents } = await judgeVariant(scenario, 'development', 1, true);
   expect(incidents.map(({ action }) => action)).toEqual(['drop']);
 });
+
+test('what the model says of a flood is not held against a visitor who loads a large page meanwhile', async () => {
+  const make = (scene: Scene): void => {
+    fetches(1_500, 1_200, () => 11_600)(scene);
+    const ends = { client: scene.outside(), server: scene.inside(20), port: 80, tripUs: 2_000 };
+    const line = talk(scene, { ...ends, atUs: scene.beganUs + 3e6 });
+    line.open();
+    for (let n = 0; n < 300; n += 1) {
+      line.say('client', 330, `GET /f${n}.js HTTP/1.1\r\n`);
+      line.say('server', varied(n), 'HTTP/1.1 200 OK\r\n');
+    }
+  };
+  const scenario = { ...scenarioNamed('coffee-break'), make };
+  const { incidents } = await judgeVariant(scenario, 'development', 1, true);
+  expect(incidents.map(({ action }) => action)).toEqual(['drop']);
+});
