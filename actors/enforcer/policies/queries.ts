@@ -20,7 +20,8 @@ export const summary = (
   fx: Fx,
   atMs: number,
 ): void => {
-  const byStatus: Record<string, number> = {};
+  // Clients read `applied` without looking whether it is there.
+  const byStatus: Record<string, number> = { applied: 0 };
   for (const entry of state.registry.entries.values()) {
     // Nobody has to approve what is over.
     const isLate = entry.status === 'held' && !isHeld(entry, atMs);
