@@ -8,6 +8,7 @@ import type { ApiConfig } from '../config.ts';
 import type { Self } from '../core.ts';
 import { newBudget } from './budget.ts';
 import { isLoopback, namesThisMachine } from './loopback.ts';
+import { READING } from './methods.ts';
 import { anyOf } from './networks.ts';
 import { codeOfStatus, PROBLEM_TYPE, type Problem, type ProblemCode, problem } from './problem.ts';
 import { newRush } from './shared-answers.ts';
@@ -201,7 +202,7 @@ export const guard = (
       throw new ProblemError('unavailable', detail);
     }
     if (request.routeOptions.url?.endsWith(stream)) return;
-    if (inHand >= config.requestsMax + (request.method === 'GET' ? 0 : ORDERS_RESERVED)) {
+    if (inHand >= config.requestsMax + (READING.has(request.method) ? 0 : ORDERS_RESERVED)) {
       port.emit('refused', 1);
       const detail = `${config.requestsMax} requests are in hand already; try again`;
       throw new ProblemError('unavailable', detail);

@@ -4,8 +4,7 @@
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { ProblemError } from './conventions.ts';
-
-const READING: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
+import { READING } from './methods.ts';
 
 /** Programs send neither header; browsers from before 2023 only the second. */
 const isOfOtherPage = ({ headers }: FastifyRequest): boolean => {

@@ -5,13 +5,13 @@
 import { createHash } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { ProblemError } from './conventions.ts';
+import { READING } from './methods.ts';
 
 const KEY = /^[\x21-\x7e]{1,128}$/;
 const DAY_MS = 86_400_000;
 export const KEPT_MAX = 1000;
 /** Answers to changes are short; a longer one is not kept, and its change would be made again. */
 const ANSWER_CHARACTERS_MAX = 64 << 10;
-const READING: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
 
 type Answer = { readonly status: number; readonly type: unknown; readonly text: string };
 type Kept = { readonly asked: string; readonly atMs: number; answer?: Answer };

@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { READING } from './methods.ts';
 
 /** Requests in a second that the node answers one by one: a few open pages. */
 const ALONE_MAX = 20;
@@ -18,8 +19,6 @@ type Kept = {
   readonly answer: Promise<Answer | undefined>;
   readonly settle: (answer: Answer | undefined) => void;
 };
-
-const READING: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
 
 /** What everybody who may see it sees alike. */
 const isShared = ({ method, routeOptions: { config } }: FastifyRequest): boolean =>
