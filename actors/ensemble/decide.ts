@@ -1,6 +1,6 @@
 /** Decides one batch: every window and flow is voted on, what is sure enough joins its incident. */
 import type { Crypto } from '#proto/crypto.ts';
-import { F, FEATURE_COUNT, flowFirstMs, WINDOW } from '#proto/flow-batch.ts';
+import { F, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';
 import { scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
 import type { Pending, Verdict } from './batches.ts';
@@ -130,7 +130,7 @@ const withoutSlight = (
   const model = heard.find(({ opinion }) => opinion.engine === 'ml');
   if (loads === undefined || model === undefined || model.opinion.score < RECALLED_FROM)
     return heard;
-  const answerBytes = batch.vectors[row * FEATURE_COUNT + F.totlen_bwd_pkts] ?? 0;
+  const answerBytes = vectorAt(batch.vectors, row)[F.totlen_bwd_pkts] ?? 0;
   const counts = burdens(loads, subject, answerBytes) || isFlooding(config, incidents, subject);
   return counts ? heard : heard.filter((one) => one !== model);
 };

@@ -23,7 +23,7 @@ export const tls = z
   .refine(({ cert, key }) => (cert === undefined) === (key === undefined), {
     message: 'cert and key go together',
   })
-  .describe('TLS; {} trusts the authorities of the system. Without it nothing is encrypted');
+  .describe('TLS; {} trusts the certificate authorities of Node. Without it nothing is encrypted');
 
 export const sasl = z
   .strictObject({

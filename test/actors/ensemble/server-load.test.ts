@@ -64,12 +64,14 @@ const fetches =
     }
   };
 
+const incidentsOf = async (make: (scene: Scene) => void) => {
+  const scenario = { ...scenarioNamed('coffee-break'), make };
+  return (await judgeVariant(scenario, 'development', 1, true)).incidents;
+};
+
 test('neither downloads nor a crowd flood a server, and the model still finds a client that does', async () => {
-  const threatsOf = async (make: (scene: Scene) => void) => {
-    const scenario = { ...scenarioNamed('coffee-break'), make };
-    const { incidents } = await judgeVariant(scenario, 'development', 1, true);
-    return incidents.map(({ threat }) => threat);
-  };
+  const threatsOf = async (make: (scene: Scene) => void) =>
+    (await incidentsOf(make)).map(({ threat }) => threat);
   expect(await threatsOf(fetches(12, 1_000, () => 11_600))).toEqual([]);
   expect(await threatsOf(fetches(300, 1_000, varied))).toEqual([]);
   expect(await threatsOf(fetches(400, 40_000, () => 11_600, true))).toEqual([]);
@@ -77,8 +79,7 @@ test('neither downloads nor a crowd flood a server, and the model still finds a 
 });
 
 test('a client that goes on after the rules have reported it is dropped, however its answers differ', async () => {
-  const scenario = { ...scenarioNamed('coffee-break'), make: fetches(1_500, 1_200, varied) };
-  const { incidents } = await judgeVariant(scenario, 'development', 1, true);
+  const incidents = await incidentsOf(fetches(1_500, 1_200, varied));
   expect(incidents.map(({ action }) => action)).toEqual(['drop']);
 });
 
@@ -93,7 +94,6 @@ test('what the model says of a flood is not held against a visitor who loads a l
       line.say('server', varied(n), 'HTTP/1.1 200 OK\r\n');
     }
   };
-  const scenario = { ...scenarioNamed('coffee-break'), make };
-  const { incidents } = await judgeVariant(scenario, 'development', 1, true);
+  const incidents = await incidentsOf(make);
   expect(incidents.map(({ action }) => action)).toEqual(['drop']);
 });
