@@ -1,6 +1,8 @@
 /** Who calls, and whether they may: known before anything of a request's body is read. */
+
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { ProblemError, sendProblem } from '../http/conventions.ts';
+import { READING } from '../http/methods.ts';
 import { type Problem, problem } from '../http/problem.ts';
 import type { Access, Identity, Role } from './identity.ts';
 import type { Authority } from './operator-token.ts';
@@ -45,7 +47,6 @@ export const LOCAL: Identity = { name: 'local', role: 'viewer', by: 'loopback' }
 export const OPERATOR: Identity = { name: 'operator', role: 'admin', by: 'operator-token' };
 
 const admitted = (identity: Identity): Admitted => ({ kind: 'identity', identity });
-const READING: ReadonlySet<string> = new Set(['GET', 'HEAD']);
 
 const noAccounts = (): never => {
   const detail = 'this API has no accounts: docs/accounts.md says how to set them up';

@@ -1,4 +1,5 @@
 /** The door of an API with accounts: who it is by token, session or address, and whether they have the role. */
+
 import cookie from '@fastify/cookie';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { IoPort } from '#runtime/actor.ts';
@@ -6,6 +7,7 @@ import type { AccountSettings, ApiConfig, OidcSettings } from '../config.ts';
 import type { Self } from '../core.ts';
 import { ProblemError } from '../http/conventions.ts';
 import { isFromHere, isLoopback } from '../http/loopback.ts';
+import { READING } from '../http/methods.ts';
 import { anyOf, plainAddress } from '../http/networks.ts';
 import { problem } from '../http/problem.ts';
 import { PREFIX } from '../http/routes.ts';
@@ -23,7 +25,6 @@ import { openSessions, type Session, type Sessions } from './sessions.ts';
 import { isWithin, tokenOf } from './tokens.ts';
 
 const BEARER = /^Bearer +([\x21-\x7e]{1,1024})$/i;
-const READING: ReadonlySet<string> = new Set(['GET', 'HEAD']);
 
 /** One alone cannot take all connections. */
 const CLIENTS_MIN = 4;

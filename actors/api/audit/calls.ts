@@ -1,10 +1,11 @@
 /** Every call that wants to change something, and every refusal: what an audit of the API has to know. */
+
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { parseJsonObject } from '#proto/json.ts';
 import type { Identity } from '../accounts/identity.ts';
+import { READING } from '../http/methods.ts';
 
 const PATH_CHARACTERS_MAX = 256;
-const READING: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE']);
 /** Who asks is not known, may not do it, or asks too often. */
 const REFUSALS: ReadonlySet<number> = new Set([401, 403, 429]);
 

@@ -145,10 +145,18 @@ const requestLog = (port: IoPort<Self>) => {
 
 /** Places beyond `requestsMax` that readers cannot take: the emergency brake is needed most when everybody is looking. */
 const ORDERS_RESERVED = 8;
+/** Whoever wants to give an order may have to log in first. Anybody can begin a login, so logins get only some of those places. */
+const LOGINS_RESERVED = 4;
+
+const reservedFor = ({ method, routeOptions }: FastifyRequest): number => {
+  const { access = 'impossible' } = routeOptions.config;
+  if (READING.has(method) || access === 'impossible') return 0;
+  return access === 'open' ? LOGINS_RESERVED : ORDERS_RESERVED;
+};
 
 const URGENT = /\/(?:health|ready|session)$/;
 const isUrgent = ({ method, routeOptions: { url = '' } }: FastifyRequest): boolean =>
-  method !== 'GET' || URGENT.test(url);
+  !READING.has(method) || URGENT.test(url);
 
 /** A few people are always answered, however long the thread needs for its first words after a start. */
 const budgetOf = (percent: number): ((request: FastifyRequest) => boolean) => {
@@ -202,7 +210,7 @@ export const guard = (
       throw new ProblemError('unavailable', detail);
     }
     if (request.routeOptions.url?.endsWith(stream)) return;
-    if (inHand >= config.requestsMax + (READING.has(request.method) ? 0 : ORDERS_RESERVED)) {
+    if (inHand >= config.requestsMax + reservedFor(request)) {
       port.emit('refused', 1);
       const detail = `${config.requestsMax} requests are in hand already; try again`;
       throw new ProblemError('unavailable', detail);

@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { type AccountsHost, openAccounts } from '../accounts/host.ts';
 
@@ -21,4 +23,32 @@ test('the emergency brake is reached while readers have taken all their places',
   expect((await one.send('/control/kill-switch', order)).status).toBe(200);
   for (const { id } of one.requests.slice(0, 2)) one.answer(id, DONE);
   await Promise.all(readers);
+});
+
+/** Resolves when the server has the head of a login, whose body never comes. */
+const beginLogin = async ({ base, port }: AccountsHost, from: number): Promise<Socket> => {
+  const socket = connect(port, '127.0.0.1');
+  const head = [
+    `POST ${new URL(base).pathname}/login HTTP/1.1`,
+    ...['Host: localhost', `X-Forwarded-For: 198.51.100.${from}`, 'Expect: 100-continue'],
+    ...['Content-Type: application/json', 'Content-Length: 50'],
+  ];
+  socket.write(`${head.join('\r\n')}\r\n\r\n`);
+  await once(socket, 'data');
+  return socket;
+};
+
+test('the emergency brake is reached while strangers begin logins and never finish them', async () => {
+  const one = await openAccounts({ respond: () => DONE, settings: { requestsMax: 2 } });
+  host = one;
+  const cookie = await one.as('admin');
+  const logins: Socket[] = [];
+  for (let from = 1; from <= 12; from += 1) logins.push(await beginLogin(one, from));
+  const order = { method: 'PUT', cookie, body: { forS: 60, reason: 'a mistake' } };
+  const statuses = [
+    (await one.logIn('viewer')).status,
+    (await one.send('/control/kill-switch', order)).status,
+  ];
+  for (const socket of logins) socket.destroy();
+  expect(statuses).toEqual([503, 200]);
 });
