@@ -30,7 +30,7 @@ import {
   windowFacts,
   windowSubject,
 } from './subjects.ts';
-import { type Opinion, type Reason, type Vote, vote } from './vote.ts';
+import { type Opinion, type Reason, type Vote, voteOn } from './vote.ts';
 
 /**
  * Threats that are one attack by two names are voted on together: a rule that calls a flood `dos` contradicts
@@ -262,7 +262,7 @@ const decideSubject = (
     const address = subject[family.about];
     const keys = address === '' ? undefined : keysOf(recall, family.name, address);
     const opinions = withRecalled(recall, keys, subject, row, heard);
-    const decided = vote(config, nameOf(family, heard, subject), opinions);
+    const decided = voteOn(config, nameOf(family, heard, subject), opinions);
     if (decided === undefined || !decided.publish) continue;
     const severity = severityOf(config, batch, row, decided.threat);
     const about = subjectOf(decided.threat, subject, isOfSource(batch, row, decided.threat));

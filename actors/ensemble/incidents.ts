@@ -11,7 +11,7 @@ import { addFlow, addWindow, type Counted, countsOf, newCounted } from './counts
 import { beganWithin } from './density.ts';
 import type { Engine } from './protocol.ts';
 import { isProven, type Subject } from './subjects.ts';
-import type { Vote } from './vote.ts';
+import { ACCUSES_FROM, type Vote } from './vote.ts';
 
 export type Sighting = {
   readonly subject: Subject;
@@ -85,8 +85,6 @@ export const newIncidents = (): Incidents => ({
   },
 });
 
-/** An engine whose score is lower has said no, or nothing. */
-export const ACCUSES_FROM = 0.5;
 export const ACCUSERS_MIN = 2;
 /** The model judges single flows and `math` a change of habit: without a rule, fewer flows deny nobody anything. */
 const UNRULED_FLOWS_MIN = 50;

@@ -88,3 +88,25 @@ export const vote = (
   const threshold = Math.max(usual, settings.loneThreshold);
   return { threat, confidence, threshold, publish: confidence >= threshold, voices };
 };
+
+/** An engine whose score is lower has said no, or nothing. */
+export const ACCUSES_FROM = 0.5;
+
+/**
+ * The vote of all, or that of the surest engine alone where the others only agree with less certainty. They may pull the mean below
+ * the threshold, and agreement must not hide what silence would have let through. An engine that says no still counts.
+ */
+export const voteOn = (
+  settings: Settings,
+  threat: Threat,
+  opinions: readonly Opinion[],
+): Vote | undefined => {
+  const together = vote(settings, threat, opinions);
+  if (together === undefined || together.publish || together.voices.length === 1) return together;
+  const { voices } = together;
+  if (voices.some(({ score }) => score < ACCUSES_FROM)) return together;
+  const surest = voices.reduce((best, one) => (one.score > best.score ? one : best));
+  const own = opinions.filter(({ engine }) => engine === surest.engine);
+  const alone = vote(settings, threat, own);
+  return alone?.publish === true ? alone : together;
+};

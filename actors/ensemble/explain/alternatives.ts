@@ -5,9 +5,9 @@ import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';
 import { derivePolicy } from '#proto/policy-derivation.ts';
 import { THREATS } from '#proto/threats.ts';
-import { ACCUSERS_MIN, ACCUSES_FROM } from '../incidents.ts';
+import { ACCUSERS_MIN } from '../incidents.ts';
 import { ENGINES, type Engine } from '../protocol.ts';
-import { type Opinion, vote } from '../vote.ts';
+import { ACCUSES_FROM, type Opinion, voteOn } from '../vote.ts';
 import { figure } from './figures.ts';
 import { ANY_TIME } from './standing-policy.ts';
 import { isStorm } from './storms.ts';
@@ -78,7 +78,7 @@ const withoutOne = (payload: AnomalyPayload, evidence: Json): Alternatives => {
   const settings = { ...recorded.data.settings, weights, calibration: CALIBRATION, supportMin: 0 };
   const texts = opinions.flatMap(({ engine }) => {
     const rest = opinions.filter((one) => one.engine !== engine);
-    const decided = vote(settings, type, rest);
+    const decided = voteOn(settings, type, rest);
     if (decided?.publish === true) return [];
     const names = rest.map((one) => one.engine).join(' and ');
     const reached = figure(decided?.confidence ?? 0);

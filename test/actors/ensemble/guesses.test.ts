@@ -226,3 +226,11 @@ test.each([
   ]);
   expect(await incidentsOf(recordedSessions(`${beginning} ${success}`))).toEqual([]);
 });
+
+test('a stranger who tries three a minute is found, although the rules are only half sure', async () => {
+  const incidents = await incidentsOf((scene) => {
+    const client = scene.outside();
+    for (let i = 0; i < 180; i += 1) guess(scene, scene.beganUs + i * 20e6, client);
+  });
+  expect(new Set(incidents.map(({ threat }) => threat))).toEqual(new Set(['brute_force']));
+});

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { config } from '#actors/ensemble/config.ts';
 import type { Engine } from '#actors/ensemble/protocol.ts';
-import { calibrate, type Opinion, vote } from '#actors/ensemble/vote.ts';
+import { calibrate, type Opinion, vote, voteOn } from '#actors/ensemble/vote.ts';
 
 const settings = config.parse({});
 const says = (engine: Engine, score: number, confidence = 1): Opinion => ({
@@ -75,4 +75,14 @@ test('calibration is the identity unless set, and keeps the order', () => {
   const softer = { slope: 0.5, offset: -1 };
   expect(calibrate(0.9, softer)).toBeGreaterThan(calibrate(0.8, softer));
   expect(calibrate(1, softer)).toBeLessThanOrEqual(1);
+});
+
+test('an engine that agrees never hides what another one would report alone, and one that says no does', () => {
+  const voicesOf = (rules: number) => {
+    const decided = voteOn(settings, 'ddos', [says('math', 0.95), says('rules', rules)]);
+    return decided?.publish === true && decided.voices.map(({ engine }) => engine);
+  };
+  expect(voicesOf(0.8)).toEqual(['rules', 'math']);
+  expect(voicesOf(0.5)).toEqual(['math']);
+  expect(voicesOf(0.4)).toBe(false);
 });
