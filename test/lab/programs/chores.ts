@@ -32,7 +32,7 @@ export const chore = (
   },
 });
 
-const bytesOf = ({ rng }: Site, least: number, most: number): Uint8Array =>
+export const bytesOf = ({ rng }: Site, least: number, most: number): Uint8Array =>
   Uint8Array.from({ length: rng.between(least, most) }, () => rng.between(0, 255));
 
 const PAGES = 12;
@@ -68,7 +68,7 @@ const visit = (turn: number, origin: string): readonly string[] => [
   ...['-p', '-P', `visit-${turn}`, `${origin}/${turn % PAGES}.html`],
 ];
 
-const several = (site: Site, where: 'inside' | 'outside', count: number): readonly Host[] =>
+export const several = (site: Site, where: 'inside' | 'outside', count: number): readonly Host[] =>
   Array.from({ length: count }, () => site.host(where));
 
 const browsing = (scheme: string, service: Service): Trial =>

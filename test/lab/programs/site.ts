@@ -56,13 +56,18 @@ process.prependListener('exit', () => {
   for (const site of open) site.remove();
 });
 
-/** Segments stay as large as a wire would have them. */
-const AS_WIRE = 'gso_max_segs 1 up';
+/**
+ * How a link is brought up. A mirror port shows segments as large as the wire has them. A capture on a server shows them merged,
+ * because its network card cuts and joins them (offloading).
+ */
+const LINKS = { wire: 'gso_max_segs 1 up', merged: 'up' } as const;
 
-const connect = (namespace: string, address: string, gateway: string, ttl = 64): void =>
+export type Segments = keyof typeof LINKS;
+
+const connect = (namespace: string, up: string, address: string, gateway: string, ttl = 64): void =>
   configure(
     namespace,
-    ...['link set lo up', `link set wire ${AS_WIRE}`, `addr add ${address}/32 dev wire`],
+    ...['link set lo up', `link set wire ${up}`, `addr add ${address}/32 dev wire`],
     `route add default via ${gateway} dev wire onlink hoplimit ${ttl}`,
   );
 
@@ -107,7 +112,8 @@ const removeNamespace = (name: string): void => {
 
 let sites = 0;
 
-export const newSite = (rng: Random): Site => {
+export const newSite = (rng: Random, segments: Segments): Site => {
+  const up = LINKS[segments];
   const name = `cm${process.pid}-lab${sites++}`;
   const folder = temporaryFolder('cybermesh-lab-');
   chmodSync(folder.path, 0o755);
@@ -125,9 +131,9 @@ export const newSite = (rng: Random): Site => {
     configure(
       name,
       `link add name ${port} type veth peer name wire netns ${own}`,
-      `link set ${port} master ${BRIDGE} ${AS_WIRE}`,
+      `link set ${port} master ${BRIDGE} ${up}`,
     );
-    connect(own, address, GATEWAY);
+    connect(own, up, address, GATEWAY);
     return hostIn(own, address, folder.path);
   };
   const router: Site['router'] = (where, count) => {
@@ -142,9 +148,9 @@ export const newSite = (rng: Random): Site => {
       configure(
         own,
         `link add name port${k} type veth peer name wire netns ${behind}`,
-        ...[`link set port${k} ${AS_WIRE}`, `route add ${address} dev port${k}`],
+        ...[`link set port${k} ${up}`, `route add ${address} dev port${k}`],
       );
-      connect(behind, address, `${HOME}.1`, rng.pick(hops));
+      connect(behind, up, address, `${HOME}.1`, rng.pick(hops));
       return hostIn(behind, address, folder.path);
     });
     return { ...front, hosts, forward: translate(own) };
@@ -167,7 +173,7 @@ export const newSite = (rng: Random): Site => {
   configure(
     name,
     ...['link set lo up', `link add name ${BRIDGE} address ${BRIDGE_MAC} type bridge`],
-    `link set ${BRIDGE} ${AS_WIRE}`,
+    `link set ${BRIDGE} ${up}`,
     ...[GATEWAY, SERVER].map((address) => `addr add ${address}/32 dev ${BRIDGE}`),
     ...[`route add local ${PRESENT} dev lo`, `route add default dev ${BRIDGE}`],
   );

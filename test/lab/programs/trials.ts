@@ -4,7 +4,9 @@ import path from 'node:path';
 import { random } from '#actors/telemetry/synthetic/random.ts';
 import { programOf } from '#test/kit/machine/programs.ts';
 import { type Split, seedOf } from '../scenarios.ts';
+import { ATTACK_TOOL_TRIALS } from './attack-tools.ts';
 import { ATTACK_TRIALS } from './attacks.ts';
+import { BURST_TRIALS } from './bursts.ts';
 import { CHORE_TRIALS } from './chores.ts';
 import { FORGED_TRIALS } from './forged.ts';
 import { TOOL_TRIALS } from './load-tools.ts';
@@ -21,9 +23,11 @@ export const TRIALS: readonly Trial[] = [
   ...ATTACK_TRIALS,
   ...FORGED_TRIALS,
   ...TOOL_TRIALS,
+  ...ATTACK_TOOL_TRIALS,
   ...TUNNEL_TRIALS,
   ...SHARED_TRIALS,
   ...CHORE_TRIALS,
+  ...BURST_TRIALS,
   ...UPKEEP_TRIALS,
 ];
 
@@ -39,7 +43,10 @@ const lettersOf = (number: number): string =>
     ? ''
     : lettersOf(Math.floor((number - 1) / 26)) + (10 + ((number - 1) % 26)).toString(36);
 
-/** Acts it out in a network of its own, and returns the capture, which is in the folder only if all went well. Needs root. */
+/**
+ * Acts it out in a network of its own, and returns the capture, which is in the folder only if all went well. Every second variant
+ * is recorded with merged segments. Needs root.
+ */
 export const actOut = async (
   trial: Trial,
   split: Split,
@@ -48,7 +55,8 @@ export const actOut = async (
 ): Promise<string> => {
   const name = `${trial.class}__programs-${trial.name}__${split}-${lettersOf(variant)}.pcap`;
   mkdirSync(folder, { recursive: true });
-  const site = newSite(random(seedOf(split, trial.name, variant)));
+  const rng = random(seedOf(split, trial.name, variant));
+  const site = newSite(rng, variant % 2 === 0 ? 'merged' : 'wire');
   const [file, recording] = [path.join(folder, name), path.join(site.folder, 'recording.pcap')];
   try {
     await record(site, recording, await trial.prepare(site));

@@ -1,0 +1,58 @@
+/** Honest clients at full speed, on a line without delay: each is over within a second or a few. */
+import { bytesOf, chore, several } from './chores.ts';
+import { http, https, type Service, write } from './services.ts';
+import { SERVER, type Site } from './site.ts';
+import { madeUp, type Trial } from './trial.ts';
+
+/** Files from 200 bytes to 100 KB, of which small ones are the most. Returns their paths. */
+const writeFiles = (site: Site, count: number): readonly string[] =>
+  Array.from({ length: count }, () => {
+    const name = `files/${madeUp(site, 4, 12)}.png`;
+    const bytes = Math.round(200 * 500 ** site.rng.unit());
+    write(site, `www/${name}`, bytesOf(site, bytes, bytes));
+    return name;
+  });
+
+const originOf = (service: Service): string =>
+  `${service === https ? 'https' : 'http'}://${SERVER}`;
+
+const curl = (service: Service, names: readonly string[], ...how: readonly string[]) => [
+  ...['curl', '-qfksS', ...how],
+  ...names.flatMap((name) => ['-o', '/dev/null', `${originOf(service)}/${name}`]),
+];
+
+/** One client fetches all files of a site, as an installer or a deployment does. */
+const fetchAll = (
+  name: string,
+  service: Service,
+  filesMax: number,
+  ...how: readonly string[]
+): Trial =>
+  chore(`burst-${name}`, ['curl'], [service], (site) => {
+    const names = writeFiles(site, site.rng.between(Math.round(filesMax * 0.7), filesMax));
+    const host = site.host(site.rng.pick(['inside', 'outside']));
+    return () => host.succeed(curl(service, names, ...how));
+  });
+
+const AT_ONCE = ['-Z', '--parallel-immediate', '--parallel-max'];
+const NO_KEEP_ALIVE = ['-H', 'Connection: close'];
+
+/** A link is shared, and dozens of visitors load the same page at the same moment. */
+const crowd = (name: string, service: Service): Trial =>
+  chore(`burst-${name}`, ['curl'], [service], (site) => {
+    const names = ['', ...writeFiles(site, site.rng.between(10, 40))];
+    const visitors = several(site, 'outside', site.rng.between(20, 40));
+    const words = curl(service, names, ...AT_ONCE, '6');
+    return () => Promise.all(visitors.map((visitor) => visitor.succeed(words)));
+  });
+
+export const BURST_TRIALS: readonly Trial[] = [
+  fetchAll('kept-alive', http, 1_500),
+  fetchAll('kept-alive-tls', https, 1_500),
+  fetchAll('parallel', http, 1_500, ...AT_ONCE, '50'),
+  fetchAll('parallel-tls', https, 400, ...AT_ONCE, '300'),
+  fetchAll('reconnects', http, 500, ...NO_KEEP_ALIVE),
+  fetchAll('reconnects-tls', https, 500, ...NO_KEEP_ALIVE),
+  crowd('crowd', http),
+  crowd('crowd-tls', https),
+];
