@@ -22,6 +22,7 @@ export {
 export { QUESTION } from './questions.ts';
 export { bytesOf, floatsOf, recordsOf } from './record-layout.ts';
 export {
+  isServedByMany,
   REPEATS_UNIT,
   WINDOW,
   WINDOW_SIDES,
@@ -33,7 +34,7 @@ export {
 /** Most packets or flows in one batch. */
 export const BATCH_MAX = 1_000;
 /** Most windows in one batch: what fits the 512 KiB of a shared field. */
-export const WINDOWS_MAX = 1_768;
+export const WINDOWS_MAX = 1_720;
 
 /** One packet, telemetry -> features. */
 export const PACKET = layoutOf({

@@ -138,7 +138,21 @@ export const WINDOW = layoutOf({
   repeats: 'u8',
   /** What the address did to break into others, or does for whoever broke into it: counts by kind (intrusions.ts). */
   intrusions: 'u32',
+  /** 1 where a source got web answers of many different sizes within one second of the span: it fetches different files. */
+  variedAnswers: 'u8',
+  /** 1 where several clients are behind the topPeer of a destination. */
+  sharedPeer: 'u8',
 });
 
 export const windowSide = (view: DataView, row: number): WindowSide =>
   WINDOW_SIDES[WINDOW.get.side(view, row)] ?? 'source';
+
+/** So many hosts that answer a source are somebody's ordinary business beside an attack. */
+const SERVED_BY_MIN = 10;
+
+/** Whether the source of this window has completed connections with many hosts, as a NAT gateway or a proxy does. */
+export const isServedByMany = (view: DataView, row: number): boolean => {
+  const { get } = WINDOW;
+  if (get.handshakes(view, row) < SERVED_BY_MIN) return false;
+  return get.distinctPeers(view, row) - get.failedPeers(view, row) >= SERVED_BY_MIN;
+};

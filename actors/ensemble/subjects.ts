@@ -8,6 +8,7 @@ import {
   flowFirstMs,
   flowHandshake,
   flowLastMs,
+  isServedByMany,
   vectorAt,
   WINDOW,
   windowSide,
@@ -188,16 +189,11 @@ export const subjectOf = (threat: Threat, subject: Subject, isOfSource = false):
   return { ...subject, protocol: subject.isByDatagram ? 'udp' : 'tcp', ports: [loginPort] };
 };
 
-/** So many hosts of whom it got what it asked for are somebody's ordinary business beside the attack. */
-const SERVED_BY_MIN = 10;
-
-/** Machines of different kinds complete connections from the address, or it is served by many hosts as well. */
-const isShared = (view: DataView, row: number): boolean => {
-  const { get } = WINDOW;
-  const served = get.distinctPeers(view, row) - get.failedPeers(view, row);
-  const isBusy = served >= SERVED_BY_MIN && get.handshakes(view, row) >= SERVED_BY_MIN;
-  return get.clientKinds(view, row) > 1 || isBusy;
-};
+/** Machines of different kinds complete connections from the source's address, or it is served by many hosts as well. */
+const isShared = (view: DataView, row: number, isSource: boolean): boolean =>
+  isSource
+    ? WINDOW.get.clientKinds(view, row) > 1 || isServedByMany(view, row)
+    : WINDOW.get.sharedPeer(view, row) === 1;
 
 /** Fewer are no flood for any rule. */
 const UNASKED_MIN = 30;
@@ -240,7 +236,7 @@ export const windowSubject = (view: DataView, row: number): Subject => {
     loginPort: loginPortOf(view, row),
     isByDatagram: get.datagramLogins(view, row) === 1,
     isPresumed: get.presumedLogins(view, row) === 1,
-    isShared: isSource && isShared(view, row),
+    isShared: isShared(view, row, isSource),
     protocol,
     proof: proofOf(view, row, protocol),
     firstMs: get.firstMs(view, row),

@@ -20,10 +20,18 @@ export type JudgedAgain = {
 
 const NOTHING = new Uint8Array(0);
 
+/** Earlier versions did not record these, and their rules did not read them. */
+const UNRECORDED = {
+  presumedLogins: 0,
+  presumedFlags: 0,
+  repeats: 0,
+  variedAnswers: 0,
+  sharedPeer: 0,
+};
+
 /** Undefined where the record lacks something that rules may judge by: it was made by an earlier version. */
 const windowOf = (recorded: JsonObject): Uint8Array | undefined => {
-  // No rule reads these, and earlier versions did not record them.
-  const facts: JsonObject = { presumedLogins: 0, presumedFlags: 0, repeats: 0, ...recorded };
+  const facts: JsonObject = { ...UNRECORDED, ...recorded };
   const bytes = new Uint8Array(WINDOW.size);
   const view = recordsOf(bytes);
   for (const [name, set] of Object.entries(WINDOW.set)) {

@@ -6,6 +6,7 @@
  * packet adds to lies side by side, for all hosts of a side in one array. The rings hear of it once a second.
  */
 import type { WindowSide } from '#proto/flow-batch.ts';
+import { type AnswerSizes, forgetAnswerSizes } from './answer-sizes.ts';
 import { BUCKET, type Counted, clearCounters, RING_NUMBERS } from './counters.ts';
 import { forgetRepeats, newRepeats, type Repeats } from './repeats.ts';
 import { type Clients, forgetClients } from './shared-address.ts';
@@ -112,7 +113,8 @@ const newBlock = (side: WindowSide): Block => ({
 
 /** Its numbers are a part of those of all hosts of its side. */
 export type Host = Counted &
-  Clients & {
+  Clients &
+  AnswerSizes & {
     readonly side: WindowSide;
     /** Those of its block; its own begin at `wordsAt`. */
     readonly words: Uint32Array;
@@ -180,12 +182,16 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     sizesBefore: 0,
     periodSecond: 0,
     proxySecond: 0,
+    busySecond: 0,
     hopTtl: 0,
     hopProbes: 0,
     reportsDue: 0,
     refused: new Uint32Array(REFUSED_KEPT),
     refusedNext: 0,
     repeats: newRepeats(),
+    answerClasses: 0,
+    answerSecond: 0,
+    variedSecond: 0,
     signs: undefined,
   };
 };
@@ -209,6 +215,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   clearCounters(host);
   host.agedSecond = host.lastSecond = host.slowSecond = 0;
   forgetClients(host);
+  forgetAnswerSizes(host);
   host.datagramLoginSecond = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = 0;
   host.refused.fill(0);

@@ -1,22 +1,43 @@
-/** What the windows know of those who began flows. A flow by itself does not show that others are behind its address. */
+/**
+ * What the windows know of those who began flows. Neither a flow nor the window of its target shows that others are behind the
+ * address of its source.
+ */
 import { CONTEXT } from '#proto/context.ts';
-import { FLOW } from '#proto/flow-batch.ts';
-import { find } from './host-table.ts';
-import { clientKindsOf, isProxy } from './shared-address.ts';
+import { FLOW, isServedByMany, WINDOW } from '#proto/flow-batch.ts';
+import type { Host } from './host.ts';
+import { find, type HostTable } from './host-table.ts';
+import { isProxy, isShared } from './shared-address.ts';
 import { hashAddress } from './sketch.ts';
-import type { Windows } from './windows.ts';
+
+type Known = { readonly sources: HostTable; readonly second: number };
 
 /** Adds it to the context of the first `count` flows of `view`. */
 export const describeInitiators = (
-  { sources, second }: Windows,
+  { sources, second }: Known,
   view: DataView,
   count: number,
 ): void => {
   for (let row = 0; row < count; row += 1) {
     const at = row * FLOW.size + FLOW.offset.source;
     const host = find(sources, hashAddress(view, at), view, at);
-    if (host === undefined || clientKindsOf(host, second) <= 1) continue;
+    if (host === undefined || !isShared(host, second)) continue;
     const known = CONTEXT.shared | (isProxy(host, second) ? CONTEXT.proxy : 0);
     FLOW.set.context(view, row, FLOW.get.context(view, row) | known);
   }
+};
+
+/** Learns from the window of a source, and adds to that of a destination what is known of its busiest peer. */
+export const describeWindow = (
+  { sources, second }: Known,
+  host: Host,
+  view: DataView,
+  row: number,
+): void => {
+  if (host.side === 'source') {
+    if (isServedByMany(view, row)) host.busySecond = second;
+    return;
+  }
+  const at = row * WINDOW.size + WINDOW.offset.topPeer;
+  const peer = find(sources, hashAddress(view, at), view, at);
+  if (peer !== undefined && isShared(peer, second)) WINDOW.set.sharedPeer(view, row, 1);
 };

@@ -1,6 +1,7 @@
 /** What a request and its answer add to the windows, where a log tells them apart from their connection. */
 import { EXCHANGE, intrusionCodeOf } from '#proto/exchange.ts';
 import { FLOW, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
+import { noteAnswerSize } from './answer-sizes.ts';
 import { C, plus } from './counters.ts';
 import { countPorts } from './dealings.ts';
 import { readEnds } from './flow-facts.ts';
@@ -75,6 +76,7 @@ export const observeExchange = (windows: Windows, columns: DataView, row: number
   if (intrusion > 0) heedIntrusion(windows, columns, intrusion, connections.turn, client, server);
   if (client !== undefined) {
     noteClient(client, p, connections.turn, columns);
+    noteAnswerSize(client, connections.turn, p.second);
     noteLoggedRepeat(client.repeats, p, connections.turn, FLOW.get.domainHead(columns, row));
     count(windows, client, columns, p.destinationAt, p.destinationHash);
   }

@@ -2,6 +2,7 @@
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
 import { ARP_PROTOCOL } from '#proto/ip.ts';
 import { RETRY_WEIGHT } from './acquaintances.ts';
+import { noteAnswerSize } from './answer-sizes.ts';
 import { follow } from './connections.ts';
 import { C, plus } from './counters.ts';
 import { countCrafted } from './crafted.ts';
@@ -185,7 +186,10 @@ const countParties = (
   if (beginner !== undefined) {
     if (hasNews && ahead) noteClient(beginner, p, turn, view);
     if (hasNews) countTurn(windows, beginner, turn, port);
-    if (turn.asked || turn.closed) noteRepeat(beginner.repeats, p, turn);
+    if (turn.asked || turn.closed) {
+      noteRepeat(beginner.repeats, p, turn);
+      noteAnswerSize(beginner, turn, p.second);
+    }
     if (!group) countFailure(windows, view, beginner, turn, peerHash, port, cutOff);
     if (ahead) {
       expectReport(beginner, turn);

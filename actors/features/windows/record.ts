@@ -142,6 +142,7 @@ export const writeWindow = (
   set.distinctPorts(view, row, distinct(words, PORTS, fromSecond, wordsAt));
   if (side === 'source') {
     set.repeats(view, row, repeatsAmong(host.repeats, sums[C.requests]!, fromSecond));
+    set.variedAnswers(view, row, host.variedSecond >= fromSecond ? 1 : 0);
     set.failedPairs(view, row, distinct(words, FAILED_PAIRS, fromSecond, wordsAt));
     set.failedPeers(view, row, distinct(words, FAILED_PEERS, fromSecond, wordsAt));
     set.failedPorts(view, row, distinct(words, FAILED_PORTS, fromSecond, wordsAt));

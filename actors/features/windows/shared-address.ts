@@ -1,6 +1,7 @@
 /** Whether others are behind an address, who would be blocked with whoever attacks from it: a NAT, a proxy, a balancer. */
 import { PACKET_MARK } from '#proto/flow-batch.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
+import { areVaried, countBits, sizeClassOf } from './answer-sizes.ts';
 import type { Segment } from './segment.ts';
 import { isWeb, type Turn } from './turn.ts';
 
@@ -18,11 +19,13 @@ export type Clients = {
   periodSecond: number;
   /** When it last passed on somebody else's web request from a private address; 0 = never. */
   proxySecond: number;
+  /** When one of its windows last showed connections with many hosts; 0 = never. */
+  busySecond: number;
 };
 
 export const forgetClients = (clients: Clients): void => {
   clients.systems = clients.systemsBefore = clients.sizes = clients.sizesBefore = 0;
-  clients.periodSecond = clients.proxySecond = 0;
+  clients.periodSecond = clients.proxySecond = clients.busySecond = 0;
 };
 
 const turnPeriod = (clients: Clients, second: number): void => {
@@ -34,15 +37,6 @@ const turnPeriod = (clients: Clients, second: number): void => {
   clients.systems = clients.sizes = 0;
   clients.periodSecond = second;
 };
-
-/** Less is a refusal, or word that nothing has changed. */
-const READ_BYTES_MIN = 1_024;
-/** Sizes of one class differ by less than a fifth, as those of a page that is made anew each time. */
-const CLASSES_PER_DOUBLING = 4;
-/** A few pages with their pictures have so many. Whoever floods or guesses gets the same answer again and again. */
-const SIZES_MIN = 10;
-/** ... of which the largest is 16 times the smallest. The answers to a flood of searches differ, too, but by less. */
-const SIZES_APART_MIN = 4 * CLASSES_PER_DOUBLING;
 
 const UNPROVEN_SYSTEM = 8;
 
@@ -61,22 +55,10 @@ export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataV
   const isPassedOn = (p.webMarks & PACKET_MARK.passedOn) !== 0;
   if (isPassedOn && isPrivateAt(view, p.sourceAt)) clients.proxySecond = p.second;
   // Of the own network all machines browse, and a router there shows by the many servers that it asks.
-  if (turn.readBytes < READ_BYTES_MIN || !isWeb(turn) || isPrivateAt(view, p.sourceAt)) return;
+  const size = sizeClassOf(turn.readBytes);
+  if (size === 0 || !isWeb(turn) || isPrivateAt(view, p.sourceAt)) return;
   turnPeriod(clients, p.second);
-  const size = Math.floor(CLASSES_PER_DOUBLING * Math.log2(turn.readBytes / READ_BYTES_MIN));
-  clients.sizes |= 1 << Math.min(31, size);
-};
-
-const countBits = (bits: number): number => {
-  let count = 0;
-  for (let rest = bits; rest !== 0; rest &= rest - 1) count += 1;
-  return count;
-};
-
-/** `sizes`: bits of their classes. */
-const arePages = (sizes: number): boolean => {
-  const apart = Math.clz32(sizes & -sizes) - Math.clz32(sizes);
-  return countBits(sizes) >= SIZES_MIN && apart >= SIZES_APART_MIN;
+  clients.sizes |= size;
 };
 
 /** It is a proxy or a balancer of the own network. A stranger who says that he passes requests on is not believed. */
@@ -88,7 +70,15 @@ export const isProxy = ({ proxySecond }: Clients, second: number): boolean =>
  * others than the one who attacks.
  */
 export const clientKindsOf = (clients: Clients, second: number): number => {
-  const isRead = arePages(clients.sizes | clients.sizesBefore);
+  const isRead = areVaried(clients.sizes | clients.sizesBefore);
   const systems = countBits(clients.systems | clients.systemsBefore);
   return Math.max(systems, isRead || isProxy(clients, second) ? 2 : 0);
 };
+
+/** As long as the longest window. */
+const BUSY_FOR_S = 60;
+
+/** Whether others would be blocked with whoever attacks from the address. */
+export const isShared = (clients: Clients, second: number): boolean =>
+  (clients.busySecond > 0 && second - clients.busySecond <= BUSY_FOR_S) ||
+  clientKindsOf(clients, second) > 1;

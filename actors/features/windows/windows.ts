@@ -30,6 +30,7 @@ import { type Fragments, forgetFragments, newFragments } from './fragments.ts';
 import { type History, remember } from './history.ts';
 import { fade, gainWeight, type Host } from './host.ts';
 import { clearHostTable, find, forget, type HostTable, newHostTable, touch } from './host-table.ts';
+import { describeWindow } from './initiators.ts';
 import { type Border, newBorder } from './one-way.ts';
 import { type Entropies, entropiesOf, newEntropies, writeWindow } from './record.ts';
 import { newSegment, type Segment } from './segment.ts';
@@ -170,6 +171,7 @@ const emitSpan = (
     windows.pendingView.setFloat64(at, 0);
   }
   writeWindow(windows.pendingView, row, host, sums, entropies, spanMs, fromSecond);
+  describeWindow(windows, host, windows.pendingView, row);
   const isPresumed = windows.isOfFlows && sums[C.authSessions]! > 0;
   if (isPresumed) WINDOW.set.presumedLogins(windows.pendingView, row, 1);
   if (windows.presumedSecond >= fromSecond) WINDOW.set.presumedFlags(windows.pendingView, row, 1);

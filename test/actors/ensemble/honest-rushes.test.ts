@@ -122,3 +122,20 @@ test('a worker with an old password is forgotten by its owner, one with thirty o
   expect(await threatsOf(worker(() => 'old'))).toEqual([]);
   expect(await threatsOf(worker((i) => `word${i}`))).toEqual(['brute_force']);
 });
+
+/** A build server sends 1,200 requests within a second, over one connection. */
+const burst = (answerBytesOf: (scene: Scene) => number) => (scene: Scene) => {
+  const ends = { client: scene.inside(30), server: scene.inside(20), port: 8080, tripUs: 200 };
+  const line = talk(scene, { ...ends, atUs: scene.beganUs, segmentBytes: 60_000 });
+  line.open();
+  for (let i = 0; i < 1_200; i += 1) {
+    line.say('client', 150, `GET /packages/${i}.tgz HTTP/1.1\r\n`);
+    line.say('server', answerBytesOf(scene), 'HTTP/1.1 200 OK');
+  }
+  line.close('client');
+};
+
+test('an installer fetches different files at a speed at which one answer again and again is a flood', async () => {
+  expect(await threatsOf(burst(({ rng }) => Math.round(500 * 100 ** rng.unit())))).toEqual([]);
+  expect(await threatsOf(burst(({ rng }) => rng.between(9_000, 12_000)))).toEqual(['dos']);
+});

@@ -21,6 +21,7 @@ import {
   WINDOWS_MAX,
 } from '#proto/flow-batch.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';
+import { SLAB_DEFAULTS } from '#runtime/spec.ts';
 import { capture, hasData } from '#test/kit/traffic/data.ts';
 import { type Captured, ethernet, ip4, pcap, tcp } from '#test/kit/traffic/packets.ts';
 
@@ -104,6 +105,10 @@ test('ensemble and engines get the same batches, the ensemble first', () => {
   const order = effects.filter(({ effect }) => effect === 'tell').map(({ to }) => to);
   expect(order.indexOf('ensemble')).toBeLessThan(order.indexOf('rules'));
   expect(toldTo(effects, 'ensemble')[0]?.capture).toBe('pcap:x.pcap');
+});
+
+test('the most windows of a batch fit a shared field', () => {
+  expect(WINDOWS_MAX * WINDOW.size).toBeLessThanOrEqual(SLAB_DEFAULTS.bytes);
 });
 
 test('vectors are n x 79, columns n records, aggregates m records, within the limits', () => {
