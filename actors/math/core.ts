@@ -4,6 +4,7 @@ import { unreachable } from '#proto/result.ts';
 import { ABSTAINED, encodeVerdict, FINDINGS_MAX } from '#proto/verdict.ts';
 import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { MathConfig } from './config.ts';
+import { upgradeCustoms } from './forest/customs.ts';
 import { type Forest, judgeConduct, newForest } from './forest/forest.ts';
 import { type Habits, heedGuesses, judgeHabits, newHabits, resume } from './habits/habits.ts';
 import { accuseHabits, judge, type Memory, newMemory } from './judge.ts';
@@ -86,6 +87,7 @@ export const core: Core<MathConfig, State, Self, Commands> = {
         // An earlier version of this engine kept fewer of them.
         if (message.habits !== undefined && state.epoch === 0) {
           state.habits = { ...newHabits(state.config), ...message.habits };
+          upgradeCustoms(state.habits.customs);
         }
         saveLater(fx);
         return fx.signal({ kind: 'ready' });

@@ -11,6 +11,7 @@ const TRAITS = new Map([
   ['failures', 'attempts that failed'],
   ['pings', 'ICMP packets sent'],
   ['questions', 'questions for names'],
+  ['steadyFlows', 'flows sustained'],
 ]);
 
 const LIMITS = new Map<string, (value: string) => string>([

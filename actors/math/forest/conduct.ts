@@ -14,8 +14,11 @@ export const TRAITS = [
   'failures',
   'pings',
   'questions',
+  /** The fewest flows of this minute and the two before it. People work in bursts; a program may keep up their busiest minute. */
+  'steadyFlows',
 ] as const;
 const T = TRAITS.length;
+export const STEADY = TRAITS.indexOf('steadyFlows');
 
 /** One logarithm for each of TRAITS, so that equal distances are equal factors. */
 export type Point = Float32Array;
@@ -25,7 +28,7 @@ const CHANCE_COUNT = 10;
 
 const { get } = WINDOW;
 
-/** Writes the counts of a window of a source. */
+/** Writes the counts of a window of a source, up to STEADY. */
 export const readCounts = (view: DataView, row: number, counts: number[]): void => {
   const flows = get.flows(view, row);
   const handshakes = get.handshakes(view, row);
@@ -45,15 +48,22 @@ export const pointOf = (counts: readonly number[]): Point => {
   return point;
 };
 
+/** A point without `steadyFlows` is taken for steady, so that nothing becomes strange that was common before. */
+export const completed = (point: Point): Point =>
+  point.length === T ? point : Float32Array.of(...point, point[0]!);
+
 export const countOf = (logarithm: number): number =>
   Math.max(0, Math.round(Math.exp(logarithm) - CHANCE_COUNT));
 
-/** The factor by which the most similar of `others` differs, in the trait where it differs most; infinite without any. */
+/**
+ * The factor by which the most similar of `others` differs, in the trait where it differs most; infinite without any. What others
+ * keep up is no stranger for being brief.
+ */
 export const unlikeness = (point: Point, others: readonly Point[]): number => {
   let least = Number.POSITIVE_INFINITY;
   for (const other of others) {
-    let most = 0;
-    for (let i = 0; i < T && most < least; i += 1) {
+    let most = Math.max(0, point[STEADY]! - other[STEADY]!);
+    for (let i = 0; i < STEADY && most < least; i += 1) {
       most = Math.max(most, Math.abs(point[i]! - other[i]!));
     }
     least = Math.min(least, most);

@@ -1,4 +1,5 @@
 /** What the forest takes a day to learn. It is saved with the habits. */
+import { completed } from './conduct.ts';
 import { newSample, type Sample } from './sample.ts';
 import { newSpells, type Spells } from './spells.ts';
 
@@ -16,3 +17,14 @@ export const newCustoms = (): Customs => ({
   minute: 0,
   watchedMinutes: 0,
 });
+
+/** Brings the points that an earlier version saved to today's traits. */
+export const upgradeCustoms = ({ sample, spells }: Customs): void => {
+  for (const points of [sample.rare, ...sample.hours.map((hour) => hour.points)]) {
+    points.splice(0, points.length, ...points.map(completed));
+  }
+  for (const spell of spells.open.values()) spell.newest = completed(spell.newest);
+  for (const [host, told] of spells.told) {
+    spells.told.set(host, { ...told, points: told.points.map(completed) });
+  }
+};

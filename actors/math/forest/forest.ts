@@ -9,11 +9,13 @@ import type { MathConfig } from '../config.ts';
 import type { Accusation } from '../habits/habits.ts';
 import { type Home, isHome } from '../habits/home.ts';
 import type { Reasons } from '../habits/reasons.ts';
-import { pointOf, readCounts } from './conduct.ts';
+import { pointOf, readCounts, STEADY } from './conduct.ts';
 import { type Customs, newCustoms } from './customs.ts';
 import { type Grown, grow, isStrange, reason, reasonsOf } from './grown.ts';
 import { keep, offer, pointsOf } from './sample.ts';
 import { endSpells, prolong } from './spells.ts';
+
+type Before = { readonly flows: number; readonly fewest: number };
 
 /** What is made again within a minute after a restart. */
 export type Forest = {
@@ -21,6 +23,8 @@ export type Forest = {
   grownHour: number;
   /** By host, the counts of its fullest window in this minute; hosts beyond the bound wait for the next one. */
   readonly fullest: Map<string, number[]>;
+  /** By host that was busy in the minute before this one: its flows then, and the fewer of those and of the minute before. */
+  before: Map<string, Before>;
   /** By host, the minute in which it was last accused of something with a name. */
   readonly named: Map<string, number>;
   /** Hosts whose windows of this minute are accused, for what they did in the one before. */
@@ -31,6 +35,7 @@ export const newForest = (): Forest => ({
   grown: undefined,
   grownHour: 0,
   fullest: new Map(),
+  before: new Map(),
   named: new Map(),
   accused: new Map(),
 });
@@ -63,7 +68,12 @@ const closeMinute = (config: MathConfig, customs: Customs, forest: Forest): void
   const grown = grownFor(config, customs, forest);
   for (const point of endSpells(spells, minute)) keep(sample, point);
   forest.accused.clear();
+  const { before } = forest;
+  forest.before = new Map();
   for (const [host, counts] of forest.fullest) {
+    const [flows, earlier] = [counts[0]!, before.get(host)];
+    counts[STEADY] = Math.min(flows, earlier?.fewest ?? 0);
+    forest.before.set(host, { flows, fewest: Math.min(flows, earlier?.flows ?? 0) });
     if (minute - (forest.named.get(host) ?? 0) <= NAMED_MINUTES) {
       spells.open.delete(host);
       continue;
@@ -94,7 +104,10 @@ const advance = (config: MathConfig, customs: Customs, forest: Forest, minute: n
   if (ahead <= 0) return ahead >= -1;
   closeMinute(config, customs, forest);
   // What the host does after a pause is not what it was accused for.
-  if (ahead > 1) forest.accused.clear();
+  if (ahead > 1) {
+    forest.accused.clear();
+    forest.before.clear();
+  }
   // A sensor that was switched off has not watched.
   customs.watchedMinutes += Math.min(ahead, HOUR_MINUTES);
   customs.minute = minute;

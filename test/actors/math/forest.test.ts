@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { reasonWords } from '#actors/ensemble/explain/words.ts';
 import { config } from '#actors/math/config.ts';
 import { type Commands, core, type Self, type State } from '#actors/math/core.ts';
-import { pointOf, TRAITS } from '#actors/math/forest/conduct.ts';
+import { pointOf, STEADY, TRAITS } from '#actors/math/forest/conduct.ts';
 import {
   HOUR_POINTS_MAX,
   keep,
@@ -127,6 +127,35 @@ test('what is rare, but was there while it learnt, is not accused', () => {
   run(3, ['10.0.0.50', MESH]);
   run(65);
   expect(run(30, [NEWCOMER, MESH])).toEqual([]);
+});
+
+const HARVEST: Fields = { flows: 300, handshakes: 300, distinctPeers: 1, distinctPorts: 1 };
+
+/** A network in which somebody has had such a minute once. */
+const afterBurst = () => {
+  const all = network();
+  all.run(1, ['10.0.0.50', HARVEST]);
+  all.run(65);
+  return all;
+};
+
+test('a host that keeps up what others do for a minute is accused, and one that does it now and then is not', () => {
+  const { run } = afterBurst();
+  const bursts = Array.from({ length: 10 }, () => [...run(2, ['10.0.0.51', HARVEST]), ...run(1)]);
+  expect(bursts.flat()).toEqual([]);
+  expect(run(13, [NEWCOMER, HARVEST])).toHaveLength(1);
+});
+
+test('points that were saved without steadyFlows excuse what they excused before', () => {
+  const { habits } = afterBurst().state;
+  for (const hour of habits.customs.sample.hours) {
+    hour.points.splice(0, Infinity, ...hour.points.map((point) => point.slice(0, STEADY)));
+  }
+  const { state, run, skip } = network();
+  core.step(state, { kind: 'recalled', habits }, recorder<Self, Commands>(), 0);
+  skip(70);
+  expect(run(20, [NEWCOMER, HARVEST])).toEqual([]);
+  expect(run(11, ['10.0.0.98', PINGS])).toHaveLength(1);
 });
 
 test('a host that is accused by name is neither learnt from nor accused again', () => {
