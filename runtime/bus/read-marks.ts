@@ -20,6 +20,7 @@ export const readMarks = (store: Store) => {
     `INSERT INTO read_marks VALUES (?, ?, ?)
      ON CONFLICT (topic, part) DO UPDATE SET next = excluded.next`,
   );
+  const clear = store.statement<[string]>('DELETE FROM read_marks WHERE topic = ?');
   return {
     /** Where reading goes on, by partition. Never empty. */
     positions: (topic: string): readonly number[] => {
@@ -35,6 +36,8 @@ export const readMarks = (store: Store) => {
       const next = new Map(places.map(({ partition, offset }) => [partition, offset + 1]));
       for (const [partition, offset] of next) move.run(topic, partition, offset);
     },
+    /** Reading begins at the beginning of the topic again. */
+    forget: (topic: string): void => void clear.run(topic),
   };
 };
 

@@ -6,7 +6,8 @@
 import { lockFile } from '#native/file-lock.ts';
 import { openStore, type Store } from '#native/store.ts';
 import { READ_MARKS_TABLE, readMarks } from '../bus/read-marks.ts';
-import type { BusPosition } from '../bus/record.ts';
+import type { BusRecord } from '../bus/record.ts';
+import { LAST_RECORDS_TABLE, lastRecords } from './last-records.ts';
 import type { Letter } from './letter.ts';
 
 const MIGRATIONS = [
@@ -15,6 +16,7 @@ const MIGRATIONS = [
      layout TEXT NOT NULL, trace TEXT NOT NULL, body BLOB NOT NULL);
    CREATE TABLE senders (name TEXT PRIMARY KEY, last INTEGER NOT NULL) WITHOUT ROWID;
    ${READ_MARKS_TABLE}`,
+  LAST_RECORDS_TABLE,
 ];
 
 /** What a letter takes beside its body, about. */
@@ -48,6 +50,25 @@ const sendersIn = (store: Store) => {
   return { isKnown, note: (letter: Arrived): void => void move.run(markOf(letter), letter.n) };
 };
 
+/** How far topics have been read, and up to which records. */
+const readingIn = (store: Store) => {
+  const marks = readMarks(store);
+  const lasts = lastRecords(store);
+  return {
+    positions: marks.positions,
+    isLast: lasts.isLast,
+    move: (topic: string, records: readonly BusRecord[]): void => {
+      marks.move(topic, records);
+      lasts.note(topic, records);
+    },
+    rewind: (topic: string): void =>
+      store.transaction(() => {
+        marks.forget(topic);
+        lasts.forget(topic);
+      }),
+  };
+};
+
 export const openLetters = (file: string) => {
   const store = openStore(file, { migrations: MIGRATIONS });
   const unlock = lockFile(`${file}.lock`);
@@ -55,7 +76,7 @@ export const openLetters = (file: string) => {
     store.close();
     throw new Error(`another system has the mailbox ${file} open: give each its own dataDir`);
   }
-  const marks = readMarks(store);
+  const reading = readingIn(store);
   const senders = sendersIn(store);
   const insert = store.statement<[string, number, string, string, string, Uint8Array]>(
     'INSERT INTO letters (sender, n, kind, layout, trace, body) VALUES (?, ?, ?, ?, ?, ?)',
@@ -73,12 +94,13 @@ export const openLetters = (file: string) => {
   return {
     /** How many there are, and what they take, about. */
     held: () => ({ count, bytes }),
-    positions: marks.positions,
+    positions: reading.positions,
+    isLastRead: reading.isLast,
+    /** The topic is read from its beginning. The numbers of the senders stay, so no letter is kept twice. */
+    rewind: reading.rewind,
+    isKnown: senders.isKnown,
     /** All are on disk when it returns. `read`: how far they bring the reading of a topic. */
-    keep: (
-      letters: readonly Arrived[],
-      read?: { topic: string; places: readonly BusPosition[] },
-    ) => {
+    keep: (letters: readonly Arrived[], read?: { topic: string; places: readonly BusRecord[] }) => {
       const fresh = store.transaction(() => {
         const added: Letter[] = [];
         for (const letter of letters) {
@@ -88,7 +110,7 @@ export const openLetters = (file: string) => {
           senders.note(letter);
           added.push(letter);
         }
-        if (read !== undefined) marks.move(read.topic, read.places);
+        if (read !== undefined) reading.move(read.topic, read.places);
         return added;
       });
       count += fresh.length;

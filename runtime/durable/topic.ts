@@ -6,10 +6,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Field } from '#native/lanes/fields.ts';
 import { decodeNested, encodeNested } from '#native/lanes/nested.ts';
+import { unreachable } from '#proto/result.ts';
 import type { IoPort } from '../actor.ts';
 import { blob, f64, list, str, struct } from '../actor.ts';
-import type { Bus } from '../bus/driver.ts';
+import type { KafkaDriver } from '../bus/kafka/driver.ts';
 import type { NewTopics } from '../bus/kafka/settings.ts';
+import { BEGINNING } from '../bus/protocol.ts';
 import type { BusRecord } from '../bus/record.ts';
 import type { Self } from './core.ts';
 import type { Desk, Sent } from './io.ts';
@@ -92,7 +94,7 @@ const connect = async (
   kafka: KafkaOptions,
   port: IoPort<Self>,
   appended: () => void,
-): Promise<Bus> => {
+): Promise<KafkaDriver> => {
   const { openKafka } = await import('../bus/kafka/driver.ts').catch(
     (fault: NodeJS.ErrnoException) => {
       if (fault.code !== 'ERR_MODULE_NOT_FOUND') throw fault;
@@ -117,7 +119,7 @@ const connect = async (
 
 type TopicContext = {
   readonly topic: string;
-  readonly driver: Bus;
+  readonly driver: KafkaDriver;
   readonly port: IoPort<Self>;
   readonly closing: AbortSignal;
 };
@@ -170,6 +172,62 @@ const writer = (place: TopicContext) => {
   };
 };
 
+type Verdict = 'same' | 'other' | 'unknown';
+
+/** Whether the record before the mark of a partition is still the one that was read there. */
+const verdictOn = async (
+  { topic, driver, port }: TopicContext,
+  { letters }: Desk,
+  partition: number,
+  next: number,
+): Promise<Verdict> => {
+  const found = await driver.recordAt(topic, { partition, offset: next - 1 });
+  switch (found.outcome) {
+    case 'ok': {
+      const { record } = found;
+      // A mark without a digest can still tell that these letters have never been here.
+      const isSame =
+        letters.isLastRead(topic, record) ?? lettersIn(record, port).every(letters.isKnown);
+      return isSame ? 'same' : 'other';
+    }
+    case 'dropped':
+      return 'same'; // Whichever topic it is, the mark passes over nothing.
+    case 'beyond':
+      return 'other';
+    case 'unavailable':
+      return 'unknown';
+    default:
+      return unreachable(found);
+  }
+};
+
+/**
+ * Returns a function that judges a fetch from the positions `from` to `to`, which are undefined if it brought no answer. It
+ * looks at each partition that has moved, because the topic may be replaced between any two fetches. It looks at the others only
+ * at first, and after a fetch without an answer.
+ */
+const judging = (place: TopicContext, desk: Desk) => {
+  const seen = new Set<number>();
+  return async (from: readonly number[], to: readonly number[] | undefined): Promise<Verdict> => {
+    if (to === undefined) {
+      seen.clear();
+      return 'unknown';
+    }
+    const verdicts = await Promise.all(
+      from.map(async (next, partition): Promise<Verdict> => {
+        const hasMoved = to[partition] !== next;
+        if (next === BEGINNING || (!hasMoved && seen.has(partition))) return 'same';
+        const verdict = await verdictOn(place, desk, partition, next);
+        if (verdict === 'same') seen.add(partition);
+        // A partition that has no leader brings no records, and must not hold up the others.
+        return verdict === 'unknown' && !hasMoved ? 'same' : verdict;
+      }),
+    );
+    if (verdicts.includes('other')) return 'other';
+    return verdicts.includes('unknown') ? 'unknown' : 'same';
+  };
+};
+
 /** Brings what is new in the topic to the desk, until the end. `appended` resolves when there may be more. */
 const readAll = async (
   place: TopicContext,
@@ -177,6 +235,7 @@ const readAll = async (
   appended: () => Promise<void>,
 ): Promise<void> => {
   const { topic, driver, port, closing } = place;
+  const judge = judging(place, desk);
   while (!closing.aborted) {
     const more = appended();
     const from = desk.letters.positions(topic);
@@ -184,11 +243,21 @@ const readAll = async (
       ? await driver.fetch(topic, port.path, from, RECORDS_MAX)
       : undefined;
     if (closing.aborted) return;
-    if (found?.outcome !== 'ok' || found.records.length === 0) {
+    const isRead = found?.outcome === 'ok';
+    const verdict = await judge(from, isRead ? found.positions : undefined);
+    if (closing.aborted) return;
+    if (verdict === 'other') {
+      const text = `the topic ${topic} was deleted and made anew: it is read from its beginning, and what was unread in the old one is lost`;
+      port.log('error', text, { topic });
+      desk.letters.rewind(topic);
+      continue;
+    }
+    // Records that lie behind a mark in doubt are not kept: their numbers would hide the letters before them.
+    const records = isRead && verdict === 'same' ? found.records : [];
+    if (records.length === 0) {
       await Promise.race([more, rest(LOOK_MS, place)]);
       continue;
     }
-    const { records } = found;
     const all = records.flatMap((record) => lettersIn(record, port));
     desk.letters.keep(all, { topic, places: records });
     desk.pump();

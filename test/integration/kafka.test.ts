@@ -7,6 +7,7 @@ await import('./kafka/commands.ts');
 await import('./kafka/outages.ts');
 await import('./kafka/changes.ts');
 await import('./kafka/mailbox.ts');
+await import('./kafka/mailbox-topics.ts');
 
 test('the id of a fresh cluster never looks like an option of the tools that take it', () => {
   expect(newClusterId(Buffer.alloc(16, 0xf8))).toMatch(/^APj4/);

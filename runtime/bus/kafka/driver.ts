@@ -8,6 +8,7 @@
  */
 import { type Bus, type FetchOutcome, startsOf } from '../driver.ts';
 import { BEGINNING } from '../protocol.ts';
+import type { BusPosition } from '../record.ts';
 import { faultOf, KafkaRefusal, kafkaTypeOf } from './faults.ts';
 import { CONNECTION, type Health, openHealth } from './health.ts';
 import { type Link, openLink } from './link.ts';
@@ -15,6 +16,7 @@ import { type Marks, openMarks } from './marks.ts';
 import { EARLIEST, LATEST, offsetsOf } from './offsets.ts';
 import { openProducer } from './producer.ts';
 import { openReader } from './reader.ts';
+import { type RecordAt, recordAt } from './record-at.ts';
 import type { KafkaSettings } from './settings.ts';
 import { prepareTopics, topicKeeper } from './topics.ts';
 import { pause, within } from './waiting.ts';
@@ -118,7 +120,11 @@ const openLinks = async (settings: KafkaSettings, health: Health, isClosed: () =
   }
 };
 
-export const openKafka = async (settings: KafkaSettings): Promise<Bus> => {
+export type KafkaDriver = Bus & {
+  readonly recordAt: (topic: string, place: BusPosition) => Promise<RecordAt>;
+};
+
+export const openKafka = async (settings: KafkaSettings): Promise<KafkaDriver> => {
   const told = openHealth(settings.say, settings.now);
   let closed = false;
   const { link, watchLink } = await openLinks(settings, told, () => closed);
@@ -149,6 +155,10 @@ export const openKafka = async (settings: KafkaSettings): Promise<Bus> => {
         return { outcome: 'unavailable' }; // the log says why
       }
     },
+    recordAt: (topic, place) =>
+      answered(desk, topic, () => recordAt(link, topic, place)).catch(
+        () => ({ outcome: 'unavailable' }), // the log says why
+      ),
     commit: async (topic, group, positions) => {
       if (settings.topics.includes(topic)) marks.commit(topic, group, positions);
     },

@@ -15,7 +15,7 @@ import type { KafkaSettings } from './settings.ts';
 import { within } from './waiting.ts';
 
 export const FETCH_BYTES = 1 << 20;
-const OUT_OF_RANGE = 'OFFSET_OUT_OF_RANGE';
+export const OUT_OF_RANGE = 'OFFSET_OUT_OF_RANGE';
 
 /** The records of a request. `after` is the next offset of each partition, `ends` its high-water mark. */
 export type Page = {
@@ -43,7 +43,7 @@ const headersOf = (headers: FetchedMessage['headers']): Record<string, string> =
     }),
   );
 
-const recordOf = (partition: number, message: FetchedMessage): BusRecord => ({
+export const recordOf = (partition: number, message: FetchedMessage): BusRecord => ({
   partition,
   offset: Number(message.offset),
   timestampMs: Number(message.timestamp),
@@ -71,7 +71,7 @@ type Asked = {
 };
 
 /** Fetches these partitions from one broker, at most `bytesMax` of each. */
-const fetchFrom = async (
+export const fetchFrom = async (
   { link, topic, positions }: Asked,
   nodeId: number,
   partitions: readonly number[],

@@ -1,8 +1,10 @@
 /** The broker that all these tests share. Each has topics and groups of its own, and leaves the broker running. */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { Admin } from 'kafkajs';
 import { afterAll, beforeAll, describe } from 'vitest';
 import type { PublishOutcome } from '#runtime/bus/driver.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
+import { until } from '#test/kit/actors/system.ts';
 import { KAFKA_VERSIONS, type Kafka, kafkaNeeds, provideKafka } from '#test/kit/kafka/broker.ts';
 import type { KafkaBus } from '#test/kit/kafka/bus.ts';
 
@@ -44,4 +46,10 @@ export const insist = async (
     if (outcome!.outcome !== 'unavailable') return outcome!;
     await pause(50);
   }
+};
+
+/** The controller confirms before the broker knows of it: what is published meanwhile would be deleted with the topic. */
+export const remove = async (admin: Admin, topic: string): Promise<void> => {
+  await admin.deleteTopics({ topics: [topic] });
+  await until(async () => !(await admin.listTopics()).includes(topic));
 };

@@ -4,7 +4,7 @@
  */
 import { copyFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { type Admin, Kafka as Client } from 'kafkajs';
+import { Kafka as Client } from 'kafkajs';
 import { afterAll, expect, test } from 'vitest';
 import { config, type KafkaConfig } from '#actors/bus/config.ts';
 import { kafkaSettings } from '#actors/bus/drivers.ts';
@@ -16,7 +16,7 @@ import { grant, type Right, revoke } from '#test/kit/kafka/rights.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { makeCertificates } from '#test/kit/servers/certificates.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
-import { broker, insist, message, onBroker, plainAddress, VERSION } from './broker.ts';
+import { broker, insist, message, onBroker, plainAddress, remove, VERSION } from './broker.ts';
 
 const readAll = async (bus: KafkaBus, topic: string, count: number): Promise<string[]> => {
   const texts: string[] = [];
@@ -30,12 +30,6 @@ const readAll = async (bus: KafkaBus, topic: string, count: number): Promise<str
   };
   await until(isRead, PATIENCE_MS, 50);
   return texts;
-};
-
-/** The controller confirms before the broker knows of it: what is published meanwhile would be deleted with the topic. */
-const remove = async (admin: Admin, topic: string): Promise<void> => {
-  await admin.deleteTopics({ topics: [topic] });
-  await until(async () => !(await admin.listTopics()).includes(topic));
 };
 
 /** What the driver makes of the settings of a topology: files are its business. */

@@ -1,0 +1,43 @@
+/** Looks at one record of a topic, without moving any consumer. */
+import type { BusPosition, BusRecord } from '../record.ts';
+import { kafkaTypeOf, NO_LEADER } from './faults.ts';
+import type { Link } from './link.ts';
+import { EARLIEST, LATEST, offsetsOf } from './offsets.ts';
+import { fetchFrom, OUT_OF_RANGE, recordOf } from './reader.ts';
+
+export type RecordAt =
+  | { readonly outcome: 'ok'; readonly record: BusRecord }
+  /** Retention or compaction has removed it. */
+  | { readonly outcome: 'dropped' }
+  /** The topic has no such partition, or the partition ends before it. */
+  | { readonly outcome: 'beyond' }
+  | { readonly outcome: 'unavailable' };
+
+/** A broker sends the first batch whatever its size, and no further one beyond the limit. */
+const ONE_BATCH_BYTES = 1;
+
+export const recordAt = async (
+  link: Link,
+  topic: string,
+  { partition, offset }: BusPosition,
+): Promise<RecordAt> => {
+  const leader = (await link.place(topic))[partition];
+  if (leader === undefined) return { outcome: 'beyond' };
+  if (leader === NO_LEADER) return { outcome: 'unavailable' };
+  const asked = { link, topic, positions: new Array<number>(partition + 1).fill(offset) };
+  try {
+    const [found] = await fetchFrom(asked, leader, [partition], ONE_BATCH_BYTES);
+    const messages = found?.messages ?? [];
+    const message = messages.find((one) => Number(one.offset) === offset);
+    if (message !== undefined) return { outcome: 'ok', record: recordOf(partition, message) };
+    if (messages.length > 0) return { outcome: 'dropped' };
+  } catch (error) {
+    if (kafkaTypeOf(error) !== OUT_OF_RANGE) throw error;
+  }
+  const end = (await offsetsOf(link, topic, LATEST))[partition];
+  if (end === undefined) return { outcome: 'unavailable' };
+  if (offset >= end) return { outcome: 'beyond' };
+  const begin = (await offsetsOf(link, topic, EARLIEST))[partition];
+  // A record between the two has been written since the fetch, and the next look finds it.
+  return { outcome: begin !== undefined && offset < begin ? 'dropped' : 'unavailable' };
+};
