@@ -14,6 +14,9 @@ export type DeadReason =
   /** The message has killed two incarnations in a row. */
   | 'poison';
 
+/** The counter of an actor for those of its dead letters that were told, and that the end of an actor has left unhandled. */
+export const TELLS_UNHANDLED = 'tells_unhandled';
+
 export type DeadLetter = {
   readonly atMs: number;
   readonly reason: DeadReason;

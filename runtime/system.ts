@@ -113,7 +113,7 @@ class Running {
     this.letters = new DeadLetterBook(this.population, this.record, (letter) =>
       this.report({ kind: 'dead', letter }),
     );
-    this.tells = new ProgramTells(this.population, (m, n) => this.letters.unreadOfProgram(m, n));
+    this.tells = new ProgramTells(this.population, (m, n) => this.letters.left(m, n));
     this.calls = programCalls(this.population, this.tells);
     this.witness = openWitness(spec.node, spec.seed ?? 1, (path, { level, text }) =>
       this.log(level, text, path),
@@ -357,6 +357,7 @@ class Running {
       told: (member) => this.tells.begun(member),
     });
     this.tells.end();
+    this.letters.end();
     await this.release();
     const stopped = { ...shutdown, reason };
     this.stopped.resolve(stopped);

@@ -32,7 +32,8 @@ const CONTROL_WORDS = 160;
 const WITH_MESSAGE = 1;
 const WITH_ANSWER = 2;
 
-const WRAP = -1;
+/** In the place of a length: the next record is at the beginning of the ring. */
+export const WRAP = -1;
 
 export const laneBytes = (words: number): number => (CONTROL_WORDS + words) * 4;
 

@@ -29,6 +29,8 @@ const kindOf = (held: Entry): string =>
     ? (held.message as Message).kind
     : `answer to ${held.protocol.kinds[held.to.kind] ?? ''}`;
 
+const isTold = ({ to, ask }: Entry): boolean => to === undefined && ask === 0;
+
 export class HeldMessages {
   length = 0;
   /** Since when the actor has waited, on the performance clock. */
@@ -138,13 +140,20 @@ export class HeldMessages {
     this.drop();
   }
 
+  /** The actor is closed. Only what it has told becomes dead letters, because askers learn of its end by themselves. */
+  abandonTold(): void {
+    this.items = this.items.filter(isTold);
+    this.abandon();
+  }
+
   private refuse(held: Held): void {
     if (held.ask !== 0) this.refused(held.ask);
     this.bury(held, held.route?.onFull === 'drop-new' ? 'dropped-new' : 'mailbox-full');
   }
 
   private bury(held: Held, reason: DeadReason): void {
-    this.host.dead(this.mailbox, reason, `#${held.route?.target ?? held.to?.from}`, kindOf(held));
+    const peer = `#${held.route?.target ?? held.to?.from}`;
+    this.host.dead(this.mailbox, reason, peer, kindOf(held), isTold(held));
   }
 
   private end(): void {

@@ -54,8 +54,11 @@ export type Host = {
    * questions.
    */
   stir(thread: number): void;
-  /** Reports a dead letter. `peer` is an address, or '#' and the index of an actor. */
-  dead(actor: ActorContext, reason: DeadReason, peer: string, kind: string): void;
+  /**
+   * Reports a dead letter. `peer` is an address, or '#' and the index of an actor. `isTold`: no sender hears that it has failed, so
+   * it counts during a shutdown, too, if an end is the reason.
+   */
+  dead(actor: ActorContext, reason: DeadReason, peer: string, kind: string, isTold?: boolean): void;
   signal(actor: ActorContext, event: SystemEvent): void;
   log(actor: ActorContext, level: LogLevel, text: string, fields?: LogFields): void;
   crash(actor: ActorContext, kind: string, error: unknown): void;

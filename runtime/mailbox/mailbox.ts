@@ -317,8 +317,8 @@ export class Mailbox implements ActorContext {
     this.watches.clear();
     this.cancellations.clear();
     this.services.clear();
-    for (const { message } of this.stashed.take()) {
-      this.host.dead(this, 'actor-stopped', this.path, message.kind);
+    for (const { message, asked, delivered } of this.stashed.take()) {
+      this.host.dead(this, 'actor-stopped', this.path, message.kind, !asked && !delivered);
     }
   }
 

@@ -75,6 +75,13 @@ export class OwnMessages {
     for (let k = items.length - 1; k >= 0; k--) this.aside.unshift(items[k]!);
   }
 
+  /** Takes out what was moved out of lanes, or put back. */
+  takeAside(): readonly Own[] {
+    const items = Array.from({ length: this.aside.length }, () => this.aside.shift());
+    this.ahead -= items.length;
+    return items;
+  }
+
   /** Takes the next message. There must be one. */
   shift(): Own {
     if (this.ahead === 0) return this.rest.shift();

@@ -85,7 +85,7 @@ export class Sink {
       const receivers = route.pool.receivers(message);
       for (const member of receivers) this.tellOne(member, to, message);
       if (receivers.length === 0)
-        this.host.dead(this.mailbox, 'actor-stopped', to.name, message.kind);
+        this.host.dead(this.mailbox, 'actor-stopped', to.name, message.kind, true);
     }
   }
 
@@ -271,7 +271,7 @@ export class Sink {
     const { lane } = route;
     if (lane === undefined || route.gone) {
       const reason = lane !== undefined ? 'actor-stopped' : 'no-such-actor';
-      this.host.dead(this.mailbox, reason, to.name, message.kind);
+      this.host.dead(this.mailbox, reason, to.name, message.kind, true);
       return;
     }
     this.out.deadline = 0;

@@ -9,6 +9,18 @@ import { recordsIn } from './records.ts';
 import type { Stage } from './stage.ts';
 import type { Own } from './stand-in.ts';
 
+/** Empties the queue of a stand-in, and returns the receiver of each told message that was in it. */
+export const toldIn = ({ local }: Mailbox): readonly number[] => {
+  const receivers: number[] = [];
+  while (local.length > 0) {
+    const own = local.shift().message as Own;
+    if (own.kind === '\0say' && own.item.what === 'tell') receivers.push(own.to);
+    if (own.kind !== '\0records') continue;
+    for (let left = recordsIn(own.bytes).length; left > 0; left--) receivers.push(own.to);
+  }
+  return receivers;
+};
+
 export class Leftovers {
   private readonly stage: Stage;
   /** The stand-in of the program, while it outlives its session. */
@@ -39,12 +51,7 @@ export class Leftovers {
   drop(mailbox: Mailbox): void {
     const { stage } = this;
     mailbox.held.abandon();
-    while (mailbox.local.length > 0) {
-      const own = mailbox.local.shift().message as Own;
-      if (own.kind === '\0say' && own.item.what === 'tell') stage.lost(mailbox, own.to);
-      if (own.kind !== '\0records') continue;
-      for (let left = recordsIn(own.bytes).length; left > 0; left--) stage.lost(mailbox, own.to);
-    }
+    for (const to of toldIn(mailbox)) stage.lost(mailbox, to);
     stage.fall(mailbox.index, 'unreachable', false);
   }
 }

@@ -151,7 +151,7 @@ export class Stage {
 
   /** A message that came for this actor will not reach it. */
   lost(standIn: Mailbox, to: number): void {
-    this.ground.host.dead(standIn, 'actor-stopped', this.pathOf(to), 'tell');
+    this.ground.host.dead(standIn, 'actor-stopped', this.pathOf(to), 'tell', true);
   }
 
   /** Its node has not been there in time: whoever watches one that has never run hears that. */

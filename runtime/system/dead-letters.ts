@@ -1,10 +1,14 @@
 /** The dead letters of a system: those that its actors have counted, and messages whose receiver has ended for good. */
 import { unixMs } from '#native/clock.ts';
-import type { DeadLetter, DeadLetters } from '../events.ts';
+import { type DeadLetter, type DeadLetters, TELLS_UNHANDLED } from '../events.ts';
+import { readCounts } from '../metrics/metrics.ts';
 import { deadLettersOf } from '../metrics/numbers.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
-import { LETTERS_MAX, type SystemRecord } from './record.ts';
+import type { SystemRecord } from './record.ts';
+
+const unhandledOf = ({ metrics }: Member): number =>
+  readCounts(metrics).counters[TELLS_UNHANDLED] ?? 0;
 
 export class DeadLetterBook {
   private readonly population: Population;
@@ -12,6 +16,10 @@ export class DeadLetterBook {
   private readonly report: (letter: DeadLetter) => void;
   private unreadCount = 0;
   private atStop: DeadLetters | undefined;
+  /** The counter of each actor when the shutdown began. */
+  private readonly unhandledBefore = new Map<Member, number>();
+  /** Actors whose lanes need no look at the end of the shutdown. */
+  private readonly counted = new Set<Member>();
 
   constructor(population: Population, record: SystemRecord, report: (letter: DeadLetter) => void) {
     this.population = population;
@@ -24,33 +32,51 @@ export class DeadLetterBook {
   }
 
   /**
-   * The shutdown begins. What actors send each other from now on is no dead letter: what must not be lost is durable, or is read
-   * again by the next start.
+   * The shutdown begins, and from now on only told messages count. Questions and deliveries that it cuts short fail at their
+   * senders, or are sent again by the next start.
    */
   close(): void {
     this.atStop = this.all();
+    for (const member of this.population.members) {
+      this.unhandledBefore.set(member, unhandledOf(member));
+      // No supervisor hears of the end of an actor on another node, so what waits for it has not been counted.
+      if (this.population.isGone(member) && member.spec.at === undefined) this.counted.add(member);
+    }
+  }
+
+  /** All actors have ended. Counts what they have reported during the shutdown, and reports what is left in their lanes. */
+  end(): void {
+    for (const member of this.population.members) {
+      this.addAtStop(unhandledOf(member) - (this.unhandledBefore.get(member) ?? 0));
+      if (!this.counted.has(member)) this.left(member, this.population.toldTo(member));
+    }
   }
 
   /** An actor has ended for good and left messages of other actors unread. */
   unread(member: Member, count: number): void {
-    if (this.atStop === undefined) this.unreadOfProgram(member, count);
+    if (this.atStop === undefined) return this.left(member, count);
+    if (!this.counted.has(member)) this.left(member, this.population.toldTo(member));
+    this.counted.add(member);
   }
 
-  /** These count during a shutdown, too, because `system.tell` has told the program that they were taken. */
-  unreadOfProgram({ place: { path } }: Member, count: number): void {
+  /** Reports so many messages that an actor has not read as one letter. */
+  left({ place: { path } }: Member, count: number): void {
     if (count === 0) return;
     const from = { atMs: unixMs(), path, peer: path, kind: `${count} unread`, trace: '' };
     const letter: DeadLetter = { ...from, reason: 'actor-stopped' };
     this.unreadCount += count;
     this.record.letter(letter);
-    if (this.atStop !== undefined) {
-      const { total, byReason, newest } = this.atStop;
-      this.atStop = {
-        total: total + count,
-        byReason: { ...byReason, 'actor-stopped': (byReason['actor-stopped'] ?? 0) + count },
-        newest: [...newest.slice(1 - LETTERS_MAX), letter],
-      };
-    }
+    this.addAtStop(count);
     this.report(letter);
+  }
+
+  private addAtStop(count: number): void {
+    if (this.atStop === undefined || count === 0) return;
+    const { total, byReason } = this.atStop;
+    this.atStop = {
+      total: total + count,
+      byReason: { ...byReason, 'actor-stopped': (byReason['actor-stopped'] ?? 0) + count },
+      newest: this.record.letters(),
+    };
   }
 }

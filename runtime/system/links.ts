@@ -3,13 +3,28 @@
  * and by the actors themselves for whom they meet later. They belong to the supervisor, so they survive both ends.
  */
 import { giveUpMemory } from '#native/lanes/ballast.ts';
-import { laneView } from '#native/lanes/lane.ts';
+import { laneView, WRAP } from '#native/lanes/lane.ts';
+import { KIND_MASK } from '#native/lanes/record.ts';
 import type { Register } from '#native/lanes/register.ts';
 import type { SlabArena } from '#native/lanes/slab.ts';
 import { openSweep, type Sweep } from '#native/lanes/sweep.ts';
 import type { Wakers } from '#native/lanes/wakers.ts';
 import type { Laid } from './laying.ts';
 import type { Link, Sending, ServiceTable } from './thread.ts';
+
+/** Counts the unread records of a lane that are neither questions, answers nor deliveries. Nobody may read it meanwhile. */
+const toldIn = ({ memory }: Link): number => {
+  const { words, cursor, tail } = laneView(memory);
+  const end = tail();
+  let count = 0;
+  for (let at = cursor(); ((end - at) | 0) > 0; ) {
+    const offset = at & (words.length - 1);
+    const isWrap = words[offset] === WRAP;
+    if (!isWrap && words[offset + 1]! <= KIND_MASK) count++;
+    at = (at + (isWrap ? words.length - offset : words[offset]!)) | 0;
+  }
+  return count;
+};
 
 export class Links {
   all: readonly Link[] = [];
@@ -43,6 +58,11 @@ export class Links {
 
   to(actor: number): readonly Link[] {
     return this.all.filter((link) => link.to === actor);
+  }
+
+  /** How many told messages an actor that has ended has left in its lanes. */
+  toldTo(actor: number): number {
+    return this.to(actor).reduce((count, link) => count + toldIn(link), 0);
   }
 
   /** Services of actors that came at run time. The table keeps its memory, which has room for them. */

@@ -119,6 +119,11 @@ export class Population {
     }, 0);
   }
 
+  /** The told messages among them, once it has ended. */
+  toldTo(member: Member): number {
+    return this.links.toldTo(member.place.index);
+  }
+
   /** Looks for slabs that the dead held; says how many are still in doubt. */
   sweepSlabs(): number {
     return this.links.sweep.pass();

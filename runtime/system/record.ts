@@ -2,7 +2,7 @@
 import type { DeadLetter, Notice } from '../events.ts';
 
 const NOTICES_MAX = 100;
-export const LETTERS_MAX = 200;
+const LETTERS_MAX = 200;
 
 export type Facts = { readonly [path: string]: { readonly [name: string]: string } };
 

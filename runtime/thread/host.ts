@@ -1,7 +1,7 @@
 /** What a thread does for its actors: the register of lives, random numbers, and the way to the main thread. */
 import { unixMs } from '#native/clock.ts';
 import { isDiskRefusal } from '#native/disk-refusal.ts';
-import type { Crash } from '../events.ts';
+import { type Crash, TELLS_UNHANDLED } from '../events.ts';
 import { type Dump, dumpOf } from '../flight/report.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import { isOpen, openAsksOf } from '../mailbox/asks.ts';
@@ -88,8 +88,9 @@ const lettersTo = (
   const undeclared = undeclaredCheck(places);
   const named = (peer: string): string =>
     peer.startsWith('#') ? (places[Number(peer.slice(1))]?.path ?? peer) : peer;
-  return (mailbox, reason, peer, kind) => {
+  return (mailbox, reason, peer, kind, isTold = false) => {
     mailbox.metrics.count(`dead_letters:${reason}`, 1);
+    if (isTold && reason === 'actor-stopped') mailbox.metrics.count(TELLS_UNHANDLED, 1);
     const mistake = reason === 'no-such-actor' ? undeclared(mailbox, peer) : undefined;
     if (mistake !== undefined) log(mailbox, 'error', mistake);
     const atMs = unixMs();

@@ -44,6 +44,7 @@ import { type Passivation, passivate } from './passivation.ts';
 import { closeIo, portOf, withDeadline } from './port.ts';
 import { type Machine, Shell } from './shell.ts';
 import { Telling } from './telling.ts';
+import { unhandledOn } from './unhandled.ts';
 import { suspensionOf, Wiring } from './wiring.ts';
 
 /** The way out of the thread. */
@@ -71,6 +72,7 @@ export class Residence implements ThreadControl {
   private readonly mailboxes = new Map<number, Mailbox>();
   private readonly passivations = new Map<Mailbox, Passivation>();
   private readonly wiring: Wiring;
+  private readonly reportUnhandled: (mailbox: Mailbox) => void;
   /** A new thread is told to load, to connect and to open all at once. */
   private loading: Promise<unknown> | undefined;
 
@@ -93,6 +95,7 @@ export class Residence implements ThreadControl {
       fallen: (actor, fall) => this.fallen(actor, fall),
       tree: outside.main,
     });
+    this.reportUnhandled = unhandledOn(this.host, setup.places);
     this.shell = new Shell(setup, this.machine, {
       crash: (mailbox, error) => this.host.crash(mailbox, mailbox.kind, error),
       ending: (mailbox) => void this.end(mailbox),
@@ -174,6 +177,7 @@ export class Residence implements ThreadControl {
       this.shell.remove(mailbox);
       this.mailboxes.delete(actor);
       this.stayAwake(mailbox);
+      this.reportUnhandled(mailbox);
       mailbox.close();
       const closing = closeIo(mailbox);
       if (waits) await closing;

@@ -31,6 +31,33 @@ test('what was told before the stop is handled, or reported as unread', async ()
   expect(system.deadLetters()).toMatchObject({ total: 7, newest: [unread] });
 });
 
+test('what actors have told and nobody has handled is reported at the stop, and questions and deliveries are not', async () => {
+  const seen: RuntimeEvent[] = [];
+  const children = [
+    scriptedLine('host'),
+    scriptedLine('deaf', { thread: '.host' }),
+    scriptedLine('narrow', { thread: '.host', mailbox: { depth: 16 } }),
+  ];
+  const options = { dataDir: folder.path, spares: 0, children };
+  const system = await startSystem(options, (event) => void seen.push(event));
+  for (const path of ['deaf', 'narrow']) await system.inside.suspend(path);
+  await run(system, 'host', ({ fx, to }) => {
+    const note = { kind: 'note', key: '', n: 0, text: '' };
+    fx.ask(to('deaf'), { kind: 'who', key: '' }, { kind: 'answered' }, 600_000);
+    fx.deliver(to('deaf'), { kind: 'job', key: '', n: 1 }, 1, { kind: 'done' });
+    for (let n = 0; n < 5; n++) fx.tell(to('deaf'), note);
+    // Most of these wait for room in their sender.
+    for (let n = 0; n < 40; n++) fx.tell(to('narrow'), note);
+    fx.emit('said', 1);
+  });
+  await counted(system, 'host', 'said', 1);
+  await system.stop();
+  const letters = seen.flatMap((event) => (event.kind === 'dead' ? event.letter : []));
+  const unread = { path: 'deaf', kind: '5 unread', reason: 'actor-stopped' };
+  expect(letters).toContainEqual(expect.objectContaining(unread));
+  expect(system.deadLetters()).toMatchObject({ total: 45, byReason: { 'actor-stopped': 45 } });
+});
+
 test('an actor that has stopped itself and waits for room is not asked to drain', async () => {
   const children = [
     scriptedLine('speaker', { module: fixture('scripted-drain'), shutdownMs: 60_000 }),

@@ -98,7 +98,7 @@ test('brutal_kill on a thread with others: they live on, and nobody waits for th
   expect(restarts(s)['group.bystander']).toBe(0);
 });
 
-test('what is under way to an actor that ends in the shutdown is no dead letter', async () => {
+test('each message of a flood that a shutdown cuts short is either handled or counted as a dead letter', async () => {
   const memory = tallyMemory();
   const torrent = { config: { tally: memory, sender: 0, aStep: 32 } };
   // Started last, the receiver ends first.
@@ -110,5 +110,5 @@ test('what is under way to an actor that ends in the shutdown is no dead letter'
   const tally = openTally(memory);
   await s.until(() => tally.read('received', 0) > 1000);
   await s.stop();
-  expect(s.deadLetters()).toEqual({ total: 0, byReason: {}, newest: [] });
+  expect(s.deadLetters().total).toBe(tally.read('sent', 0) - tally.read('received', 0));
 });

@@ -188,3 +188,26 @@ test('when a node stops, what its program has told is still handled, and what it
   await counted(lasting, 'second', 'note', 100 - lasting.deadLetters().total);
   await lasting.stop();
 });
+
+test('a node that stops counts what other nodes have told its actors and these have not handled', async () => {
+  const nodes = { teller: await nodeOf('teller'), leaver: await nodeOf('leaver') };
+  const children = [
+    line('sender', 'teller'),
+    line('deaf', 'leaver', { mailbox: { depth: 16 } }),
+    line('witness', 'leaver'),
+  ];
+  const begin = (name: string) =>
+    startSystem({ name, nodes, dataDir: join(folder.path, name), spares: 0, children }, () => {});
+  const [teller, leaver] = await Promise.all([begin('teller'), begin('leaver')]);
+  await until(async () => (await who(teller, 'witness')) === 'witness');
+  await leaver.inside.suspend('deaf');
+  await run(teller, 'sender', ({ fx, to }) => {
+    for (let n = 0; n < 100; n++) fx.tell(to('deaf'), { kind: 'note', key: '', n, text: '' });
+  });
+  await who(teller, 'sender');
+  await until(() => waiting(teller, 'deaf') === 0);
+  await who(teller, 'witness'); // The question travels behind the notes.
+  await leaver.stop();
+  await teller.stop();
+  expect(leaver.deadLetters().byReason).toEqual({ 'actor-stopped': 100 });
+});

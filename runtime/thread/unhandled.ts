@@ -1,0 +1,37 @@
+/**
+ * Reports told messages that end with an actor which is closed, because they are in its private memory and in no lane: those that it
+ * has put off, those that wait for room at their receivers, and those of another node that its stand-in has not passed on.
+ */
+import type { Host } from '../mailbox/host.ts';
+import type { Mailbox } from '../mailbox/mailbox.ts';
+import { toldIn } from '../remote/leftovers.ts';
+import type { ActorPlace } from '../system/directory.ts';
+import { CAUSE } from '../trace/ring.ts';
+
+const reportOwn = (mailbox: Mailbox, host: Host): void => {
+  for (const { message, from, cause, asked, delivered } of mailbox.local.takeAside()) {
+    // Questions and deliveries fail at their senders, and nobody else waits for an answer.
+    if (asked !== undefined || delivered !== undefined || cause === CAUSE.answer) continue;
+    const peer = from === undefined ? mailbox.path : `#${from}`;
+    host.dead(mailbox, 'actor-stopped', peer, message.kind, true);
+  }
+};
+
+const reportRelayed = (standIn: Mailbox, host: Host): void => {
+  for (const to of toldIn(standIn)) host.dead(standIn, 'actor-stopped', `#${to}`, 'tell', true);
+};
+
+/** Returns the function that has to be called with each actor of the thread when it is closed. */
+export const unhandledOn = (
+  host: Host,
+  places: readonly ActorPlace[],
+): ((mailbox: Mailbox) => void) => {
+  // Other nodes go on sending to a stand-in that has been closed, until the last actor of the thread ends.
+  const standIns: Mailbox[] = [];
+  return (mailbox) => {
+    mailbox.held.abandonTold();
+    if (places[mailbox.index]!.at === undefined) reportOwn(mailbox, host);
+    else standIns.push(mailbox);
+    for (const standIn of standIns) reportRelayed(standIn, host);
+  };
+};
