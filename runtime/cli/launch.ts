@@ -68,6 +68,7 @@ const ADDRESS = /\/ip4\/[\d.]+\/tcp\/\d+|(?:\d+\.){3}\d+:\d+|\[[\da-f:]+\]:\d+|:
 
 /** An operating system's code in the words of a user; of a longer message the line that holds it. */
 export const inWords = (fault: string): string => {
+  if (/^the node \S+ cannot listen on /.test(fault)) return fault; // It is in words already.
   const lines = fault.split('\n').map((line) => line.trim());
   const said = lines.find((line) => CODE.test(line)) ?? lines.find((line) => line !== '') ?? fault;
   if (/EADDRINUSE|address already in use/i.test(said)) {

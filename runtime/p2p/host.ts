@@ -1,7 +1,7 @@
 /** The libp2p node under a network: TCP, Noise and yamux, and who may connect. */
 import { noise } from '@chainsafe/libp2p-noise';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
-import type { Libp2p, PeerId, PrivateKey } from '@libp2p/interface';
+import type { Libp2p, MultiaddrConnection, PeerId, PrivateKey } from '@libp2p/interface';
 import { tcp } from '@libp2p/tcp';
 import { yamux } from '@libp2p/yamux';
 import { createLibp2p } from 'libp2p';
@@ -10,11 +10,18 @@ import { type OnTls, withTls } from './one-port.ts';
 import { inWholeRecords } from './whole-records.ts';
 import { withFewWindowUpdates } from './window-updates.ts';
 
+/** Where a refused peer is, and its public key in hexadecimal digits. */
+export type Stranger = { readonly host: string; readonly key: string };
+
 export type HostSettings = {
   /** 32-byte Ed25519 seed: the node's identity. */
   readonly seed: Uint8Array;
   readonly listen: string;
-  readonly onDropped: (id: string, reason: 'refused-peer' | 'too-many-strangers') => void;
+  readonly onDropped: (
+    id: string,
+    reason: 'refused-peer' | 'too-many-strangers',
+    stranger?: Stranger,
+  ) => void;
   /** Takes connections that begin with a handshake of TLS; without it they are refused. */
   readonly onTls?: OnTls;
 };
@@ -41,9 +48,11 @@ export const createNode = async (
   settings: HostSettings,
   allowed: (peer: PeerId) => boolean,
 ): Promise<Libp2p> => {
-  const refuses = (peer: PeerId): boolean => {
+  const refuses = (peer: PeerId, { remoteAddr }: MultiaddrConnection): boolean => {
     if (allowed(peer)) return false;
-    settings.onDropped(peer.toString(), 'refused-peer');
+    const host = remoteAddr.toString().split('/')[2] ?? '';
+    const key = Buffer.from(peer.publicKey?.raw ?? []).toString('hex');
+    settings.onDropped(peer.toString(), 'refused-peer', { host, key });
     return true;
   };
   const crowded = (address: string): void => settings.onDropped(address, 'too-many-strangers');

@@ -18,7 +18,13 @@ import { lpStream } from '@libp2p/utils';
 import { multiaddr } from '@multiformats/multiaddr';
 import { keyPairFromSeed } from '#native/crypto.ts';
 import { CONTEXT_BYTES } from '../trace/context.ts';
-import { createNode, DIAL_LAST_MS, type HostSettings, WINDOW_BYTES_MAX } from './host.ts';
+import {
+  createNode,
+  DIAL_LAST_MS,
+  type HostSettings,
+  type Stranger,
+  WINDOW_BYTES_MAX,
+} from './host.ts';
 import { frameOf, tracedProtocol, withContext } from './traced-frame.ts';
 
 export type Peer = {
@@ -50,7 +56,10 @@ export type NetworkSettings = HostSettings & {
   readonly onDropped: (
     id: string,
     reason: 'queue-full' | 'refused-peer' | 'bad-frame' | 'too-many-strangers',
+    stranger?: Stranger,
   ) => void;
+  /** Somebody with another key answers at the address of this peer. It is said once until the peer has been reached. */
+  readonly onOtherKey?: (peer: Peer) => void;
 };
 
 export type Network = {
@@ -222,6 +231,10 @@ const converse = async (
   }
 };
 
+/** libp2p passes on nothing of this error of Noise but its text. */
+const isOtherKey = (error: unknown): boolean =>
+  String(error).includes('does not match expected remote identity key');
+
 /** Keeps one outbound stream to a peer for as long as the network is open. */
 const keepConnected = async (
   node: Libp2p,
@@ -231,11 +244,18 @@ const keepConnected = async (
 ): Promise<void> => {
   let retryMs = RETRY_FIRST_MS;
   let dialMs = DIAL_FIRST_MS;
+  let isSaid = false;
+  const failed = (error: unknown): void => {
+    if (isSaid || !isOtherKey(error)) return;
+    isSaid = true;
+    settings.onOtherKey?.(link.peer);
+  };
   while (!closing.aborted) {
     // Unreachable, cut or silent: all the same to us, all retried.
-    await converse(node, link, settings, { closing, dialMs }).catch(() => {});
+    await converse(node, link, settings, { closing, dialMs }).catch(failed);
     if (link.connected) {
       link.connected = false;
+      isSaid = false;
       [retryMs, dialMs] = [RETRY_FIRST_MS, DIAL_FIRST_MS];
       if (!closing.aborted) settings.onPeer(link.peer.id, false);
     } else {

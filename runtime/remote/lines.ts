@@ -7,6 +7,7 @@ import type { Outbox } from './attention.ts';
 import { type ChannelSettings, openChannels } from './channels.ts';
 import { Line } from './line.ts';
 import { type Ground, Stage } from './stage.ts';
+import { isOfAddress, listenError, otherKeyText, strangerText } from './troubles.ts';
 
 const PROTOCOL = '/cybermesh/actors/1';
 /** The largest message, and what travels with it. */
@@ -26,7 +27,7 @@ const outboxOf = (lines: readonly Line[]): Outbox => ({
 });
 
 /**
- * Listens, and keeps a line to each other node. Rejects when its address cannot be listened on. Tests give a network whose
+ * Listens, and keeps a line to each other node. Rejects with a ListenError when its address cannot be listened on. Tests give a network whose
  * faults they draw.
  */
 export const openLines = async (
@@ -54,9 +55,10 @@ export const openLines = async (
   };
   setTimeout(miss, unreachableMs).unref();
   stage.attend(outboxOf([...lines.values()]));
+  const listen = all.find(({ name }) => name === me)!.address;
   const network = await open({
     seed: readSeed(keyFile),
-    listen: all.find(({ name }) => name === me)!.address,
+    listen,
     protocol: PROTOCOL,
     peers: others.map(({ name, address, key }) => {
       return { id: name, address, publicKey: Buffer.from(key, 'hex') };
@@ -71,14 +73,13 @@ export const openLines = async (
     },
     onRead: () => stage.handle(),
     onPeer: (name, isConnected) => lines.get(name)!.connected(isConnected),
-    onDropped: (who, reason) => {
+    onDropped: (who, reason, stranger) => {
       const crowd = `connections from ${who} are refused: too many have not shown who they are`;
-      const stranger = `a node is refused whose key is not among those in nodes (its peer id is ${who})`;
-      const texts: { readonly [reason: string]: string } = {
-        'too-many-strangers': crowd,
-        'refused-peer': stranger,
-      };
-      stage.log('warn', texts[reason] ?? `${who}: ${reason}`);
+      if (stranger !== undefined) stage.log('warn', strangerText(who, stranger, others));
+      else stage.log('warn', reason === 'too-many-strangers' ? crowd : `${who}: ${reason}`);
     },
+    onOtherKey: (peer) => stage.log('warn', otherKeyText(peer)),
+  }).catch((fault: Error) => {
+    throw isOfAddress(fault) ? listenError(me, listen, fault) : fault;
   });
 };
