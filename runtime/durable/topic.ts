@@ -26,6 +26,8 @@ const LETTER_BYTES = 512;
 const LETTERS_MAX = 512;
 const RECORDS_MAX = 64;
 const AGAIN_MS = 500;
+/** Short, because no sender hears of what is written after its mailbox has closed: it has to deliver that again in any case. */
+const CLOSE_MS = 200;
 /** Without a hint of the brokers, which is how new records are noticed. */
 const LOOK_MS = 1000;
 
@@ -112,6 +114,7 @@ const connect = async (
       recordBytesMax: RECORD_BYTES_MAX + 4096,
       deliveryMs: 4000,
       requestMs: 10_000,
+      closeMs: CLOSE_MS,
     },
     ...{ now: port.now, say: port.log, appended, ends: () => {} },
   });
@@ -289,8 +292,9 @@ export const openTopic = async (
     },
     close: async () => {
       closing.abort();
-      await Promise.allSettled([settled(), reading]);
+      // First, because it ends the requests that the others wait for, which would otherwise last until their deadlines.
       await driver.close();
+      await Promise.allSettled([settled(), reading]);
     },
   };
 };

@@ -45,6 +45,9 @@ export type Fall = {
   readonly dump: () => Dump | undefined;
 };
 
+/** The kinds of what the runtime's own actors say to themselves begin so. No message of a program is lost with one of them. */
+const INTERNAL = '\0';
+
 /** Dead letters, and log lines of each level, that a thread tells in a second; all of them are counted. */
 const LETTERS_A_SECOND = 100;
 const LINES_A_SECOND = 1000;
@@ -89,6 +92,7 @@ const lettersTo = (
   const named = (peer: string): string =>
     peer.startsWith('#') ? (places[Number(peer.slice(1))]?.path ?? peer) : peer;
   return (mailbox, reason, peer, kind, isTold = false) => {
+    if (kind.startsWith(INTERNAL)) return;
     mailbox.metrics.count(`dead_letters:${reason}`, 1);
     if (isTold && reason === 'actor-stopped') mailbox.metrics.count(TELLS_UNHANDLED, 1);
     const mistake = reason === 'no-such-actor' ? undeclared(mailbox, peer) : undefined;

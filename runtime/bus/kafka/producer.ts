@@ -309,7 +309,7 @@ export const openProducer = (link: Link, settings: KafkaSettings, health: Health
         while (entriesOf(desk).length > 0) await pause(RETRY_FIRST_MS);
       };
       try {
-        await within(CLOSE_MS, 'Kafka', idle());
+        await within(settings.closeMs ?? CLOSE_MS, 'Kafka', idle());
       } catch {
         settings.say('warn', 'closing with records that no broker has confirmed', {
           records: entriesOf(desk).length,

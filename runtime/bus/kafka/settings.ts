@@ -40,6 +40,8 @@ export type KafkaSettings = {
   readonly deliveryMs: number;
   /** The connections are renewed when a broker has not answered a request for so long. */
   readonly requestMs: number;
+  /** Closing waits so long for records that no broker has confirmed yet. The default is 2,000. */
+  readonly closeMs?: number;
   readonly now: () => number;
   readonly say: Say;
   /** Called when a topic has new records, whoever published them. Consumers that wait can read again. */

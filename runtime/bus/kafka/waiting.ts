@@ -1,7 +1,16 @@
 /** Pauses and time limits. */
-export const pause = (ms: number): Promise<void> =>
+
+/** Ends early when `closing` aborts. */
+export const pause = (ms: number, closing?: AbortSignal): Promise<void> =>
   new Promise((resolve) => {
-    setTimeout(resolve, ms);
+    if (closing?.aborted) return resolve();
+    const end = (): void => {
+      clearTimeout(timer);
+      closing?.removeEventListener('abort', end);
+      resolve();
+    };
+    const timer = setTimeout(end, ms);
+    closing?.addEventListener('abort', end);
   });
 
 /** Rejects after `ms` and says that `who` does not answer. The work itself continues. */

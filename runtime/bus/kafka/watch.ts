@@ -3,6 +3,7 @@
  * connections of their own, because a broker answers the requests of one connection one after the other. Only the ends of
  * the partitions are looked at; consumers read the records.
  */
+import { setMaxListeners } from 'node:events';
 import type { FetchedPartition } from 'kafkajs/src/broker/index.js';
 import { kafkaTypeOf, NO_LEADER } from './faults.ts';
 import { CONNECTION, type Health } from './health.ts';
@@ -58,7 +59,7 @@ type Post = {
   readonly ends: Ends;
   /** One loop for each broker. */
   readonly loops: Map<number, Promise<void>>;
-  closed: boolean;
+  readonly closing: AbortSignal;
 };
 
 /** The partitions of the watched topics that this broker leads. */
@@ -87,21 +88,21 @@ const note = (
   }
 };
 
-const backOff = (failures: number): Promise<void> =>
-  pause(Math.min(RETRY_FIRST_MS * 2 ** failures, RETRY_LAST_MS));
+const backOff = ({ closing }: Post, failures: number): Promise<void> =>
+  pause(Math.min(RETRY_FIRST_MS * 2 ** failures, RETRY_LAST_MS), closing);
 
 /**
  * Only failures of the connection are reported here. Consumers report those of a topic: here each other topic that works
  * would cover them up.
  */
-const tell = ({ health, closed }: Post, error: unknown): void => {
-  if (!closed && kafkaTypeOf(error) === '') health.failed(CONNECTION, error);
+const tell = ({ health, closing }: Post, error: unknown): void => {
+  if (!closing.aborted && kafkaTypeOf(error) === '') health.failed(CONNECTION, error);
 };
 
 const loop = async (post: Post, nodeId: number): Promise<void> => {
   const { link, health, ends } = post;
   let failures = 0;
-  while (!post.closed) {
+  while (!post.closing.aborted) {
     const topics = ledBy(post, nodeId);
     if (topics.length === 0) break;
     try {
@@ -109,13 +110,13 @@ const loop = async (post: Post, nodeId: number): Promise<void> => {
       failures = 0;
       health.worked(CONNECTION);
     } catch (error) {
-      if (post.closed) break;
+      if (post.closing.aborted) break;
       for (const { topic } of topics) {
         ends.delete(topic);
         link.blame(topic, error);
       }
       tell(post, error);
-      await backOff(failures++);
+      await backOff(post, failures++);
     }
   }
   post.loops.delete(nodeId);
@@ -144,7 +145,7 @@ const findLeaders = async (post: Post): Promise<void> => {
 const beginAll = async (post: Post): Promise<boolean> => {
   let all = true;
   for (const topic of post.wanted) {
-    if (post.closed || post.ends.has(topic)) continue;
+    if (post.closing.aborted || post.ends.has(topic)) continue;
     try {
       await begin(post, topic);
     } catch (error) {
@@ -160,31 +161,34 @@ const beginAll = async (post: Post): Promise<boolean> => {
 const keep = async (post: Post): Promise<void> => {
   const { link, ends, loops } = post;
   let failures = 0;
-  while (!post.closed) {
+  while (!post.closing.aborted) {
     failures = (await beginAll(post)) ? 0 : failures + 1;
-    if (failures > 0) await backOff(failures - 1);
+    if (failures > 0) await backOff(post, failures - 1);
     await findLeaders(post);
     const nodes = [...ends.keys()].flatMap((topic) => link.known(topic) ?? []);
     for (const nodeId of new Set(nodes)) {
       if (nodeId !== NO_LEADER && !loops.has(nodeId)) loops.set(nodeId, loop(post, nodeId));
     }
-    await pause(IDLE_MS);
+    await pause(IDLE_MS, post.closing);
   }
 };
 
 export const openWatch = (link: Link, settings: KafkaSettings, health: Health): Watch => {
+  const closing = new AbortController();
+  // The loop of each broker listens to it, however many there are.
+  setMaxListeners(0, closing.signal);
   const post: Post = {
     ...{ link, settings, health },
     wanted: new Set(),
     ends: new Map(),
     loops: new Map(),
-    closed: false,
+    closing: closing.signal,
   };
   const keeping = keep(post);
   return {
     add: (topic) => void post.wanted.add(topic),
     close: async () => {
-      post.closed = true;
+      closing.abort();
       await link.close();
       await Promise.all([keeping, ...post.loops.values()]);
     },
