@@ -25,7 +25,8 @@ export type ProgramCalls = {
   ): Promise<Result<AnswerTo<D, Q['kind'] & keyof D>, AskFailure>>;
   /**
    * Sends a message, at most once. Resolves to true when it is in the actor's mailbox, where it outlives restarts. If that is
-   * full it waits for room, or resolves to false, as `mailbox.onFull` says.
+   * full it waits for room, or resolves to false, as `mailbox.onFull` says. If it crashes the actor, it is tried again only on
+   * another node, where it arrives as the message of an actor does (`mailbox.attempts`).
    */
   tell<D extends Declaration>(to: Address<D>, message: TellOf<D>): Promise<boolean>;
 };

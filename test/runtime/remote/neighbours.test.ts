@@ -35,7 +35,7 @@ beforeAll(async () => {
   const begin = (name: string, unreachableMs: number, own: readonly ReturnType<typeof line>[]) => {
     const children = [
       ...['sender', 'watcher'].map((one) => line(one, 'home')),
-      ...['slow', 'store'].map((one) => line(one, 'away')),
+      ...['slow', 'store', 'fickle'].map((one) => line(one, 'away')),
       line('mortal', 'away', { mailbox: { depth: 64 } }),
       line('strict', 'away', { mailbox: { depth: 16, onFull: 'fail' } }),
       ...own,
@@ -67,6 +67,25 @@ test('the program waits for an actor that is slow, and loses nothing', async () 
   await away.inside.resume('slow');
   expect(await Promise.all(told)).not.toContain(false);
   expect(await counted(away, 'slow', 'note', 5_000)).toBe(5_000);
+});
+
+test('a tell that crashes its actor is tried again, unless the program of the same node has told it', async () => {
+  const fall = () => JSON.parse('');
+  /** A note follows from the same sender, so it is handled after the last attempt. */
+  const fallen = async (notes: number, crashes: number): Promise<void> => {
+    await counted(away, 'fickle', 'note', notes);
+    const { incarnation } = await away.inside.inspect('fickle');
+    expect(incarnation).toBe(crashes);
+  };
+  await run(home, 'sender', ({ fx, to }) => {
+    fx.tell(to('fickle'), { kind: 'run', key: '', code: '() => JSON.parse("")' });
+    fx.tell(to('fickle'), { kind: 'note', key: '', n: 0, text: '' });
+  });
+  await fallen(1, 2);
+  await Promise.all([run(home, 'fickle', fall), home.tell(to('fickle'), note(0))]);
+  await fallen(2, 4);
+  await Promise.all([run(away, 'fickle', fall), away.tell(to('fickle'), note(0))]);
+  await fallen(3, 5);
 });
 
 test('a crash of an actor for which much waits costs no other message', async () => {
