@@ -1,6 +1,6 @@
 /** Checks the option `kafka` of a program. A mistake in it would else look like brokers that are away, or leave TLS out unnoticed. */
 import { z } from 'zod';
-import { sasl } from '../bus/kafka/access.ts';
+import { brokers, sasl } from '../bus/kafka/access.ts';
 
 const pem = z
   .string()
@@ -10,7 +10,7 @@ const pem = z
 const count = z.int().min(1).optional();
 
 export const kafkaOptions = z.strictObject({
-  brokers: z.array(z.string().regex(/.:\d{1,5}$/, 'expected host:port')).min(1),
+  brokers,
   clientId: z.string().optional(),
   tls: z
     .strictObject({ ca: pem, cert: pem, key: pem, servername: z.string().optional() })

@@ -4,10 +4,13 @@ import { z } from 'zod';
 const file = (what: string) =>
   z.string().min(1).optional().describe(`${what}; relative to the working directory`);
 
+/** Any host is taken, because only the resolver knows which names exist: those of containers have underscores. */
 export const brokers = z
-  .array(z.string().regex(/^[A-Za-z0-9.-]+:\d{1,5}$/, 'expected host:port'))
+  .array(z.string().regex(/.:\d{1,5}$/, 'expected host:port'))
   .min(1)
-  .describe('Brokers to begin with, host:port; the others are heard of from them');
+  .describe(
+    'Brokers to begin with, host:port or [IPv6 address]:port; the others are heard of from them',
+  );
 
 export const tls = z
   .strictObject({

@@ -166,6 +166,8 @@ declare module 'kafkajs/src/cluster/connectionPoolBuilder.js' {
     readonly port: number;
     readonly onConnect: () => void;
   };
+  export type Place = { readonly host: string; readonly port: number };
+  export type Builder = { readonly build: (place?: Place) => Promise<unknown> };
   const build: (options: {
     readonly socketFactory: (request: SocketRequest) => Socket;
     readonly brokers: readonly string[];
@@ -180,7 +182,7 @@ declare module 'kafkajs/src/cluster/connectionPoolBuilder.js' {
     readonly maxInFlightRequests: number | null;
     readonly logger: unknown;
     readonly reauthenticationThreshold: number;
-  }) => unknown;
+  }) => Builder;
   export default build;
 }
 

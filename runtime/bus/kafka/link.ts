@@ -11,6 +11,7 @@ import BrokerPool from 'kafkajs/src/cluster/brokerPool.js';
 import buildConnections, { type SocketRequest } from 'kafkajs/src/cluster/connectionPoolBuilder.js';
 import { createLogger } from 'kafkajs/src/loggers/index.js';
 import { kafkaTypeOf, NO_LEADER } from './faults.ts';
+import { withIpv6Seeds } from './seeds.ts';
 import type { KafkaSettings, Sasl } from './settings.ts';
 
 export type Link = {
@@ -92,7 +93,7 @@ const poolOf = (settings: KafkaSettings, make: (request: SocketRequest) => net.S
   const { brokers, clientId, tls: ssl, sasl, requestMs } = settings;
   // kafkajs logs errors that it also throws, and details of passwords. The driver logs what matters itself.
   const logger = createLogger({ level: 0, logCreator: () => () => undefined });
-  const connectionPoolBuilder = buildConnections({
+  const builder = buildConnections({
     socketFactory: make,
     brokers,
     ssl: ssl !== undefined,
@@ -106,7 +107,7 @@ const poolOf = (settings: KafkaSettings, make: (request: SocketRequest) => net.S
     reauthenticationThreshold: 10_000,
   });
   return new BrokerPool({
-    connectionPoolBuilder,
+    connectionPoolBuilder: withIpv6Seeds(builder, brokers),
     logger,
     retry: { retries: brokers.length, initialRetryTime: RETRY_MS },
     allowAutoTopicCreation: false,
