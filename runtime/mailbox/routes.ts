@@ -10,6 +10,7 @@ import type { OnFull } from '../spec.ts';
 import { type ActorPlace, type PoolPlace, resolve } from '../system/directory.ts';
 import type { Confirmations } from './confirmations.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from './router.ts';
+import type { LoadOf } from './work.ts';
 
 export type Route = {
   /** Index of the receiving actor; -1 when the address finds nobody, or is a pool. */
@@ -93,7 +94,7 @@ export class Routes {
   /** By index of the receiving actor. */
   declare readonly lanes: Map<number, OutLane>;
   declare private readonly lay: Lay;
-  declare private readonly isBusy: (actor: number) => boolean;
+  declare private readonly loadWith: LoadOf;
 
   constructor(
     places: readonly ActorPlace[],
@@ -101,9 +102,9 @@ export class Routes {
     register: Register,
     lanes: Map<number, OutLane>,
     lay: Lay = () => undefined,
-    isBusy: (actor: number) => boolean = () => false,
+    loadWith: LoadOf = (_, waiting) => waiting,
   ) {
-    this.isBusy = isBusy;
+    this.loadWith = loadWith;
     this.places = places;
     this.path = path;
     this.register = register;
@@ -243,7 +244,7 @@ export class Routes {
   private loadOf({ target, lane, answers, protocol }: Route): number {
     if (this.register.life(target) !== 'up') return Number.POSITIVE_INFINITY;
     const questions = answers.bespoken / Math.max(1, protocol.answerWords);
-    return Math.max(lane?.backlog() ?? 0, questions, Number(this.isBusy(target)));
+    return Math.max(this.loadWith(target, lane?.backlog() ?? 0), questions);
   }
 
   private poolRoute(address: Address, members: readonly number[], place: PoolPlace): Route {

@@ -11,8 +11,9 @@ import { CAUSE } from '../trace/ring.ts';
 import type { Outbox } from './attention.ts';
 import { Credit, GRANTED_BYTES } from './credit.ts';
 import { KEPT_BYTES } from './frames.ts';
-import { type Hello, newSession } from './hello.ts';
+import { type Hello, helloOf, newSession } from './hello.ts';
 import { Leftovers } from './leftovers.ts';
+import { Loads } from './loads.ts';
 import { LAYOUT, RECORDS_BYTES_MAX } from './records.ts';
 import { Relay } from './relay.ts';
 import { NOW, type Stage } from './stage.ts';
@@ -49,6 +50,7 @@ export class Line implements Way, Outbox {
   /** Of records there. */
   private layout = 0;
   private hearsNoRoom = false;
+  private reported: Hello['loads'];
   /** By their place there: the layouts that are not as here. */
   private readonly layouts = new Map<number, Declaration>();
   /** By their place there, the actors as they are numbered here; and the other way round. */
@@ -67,6 +69,7 @@ export class Line implements Way, Outbox {
   private isAwaited = false;
   private readonly relay: Relay;
   private readonly leftovers: Leftovers;
+  private readonly loads: Loads;
   private readonly leave = (): void => this.flush();
   private readonly frame = new Uint8Array(KEPT_BYTES);
   private readonly frameView = new DataView(this.frame.buffer);
@@ -82,6 +85,7 @@ export class Line implements Way, Outbox {
     this.stage = stage;
     this.write = write;
     this.leftovers = new Leftovers(stage);
+    this.loads = new Loads(stage, (item) => this.send(item));
     this.relay = new Relay(stage, this, FRAME_BYTES + RECORDS_BYTES_MAX);
   }
 
@@ -127,22 +131,7 @@ export class Line implements Way, Outbox {
   /** `wanted`: the places of our actors whose layouts the other side has asked for. */
   private greet(wanted: readonly number[] = []): void {
     const { stage, session, theirs: known } = this;
-    const actors = stage
-      .actors()
-      .map(({ path, declaration }) =>
-        declaration === undefined ? { path } : { path, fingerprint: fingerprintOf(declaration) },
-      );
-    const layouts = wanted.map((place) => [place, stage.declarationOf(place)] as const);
-    const wants = this.wants();
-    const hello: Hello = {
-      session,
-      known,
-      layout: LAYOUT,
-      hearsNoRoom: true,
-      actors,
-      wants,
-      layouts,
-    };
+    const hello = helloOf(stage, { session, known, wants: this.wants() }, wanted);
     this.write(Buffer.concat([Buffer.from([HELLO]), Buffer.from(JSON.stringify(hello))]));
   }
 
@@ -155,13 +144,14 @@ export class Line implements Way, Outbox {
     });
   }
 
-  private met({ session, known, layout, hearsNoRoom, actors, wants, layouts }: Hello): void {
+  private met({ session, known, layout, hearsNoRoom, loads, actors, wants, layouts }: Hello): void {
     if (session !== this.theirs) {
       this.lose();
       this.learn(actors);
       this.theirs = session;
       this.layout = layout;
       this.hearsNoRoom = hearsNoRoom === true;
+      this.reported = loads;
     }
     const wanted = this.wants();
     for (const [place, declaration] of layouts) {
@@ -191,7 +181,10 @@ export class Line implements Way, Outbox {
     const { stage } = this;
     this.leftovers.end();
     this.credit = new Credit();
-    for (const index of stage.standInsOf(this.name)) {
+    const standIns = stage.standInsOf(this.name);
+    const reported = this.reported?.map((place) => this.numbers[place] ?? -1);
+    this.loads.begin(reported?.filter((index) => standIns.includes(index)));
+    for (const index of standIns) {
       const fault = this.faultOf(index);
       if (fault === undefined) this.rise(index);
       else stage.log('error', fault);
@@ -217,6 +210,7 @@ export class Line implements Way, Outbox {
     this.isUp = false;
     this.session = newSession();
     this.empty();
+    this.loads.end();
     const program = this.isRefused ? -1 : this.stage.programOf(this.name);
     for (const [index, mailbox] of this.mailboxes) {
       if (index === program) this.leftovers.passOn(mailbox);
@@ -280,6 +274,8 @@ export class Line implements Way, Outbox {
         this.owed.set(from, this.owed.get(from)! - item.n);
         if (this.owed.get(from)! <= GRANTED_BYTES / 2) this.stage.listen(mailbox);
         return;
+      case 'load':
+        return this.loads.heard(from, item.n);
       case 'records':
         return this.relay.in(mailbox, item, to);
       case 'tell':
@@ -326,6 +322,7 @@ export class Line implements Way, Outbox {
   }
 
   taken(to: number, item: Item): void {
+    this.loads.passed(to, item);
     const n = this.credit.taken(to, costOf(item));
     if (n > 0) this.send(plainItem('taken', to, { n }));
   }
@@ -333,6 +330,7 @@ export class Line implements Way, Outbox {
   send(item: Item, costs = 0): void {
     if (!this.isUp || (item.what === 'no-room' && !this.hearsNoRoom)) return;
     if (costs > 0) {
+      this.loads.sent(item);
       const owed = this.owed.get(item.to)! + costs;
       this.owed.set(item.to, owed);
       if (owed > GRANTED_BYTES) this.stage.ignore(this.mailboxes.get(item.to)!);

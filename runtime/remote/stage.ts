@@ -1,10 +1,12 @@
 /** The thread on which the stand-ins of other nodes live, as the connections to those nodes see it. */
 import { unixMs } from '#native/clock.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
+import { laneView } from '#native/lanes/lane.ts';
 import type { EndReason } from '#native/lanes/register.ts';
 import type { Actor, Address, LogLevel } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { readAgain, stopReading } from '../mailbox/unheard.ts';
+import { type LoadOf, loadsIn } from '../mailbox/work.ts';
 import { type Birthplace, mailboxOf } from '../thread/birth.ts';
 import type { Loaded } from '../thread/loading.ts';
 import type { Shell } from '../thread/shell.ts';
@@ -29,10 +31,14 @@ export class Stage {
   /** The messages of the actors that run on this node. */
   private readonly declarations: ReadonlyMap<number, Declaration>;
   private readonly addresses = new Map<number, Address>();
+  private readonly loads: Int32Array;
+  private readonly loadWith: LoadOf;
 
   constructor(ground: Ground, declarations: ReadonlyMap<number, Declaration>) {
     this.ground = ground;
     this.declarations = declarations;
+    this.loads = new Int32Array(ground.setup.loads);
+    this.loadWith = loadsIn(ground.setup);
   }
 
   actors(): readonly { readonly path: string; readonly declaration?: Declaration }[] {
@@ -59,6 +65,27 @@ export class Stage {
 
   residents(): readonly number[] {
     return [...this.declarations.keys()];
+  }
+
+  /** The actors here that are members of pools with the route `least-loaded`. */
+  balanced(): readonly number[] {
+    const { places } = this.ground.setup;
+    return this.residents().filter((actor) => places[actor]!.pool?.route === 'least-loaded');
+  }
+
+  /** How many messages an actor here has still to handle, of all senders. */
+  workOf(actor: number): number {
+    if (this.isGone(actor)) return 0;
+    let waiting = 0;
+    for (const { to, memory } of this.ground.wiring.links) {
+      if (to === actor) waiting += laneView(memory).depth();
+    }
+    return this.loadWith(actor, waiting);
+  }
+
+  /** Shows every sender here how many messages an actor of another node has still to handle. */
+  setLoad(actor: number, load: number): void {
+    Atomics.store(this.loads, actor, load);
   }
 
   pathOf(actor: number): string {

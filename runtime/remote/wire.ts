@@ -23,7 +23,7 @@ import { contextAt, putContext, type Trace } from '../trace/context.ts';
 /** By their byte in a frame. */
 const WHATS = [
   ...(['tell', 'ask', 'answer', 'give-up', 'deliver', 'confirm', 'poison'] as const),
-  ...(['taken', 'ended', 'records', 'no-room'] as const),
+  ...(['taken', 'ended', 'records', 'no-room', 'load'] as const),
 ] as const;
 
 /** An actor in an item is its place in the list that its own node has sent. */
@@ -34,7 +34,7 @@ export type Item = {
   readonly from: number;
   /** The kind of message, by its place in the declaration. */
   readonly kind: number;
-  /** Of a question, a delivery, how many bytes were taken, or how many records there are. */
+  /** Of a question, a delivery, how many bytes were taken, how many records there are, or how many a member has done (loads.ts). */
   readonly n: number;
   /** What is left for an answer. */
   readonly leftMs: number;

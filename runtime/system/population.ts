@@ -5,12 +5,13 @@
 import { availableParallelism } from 'node:os';
 import { giveUpMemory } from '#native/lanes/ballast.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
-import { busyIn, Hand } from '#native/lanes/hand.ts';
+import { Hand } from '#native/lanes/hand.ts';
 import { laneView } from '#native/lanes/lane.ts';
 import { type EndReason, openRegister, type Register } from '#native/lanes/register.ts';
 import { arenaTable, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, type Wakers } from '#native/lanes/wakers.ts';
 import { putBack } from '../mailbox/fall.ts';
+import { type LoadOf, loadsIn } from '../mailbox/work.ts';
 import { buildOf } from '../own-modules.ts';
 import { FLIGHT_MESSAGES, LANE_DEFAULTS, type SystemSpec, TRACE_DEFAULTS } from '../spec.ts';
 import { Sightings } from '../trace/sightings.ts';
@@ -54,7 +55,7 @@ export class Population {
   /** Addresses of `sends` that found nobody. */
   unresolved: readonly string[] = [];
   readonly sightings: Sightings;
-  readonly isBusy: (actor: number) => boolean;
+  readonly loadWith: LoadOf;
   private readonly spec: SystemSpec;
   private readonly main: MainControl;
   private readonly on: PopulationListener;
@@ -74,7 +75,7 @@ export class Population {
     this.census = new Census(spec.root);
     const { places, threadsMax, actorsMax } = this.census;
     this.memory = sharedMemory(spec.slabs, threadsMax, actorsMax);
-    this.isBusy = busyIn(this.memory.hands);
+    this.loadWith = loadsIn(this.memory);
     const traced = spec.trace ?? TRACE_DEFAULTS;
     this.sightings = new Sightings(places, traced, (taps) => this.tap(taps));
     this.wakers = openWakers(this.memory.wakers);

@@ -125,7 +125,7 @@ export const programCalls = (population: Population, tells: ProgramTells): Progr
   const loadOf = (member: Member): number => {
     const { index } = member.place;
     const waiting = openAt(index) + tells.count(member) + population.depth(member);
-    return Math.max(waiting, Number(population.isBusy(index)));
+    return population.loadWith(index, waiting);
   };
   const choosing: Choosing = { population, loadOf, turns: new WeakMap() };
   let copy: LayoutCopy | undefined;

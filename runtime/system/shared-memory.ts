@@ -15,6 +15,7 @@ export const sharedMemory = (
   wakers: new SharedArrayBuffer(wakersBytes(threads)),
   register: new SharedArrayBuffer(registerBytes(actors)),
   hands: new SharedArrayBuffer(handsBytes(actors)),
+  loads: new SharedArrayBuffer(4 * actors),
   custody: new SharedArrayBuffer(custodyBytes(threads)),
   openAsks: new SharedArrayBuffer(openAskBytes(actors)),
   arena: createArena(count, bytes, threads),

@@ -66,6 +66,8 @@ export type ThreadSetup = {
   readonly wakers: SharedArrayBuffer;
   readonly register: SharedArrayBuffer;
   readonly hands: SharedArrayBuffer;
+  /** A word for each actor: how many messages it has still to handle, if it is a member of a pool on another node. */
+  readonly loads: SharedArrayBuffer;
   readonly custody: SharedArrayBuffer;
   /** Which questions of whom are open (asks.ts). */
   readonly openAsks: SharedArrayBuffer;

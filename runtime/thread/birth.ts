@@ -1,6 +1,6 @@
 /** The next life of an actor: its ends of the lanes as its predecessor left them, and its mailbox. */
 import type { Declaration } from '#native/lanes/fields.ts';
-import { busyIn, Hand } from '#native/lanes/hand.ts';
+import { Hand } from '#native/lanes/hand.ts';
 import { Lane } from '#native/lanes/lane.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { openAsksOf } from '../mailbox/asks.ts';
@@ -13,6 +13,7 @@ import { Receipts } from '../mailbox/receipts.ts';
 import { type OutLane, Routes } from '../mailbox/routes.ts';
 import type { Directory } from '../mailbox/services.ts';
 import { lanesOf } from '../mailbox/unheard.ts';
+import { loadsIn } from '../mailbox/work.ts';
 import { addresseesOf, servicesOf } from '../system/sendings.ts';
 import type { Link, ThreadSetup } from '../system/thread.ts';
 import type { Loaded } from './loading.ts';
@@ -96,7 +97,7 @@ const routesOf = (place: Birthplace, { resident, actor }: Loaded, hand: Hand): R
     return out;
   };
   const { path } = setup.places[index]!;
-  return new Routes(setup.places, path, machine.register, lanes, lay, busyIn(setup.hands));
+  return new Routes(setup.places, path, machine.register, lanes, lay, loadsIn(setup));
 };
 
 export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {

@@ -64,6 +64,7 @@ const setupOf = (): ThreadSetup => ({
   wakers: new SharedArrayBuffer(wakersBytes(NAMES.length)),
   register: new SharedArrayBuffer(registerBytes(NAMES.length)),
   hands: new SharedArrayBuffer(handsBytes(NAMES.length)),
+  loads: new SharedArrayBuffer(4 * NAMES.length),
   custody: new SharedArrayBuffer(custodyBytes(NAMES.length)),
   openAsks: new SharedArrayBuffer(openAskBytes(NAMES.length)),
   arena: createArena(1, 8, NAMES.length),

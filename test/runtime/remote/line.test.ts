@@ -41,6 +41,7 @@ const node = (name: string, own: number, scorer: Declaration, other: () => Node)
     standInsOf: () => [1 - own],
     programOf: () => -1,
     residents: () => [own],
+    balanced: () => [],
     pathOf: (index: number) => PATHS[index],
     declarationOf: (index: number) => declarations[index],
     actorOf: () => ({}),

@@ -9,7 +9,7 @@ import { freePort } from '#test/kit/machine/ports.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { fixture } from '../driver.ts';
 import { scripted } from '../fixtures/scripted.ts';
-import { counted, note, run, scriptedLine, to, who } from '../scripts.ts';
+import { counted, note, numbersOf, run, scriptedLine, to, who } from '../scripts.ts';
 
 const folder = temporaryFolder('neighbours-');
 const seen: RuntimeEvent[] = [];
@@ -38,6 +38,7 @@ beforeAll(async () => {
       ...['slow', 'store', 'fickle'].map((one) => line(one, 'away')),
       line('mortal', 'away', { mailbox: { depth: 64 } }),
       line('strict', 'away', { mailbox: { depth: 16, onFull: 'fail' } }),
+      line('crew', 'away', { pool: { size: 2, threads: 1, route: 'least-loaded' } }),
       ...own,
     ];
     const limits = { unreachableMs, spares: 0, intensity: { restarts: 100 } };
@@ -116,6 +117,21 @@ test('a sender that begins anew may deliver beside all that its last life has le
   await away.inside.resume('store');
   await counted(home, 'sender', 'fresh', 1_000);
   expect(await counted(away, 'store', 'job', 2_000)).toBe(2_000);
+});
+
+test('least-loaded avoids a member on another node for which told messages wait, until it has handled them', async () => {
+  await away.inside.suspend('crew.crew-1');
+  await run(home, 'sender', ({ fx, to }) => {
+    for (let n = 0; n < 20; n++) fx.tell(to('crew.crew-1'), { kind: 'note', key: '', n, text: '' });
+  });
+  await until(() => numbersOf(away, 'crew.crew-1')!.depth === 20);
+  for (let k = 0; k < 4; k++) expect(await who(home, 'crew')).toBe('crew.crew-2');
+  await run(home, 'watcher', ({ fx, to }) => {
+    for (let n = 0; n < 6; n++) fx.tell(to('crew'), { kind: 'note', key: '', n, text: '' });
+  });
+  await counted(away, 'crew.crew-2', 'note', 6);
+  await away.inside.resume('crew.crew-1');
+  await until(async () => (await who(home, 'crew')) === 'crew.crew-1');
 });
 
 test('a question for which the mailbox there has no room fails at once', async () => {

@@ -1,0 +1,94 @@
+/**
+ * Lets `least-loaded` see the members of a pool on another node. This node counts what it tells each of them, and theirs reports how
+ * many of those it has passed on, less all that waits for the member or is in its hands. The difference is the member's load. It
+ * rises with each message at once, so a report that is late cannot make a burst go to one member.
+ */
+import type { Stage } from './stage.ts';
+import { plainItem } from './stand-in.ts';
+import type { Item } from './wire.ts';
+
+/** How often a member is looked at, from a told message until it has nothing to do. */
+const LOOK_MS = 5;
+const LOAD_MAX = 0x7fffffff;
+
+/** Questions do not count: their askers know better which ones are open. */
+const toldIn = ({ what, n }: Item): number => (what === 'records' ? n : Number(what === 'tell'));
+
+type Theirs = { told: number; done: number };
+type Ours = { passed: number; reported: number };
+
+export class Loads {
+  private readonly stage: Stage;
+  private readonly send: (item: Item) => void;
+  private readonly theirs = new Map<number, Theirs>();
+  private readonly ours = new Map<number, Ours>();
+  /** Our members that had work at the last look, or have got some since. */
+  private readonly working = new Set<number>();
+  private looking: NodeJS.Timeout | undefined;
+
+  constructor(stage: Stage, send: (item: Item) => void) {
+    this.stage = stage;
+    this.send = send;
+  }
+
+  /** A session begins. `reported` are the members that the other node reports on; undefined if its release knows no reports. */
+  begin(reported: readonly number[] | undefined): void {
+    if (reported === undefined) return;
+    for (const member of this.stage.balanced()) this.ours.set(member, { passed: 0, reported: 0 });
+    for (const member of reported) {
+      this.theirs.set(member, { told: 0, done: 0 });
+      this.stage.setLoad(member, 0);
+    }
+  }
+
+  end(): void {
+    for (const member of this.theirs.keys()) this.stage.setLoad(member, 0);
+    for (const all of [this.theirs, this.ours, this.working]) all.clear();
+  }
+
+  /** A message leaves for an actor of the other node. */
+  sent(item: Item): void {
+    const member = this.theirs.get(item.to);
+    if (member === undefined) return;
+    member.told += toldIn(item);
+    this.show(item.to, member);
+  }
+
+  /** The other node has reported on one of its members. */
+  heard(actor: number, done: number): void {
+    const member = this.theirs.get(actor);
+    if (member === undefined) return;
+    member.done = done;
+    this.show(actor, member);
+  }
+
+  /** A message of the other node has been passed on to an actor here. */
+  passed(to: number, item: Item): void {
+    const member = this.ours.get(to);
+    if (member === undefined || toldIn(item) === 0) return;
+    member.passed += toldIn(item);
+    this.working.add(to);
+    this.lookSoon();
+  }
+
+  private show(actor: number, { told, done }: Theirs): void {
+    this.stage.setLoad(actor, Math.min(LOAD_MAX, Math.max(0, told - done)));
+  }
+
+  private lookSoon(): void {
+    this.looking ??= setTimeout(() => this.look(), LOOK_MS).unref();
+  }
+
+  private look(): void {
+    this.looking = undefined;
+    for (const actor of this.working) {
+      const member = this.ours.get(actor)!;
+      const work = this.stage.workOf(actor);
+      const done = member.passed - work;
+      if (done !== member.reported) this.send(plainItem('load', actor, { n: done }));
+      member.reported = done;
+      if (work === 0) this.working.delete(actor);
+    }
+    if (this.working.size > 0) this.lookSoon();
+  }
+}
