@@ -281,11 +281,11 @@ test('explain tells an incident of the node from its packets to its agent, by an
   expect(passed.every(({ value, limit }) => value >= limit)).toBe(true);
   expect(byPolicy.alternatives.length).toBeGreaterThan(0);
   expect(byPolicy.committee.join(' ')).toContain(`Policy ${policy.id}: ${policy.action}`);
-  expect(byPolicy.agents.join(' ')).toContain('the backend noop touches no firewall');
+  expect(byPolicy.agents.join(' ')).toContain('the noop backend changes no firewall');
   const byAnomaly = await explained(policy.anomaly.slice(0, 13));
   expect(byAnomaly).toMatchObject({ kind: 'anomaly', id: policy.anomaly, seen: byPolicy.seen });
   const { code, out, err } = await commandLine('explain', 'none-such', '--data', dataDir);
-  expect([code, out, err]).toEqual([1, '', expect.stringContaining('is called none-such')]);
+  expect([code, out, err]).toEqual([1, '', expect.stringContaining('has the id none-such')]);
 });
 
 test('replay comes to what the detector has signed, to the byte, with the rules asked once more', async () => {

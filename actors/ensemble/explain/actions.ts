@@ -24,7 +24,7 @@ const siteWords = ({ file, sets }: Site): string =>
 const judging = ({ anomaly }: Known, file: string): readonly Action[] => {
   if (anomaly === undefined || anomaly.judgement !== undefined) return [];
   const command = `node runtime judge ${file} ${wordsOf([anomaly.id, 'right'])}`;
-  return [{ purpose: 'say whether it was right, wrong or expected', command }];
+  return [{ purpose: 'judge the incident as right, wrong or expected', command }];
 };
 
 /** Where the evidence is known. */
@@ -32,7 +32,7 @@ const replaying = ({ anomaly }: Known, site: Site | undefined): readonly Action[
   if (anomaly === undefined || (anomaly.chain?.evidence ?? null) === null) return [];
   const place = site === undefined ? '' : `${siteWords(site)} `;
   const command = `node runtime replay ${place}${wordsOf([anomaly.id])}`;
-  return [{ purpose: 'calculate the decision again from its evidence', command }];
+  return [{ purpose: 'replay the decision from its evidence', command }];
 };
 
 /** `site` is undefined where nobody has said what the node runs. */
@@ -56,11 +56,11 @@ export const actionsOf = (
   if (policy?.active === true) {
     const { id, targets, action } = policy;
     if (policy.enforcement?.status === 'held') {
-      actions.push({ purpose: 'enforce what is held back', command: decisions('approve', [id]) });
+      actions.push({ purpose: 'approve the held policy', command: decisions('approve', [id]) });
     }
-    actions.push({ purpose: 'take the policy back', command: decisions('delete', [id]) });
+    actions.push({ purpose: 'remove the policy', command: decisions('delete', [id]) });
     if (action !== 'allow' && targets.length > 0 && targets.length <= TARGETS_MAX) {
-      const purpose = `let ${targets.join(', ')} through for a day, whatever is detected`;
+      const purpose = `allow ${targets.join(', ')} for a day, whatever is detected`;
       actions.push({ purpose, command: decisions('allow', targets, ' --for 24h') });
     }
     return [...actions, ...judging(known, file), ...replaying(known, site)];
@@ -71,7 +71,7 @@ export const actionsOf = (
     const allowance = allowanceFor(anomaly, file);
     if (allowance !== undefined) actions.push(allowance);
   } else if (isBlockable && anomaly?.judgement?.word !== 'wrong') {
-    const doubt = payload?.spoofable === true ? ' (it may be innocent)' : '';
+    const doubt = payload?.spoofable === true ? ' (its address may be spoofed or shared)' : '';
     const command = `node runtime decisions add ${file} --block ${quoted(source)} --for 1h`;
     actions.push({ purpose: `block the source by hand${doubt}`, command });
   }

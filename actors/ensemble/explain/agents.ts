@@ -5,17 +5,17 @@ import { figure, moment } from './figures.ts';
 import type { Known, KnownPolicy } from './known.ts';
 
 const STATUS: { readonly [status: string]: string } = {
-  pending: 'is about to enforce it',
-  applied: 'enforces it',
-  failed: 'could not enforce it',
-  held: 'holds it back until a person approves it',
-  expired: 'enforced it until its time was over',
-  removed: 'has taken it back',
+  pending: 'is about to enforce the policy',
+  applied: 'has been enforcing the policy',
+  failed: 'could not enforce the policy',
+  held: 'holds the policy until an operator approves it',
+  expired: 'enforced the policy until it expired',
+  removed: 'has removed the policy',
 };
 
 const REASONS: { readonly [reason: string]: string } = {
-  noop: 'the backend noop touches no firewall',
-  dry_run: 'packets are counted and pass',
+  noop: 'the noop backend changes no firewall',
+  dry_run: 'dry run: packets are counted, not stopped',
 };
 
 const reasonOf = (reason: string): string =>
@@ -26,12 +26,14 @@ const ownAgent = (policy: KnownPolicy): readonly string[] => {
   if (enforcement === null) return [];
   const { status, reason, appliedAtMs, knownPackets } = enforcement;
   const isObserved = status === 'applied' && Object.hasOwn(REASONS, reason);
-  const does = isObserved ? 'only shows what it would do' : (STATUS[status] ?? `says ${status}`);
+  const does = isObserved
+    ? 'has only been simulating the policy'
+    : (STATUS[status] ?? `reports the status ${status}`);
   const since = status === 'applied' && appliedAtMs > 0 ? ` since ${moment(appliedAtMs)}` : '';
   const cost =
     knownPackets === 0
-      ? 'It stopped no packet of clients that were there before the attack.'
-      : `It stopped ${figure(knownPackets)} packets of clients that were there before the attack.`;
+      ? 'The policy stopped no packets from clients that were known before the attack.'
+      : `The policy stopped ${figure(knownPackets)} packets from clients that were known before the attack.`;
   return [
     `The agent of this node ${does}${since}${reasonOf(reason)}.`,
     ...(appliedAtMs > 0 && reason !== 'noop' ? [cost] : []),
@@ -51,7 +53,7 @@ const stoppedOf = ({ enforcement }: Known): readonly string[] => {
   if (enforcement === undefined || enforcement.backend === 'noop') return [];
   const { drop = 0, reject = 0, rate_limit = 0 } = enforcement.packets;
   const all = figure(drop + reject + rate_limit);
-  return [`All policies of this node's agent together have stopped ${all} packets.`];
+  return [`Together, all policies on this node have stopped ${all} packets.`];
 };
 
 const brakeOf = ({ enforcement }: Known): readonly string[] => {

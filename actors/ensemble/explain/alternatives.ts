@@ -42,11 +42,12 @@ const otherAccusers = (payload: AnomalyPayload, evidence: Json): Alternatives =>
   const [all, now] = [accusersIn(evidence), accusersOfVote(payload)];
   if (all === undefined) {
     const isUnexplained = !payload.spoofable && now.length < ACCUSERS_MIN;
-    const missing = 'which engines accused it in other flows or windows: the evidence does not say';
+    const missing =
+      'which engines flagged it in other flows or windows: the evidence does not record that';
     return { texts: [], missing: isUnexplained ? [missing] : [] };
   }
   const others = all.filter((engine) => !now.includes(engine));
-  const text = `In other flows or windows of this incident ${others.join(' and ')} accused it, too: ${all.length} engines in all, and a drop needs ${ACCUSERS_MIN}.`;
+  const text = `In other flows or windows of this incident, ${others.join(' and ')} also flagged it. That makes ${all.length} engines, and a drop needs ${ACCUSERS_MIN}.`;
   return { texts: others.length === 0 ? [] : [text], missing: [] };
 };
 
@@ -54,12 +55,13 @@ const otherAccusers = (payload: AnomalyPayload, evidence: Json): Alternatives =>
 const withoutOne = (payload: AnomalyPayload, evidence: Json): Alternatives => {
   const { engines, type } = payload;
   const [only, ...others] = engines;
-  if (only === undefined) return { texts: [], missing: ['the anomaly does not say who judged it'] };
+  if (only === undefined)
+    return { texts: [], missing: ['which engines scored it: the anomaly does not record that'] };
   if (others.length === 0) {
     const isAlone = (accusersIn(evidence)?.length ?? (payload.spoofable ? 1 : ACCUSERS_MIN)) <= 1;
     const text = isAlone
-      ? `Only ${only.engine} judged it: without that engine nothing would have been reported.`
-      : `This report rests on a flow or window that only ${only.engine} judged.`;
+      ? `Only ${only.engine} counted in the vote, so the report rests on that engine alone.`
+      : `This report rests on a flow or window for which only ${only.engine} counted in the vote.`;
     return { texts: [text], missing: [] };
   }
   const recorded = recordedSettings.safeParse(evidence);
@@ -72,7 +74,7 @@ const withoutOne = (payload: AnomalyPayload, evidence: Json): Alternatives => {
   }
   if (!recorded.success || opinions.length < engines.length) {
     const missing =
-      'without the recorded settings nobody can say what one engine fewer had changed';
+      'whether it would have been reported with one engine fewer: that needs the recorded settings';
     return { texts: [], missing: [missing] };
   }
   const settings = { ...recorded.data.settings, weights, calibration: CALIBRATION, supportMin: 0 };
@@ -85,10 +87,10 @@ const withoutOne = (payload: AnomalyPayload, evidence: Json): Alternatives => {
     const needed = figure(decided?.threshold ?? settings.loneThreshold);
     const who = rest.length === 1 ? `${names} alone` : `${names} together`;
     return [
-      `Without ${engine} it would not have been reported: ${who} would need ${needed} and reach ${reached}.`,
+      `Without ${engine} it would not have been reported: ${who} would reach ${reached}, and ${needed} is needed.`,
     ];
   });
-  const enough = 'Any one engine could have been silent: it would have been reported all the same.';
+  const enough = 'It would still have been reported if any one engine had abstained.';
   return { texts: texts.length === 0 ? [enough] : texts, missing: [] };
 };
 
@@ -103,8 +105,8 @@ const answerTo = (payload: AnomalyPayload, spoofable: boolean): string | undefin
 /** What else may have stood against a drop; see `isDroppable`. */
 const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
   const accusers = accusersIn(evidence) ?? accusersOfVote(payload);
-  if (accusers.length < ACCUSERS_MIN) return ', or only one engine was sure';
-  return payload.type === 'dos' && !accusers.includes('rules') ? ', or its flows were too few' : '';
+  if (accusers.length < ACCUSERS_MIN) return ', or fewer than two engines flagged it';
+  return payload.type === 'dos' && !accusers.includes('rules') ? ', or it had too few flows' : '';
 };
 
 const presumed = z.object({ subject: z.object({ presumedLogins: z.literal(1) }) });
@@ -113,11 +115,11 @@ const flagless = z.object({ subject: z.object({ presumedFlags: z.literal(1) }) }
 
 const doubtOf = (payload: AnomalyPayload, evidence: Json): string => {
   if (payload.type === 'brute_force' && presumed.safeParse(evidence).success) {
-    return 'flows and logs show less of logins than packets do';
+    return 'the failed logins are only inferred from flow sizes or logs';
   }
   return flagless.safeParse(evidence).success
-    ? 'flows without TCP flags do not show whether its address was forged'
-    : `its address could be forged or is shared${furtherDoubt(payload, evidence)}`;
+    ? 'flows without TCP flags do not show whether its address was spoofed'
+    : `its address may be spoofed or shared${furtherDoubt(payload, evidence)}`;
 };
 
 const otherAddress = (payload: AnomalyPayload, evidence: Json): readonly string[] => {
@@ -125,12 +127,12 @@ const otherAddress = (payload: AnomalyPayload, evidence: Json): readonly string[
   if (sure === doubtful || isStorm(payload)) return [];
   if (!payload.spoofable) {
     return [
-      `Had the source been one that somebody else could have forged or shares, the answer would have been ${doubtful ?? 'none'} instead of ${sure ?? 'none'}.`,
+      `If the source address might have been spoofed or shared, the policy would have been ${doubtful ?? 'none'} instead of ${sure ?? 'none'}.`,
     ];
   }
   const why = doubtOf(payload, evidence);
   return [
-    `The source may be innocent (${why}); else the answer would have been ${sure ?? 'none'}.`,
+    `The source may be innocent (${why}). Otherwise the policy would have been ${sure ?? 'none'}.`,
   ];
 };
 
@@ -144,7 +146,10 @@ const recordedLimits = z.object({
 const notPassed = (evidence: Json): Alternatives => {
   const recorded = recordedLimits.safeParse(evidence);
   if (!recorded.success) {
-    return { texts: [], missing: ['the evidence does not say which limits were not reached'] };
+    return {
+      texts: [],
+      missing: ['which limits were not reached: the evidence does not record that'],
+    };
   }
   const texts = recorded.data.unreached.map(
     ({ engine, ...reason }) => `Not reached: ${reasonWords(engine, reason).text}.`,

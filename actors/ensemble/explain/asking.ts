@@ -36,7 +36,7 @@ const one = async <T>(
   if (status === 404) return ok(undefined);
   if (status !== 200) return err(problem.safeParse(body).data?.detail ?? `status ${status}`);
   const parsed = schema.safeParse(body);
-  return parsed.success ? ok(parsed.data) : err('the node answers in a way that is not known here');
+  return parsed.success ? ok(parsed.data) : err("the node's response has an unknown format");
 };
 
 const anomalyOf = (get: Get, id: string) =>
@@ -77,7 +77,7 @@ const told = <T>(
   return undefined;
 };
 
-const STANDING = 'which policy was in force already';
+const STANDING = 'which policy was already in force';
 
 /** The policy that has the action and the target of `rule`, which therefore came to nothing. */
 const withStanding = async (get: Get, anomaly: KnownAnomaly, rule: PolicyRule): Promise<Found> => {
@@ -90,7 +90,7 @@ const withStanding = async (get: Get, anomaly: KnownAnomaly, rule: PolicyRule): 
     if (policy !== undefined && isOfRule(rule, policy)) return { anomaly, policy, missing: [] };
     if (missing.length > 0) break;
   }
-  if (missing.length === 0) missing.push(`${STANDING}: the state keeps none whose time is over`);
+  if (missing.length === 0) missing.push(`${STANDING}: expired policies are not kept`);
   return { anomaly, policy: undefined, missing };
 };
 
@@ -103,7 +103,7 @@ const withPolicy = async (get: Get, anomaly: KnownAnomaly): Promise<Found> => {
   const missing: string[] = [];
   const policy = told(missing, 'what became of the policy', await policyOf(get, id));
   if (policy === undefined && missing.length === 0) {
-    missing.push('what became of the policy: the state keeps none whose time is over');
+    missing.push('what became of the policy: expired policies are not kept');
   }
   return { anomaly, policy, missing };
 };
@@ -145,7 +145,7 @@ export const gather = async (
     if (only === undefined) {
       const why = found.missing.length === 0 ? '' : ` (${found.missing.join('; ')})`;
       return err(
-        `no anomaly and no policy is called ${word}, and none of the newest begins so${why}; see decisions list, or /api/v1/anomalies`,
+        `no anomaly or policy has the id ${word}, and no recent id begins with it${why}; see decisions list, or /api/v1/anomalies`,
       );
     }
     if (others.length > 0) {
@@ -162,7 +162,7 @@ export const gather = async (
   const agent = await one(get, '/dashboard/overview', overview);
   const enforcement = agent.ok ? (agent.value?.enforcement ?? undefined) : undefined;
   const silent =
-    enforcement === undefined ? ['what the agent of this node does: none answers'] : [];
+    enforcement === undefined ? ['what the agent of this node does: no agent responds'] : [];
   const kind = found.anomaly?.id === id ? 'anomaly' : 'policy';
   return ok({ ...found, id, kind, atMs, enforcement, missing: [...found.missing, ...silent] });
 };

@@ -9,11 +9,11 @@ import type { Known, KnownAnomaly, KnownPolicy } from './known.ts';
 import { SUPPRESSED_WORDS } from './words.ts';
 
 const OPEN: { readonly [state: string]: string } = {
-  DETECTED: 'It is not on its way to the validators yet.',
-  PUBLISHED: 'The validators have it and have not answered yet.',
+  DETECTED: 'It has not been sent to the validators yet.',
+  PUBLISHED: 'It has been sent to the validators, which have not answered yet.',
   ADMITTED: 'The validators have accepted it; it is not in a block yet.',
   TIMEOUT: 'No validator has answered in time.',
-  EXPIRED: 'Nothing came of it within the time that is waited.',
+  EXPIRED: 'It expired before it was committed or rejected.',
 };
 
 const reportOf = ({ source, detectedAtMs }: KnownAnomaly): string =>
@@ -21,11 +21,12 @@ const reportOf = ({ source, detectedAtMs }: KnownAnomaly): string =>
 
 /** Feedback believes a block as soon as one honest validator must have told it; the others follow. */
 const causeText = (cause: string): string =>
-  cause.replace(/^validators (\d+)\/(\d+)$/, 'first told by $1 of $2 validators');
+  cause.replace(/^validators (\d+)\/(\d+)$/, 'first confirmed by $1 of $2 validators');
 
 const fateOf = ({ state, transitions, chain }: KnownAnomaly): string => {
   const last = transitions.at(-1);
-  if (state === 'REJECTED') return `The validators have refused it: ${last?.cause ?? 'no reason'}.`;
+  if (state === 'REJECTED')
+    return `The validators have rejected it: ${last?.cause ?? 'no reason given'}.`;
   if (state !== 'COMMITTED') return OPEN[state] ?? `Its state is ${state}.`;
   const height = chain === undefined ? 'a block' : `block ${chain.height}`;
   const atMs = chain?.committedMs ?? last?.atMs;
@@ -38,7 +39,7 @@ type Decided = Pick<KnownPolicy, 'id' | 'action' | 'targets' | 'offence'> &
 
 const policyText = (policy: Decided): string => {
   const { id, action, targets, offence, committedMs, expiresMs } = policy;
-  const again = offence > 1 ? `, the target's offence number ${offence}` : '';
+  const again = offence > 1 ? `, offence number ${offence} for this target` : '';
   const time = `until ${moment(expiresMs)} (${lasting(expiresMs - committedMs)}${again})`;
   return `Policy ${id}: ${action} ${targets.join(', ')} ${time}.`;
 };
@@ -52,7 +53,7 @@ const orderOf = ({ rule, height }: KnownPolicy): string => {
 
 const standingOf = ({ active, status, expiresMs }: KnownPolicy, atMs: number): string => {
   if (active) return `It is in force for another ${lasting(expiresMs - atMs)}.`;
-  return status === 'removed' ? 'An operator has taken it back.' : 'Its time is over.';
+  return status === 'removed' ? 'An operator has removed it.' : 'It has expired.';
 };
 
 /** A payload lacks an address for three reasons, and the chain knows only that it does. */
@@ -61,10 +62,10 @@ const lackOf = (
   { chain }: KnownAnomaly,
 ): string | undefined => {
   if (withheldIn(chain?.evidence ?? null)?.length) {
-    return 'the detector does not name an address that its settings protect';
+    return "the detector's settings protect the address, so the report leaves it out";
   }
   if (payload?.type !== 'malware_c2' || payload.src_ip === '') return undefined;
-  return `a policy would name the other end, which may be a victim or a bystander: a person has to look at ${payload.src_ip}`;
+  return `a policy would apply to the destination, which may be a victim or uninvolved, so an operator has to investigate ${payload.src_ip}`;
 };
 
 const suppressionOf = (
@@ -78,9 +79,9 @@ const suppressionOf = (
   let why = suppressed === 'no-address' ? (lackOf(payload, anomaly) ?? usual) : usual;
   if (suppressed === 'active' && policy !== undefined) {
     const isLater = policy.height > height && policy.status !== 'removed';
-    why += isLater ? `; ${policy.id} has followed it` : `, ${policy.id}`;
+    why += isLater ? `; ${policy.id} has replaced it` : `, ${policy.id}`;
   }
-  return [`No policy came of it (${suppressed}): ${why}.`];
+  return [`No policy was created (${suppressed}): ${why}.`];
 };
 
 export const committeeOf = (

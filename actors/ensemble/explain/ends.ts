@@ -61,10 +61,12 @@ const listed = (addresses: readonly string[]): string => {
 /** Where the targets are not known one by one, people still want to know where to look. */
 const hintOf = (evidence: Json): readonly string[] => {
   const [newest] = addressesIn([flow.safeParse(evidence).data?.subject.destination ?? '']);
-  if (newest !== undefined) return [`The flow that decided it went to ${newest}.`];
+  if (newest !== undefined) return [`The flow that triggered the report went to ${newest}.`];
   const window = sender.safeParse(evidence).data?.subject;
   if (window === undefined || window.topPeerShare < 0.5) return [];
-  return [`${percent(window.topPeerShare)} of what it sent went to ${window.topPeer}.`];
+  return [
+    `${percent(window.topPeerShare)} of the source's recent packets went to ${window.topPeer}.`,
+  ];
 };
 
 export type EndWords = {
@@ -93,7 +95,7 @@ export const endWords = (payload: AnomalyPayload, evidence: Json): EndWords => {
     notes: [
       ...hints,
       ...(withheld?.length
-        ? [`The settings of the detector protect ${withheld.join(', ')}: never named for a block.`]
+        ? [`The detector's settings protect ${withheld.join(', ')} from being blocked.`]
         : []),
     ],
   };

@@ -89,11 +89,11 @@ const seenOf = (payload: AnomalyPayload, evidence: Json): NonNullable<Explanatio
     ...{ firstSeenMs: first_seen_ms, lastSeenMs: last_seen_ms },
     text: [
       `From ${from} to ${to}, ${over}, ${portsText(dst_ports)}.`,
-      `${moment(first_seen_ms)} to ${moment(last_seen_ms)} (${lasted}), by the clock of the traffic.`,
-      `At least ${figure(packets)} packets, ${bytesText(bytes)}, in ${figure(flows)} flows; source: ${capture.source}${capture.path === '' ? '' : ` ${capture.path}`}.`,
+      `${moment(first_seen_ms)} to ${moment(last_seen_ms)} (${lasted}), by the traffic's timestamps.`,
+      `At least ${figure(packets)} packets, ${bytesText(bytes)}, in ${figure(flows)} flows; input: ${capture.source}${capture.path === '' ? '' : ` ${capture.path}`}.`,
       ...notes,
       ...(isStorm(payload) ? [STORM_ADVICE] : []),
-      ...(previous === '' ? [] : [`It had been reported before, as ${previous}, and went on.`]),
+      ...(previous === '' ? [] : [`It was reported before as ${previous}, and has continued.`]),
     ],
   };
 };
@@ -114,14 +114,14 @@ const contentOf = (
   if (chain === undefined) {
     const why =
       state === 'COMMITTED'
-        ? 'the node tells no contents: it runs an older version'
-        : `the chain has its content only once it is committed (it is ${state})`;
+        ? 'the node runs an older version, which does not provide the payload'
+        : `the payload is available only once it is committed (its state is ${state})`;
     return { missing: [`what was seen in detail, and what the engines said: ${why}`] };
   }
   if (chain.payload === null) return { missing: chain.missing };
   const checked = checkAnomalyPayload(chain.payload);
   if (checked.ok) return { payload: checked.value, missing: chain.missing };
-  const strange = `the content of the anomaly is not of the known kind (${checked.error})`;
+  const strange = `the payload of the anomaly has an unknown format (${checked.error})`;
   return { missing: [...chain.missing, strange] };
 };
 
@@ -141,7 +141,7 @@ const headlineOf = ({ anomaly, policy }: Known): string => {
 const judgementOf = (anomaly: KnownAnomaly | undefined): readonly string[] => {
   if (anomaly?.judgement === undefined) return [];
   const { word, by, reason, atMs } = anomaly.judgement;
-  return [`${word}, says ${by} (${moment(atMs)})${reason === '' ? '' : `: ${reason}`}`];
+  return [`${by} judged it ${word} (${moment(atMs)})${reason === '' ? '' : `: ${reason}`}`];
 };
 
 /** `site`: what the node was started with, for the commands. */
@@ -151,7 +151,9 @@ export const explain = (known: Known, site: Site | undefined): Explanation => {
   const evidence = anomaly?.chain?.evidence ?? null;
   const isDeaf = policy !== undefined && !policy.acks;
   const unheard = isDeaf
-    ? ['what agents of other nodes did: this node does not hear them (decisions list on theirs)']
+    ? [
+        'what agents of other nodes did: this node does not receive their acknowledgements (run decisions list on those nodes)',
+      ]
     : [];
   const alternatives =
     payload === undefined ? { texts: [], missing: [] } : alternativesOf(payload, evidence);

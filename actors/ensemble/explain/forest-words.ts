@@ -1,26 +1,29 @@
-/** What the isolation forest of `math` says, in words. */
+/** Texts for the reasons that the isolation forest of `math` gives. */
 import { figure } from './figures.ts';
 
-/** What a host began within a minute. */
+/** What the forest counts for each host and minute. */
 const TRAITS = new Map([
-  ['flows', 'flows begun'],
-  ['peers', 'hosts called'],
-  ['ports', 'ports called'],
-  ['connections', 'TCP connections completed'],
-  ['datagramFlows', 'flows begun without a TCP handshake'],
-  ['failures', 'attempts that failed'],
+  ['flows', 'new flows'],
+  ['peers', 'hosts contacted'],
+  ['ports', 'ports contacted'],
+  ['connections', 'completed TCP connections'],
+  ['datagramFlows', 'new flows without a TCP handshake'],
+  ['failures', 'failed connection attempts'],
   ['pings', 'ICMP packets sent'],
-  ['questions', 'questions for names'],
-  ['steadyFlows', 'flows sustained'],
+  ['questions', 'DNS queries'],
+  ['steadyFlows', 'new flows, sustained for three minutes,'],
 ]);
 
 const LIMITS = new Map<string, (value: string) => string>([
-  ['minutes', (n) => `for ${n} minutes it behaved as no host of this network does`],
-  ['isolation', (n) => `the isolation forest scores it ${n}, and common behaviour about 0.5`],
-  ['unlike', (n) => `the most similar minute that is known here differs by a factor of ${n}`],
+  ['minutes', (n) => `for ${n} minutes the host behaved unlike any host on this network`],
+  [
+    'isolation',
+    (n) => `its isolation forest score is ${n}, where normal behaviour scores about 0.5`,
+  ],
+  ['unlike', (n) => `the most similar minute in the training data differs by a factor of ${n}`],
 ]);
 
-/** Of a trait, `limit` is the median of the network. */
+/** For a count, `limit` is the median of the network. */
 export const forestWords = (
   name: string,
   value: number,
@@ -29,6 +32,6 @@ export const forestWords = (
   const passed = LIMITS.get(name)?.(figure(value));
   if (passed !== undefined) return { text: `${passed} (limit ${figure(limit)})`, isLimit: true };
   const what = TRAITS.get(name) ?? name;
-  const text = `${figure(value)} ${what} in a minute; ${figure(limit)} are usual for a busy host here`;
+  const text = `${figure(value)} ${what} in a minute; the median for a busy host on this network is ${figure(limit)}`;
   return { text, isLimit: false };
 };

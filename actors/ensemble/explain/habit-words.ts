@@ -1,11 +1,11 @@
-/** What the habits of a host are called in words: the reasons that `math` gives for what takes minutes to days. */
+/** Texts for the reasons that `math` gives for habits: behaviour that takes minutes to days to show. */
 import { DOUBT_WORDS } from './doubt-words.ts';
 import { figure, lasting, percent } from './figures.ts';
 import { forestWords } from './forest-words.ts';
 
 type Words = {
   readonly text: (value: number) => string;
-  /** Limits are written as values are. Without one it only describes what was seen. */
+  /** Formats the limit. Without it, the reason only describes what was seen. */
   readonly limit?: (value: number) => string;
 };
 
@@ -13,195 +13,233 @@ const megabytes = (bytes: number): string => `${figure(bytes / 1e6)} MB`;
 const times = (value: number): string => `${figure(value)} times`;
 
 const HABITS: { readonly [name: string]: Words } = {
-  calls: { text: (n) => `${figure(n)} calls of the same address`, limit: figure },
-  gapSeconds: { text: (s) => `${lasting(s * 1000)} between two calls` },
+  calls: {
+    text: (n) => `${figure(n)} regular connections to the same address (beaconing)`,
+    limit: figure,
+  },
+  gapSeconds: { text: (s) => `the median interval between them is ${lasting(s * 1000)}` },
   gapSpread: {
-    text: (share) => `the gaps between them differ by ${percent(share)}`,
+    text: (share) => `the intervals vary by ${percent(share)}`,
     limit: percent,
   },
-  sizeSpread: { text: (share) => `their sizes differ by ${percent(share)}`, limit: percent },
+  sizeSpread: { text: (share) => `the sizes vary by ${percent(share)}`, limit: percent },
   uploadBytes: {
-    text: (bytes) => `${megabytes(bytes)} sent to one network within two hours`,
+    text: (bytes) => `${megabytes(bytes)} uploaded to one external network within two hours`,
     limit: megabytes,
   },
-  uploadPerPast: { text: (n) => `${times(n)} what this host ever sent in an hour`, limit: times },
-  uploadPerDownload: { text: (n) => `${times(n)} what came back`, limit: times },
+  uploadPerPast: {
+    text: (n) => `${times(n)} the host's largest hourly upload in its recent history`,
+    limit: times,
+  },
+  uploadPerDownload: { text: (n) => `${times(n)} as much as it received from there`, limit: times },
   administered: {
-    text: (n) => `${figure(n)} hosts that it began to administer within an hour`,
+    text: (n) =>
+      `${figure(n)} new hosts contacted on administration ports (SSH, RDP, SMB and others) within an hour`,
     limit: figure,
   },
   nameBytes: {
-    text: (bytes) => `${figure(bytes)} letters in new names below one domain within an hour`,
+    text: (bytes) =>
+      `${figure(bytes)} characters in new DNS names under one domain within an hour, as in a DNS tunnel`,
     limit: figure,
   },
   answerBytes: {
     text: (bytes) =>
-      `${figure(bytes)} bytes in answers for new names below one domain within an hour`,
+      `${figure(bytes)} bytes in DNS responses for new names under one domain within an hour, as in a DNS tunnel`,
     limit: figure,
   },
-  unusualQuestions: { text: (share) => `${percent(share)} of the questions of unusual types` },
+  unusualQuestions: { text: (share) => `${percent(share)} of the queries have rare record types` },
   lostDomains: {
-    text: (n) => `${figure(n)} domains that do not exist, within an hour`,
+    text: (n) =>
+      `${figure(n)} nonexistent domains (NXDOMAIN) looked up within an hour, as by a DGA`,
     limit: figure,
   },
-  lostShare: { text: (share) => `${percent(share)} of the domains that it asked for do not exist` },
-  'suspect.callbacks': { text: () => 'before that it had begun to call an address regularly' },
-  'suspect.guessedPasswords': { text: () => 'before that somebody had guessed its passwords' },
+  lostShare: {
+    text: (share) => `${percent(share)} of the domains that the host looked up do not exist`,
+  },
+  'suspect.callbacks': {
+    text: () => 'the host was already suspected of beaconing, a DNS tunnel or a DGA',
+  },
+  'suspect.guessedPasswords': {
+    text: () => 'the host had been the target of password guessing before',
+  },
   madeUpAddresses: {
     text: (n) =>
-      `something was brought to ${figure(n)} made-up web ${n === 1 ? 'address' : 'addresses'}`,
+      `the host posted data to ${figure(n)} random-looking URL ${n === 1 ? 'path' : 'paths'}`,
   },
-  numberedServer: { text: () => 'the server was called by its number, not by a name' },
-  oddPort: { text: () => 'the server stands at a port that is unusual for the web' },
-  disguisedProgram: { text: () => 'a program was fetched under the name of a page or a picture' },
-  numberedProgram: { text: () => 'a program was fetched from a server that has no name' },
+  numberedServer: { text: () => 'the server was contacted by IP address, not by name' },
+  oddPort: { text: () => 'the server listens on a port that is unusual for HTTP' },
+  disguisedProgram: {
+    text: () => 'an executable was downloaded under the name of a page, an image or a folder',
+  },
+  numberedProgram: {
+    text: () => 'an executable or script was requested from a server contacted by IP address',
+  },
   pushedProgram: {
-    text: () => 'it called a server that sent a lot before it was asked for anything',
+    text: () =>
+      'the server sent a large payload before the client had sent anything, as when malware is staged',
   },
   blindReports: {
-    text: (value) => `it brought something to a page ${value} times, and hardly looked at any`,
+    text: (value) =>
+      `the host posted data to the server ${value} times, and fetched hardly anything from it`,
   },
   hiddenChat: {
     text: () =>
-      'it spoke as clients of a chat do (IRC), at a port of something else or as a numbered machine',
+      'the host used IRC on a non-IRC port, or with a nickname that numbers the machine as bots do',
   },
-  herdedOrders: { text: () => 'the server ordered it about as masters do with their bots' },
-  slowGuesses: { text: (n) => `${figure(n)} logins refused within an hour`, limit: figure },
+  herdedOrders: {
+    text: () =>
+      'the connection carried a botnet command or a shell command, as a C2 server sends them',
+  },
+  slowGuesses: { text: (n) => `${figure(n)} failed logins within an hour`, limit: figure },
   alikeSessions: {
-    text: (n) => `${figure(n)} short sessions that ended alike, as refused logins do`,
+    text: (n) =>
+      `${figure(n)} short sessions of nearly the same size, which suggests failed logins`,
     limit: figure,
   },
-  herdLogins: { text: (n) => `${figure(n)} logins refused within an hour`, limit: figure },
+  herdLogins: { text: (n) => `${figure(n)} failed logins within an hour`, limit: figure },
   herdMembers: {
-    text: (n) => `they came from ${figure(n)} addresses outside and more`,
+    text: (n) => `at least ${figure(n)} external hosts connected to that login port`,
     limit: figure,
   },
   persistentLogins: {
-    text: (n) => `${figure(n)} logins refused within ten minutes`,
+    text: (n) => `${figure(n)} failed logins within ten minutes`,
     limit: figure,
   },
   lookedAt: {
-    text: (n) => `${figure(n)} hosts called at the same port within ten minutes, and told nothing`,
+    text: (n) =>
+      `${figure(n)} hosts contacted on the same port within ten minutes and sent almost no data (a banner sweep)`,
     limit: figure,
   },
   portsInVain: {
-    text: (n) => `${figure(n)} ports of one host tried in vain within an hour`,
+    text: (n) => `${figure(n)} ports of one host probed without success within an hour`,
     limit: figure,
   },
   copiedDirectory: {
-    text: (bytes) => `${figure(bytes / 1000)} KB of the directory copied, as domain controllers do`,
+    text: (bytes) =>
+      `${figure(bytes / 1000)} KB of directory replication went to a host that is not known as a domain controller (DCSync)`,
   },
   ticketsAtOnce: {
-    text: (n) => `${figure(n)} tickets for services within ten seconds`,
+    text: (n) => `${figure(n)} Kerberos tickets obtained within ten seconds, as in Kerberoasting`,
     limit: figure,
   },
   chainedLogins: {
     text: (n) =>
-      `${figure(n)} logins led from one machine to the next, while the first ones lasted`,
+      `${figure(n)} overlapping remote sessions lead from one machine to the next (chained logins)`,
   },
   censusHosts: {
-    text: (n) => `after it had read the directory, it asked ${figure(n)} hosts for what they share`,
+    text: (n) =>
+      `after a large LDAP read, the host made short SMB connections to ${figure(n)} hosts (domain enumeration)`,
     limit: figure,
   },
   toldMachine: {
-    text: () => 'it sent the names of its machine, user and system out in plain text',
+    text: () =>
+      'the host sent details of its system in plain text, such as computer name, user and operating system',
   },
   samePage: {
-    text: (n) => `${figure(n)} servers were asked for the same folder that says nothing`,
+    text: (n) =>
+      `${figure(n)} servers got the same kind of opaque or encoded HTTP request within an hour (C2 among decoys)`,
     limit: figure,
   },
   adminShares: {
-    text: (n) => `${figure(n)} hosts whose administrative shares it opened within an hour`,
+    text: (n) => `administrative shares (C$, ADMIN$) opened on ${figure(n)} hosts within an hour`,
     limit: figure,
   },
-  plantedProgram: { text: () => 'it brought a program to a share of administrators' },
+  plantedProgram: { text: () => 'an executable was copied to an administrative share' },
   afterProgram: {
-    text: () => 'after it had fetched a program, it spoke to a stranger in an unknown protocol',
+    text: () =>
+      'within 15 minutes of downloading an executable, the host used an unknown protocol with an external host',
   },
   remoteShell: {
-    text: () => 'it logged in to the remote management (WinRM) by number and password',
+    text: () => 'a WinRM login used a password, and addressed the host by IP address',
   },
   tinyPulses: {
-    text: (n) => `${figure(n)} messages of a few bytes, and nothing else, kept a connection open`,
+    text: (n) => `${figure(n)} messages of a few bytes each kept an otherwise idle connection open`,
     limit: figure,
   },
   obeyedOrders: {
-    text: (n) => `after ${figure(n)} pauses the server spoke first, and the host answered`,
+    text: (n) =>
+      `the server sent first after ${figure(n)} pauses and the host responded, as under remote control`,
     limit: figure,
   },
   strangeKeys: {
     text: (n) =>
-      `${figure(n)} short conversations with a server whose certificate nobody else vouches for`,
+      `${figure(n)} short TLS connections to a server whose certificate appears to be untrusted`,
     limit: figure,
   },
-  namelessServer: { text: () => 'it did not call that server by a name' },
-  oddTlsPort: { text: () => 'the server stands at a port that is unusual for TLS' },
+  namelessServer: { text: () => 'the client sent no server name (SNI)' },
+  oddTlsPort: { text: () => 'the server listens on a port that is unusual for TLS' },
   sameAnswers: {
-    text: (n) => `${figure(n)} web requests got answers of the same length`,
+    text: (n) => `${figure(n)} HTTP requests got responses of the same length`,
     limit: figure,
   },
   askedPaths: {
-    text: (n) => `they asked for ${figure(n)} pages in turn, not by the clock`,
+    text: (n) => `they went to ${figure(n)} URL paths, and not in the fixed rounds of a monitor`,
     limit: figure,
   },
   controlSigns: {
-    text: (n) => `${figure(n)} signs that one host runs programs on the other`,
+    text: (n) => `${figure(n)} points for remote execution between the two hosts`,
     limit: figure,
   },
-  broughtFile: { text: () => 'it brought a file there' },
-  askedServices: { text: () => 'it asked for the services or tasks of the other host' },
-  ranMethod: { text: () => 'it had the management of the other host (WMI) run something' },
-  ranOnce: { text: () => 'it did so a few times, as somebody who types' },
-  leftObject: { text: () => 'it left a service, a task or a wish of its own on the other host' },
-  calledBack: { text: () => 'the other host called back' },
+  broughtFile: { text: () => 'a file was copied to a share (SMB)' },
+  askedServices: { text: () => 'services or scheduled tasks were accessed remotely (RPC)' },
+  ranMethod: { text: () => 'a WMI method was called remotely' },
+  ranOnce: { text: () => 'there were at most three such calls, as in interactive use' },
+  leftObject: { text: () => 'a service, a scheduled task or a WMI object was created remotely' },
+  calledBack: { text: () => 'the target then opened a connection back' },
   strangeNetworks: {
     text: (n) =>
-      `${figure(n)} networks all over the Internet tried in vain within ten minutes, at ports where one logs in`,
+      `${figure(n)} external networks probed on login ports without a response within ten minutes (worm scanning)`,
     limit: figure,
   },
   doubts: {
-    text: (n) => `${figure(n)} points against the one that it called`,
+    text: (n) => `${figure(n)} points for signs that the server is a C2 server`,
     limit: figure,
   },
   theftDoubts: {
-    text: (n) => `${figure(n)} points for data that are carried off`,
+    text: (n) => `${figure(n)} points for signs of data exfiltration`,
     limit: figure,
   },
   swarm: {
     text: (n) =>
-      `${figure(n)} strangers were asked by datagrams in no known protocol, and many did not answer`,
+      `${figure(n)} external hosts contacted over UDP in an unknown protocol, and many did not respond, as in a P2P botnet`,
     limit: figure,
   },
   mailServers: {
-    text: (n) => `it handed mail to ${figure(n)} servers, as no host does that is none itself`,
+    text: (n) =>
+      `the host sent mail to servers in ${figure(n)} networks within an hour, and does not behave like a mail server`,
     limit: figure,
   },
   knocks: {
     text: (n) =>
-      `${figure(n)} sites all over the Internet were brought the same few words once, by no browser`,
+      `a program that is not a browser sent one short TLS message of similar size to each of ${figure(n)} networks`,
     limit: figure,
   },
   takenBytes: {
     text: (bytes) =>
-      `a stranger took ${megabytes(bytes)} out of a database or a share, in the clear`,
+      `an external host read ${megabytes(bytes)} from a database or file share, without TLS`,
     limit: megabytes,
   },
   steadyQuestions: {
     text: () =>
-      'it asked a resolver for names over TLS without end, and its longest pause was always the same',
+      'the host queried an encrypted DNS resolver (DoH or DoT) continuously, always with the same longest pause, as a tunnel does',
   },
   askedDropPlace: {
-    text: () => 'it asked by the clock at a place where it also left files, and no browser did so',
+    text: () =>
+      'the host polled a public drop site at fixed intervals, and also uploaded data to it',
   },
   putOutside: {
-    text: () => 'a file was put on a server outside by TFTP, which asks nobody who he is',
+    text: () => 'the host began a TFTP upload to an external server; TFTP has no authentication',
   },
   pingBytes: {
-    text: (bytes) => `${figure(bytes)} bytes went out in pings that said something else each time`,
+    text: (bytes) =>
+      `${figure(bytes)} bytes sent within an hour in pings whose payload changes each time`,
     limit: figure,
   },
-  'suspect.orders': { text: () => 'before that it had done what somebody else ordered' },
-  'suspect.suspectHost': { text: () => 'before that another suspected host had logged in to it' },
+  'suspect.orders': { text: () => 'the host had shown signs of C2 or remote execution before' },
+  'suspect.suspectHost': {
+    text: () =>
+      'another suspected host had connected to this host on an administration port before',
+  },
 };
 
 export type HabitWords = { readonly text: string; readonly isLimit: boolean };
@@ -212,9 +250,9 @@ const FOREST = 'forest.';
 
 export const habitWords = (name: string, value: number, limit: number): HabitWords => {
   if (name.startsWith(DOMAIN)) {
-    // Twelve letters are all that is kept.
+    // Only the first twelve characters of a domain are kept.
     const domain = name.slice(DOMAIN.length);
-    const text = `${figure(value)} questions for names below ${domain}${domain.length < 12 ? '' : '...'}`;
+    const text = `${figure(value)} DNS queries for names under ${domain}${domain.length < 12 ? '' : '...'}`;
     return { text, isLimit: false };
   }
   if (name.startsWith(DOUBT)) {

@@ -27,8 +27,8 @@ const apiOf = async (dataDir: string): Promise<Result<string, string>> => {
     if (url !== undefined) return ok(url);
     return err(
       apis.length === 0
-        ? 'the node has no actor api, which knows its incidents; ask one that has'
-        : 'the API of the node does not listen yet; try again in a moment',
+        ? 'the node does not run the actor api, which provides incidents; use a node that does'
+        : 'the API of the node is not listening yet; try again in a moment',
     );
   } catch (fault) {
     return err(faultText(fault));
@@ -95,10 +95,10 @@ export const lookUpIncident = async (
   const { options, positionals } = parsed.value;
   const [id, file] = inOrder(positionals);
   if (id === '' || utf8Bytes(id) > ID_BYTES_MAX) {
-    return err(refuse(io, command, `an id has 1 to ${ID_BYTES_MAX} bytes`));
+    return err(refuse(io, command, `an id must have 1 to ${ID_BYTES_MAX} bytes`));
   }
   if (options.set !== undefined && file === undefined) {
-    return err(refuse(io, command, '--set changes a topology: name it, too'));
+    return err(refuse(io, command, '--set changes a topology, so name the topology file too'));
   }
   const place = await placeOf(options, file, io);
   if (!place.ok) return place;

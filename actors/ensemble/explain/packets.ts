@@ -50,11 +50,11 @@ const originOf = (source: string, evidence: Json): Origin | null => {
 
 const originText = ({ unit, number, file }: Origin): string => {
   if (unit === 'offset')
-    return `The flow that decided it has offset ${number} in partition ${file}.`;
+    return `The flow that triggered the report has offset ${number} in partition ${file}.`;
   const place = file === 0 ? '' : ` (in file ${file + 1} of those that the node has read)`;
   return unit === 'packet'
-    ? `The flow that decided it begins with packet ${number}${place}.`
-    : `The flow that decided it is row ${number}${place}, not counting the header.`;
+    ? `The flow that triggered the report begins with packet ${number}${place}.`
+    : `The flow that triggered the report is row ${number}${place}, not counting the header.`;
 };
 
 /** What the fields of a record are called: source, target, the target's port. */
@@ -77,11 +77,13 @@ const placeText = (
   selection: Selection,
   times: string,
 ): string => {
-  if (source === 'pcap') return `They are in the capture ${path}, ${times}.`;
-  if (source === 'live') return `They passed ${path} ${times}. The node keeps no packets.`;
-  if (source === 'synthetic') return `They were made up by the node, ${times}; no file has them.`;
-  const place = source === 'netflow' ? 'what the routers have exported' : path || source;
-  return `The node saw records, not packets. Look in ${place} for those${soughtIn(source, selection)}, ${times}.`;
+  if (source === 'pcap') return `The packets are in the capture ${path}, ${times}.`;
+  if (source === 'live')
+    return `The packets were seen on interface ${path} ${times}. The node stores no packets.`;
+  if (source === 'synthetic')
+    return `The packets are synthetic traffic that the node generated, ${times}. They are in no file.`;
+  const place = source === 'netflow' ? "the routers' flow exports" : path || source;
+  return `The node saw records, not packets. Look in ${place} for records${soughtIn(source, selection)}, ${times}.`;
 };
 
 const UNPACKERS = new Map([
@@ -102,21 +104,21 @@ const reading = (path: string, program: string, rest: string): string => {
 const commandsOf = (payload: AnomalyPayload, { bpf, display }: Filter): Packets['commands'] => {
   const { source, path } = payload.capture;
   const [tcpdump, hardware] = isStorm(payload)
-    ? ['tcpdump -n -e', ', with the hardware addresses of their senders']
+    ? ['tcpdump -n -e', ", with their senders' MAC addresses"]
     : ['tcpdump -n', ''];
   if (path === '') return [];
   if (source === 'live') {
     const command = `${tcpdump} -i ${quoted(path)} ${quoted(bpf)}`;
-    return [{ purpose: `see such packets now${hardware}`, command }];
+    return [{ purpose: `show matching packets live${hardware}`, command }];
   }
   if (source !== 'pcap') return [];
   return [
     {
-      purpose: 'see them, in the folder of the capture',
+      purpose: 'show them (run this in the folder of the capture)',
       command: reading(path, 'tshark -n', `-Y ${quoted(display)}`),
     },
     {
-      purpose: `see such packets of any time${hardware}`,
+      purpose: `show matching packets in the whole capture${hardware}`,
       command: reading(path, tcpdump, quoted(bpf)),
     },
   ];
@@ -132,12 +134,20 @@ const limitsOf = (
   );
   return [
     ...(sources.length === 0
-      ? ['Its senders are not known one by one: the like of honest hosts fits, too.']
+      ? [
+          'The individual sources are not known, so the filter also matches legitimate traffic of the same kind.',
+        ]
       : []),
     ...(sources.length > 0 && targets.length === 0 && protocol !== 'arp'
-      ? ['Its targets are not known one by one: other business of the source fits, too.']
+      ? [
+          'The individual targets are not known, so the filter also matches other traffic of the source.',
+        ]
       : []),
-    ...(isHabit ? ['What the host did before counted, too: leave out the times to see it.'] : []),
+    ...(isHabit
+      ? [
+          "The host's earlier traffic also counted. Remove the time range from the filter to see it.",
+        ]
+      : []),
   ];
 };
 

@@ -22,4 +22,4 @@ export const isStorm = (payload: AnomalyPayload): boolean => {
 };
 
 export const STORM_ADVICE =
-  'It went to all hosts of one link, so no block of an address ends it: find the switch port that it comes from.';
+  'This is broadcast or multicast traffic on one link, so blocking an address does not stop it. Find the switch port that it comes from.';

@@ -8,13 +8,13 @@ import type { Packets } from './packets.ts';
 /** One line that only prints. */
 export const plain = (line: string): string => line.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ');
 
-const TOPOLOGY_HINT = `  ${NO_TOPOLOGY} is the file that the node was started with; give it behind the id to see it here.`;
+const TOPOLOGY_HINT = `  ${NO_TOPOLOGY} stands for the file that the node was started with. Pass it after the id to have it filled in.`;
 
 const judgementLines = ({ engine, score, weight, passed, noticed }: Judgement): string[] => [
-  `${engine} gives ${figure(score)}, with ${percent(weight)} of the vote`,
+  `${engine} scores ${figure(score)}, with ${percent(weight)} of the vote`,
   ...passed.map(({ text, technique }) => `  ${text}${technique ? ` [${technique}]` : ''}`),
   ...noticed.map(({ text }) => `  ${text}`),
-  ...(passed.length + noticed.length === 0 ? ['  it names no limit that was passed'] : []),
+  ...(passed.length + noticed.length === 0 ? ['  it reports no exceeded limit'] : []),
 ];
 
 const actionLines = ({ purpose, command }: Action): string[] => [`${purpose}:`, `  ${command}`];
@@ -26,8 +26,8 @@ const packetLines = ({ text, commands, bpf, displayFilter }: Packets): string[] 
   return [
     ...text,
     ...commands.flatMap(actionLines),
-    ...(isUnsaid(displayFilter) ? [`Wireshark, for a capture of it: ${displayFilter}`] : []),
-    ...(isUnsaid(bpf) ? [`tcpdump, for a capture of it: ${bpf}`] : []),
+    ...(isUnsaid(displayFilter) ? [`Wireshark display filter: ${displayFilter}`] : []),
+    ...(isUnsaid(bpf) ? [`tcpdump filter: ${bpf}`] : []),
   ];
 };
 
@@ -49,7 +49,7 @@ export const explanationText = (of: Explanation): string => {
     ...section('What decided it', [...sure, ...of.alternatives]),
     ...section('What the committee decided', of.committee),
     ...section('What the agents did', of.agents),
-    ...section('What people said of it', of.judgement),
+    ...section("Operator's verdict", of.judgement),
     ...section('What you can do', of.actions.flatMap(actionLines)),
     ...(of.actions.some(({ command }) => command.includes(NO_TOPOLOGY)) ? [TOPOLOGY_HINT] : []),
     ...section('What is not known', of.missing),

@@ -1,116 +1,118 @@
-/** Names of the formats in plain words. A name that is not here, of a rule of the operator's own, is shown as it is. */
+/** Texts for the names in payloads and evidence. A name without one, as in an operator's own rule, is shown as it is. */
 import type { Intrusion } from '#proto/intrusions.ts';
 import { figure } from './figures.ts';
 import { habitWords } from './habit-words.ts';
 
 export const THREAT_WORDS: { readonly [threat: string]: string } = {
-  ddos: 'denial of service from many sources',
+  ddos: 'distributed denial of service',
   dos: 'denial of service',
   port_scan: 'port scan',
   brute_force: 'password guessing',
-  malware_c2: 'intrusion, or command and control',
+  malware_c2: 'intrusion or command and control',
   data_exfil: 'data exfiltration',
-  anomaly: 'unusual behaviour without a name',
+  anomaly: 'unusual behaviour',
 };
 
-/** What the rules know from single segments. */
+/** What the rules recognise in single segments. `(s)` marks a plural: one of these is enough for a report. */
 const INTRUSION_WORDS: { readonly [kind in Intrusion]: string } & {
   readonly [name: string]: string;
 } = {
-  lookups: 'web requests that would have the server load a program (JNDI)',
-  commands: 'requests with commands for the system of the server',
-  traversals: 'requests for what the server should not hand out',
-  queries: 'web requests that would change a question to the database (SQL injection)',
-  scripts: 'web requests that would show a script to other visitors (XSS)',
+  lookups: 'HTTP request(s) with a JNDI injection (Log4Shell)',
+  commands: 'request(s) with a command injection, or answered with command output',
+  traversals:
+    'attempt(s) to read protected data (path traversal, XXE, SSRF, Heartbleed and the like)',
+  queries: 'request(s) with an SQL injection',
+  scripts: 'HTTP request(s) with cross-site scripting (XSS)',
   programs:
-    'requests that would have a program run that came with them, or a claim to be the proxy',
-  oddities: 'requests with words that attacks have, or names that the host claims',
-  callouts: 'connections of the server to strangers, right after such a request',
-  loads: 'answers of a directory (LDAP) that tell this host to load a program',
-  shells: 'connections in which this host offers a command line to whom it has called',
-  exploitSigns: 'requests or claims as intruders make them, and what followed',
+    'attempt(s) at code execution or another exploit (web shell, SMB or RPC exploit, WPAD spoofing and the like)',
+  oddities: 'suspicious request(s) or LLMNR/NetBIOS name claim(s) that may be harmless',
+  callouts: 'connection(s) from the server to a new peer right after a suspicious request',
+  loads: 'LDAP response(s) telling this host to load remote code',
+  shells: 'outgoing connection(s) in which this host presents a shell (reverse shell)',
+  exploitSigns:
+    'sign(s) of exploitation (suspicious requests, name poisoning, or connections that followed)',
 };
 
-/** Statistics that the rules of the package count. */
+/** Statistics that the packaged rules count. */
 const STATISTICS: { readonly [name: string]: string } = {
-  halfOpen: 'connections begun and not completed',
-  synPerHandshake: 'connections begun for each one completed',
-  strays: 'packets of no known connection',
-  tcpStrays: 'packets of no known connection',
-  unansweredUdp: 'UDP packets without an answer',
-  unasked: 'packets that the target has no use for',
+  halfOpen: 'half-open connections',
+  synPerHandshake: 'SYN packets per completed handshake',
+  strays: 'packets that belong to no connection',
+  tcpStrays: 'packets that belong to no connection',
+  unansweredUdp: 'unanswered UDP packets',
+  unasked: 'unsolicited packets',
   icmpPackets: 'ICMP packets',
-  arpMessages: 'ARP messages beyond what a network needs',
-  reflectedPackets: 'answers of UDP services that nobody had asked',
-  fragments: 'fragments of packets',
-  distinctPeers: 'hosts',
-  requests: 'web requests',
+  arpMessages: 'ARP messages above the normal rate',
+  reflectedPackets: 'unsolicited responses from UDP services (reflection)',
+  fragments: 'IP fragments',
+  distinctPeers: 'distinct hosts',
+  requests: 'HTTP or TLS requests',
   homeRequests: 'requests for the home page of a web server',
-  pages: 'web pages handed out',
-  bareKeys: 'connections over TLS in which hardly more than keys was exchanged',
-  lostNames: 'questions for new names that do not exist',
-  heldConnections: 'connections kept open in which nothing was said',
-  silentConnections: 'connections completed in which nothing was said',
-  questions: 'questions for names',
-  swollenEchoes: 'answers to pings that had more in them',
-  refusedRequests: 'different web requests that the server refused',
+  pages: 'HTML pages served',
+  bareKeys: 'TLS connections closed after little more than the handshake',
+  lostNames: 'NXDOMAIN responses for new names',
+  heldConnections: 'idle connections held open without data',
+  silentConnections: 'completed connections without data',
+  questions: 'DNS queries',
+  swollenEchoes: 'ICMP echo replies larger than their requests',
+  refusedRequests: 'distinct HTTP requests that got an error response',
   webConnections: 'connections to a web service',
-  stalls: 'connections that keep the server waiting',
-  slowRequests: 'web requests that do not end',
-  abandoned: 'connections whose client never noticed that they were closed',
-  failedPortsPerPeer: 'ports of one host tried in vain',
-  failedTcpPeersPerPort: 'hosts tried in vain at the same port',
-  soughtPeersPerPort: 'hosts tried in vain at the same port',
-  failedPeersOfTopPort: 'hosts tried in vain at the same port',
-  failedDatagramPeersOfTopPort: 'hosts tried in vain at the same port of UDP',
-  oddFlags: 'TCP packets with flags that no system sends',
-  fatalPackets: 'packets made to bring their receiver down',
-  probes: 'connections opened and reset without a word',
-  authSessions: 'logins that were refused or led nowhere',
-  guesses: 'different logins and sessions that led nowhere',
-  flows: 'flows of the kind that the rule counts',
+  stalls: 'stalled connections (slow requests or slow reads)',
+  slowRequests: 'slow HTTP requests that remain unfinished',
+  abandoned: 'connections whose client never acknowledged that the server closed them',
+  failedPortsPerPeer: 'ports per host probed without success',
+  failedTcpPeersPerPort: 'hosts per TCP port probed without success',
+  soughtPeersPerPort: 'hosts per TCP port probed without success',
+  failedPeersOfTopPort: 'hosts probed on the same port without success',
+  failedDatagramPeersOfTopPort: 'hosts probed on the same port without success (not TCP)',
+  oddFlags: 'TCP packet(s) with an invalid combination of flags',
+  fatalPackets: 'packet(s) crafted to crash the target (LAND or WinNuke)',
+  probes: 'connections opened and then reset without data',
+  authSessions: 'failed logins or short login sessions',
+  guesses: 'failed logins with different credentials, or short SSH and remote desktop sessions',
+  flows: 'flows that match the rule',
   ...INTRUSION_WORDS,
 };
 
-/** Dimensions in which a host is compared with its own past. */
+/** Dimensions in which a host is compared with its baseline. */
 const DIMENSIONS: { readonly [name: string]: string } = {
   packets: 'packets',
   bytes: 'bytes',
   flows: 'flows',
   distinctPeers: 'number of peers',
   distinctPorts: 'number of ports',
-  unanswered: 'attempts without an answer',
-  refusedLogins: 'refused logins',
-  entropyPeer: 'spread over peers',
-  entropyLength: 'spread of packet lengths',
+  unanswered: 'unanswered or unsolicited traffic',
+  refusedLogins: 'failed logins',
+  entropyPeer: 'entropy of peers',
+  entropyLength: 'entropy of packet lengths',
 };
 
-/** How the attempts of a host end. */
+/** Counts that `math` judges without a baseline. */
 const WALKS: { readonly [name: string]: string } = {
-  failures: 'attempts that failed, less those that succeeded',
-  refusedLogins: 'logins that were refused or led nowhere',
-  unusedConnections: 'connections opened and never used',
-  repeatedRequests: 'requests that were alike and got answers of one size',
-  waitingConnections: 'connections that keep a server waiting',
+  failures: 'more failed connection attempts than successful ones',
+  refusedLogins: 'failed logins or short login sessions',
+  unusedConnections: 'completed connections without data',
+  repeatedRequests: 'similar requests with responses of one size',
+  waitingConnections: 'stalled connections (slow requests or slow reads)',
 };
 
-/** Codes of why a committed anomaly led to no policy. */
+/** Why a committed anomaly led to no policy, by code. */
 export const SUPPRESSED_WORDS: { readonly [code: string]: string } = {
-  payload: 'its content is not that of a detection',
-  'low-confidence': 'the confidence is below what the genesis demands for a policy',
+  payload: 'its payload is not a valid detection',
+  'low-confidence': 'the confidence is below the minimum that the genesis sets for a policy',
   'low-severity': 'the severity is below 3',
-  'no-template': 'for such a threat a person has to decide',
+  'no-template': 'this threat has no automatic policy, so an operator has to decide',
   'no-address': 'there is no single address that a policy could name',
-  active: 'a policy for the same target and action was in force already',
+  active: 'a policy with the same target and action was already in force',
   'never-block': 'the target is in a network that must never be blocked',
-  allowed: 'an operator lets the address through',
+  allowed: 'an operator has allowed the address',
 };
 
 export type Reason = { readonly feature: string; readonly value: number; readonly limit: number };
 
 export type ReasonWords = {
   readonly text: string;
-  /** False for what only describes a flow: its `limit` is what ordinary flows have. */
+  /** False if the reason only describes what was seen; its `limit` is then a typical value, or unused. */
   readonly isLimit: boolean;
 };
 
@@ -120,17 +122,17 @@ const compared = ({ value, limit }: Reason): string => {
   return `limit ${figure(limit)}${multiple}`;
 };
 
-/** What an engine judged by, from the name that it gives its reason. */
+/** The text for one reason of an engine. */
 export const reasonWords = (engine: string, reason: Reason): ReasonWords => {
   const { feature, value, limit } = reason;
   const dot = feature.indexOf('.');
   const [before, after] = [feature.slice(0, Math.max(0, dot)), feature.slice(dot + 1)];
   if (engine === 'ml') {
     if (before !== 'ml') {
-      const text = `${feature} is ${figure(value)}; ordinary flows have ${figure(limit)}`;
+      const text = `${feature} is ${figure(value)}; the typical value for benign flows is ${figure(limit)}`;
       return { text, isLimit: false };
     }
-    const text = `model ${after} gives ${figure(value)}; it calls it an attack from ${figure(limit)}`;
+    const text = `model ${after} scores ${figure(value)}; its threshold for an attack is ${figure(limit)}`;
     return { text, isLimit: true };
   }
   if (engine === 'math' && before === 'habit') return habitWords(after, value, limit);
@@ -138,16 +140,15 @@ export const reasonWords = (engine: string, reason: Reason): ReasonWords => {
   if (engine === 'math') {
     const what = DIMENSIONS[after] ?? after;
     const texts: { readonly [method: string]: string } = {
-      ewma: `${what}: ${figure(value)} deviations from the past of this host`,
-      cusum: `${what}: for some time above the past of this host, ${figure(value)} deviations in all`,
-      shift: `${what}: ${figure(value)} deviations from the past of this host`,
+      ewma: `${what}: ${figure(value)} standard deviations above the baseline`,
+      cusum: `${what}: persistently above the baseline, by a cumulative ${figure(value)} standard deviations`,
+      shift: `${what}: ${figure(value)} standard deviations from the baseline`,
       walk: `${figure(value)} ${WALKS[after] ?? after}`,
     };
-    return {
-      text: `${texts[before] ?? `${feature} is ${figure(value)}`} (${held})`,
-      isLimit: true,
-    };
+    const name = feature === 'mahalanobis' ? 'the Mahalanobis distance from the baseline' : feature;
+    return { text: `${texts[before] ?? `${name} is ${figure(value)}`} (${held})`, isLimit: true };
   }
   const rule = before === '' ? '' : `rule ${before}: `;
-  return { text: `${rule}${figure(value)} ${STATISTICS[after] ?? after} (${held})`, isLimit: true };
+  const counted = `${STATISTICS[after] ?? after}`.replaceAll('(s)', value === 1 ? '' : 's');
+  return { text: `${rule}${figure(value)} ${counted} (${held})`, isLimit: true };
 };

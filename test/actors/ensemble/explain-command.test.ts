@@ -141,9 +141,9 @@ test('where nobody can be asked, the reason is said', async () => {
     return err;
   };
   children = [actorNode('bus', {})];
-  expect(await errorOf('x', ...data)).toContain('the node has no actor api');
+  expect(await errorOf('x', ...data)).toContain('does not run the actor api');
   children = [actorNode('api', { actor: 'api' })];
-  expect(await errorOf('x', ...data)).toContain('does not listen yet');
+  expect(await errorOf('x', ...data)).toContain('is not listening yet');
   const mute = createServer((request) => request.destroy());
   await new Promise<void>((resolve) => mute.listen(0, '127.0.0.1', resolve));
   const { port } = mute.address() as AddressInfo;
@@ -153,6 +153,6 @@ test('where nobody can be asked, the reason is said', async () => {
   mute.close();
   expect(await errorOf('x', '--data', `${folder.path}/none`)).toContain('no node runs');
   expect(await errorOf()).toContain('the id is missing');
-  expect(await errorOf('')).toContain('an id has 1 to 128 bytes');
-  expect(await errorOf('x', '--set', 'a=b')).toContain('name it, too');
+  expect(await errorOf('')).toContain('an id must have 1 to 128 bytes');
+  expect(await errorOf('x', '--set', 'a=b')).toContain('name the topology file too');
 });

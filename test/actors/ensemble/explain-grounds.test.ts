@@ -30,9 +30,9 @@ test('beside a drop, a report of one engine says which others accused the source
     );
   const recorded = of({ accusers: ['ml', 'rules'] });
   expect(recorded.accusers).toEqual(['ml', 'rules']);
-  expect(recorded.alternatives.join(' ')).toContain('rules accused it, too: 2 engines in all');
+  expect(recorded.alternatives.join(' ')).toContain('rules also flagged it. That makes 2 engines');
   const earlier = of({});
-  expect(earlier.missing).toEqual([expect.stringContaining('which engines accused it')]);
+  expect(earlier.missing).toEqual([expect.stringContaining('which engines flagged it')]);
   for (const one of [recorded, earlier]) expect(explanationText(one)).not.toContain('Only ml');
 });
 

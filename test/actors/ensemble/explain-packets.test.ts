@@ -74,7 +74,7 @@ test('of lateral movement the other host is named, and the packet with which it 
   const text = textOf(payload, evidence, 'no-address');
   expect(text).toContain(`From ${payload.src_ip} to ${formatIp(to)}, tcp`);
   expect(text).toContain(`begins with packet ${origin!.number}.`);
-  expect(text).toContain(`a bystander: a person has to look at ${payload.src_ip}`);
+  expect(text).toContain(`uninvolved, so an operator has to investigate ${payload.src_ip}`);
   expect(text).not.toMatch(/many addresses|no single address/);
 });
 
@@ -100,18 +100,18 @@ test.for([
   const ends = { src_ip: src_ip!, dst_ip: dst_ip!, protocol: 'icmp', spoofable: true };
   const capture = { source: 'live', path: 'eth0' };
   const text = textOf(payloadOf({ type: 'dos', ...ends, engines, capture }), {}, 'never-block');
-  expect(text).toContain('find the switch port');
+  expect(text).toContain('Find the switch port');
   expect(text).toContain(`tcpdump -n -e -i eth0 '${bpf}'`);
   expect(text).not.toMatch(/--block|Its targets|would have been drop/);
 });
 
 test.for([
-  ['flows', `in a for those with source ${SOURCE}, destination ${TARGET}, destination port 22`],
+  ['flows', `in a for records with source ${SOURCE}, destination ${TARGET}, destination port 22`],
   ['flows', 'is row 41 (in file 3 of'],
   ['zeek', `id.orig_h ${SOURCE}, id.resp_h ${TARGET}, id.resp_p 22`],
   ['eve', `src_ip ${SOURCE}, dest_ip ${TARGET}, dest_port 22`],
   ['kafka', 'offset 41 in partition 2'],
-  ['netflow', 'in what the routers have exported'],
+  ['netflow', "in the routers' flow exports"],
 ])('of %s it says what to look for: %s', ([source, words]) => {
   const payload = payloadOf({
     type: 'dos',

@@ -38,19 +38,21 @@ for (const threat of THREATS) {
     for (const words of says) expect(text).toContain(words);
     expect(text).toContain('Confidence 0.9; 0.7 was needed to report it.');
     expect(text).toContain(
-      'Not reached: rule vertical_scan_slow: 5 ports of one host tried in vain (limit 6).',
+      'Not reached: rule vertical_scan_slow: 5 ports per host probed without success (limit 6).',
     );
     expect(text).toContain(
-      'Committed in block 12 at 2026-05-02 03:11:09 UTC (first told by 3 of 4 validators).',
+      'Committed in block 12 at 2026-05-02 03:11:09 UTC (first confirmed by 3 of 4 validators).',
     );
     if (action === '') {
-      expect(text).toContain('No policy came of it (no-template)');
+      expect(text).toContain('No policy was created (no-template)');
       expect(text).toContain(`decisions add config/local.yaml --block ${SOURCE} --for 1h`);
       return;
     }
     expect(text).toContain(`Policy ${POLICY}: ${action} ${SOURCE} until 2026-05-02 03:21:09 UTC`);
     expect(text).toContain('It is in force for another 9 minutes.');
-    expect(text).toContain('The agent of this node enforces it since 2026-05-02 03:11:10 UTC.');
+    expect(text).toContain(
+      'The agent of this node has been enforcing the policy since 2026-05-02 03:11:10 UTC.',
+    );
     expect(text).toContain('have stopped 1,234 packets');
     expect(text).toContain(`node runtime decisions delete config/local.yaml ${POLICY}`);
     expect(text).toContain(`node runtime decisions allow config/local.yaml --for 24h ${SOURCE}`);
@@ -67,9 +69,9 @@ test('of a web attack a person reads what was tried and where, and how to block 
   const subject = { side: 'source', topPeer: '192.0.2.80', topPeerShare: 0.93 };
   const chain = { payload, evidence: { subject }, policy: null, suppressed: 'no-address' };
   const text = textOf(knownOf({ anomaly: anomalyOf('malware_c2', chain) }));
-  expect(text).toContain('2 web requests that would change a question to the database');
-  expect(text).toContain('1 connections of the server to strangers, right after such a request');
-  expect(text).toContain('93 % of what it sent went to 192.0.2.80.');
+  expect(text).toContain('2 requests with an SQL injection');
+  expect(text).toContain('1 connection from the server to a new peer right after');
+  expect(text).toContain("93 % of the source's recent packets went to 192.0.2.80.");
   expect(text).toContain(`decisions add config/local.yaml --block ${payload.src_ip} --for 1h`);
 });
 
@@ -85,24 +87,24 @@ test('what is not known is named, and nothing is said about it', () => {
   expect(unproven.alternatives.join()).not.toContain('Without');
   expect(unproven.missing).toEqual([
     'the evidence is gone',
-    expect.stringContaining('without the recorded settings'),
+    expect.stringContaining('needs the recorded settings'),
   ]);
 
   const strange = anomalyOf('dos', { payload: { type: 'dos', engines: 7 } });
   const foreign = explain(knownOf({ anomaly: strange }), SITE);
   expect(foreign.seen).toBeNull();
-  expect(foreign.missing).toEqual([expect.stringContaining('not of the known kind')]);
+  expect(foreign.missing).toEqual([expect.stringContaining('has an unknown format')]);
 });
 
 test('what is held back, taken back or braked says so, with the command that changes it', () => {
   const enforcement = { status: 'held', reason: 'too-many-peers', appliedAtMs: 0, knownPackets: 0 };
   const held = textOf(knownOf({ anomaly: anomalyOf('dos'), policy: policyOf({ enforcement }) }));
-  expect(held).toContain('holds it back until a person approves it (too-many-peers)');
+  expect(held).toContain('holds the policy until an operator approves it (too-many-peers)');
   expect(held).toContain(`node runtime decisions approve config/local.yaml ${POLICY}`);
 
   const removed = policyOf({ active: false, status: 'removed' });
   const over = textOf(knownOf({ anomaly: anomalyOf('dos'), policy: removed }));
-  expect(over).toContain('An operator has taken it back.');
+  expect(over).toContain('An operator has removed it.');
   expect(over).not.toContain('decisions delete');
 
   const brake = { by: 'anna', untilMs: AT_MS + 1000 };
@@ -119,7 +121,7 @@ test('agents of other nodes are heard, too', () => {
   ];
   const text = textOf(knownOf({ policy: policyOf({ enforcement: null, acks }) }));
   expect(text).toContain(
-    'edge-1 answered at 2026-05-02 03:12:09 UTC: applied (packets are counted',
+    'edge-1 answered at 2026-05-02 03:12:09 UTC: applied (dry run: packets are counted',
   );
   expect(text).toContain('edge-2 answered at 2026-05-02 03:12:09 UTC: held (panic: by anna).');
 
@@ -132,13 +134,13 @@ test('agents of other nodes are heard, too', () => {
 test('protected addresses are named as what they are', () => {
   const evidence = { settings, unreached, withheld: ['192.0.2.1'] };
   const hidden = explain(knownOf({ anomaly: anomalyOf('ddos', { evidence }) }), SITE);
-  expect(hidden.seen?.text.join(' ')).toContain('protect 192.0.2.1: never named for a block');
+  expect(hidden.seen?.text.join(' ')).toContain('protect 192.0.2.1 from being blocked');
 });
 
 test('clients that were hit are counted', () => {
   const enforcement = { status: 'applied', reason: '', appliedAtMs: AT_MS, knownPackets: 4321 };
   const text = textOf(knownOf({ policy: policyOf({ enforcement }) }));
-  expect(text).toContain('It stopped 4,321 packets of clients that were there before the attack.');
+  expect(text).toContain('stopped 4,321 packets from clients that were known before the attack.');
 });
 
 test('the policy of an operator has their reason, and no detection', () => {
@@ -225,7 +227,7 @@ test('what a person has said of it is told, and changes what there is to do', ()
       SITE,
     );
   expect(explanationText(of('wrong'))).toMatch(
-    /What people said of it\n {2}wrong, says anna .*: nightly/,
+    /Operator's verdict\n {2}anna judged it wrong .*: nightly/,
   );
   const again = `node runtime replay ${SITE.file} ${ID}`;
   expect(of('wrong').actions.map((one) => one.command)).toEqual([again]);
@@ -299,7 +301,7 @@ test('an incident is found by the id of its anomaly, of its policy, and by the b
   const two = await gather(api, '7d2f', AT_MS);
   expect(two).toEqual({ ok: false, error: `2 ids begin with 7d2f: 7d2f0000-1, ${ID}` });
   const none = await gather(api, 'zz', AT_MS);
-  expect(none).toMatchObject({ ok: false, error: expect.stringContaining('is called zz') });
+  expect(none).toMatchObject({ ok: false, error: expect.stringContaining('has the id zz') });
 });
 
 test('a node without feedback tells the policy, and what it does not know', async () => {
@@ -324,7 +326,7 @@ test('a policy whose time is over is told from its anomaly, and the gap is named
   if (!known.ok) throw new Error(known.error);
   const { committee, missing } = explain(known.value, SITE);
   expect(committee.join(' ')).toContain(`Policy ${POLICY}: drop ${SOURCE}`);
-  expect(missing).toEqual(expect.arrayContaining([expect.stringContaining('time is over')]));
+  expect(missing).toEqual(expect.arrayContaining([expect.stringContaining('expired policies')]));
 });
 
 test('too few flows are named as a reason against a drop wherever no rule accuses', () => {
@@ -340,9 +342,9 @@ test('too few flows are named as a reason against a drop wherever no rule accuse
     });
     return JSON.stringify(alternativesOf(payload, { settings }));
   };
-  expect(wordsWith()).toContain('is shared, or its flows were too few)');
-  expect(wordsWith(0.3)).toContain('is shared, or its flows were too few)');
-  expect(wordsWith(0.8)).toContain('could be forged or is shared)');
+  expect(wordsWith()).toContain('or shared, or it had too few flows)');
+  expect(wordsWith(0.3)).toContain('or shared, or it had too few flows)');
+  expect(wordsWith(0.8)).toContain('may be spoofed or shared)');
 });
 
 test('of guesses that flows only presume, it says why nobody is dropped', () => {
@@ -350,7 +352,9 @@ test('of guesses that flows only presume, it says why nobody is dropped', () => 
   const words = JSON.stringify(
     alternativesOf(payload, { settings, subject: { presumedLogins: 1 } }),
   );
-  expect(words).toContain('may be innocent (flows and logs show less of logins than packets do)');
+  expect(words).toContain(
+    'may be innocent (the failed logins are only inferred from flow sizes or logs)',
+  );
 });
 
 test('of flows without flags, it says why nobody is dropped', () => {
@@ -386,9 +390,9 @@ test('of the policies of one address, a repeated report names that of its own po
     return textOf(known.value);
   };
   const own = limiting(POLICY, [22]);
-  expect(await toldAmong([...others, own])).toContain(`in force already, ${POLICY}.`);
-  expect(await toldAmong([{ ...own, height: 13 }])).toContain(`${POLICY} has followed it`);
+  expect(await toldAmong([...others, own])).toContain(`already in force, ${POLICY}.`);
+  expect(await toldAmong([{ ...own, height: 13 }])).toContain(`${POLICY} has replaced it`);
   const over = await toldAmong(others);
-  expect(over).toContain('which policy was in force already: the state keeps none');
+  expect(over).toContain('which policy was already in force: expired policies are not kept');
   expect(over).not.toContain('decisions delete');
 });

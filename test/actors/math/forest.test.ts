@@ -98,10 +98,16 @@ test('a host without a past that behaves as no other is accused of an anomaly al
 test('its reasons name what isolated the host, though nobody has ever done any of it', () => {
   const [finding] = learnt().run(11, [NEWCOMER, PINGS]);
   expect(finding?.reasons.map((one) => reasonWords('math', one))).toEqual([
-    { text: 'for 10 minutes it behaved as no host of this network does (limit 10)', isLimit: true },
-    { text: expect.stringMatching(/forest scores it 0\.[7-9].*limit 0.65/), isLimit: true },
+    {
+      text: 'for 10 minutes the host behaved unlike any host on this network (limit 10)',
+      isLimit: true,
+    },
+    { text: expect.stringMatching(/forest score is 0\.[7-9].*limit 0.65/), isLimit: true },
     { text: expect.stringContaining('differs by a factor of 41 (limit 3)'), isLimit: true },
-    { text: '400 ICMP packets sent in a minute; 0 are usual for a busy host here', isLimit: false },
+    {
+      text: '400 ICMP packets sent in a minute; the median for a busy host on this network is 0',
+      isLimit: false,
+    },
   ]);
   for (const trait of TRAITS) {
     const reason = { feature: `habit.forest.${trait}`, value: 1, limit: 1 };

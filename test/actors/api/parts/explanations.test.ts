@@ -64,7 +64,7 @@ test('a repeated report names the policy that answers it, and how to take that b
   const api = await apiOver({ 'feedback.one': () => ({ found: true, anomaly: json(second) }) });
   const why = await api.ask('GET /anomalies/:id/explanation', { params: { id: second.id } });
   const { committee, actions } = why.explanation;
-  expect(committee.join(' ')).toContain(`was in force already, ${policyId}.`);
+  expect(committee.join(' ')).toContain(`was already in force, ${policyId}.`);
   expect(actions.slice(0, 2).map(({ command }) => command)).toEqual([
     `node runtime decisions delete <topology> ${policyId}`,
     'node runtime decisions allow <topology> --for 24h 198.51.100.7',
