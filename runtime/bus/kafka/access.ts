@@ -4,9 +4,9 @@ import { z } from 'zod';
 const file = (what: string) =>
   z.string().min(1).optional().describe(`${what}; relative to the working directory`);
 
-/** Any host is taken, because only the resolver knows which names exist: those of containers have underscores. */
+/** Names of containers have underscores, so only what no host can have is refused: a scheme, or a list in one string. */
 export const brokers = z
-  .array(z.string().regex(/.:\d{1,5}$/, 'expected host:port'))
+  .array(z.string().regex(/^[^\s/,]+:\d{1,5}$/, 'expected host:port'))
   .min(1)
   .describe(
     'Brokers to begin with, host:port or [IPv6 address]:port; the others are heard of from them',

@@ -22,9 +22,12 @@ test.each(ADDRESSES)('a topology and a program accept the broker %s', (address) 
   expect(isAccepted(address)).toEqual([true, true]);
 });
 
-test.each(['kafka', ':9092', 'kafka:', 'kafka:port', '[::1]'])('both refuse %s', (address) => {
-  expect(isAccepted(address)).toEqual([false, false]);
-});
+test.each(['kafka', ':9092', 'kafka:', 'kafka:port', '[::1]', 'kafka://a:9092', 'a:9092,b:9092'])(
+  'both refuse %s',
+  (address) => {
+    expect(isAccepted(address)).toEqual([false, false]);
+  },
+);
 
 test('the driver tries each broker in turn at its host and port, and those of the cluster as they are named', async () => {
   const asked: unknown[] = [];
