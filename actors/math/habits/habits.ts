@@ -173,13 +173,13 @@ const judgeLead = (
   const order = heedOrders(orders, hosts, contact, isInside);
   const led = obey(leads, hosts, contact, isInside);
   const strange = heedKeys(keys, hosts, contact, isInside);
-  const servers = isInside ? undefined : heedPage(pages, contact);
+  const page = isInside ? undefined : heedPage(pages, contact);
   const points = doubt(doubts, hosts, contact, isInside, { fetches, deadEnds, readers });
   const reasons =
     (order && ofOrder(order)) ??
     (led && ofLed(led)) ??
     (strange && ofKeys(strange)) ??
-    (servers === undefined ? undefined : ofPages(servers)) ??
+    (page && ofPages(page)) ??
     (!isInside && isAfterProgram(fetches, hosts, contact) ? AFTER_PROGRAM : undefined) ??
     (points && ofDoubts(points));
   if (reasons !== undefined) suspect(host, 'orders', contact.beganS);

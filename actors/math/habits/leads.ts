@@ -24,7 +24,7 @@ export const newLeads = (pairsMax: number): Leads => ({
 });
 const PARTNERS_MAX = 3;
 
-export const ORDERS_MIN = 3;
+const ORDERS_MIN = 3;
 /** Within a network, and at the ports of the web, servers that keep clients up to date are ordinary; but those say little themselves. */
 const ORDERS_USUAL_MIN = 4;
 const TOLD_PER_ASKED = 2;
@@ -35,10 +35,14 @@ const TOLD_BYTES_MAX = 2e6;
 
 const TCP = 6;
 
-export type Led = { readonly kind: 'orders' | 'pulses'; readonly count: number };
+export type Led = {
+  readonly kind: 'orders' | 'pulses';
+  readonly count: number;
+  readonly countMin: number;
+};
 
 /** While there is nothing to do, bots of small devices say two bytes a minute, and hear as many. Programs of makers have more to say. */
-export const PULSES_MIN = 6;
+const PULSES_MIN = 6;
 const PULSE_BYTES_MAX = 6;
 
 const pulsesOf = ({ isBegun, upSegments, upBytes, downBytes }: Contact): number => {
@@ -89,11 +93,13 @@ export const obey = (
   if ((leads.partners.get(contact.source)?.length ?? 0) > PARTNERS_MAX) return undefined;
   const { orders } = lead;
   if (!isInside && !isWeb) {
-    if (orders >= ORDERS_MIN) return { kind: 'orders', count: orders };
-    return lead.pulses >= PULSES_MIN ? { kind: 'pulses', count: lead.pulses } : undefined;
+    if (orders >= ORDERS_MIN) return { kind: 'orders', count: orders, countMin: ORDERS_MIN };
+    if (lead.pulses < PULSES_MIN) return undefined;
+    return { kind: 'pulses', count: lead.pulses, countMin: PULSES_MIN };
   }
   const isTelling =
     lead.upBytes >= Math.max(TOLD_PER_ASKED * lead.downBytes, TOLD_BYTES_MIN * orders) &&
     lead.upBytes <= TOLD_BYTES_MAX;
-  return orders >= ORDERS_USUAL_MIN && isTelling ? { kind: 'orders', count: orders } : undefined;
+  if (orders < ORDERS_USUAL_MIN || !isTelling) return undefined;
+  return { kind: 'orders', count: orders, countMin: ORDERS_USUAL_MIN };
 };

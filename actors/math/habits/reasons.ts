@@ -6,7 +6,7 @@ import { POINTS_MIN } from './doubts.ts';
 import { SLOW_GUESSES } from './guesses.ts';
 import { type Host, SUSPICIONS } from './hosts.ts';
 import { KNOCKS } from './knocks.ts';
-import { type Led, ORDERS_MIN, PULSES_MIN } from './leads.ts';
+import type { Led } from './leads.ts';
 import { MAIL_SERVERS } from './mailings.ts';
 import { type Channel, LOST_DOMAINS, type Search } from './names.ts';
 import { TAKEN_BYTES } from './open-stores.ts';
@@ -14,7 +14,7 @@ import { type Order, PATHS_MIN, SAME_ANSWERS, SAME_SHARE_MIN } from './orders.ts
 import { PING_BYTES } from './pings.ts';
 import { type Point, sumOf } from './points.ts';
 import { STEADY_PARTS } from './resolver-tunnels.ts';
-import { SAME_PAGES } from './same-page.ts';
+import type { SamePage } from './same-page.ts';
 import { HOSTS_MIN, SHARES_MIN } from './spread.ts';
 import type { Strange } from './strange-keys.ts';
 import { STRANGE_NETWORKS } from './strangers.ts';
@@ -97,14 +97,14 @@ export const ofOrder = (order: Order): Reasons => {
 
 export const ofShares = (hosts: number): Reasons => [reason('adminShares', hosts, SHARES_MIN)];
 
-export const ofPages = (servers: number): Reasons => [reason('samePage', servers, SAME_PAGES)];
+export const ofPages = ({ servers, serversMin }: SamePage): Reasons => [
+  reason('samePage', servers, serversMin),
+];
 
 export const AFTER_PROGRAM: Reasons = [reason('afterProgram', 1, 1)];
 
-export const ofLed = ({ kind, count }: Led): Reasons => [
-  kind === 'orders'
-    ? reason('obeyedOrders', count, ORDERS_MIN)
-    : reason('tinyPulses', count, PULSES_MIN),
+export const ofLed = ({ kind, count, countMin }: Led): Reasons => [
+  reason(kind === 'orders' ? 'obeyedOrders' : 'tinyPulses', count, countMin),
 ];
 
 export const ofKeys = ({ calls, callsMin, isNameless, isOddPort }: Strange): Reasons => [

@@ -14,7 +14,7 @@ export type SamePages = { readonly pages: Kept<Page> };
 export const newSamePages = (pairsMax: number): SamePages => ({ pages: newKept(pairsMax) });
 
 const HOUR_S = 3_600;
-export const SAME_PAGES = 5;
+const SAME_PAGES = 5;
 /** People fill in the same forms on several sites, too. */
 const SAME_PAGES_CODED = 8;
 
@@ -36,18 +36,21 @@ const serversOf = (
   return page.servers;
 };
 
+export type SamePage = { readonly servers: number; readonly serversMin: number };
+
 /** The number of servers that the host has asked for this folder, where they are many. */
-export const heedPage = ({ pages }: SamePages, contact: Contact): number | undefined => {
+export const heedPage = ({ pages }: SamePages, contact: Contact): SamePage | undefined => {
   const { source, path, clues, doubts } = contact;
   const isOpaque = (clues & CLUE.opaque) !== 0;
   const isCoded = !isOpaque && (clues & CLUE.asks) !== 0 && (doubts & DOUBT.sealed) !== 0;
   if (!isOpaque && !isCoded) return undefined;
   const same = serversOf(pages, `${source}${path}`, contact).length;
-  if (same >= (isCoded ? SAME_PAGES_CODED : SAME_PAGES)) return same;
+  const serversMin = isCoded ? SAME_PAGES_CODED : SAME_PAGES;
+  if (same >= serversMin) return { servers: same, serversMin };
   // Advertising in other programs is told in codes, too, but not by false browsers.
   const isFalse = isCoded && (doubts & DOUBT.pretends) !== 0;
   const isBlind = isFalse && (clues & (CLUE.reports | CLUE.looks)) === CLUE.reports;
   if (!isBlind) return undefined;
   const told = serversOf(pages, `${source}${ANY_PAGE}`, contact).length;
-  return told >= BLIND_REPORTS ? told : undefined;
+  return told >= BLIND_REPORTS ? { servers: told, serversMin: BLIND_REPORTS } : undefined;
 };

@@ -78,7 +78,8 @@ test.each([
 
 test('within the network, who tells more than he is asked is led', () => {
   const inside = { ...led, to: '10.0.0.8', wakes: 4, up: 9_000, down: 300 };
-  expect(reasonsOf([inside])).toEqual(['habit.obeyedOrders']);
+  const [accusation] = judgeHabits(settings, newHabits(settings), batchOf([inside]));
+  expect(accusation?.reasons).toEqual([{ feature: 'habit.obeyedOrders', value: 4, limit: 4 }]);
 });
 
 test('a node of a net of equals answers anybody', () => {
