@@ -1,22 +1,23 @@
 /** What the agents have made of a policy, in words. */
 
 import { holderOf } from '#proto/ack-codes.ts';
+import { lookupTable } from '#proto/lookup-table.ts';
 import { figure, moment } from './figures.ts';
 import type { Known, KnownPolicy } from './known.ts';
 
-const STATUS: { readonly [status: string]: string } = {
+const STATUS = lookupTable<string>({
   pending: 'is about to enforce the policy',
   applied: 'has been enforcing the policy',
   failed: 'could not enforce the policy',
   held: 'holds the policy until an operator approves it',
   expired: 'enforced the policy until it expired',
   removed: 'has removed the policy',
-};
+});
 
-const REASONS: { readonly [reason: string]: string } = {
+const REASONS = lookupTable<string>({
   noop: 'the noop backend changes no firewall',
   dry_run: 'dry run: packets are counted, not stopped',
-};
+});
 
 const reasonOf = (reason: string): string =>
   reason === '' ? '' : ` (${REASONS[reason] ?? reason})`;

@@ -2,19 +2,20 @@
 
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { utf8 } from '#proto/bytes.ts';
+import { lookupTable } from '#proto/lookup-table.ts';
 import { parsePolicyRule } from '#proto/policy.ts';
 import { withheldIn } from './ends.ts';
 import { lasting, moment } from './figures.ts';
 import type { Known, KnownAnomaly, KnownPolicy } from './known.ts';
 import { SUPPRESSED_WORDS } from './words.ts';
 
-const OPEN: { readonly [state: string]: string } = {
+const OPEN = lookupTable<string>({
   DETECTED: 'It has not been sent to the validators yet.',
   PUBLISHED: 'It has been sent to the validators, which have not answered yet.',
   ADMITTED: 'The validators have accepted it; it is not in a block yet.',
   TIMEOUT: 'No validator has answered in time.',
   EXPIRED: 'It expired before it was committed or rejected.',
-};
+});
 
 const reportOf = ({ source, detectedAtMs }: KnownAnomaly): string =>
   `Reported by ${source} at ${moment(detectedAtMs)}.`;

@@ -1,5 +1,6 @@
 /** Texts for the signs that `math` adds up as points against a server. Each is harmless alone. */
-export const DOUBT_WORDS: { readonly [name: string]: string } = {
+import { lookupTable } from '#proto/lookup-table.ts';
+export const DOUBT_WORDS = lookupTable<string>({
   accomplice: 'the host contacted other suspicious servers within an hour',
   afterProgram: 'the host had downloaded an executable in the 15 minutes before',
   agentless: 'the HTTP requests have no user agent',
@@ -59,4 +60,4 @@ export const DOUBT_WORDS: { readonly [name: string]: string } = {
   unsaid: 'a program connected by IP address, and sent no server name (SNI) or no user agent',
   unnamed:
     'the host used no name for the server: no DNS lookup, no SNI, or an IP address as HTTP Host',
-};
+});

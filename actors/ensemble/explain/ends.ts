@@ -2,10 +2,12 @@
  * Between whom an incident took place. Its payload names only what a policy may name; the evidence also has the addresses that
  * are protected, and the other ends of what is held against a source alone.
  */
+
 import { z } from 'zod';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { formatIp, parseIp } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
+import { lookupTable } from '#proto/lookup-table.ts';
 import { NAMES_MAX } from '../incidents.ts';
 import { percent } from './figures.ts';
 
@@ -77,10 +79,10 @@ export type EndWords = {
 };
 
 /** The rules call a flood `dos` where it has fewer senders than `ddosSourcesMin`. Nobody counts those of other threats. */
-const SENDERS: { readonly [threat: string]: string } = {
+const SENDERS = lookupTable<string>({
   dos: 'a few addresses',
   ddos: 'many addresses',
-};
+});
 
 export const endWords = (payload: AnomalyPayload, evidence: Json): EndWords => {
   const { sources, targets } = endsOf(payload, evidence);

@@ -11,7 +11,7 @@ const TRAITS = new Map([
   ['failures', 'failed connection attempts'],
   ['pings', 'ICMP packets sent'],
   ['questions', 'DNS queries'],
-  ['steadyFlows', 'new flows, sustained for three minutes,'],
+  ['steadyFlows', 'sustained new flows'],
 ]);
 
 const LIMITS = new Map<string, (value: string) => string>([

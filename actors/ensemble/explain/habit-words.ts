@@ -1,4 +1,5 @@
 /** Texts for the reasons that `math` gives for habits: behaviour that takes minutes to days to show. */
+import { lookupTable } from '#proto/lookup-table.ts';
 import { DOUBT_WORDS } from './doubt-words.ts';
 import { figure, lasting, percent } from './figures.ts';
 import { forestWords } from './forest-words.ts';
@@ -12,7 +13,7 @@ type Words = {
 const megabytes = (bytes: number): string => `${figure(bytes / 1e6)} MB`;
 const times = (value: number): string => `${figure(value)} times`;
 
-const HABITS: { readonly [name: string]: Words } = {
+const HABITS = lookupTable<Words>({
   calls: {
     text: (n) => `${figure(n)} regular connections to the same address (beaconing)`,
     limit: figure,
@@ -240,7 +241,7 @@ const HABITS: { readonly [name: string]: Words } = {
     text: () =>
       'another suspected host had connected to this host on an administration port before',
   },
-};
+});
 
 export type HabitWords = { readonly text: string; readonly isLimit: boolean };
 

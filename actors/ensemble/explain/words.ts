@@ -1,9 +1,11 @@
 /** Texts for the names in payloads and evidence. A name without one, as in an operator's own rule, is shown as it is. */
+
 import type { Intrusion } from '#proto/intrusions.ts';
+import { lookupTable } from '#proto/lookup-table.ts';
 import { figure } from './figures.ts';
 import { habitWords } from './habit-words.ts';
 
-export const THREAT_WORDS: { readonly [threat: string]: string } = {
+export const THREAT_WORDS = lookupTable<string>({
   ddos: 'distributed denial of service',
   dos: 'denial of service',
   port_scan: 'port scan',
@@ -11,7 +13,7 @@ export const THREAT_WORDS: { readonly [threat: string]: string } = {
   malware_c2: 'intrusion or command and control',
   data_exfil: 'data exfiltration',
   anomaly: 'unusual behaviour',
-};
+});
 
 /** What the rules recognise in single segments. `(s)` marks a plural: one of these is enough for a report. */
 const INTRUSION_WORDS: { readonly [kind in Intrusion]: string } & {
@@ -34,7 +36,7 @@ const INTRUSION_WORDS: { readonly [kind in Intrusion]: string } & {
 };
 
 /** Statistics that the packaged rules count. */
-const STATISTICS: { readonly [name: string]: string } = {
+const STATISTICS = lookupTable<string>({
   halfOpen: 'half-open connections',
   synPerHandshake: 'SYN packets per completed handshake',
   strays: 'packets that belong to no connection',
@@ -72,10 +74,10 @@ const STATISTICS: { readonly [name: string]: string } = {
   guesses: 'failed logins with different credentials, or short SSH and remote desktop sessions',
   flows: 'flows that match the rule',
   ...INTRUSION_WORDS,
-};
+});
 
 /** Dimensions in which a host is compared with its baseline. */
-const DIMENSIONS: { readonly [name: string]: string } = {
+const DIMENSIONS = lookupTable<string>({
   packets: 'packets',
   bytes: 'bytes',
   flows: 'flows',
@@ -85,19 +87,19 @@ const DIMENSIONS: { readonly [name: string]: string } = {
   refusedLogins: 'failed logins',
   entropyPeer: 'entropy of peers',
   entropyLength: 'entropy of packet lengths',
-};
+});
 
 /** Counts that `math` judges without a baseline. */
-const WALKS: { readonly [name: string]: string } = {
+const WALKS = lookupTable<string>({
   failures: 'more failed connection attempts than successful ones',
   refusedLogins: 'failed logins or short login sessions',
   unusedConnections: 'completed connections without data',
   repeatedRequests: 'similar requests with responses of one size',
   waitingConnections: 'stalled connections (slow requests or slow reads)',
-};
+});
 
 /** Why a committed anomaly led to no policy, by code. */
-export const SUPPRESSED_WORDS: { readonly [code: string]: string } = {
+export const SUPPRESSED_WORDS = lookupTable<string>({
   payload: 'its payload is not a valid detection',
   'low-confidence': 'the confidence is below the minimum that the genesis sets for a policy',
   'low-severity': 'the severity is below 3',
@@ -106,7 +108,7 @@ export const SUPPRESSED_WORDS: { readonly [code: string]: string } = {
   active: 'a policy with the same target and action was already in force',
   'never-block': 'the target is in a network that must never be blocked',
   allowed: 'an operator has allowed the address',
-};
+});
 
 export type Reason = { readonly feature: string; readonly value: number; readonly limit: number };
 
@@ -139,12 +141,12 @@ export const reasonWords = (engine: string, reason: Reason): ReasonWords => {
   const held = compared(reason);
   if (engine === 'math') {
     const what = DIMENSIONS[after] ?? after;
-    const texts: { readonly [method: string]: string } = {
+    const texts = lookupTable<string>({
       ewma: `${what}: ${figure(value)} standard deviations above the baseline`,
       cusum: `${what}: persistently above the baseline, by a cumulative ${figure(value)} standard deviations`,
       shift: `${what}: ${figure(value)} standard deviations from the baseline`,
       walk: `${figure(value)} ${WALKS[after] ?? after}`,
-    };
+    });
     const name = feature === 'mahalanobis' ? 'the Mahalanobis distance from the baseline' : feature;
     return { text: `${texts[before] ?? `${name} is ${figure(value)}`} (${held})`, isLimit: true };
   }

@@ -55,3 +55,15 @@ test('every statistic that the rules of the package count has words', () => {
   });
   expect(raw).toEqual([]);
 });
+
+test.each([
+  ['math', 'habit.constructor'],
+  ['math', 'habit.doubt.constructor'],
+  ['math', 'constructor.toString'],
+  ['math', 'walk.constructor'],
+  ['rules', 'mine.constructor'],
+])('a reason of %s that a producer calls %s is shown by that name', (engine, feature) => {
+  const { text } = reasonWords(engine, { feature, value: 7, limit: 5 });
+  expect(text).toContain('constructor');
+  expect(text).not.toContain('native code');
+});

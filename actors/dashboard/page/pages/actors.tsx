@@ -1,6 +1,8 @@
 /** The supervision tree alive: who does how much, who waits, who was restarted. */
+
 import { useRef } from 'react';
 import type { AnswerOf } from '#actors/api/client.ts';
+import { lookupTable } from '#proto/lookup-table.ts';
 import { useAnswer } from '../node/queries.ts';
 import { Order } from '../parts/order.tsx';
 import { Answer, Chip } from '../parts/states.tsx';
@@ -117,11 +119,11 @@ const Row = ({
 );
 
 /** What happens to the others under a supervisor when one of them fails. */
-const RESTARTS: { readonly [strategy: string]: string } = {
+const RESTARTS = lookupTable<string>({
   one_for_one: 'each restarts by itself',
   rest_for_one: 'those below restart with it',
   one_for_all: 'all restart together',
-};
+});
 
 const Table = ({ tree, numbers }: { tree: Tree; numbers: Numbers }) => {
   const rates = useRates(numbers);

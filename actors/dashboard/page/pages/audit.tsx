@@ -1,6 +1,8 @@
 /** Who changed what, and who was refused. */
+
 import { useSearchParams } from 'wouter';
 import type { AnswerOf } from '#actors/api/client.ts';
+import { lookupTable } from '#proto/lookup-table.ts';
 import { useAnswer } from '../node/queries.ts';
 import { type Session, useHasRole, useSession } from '../node/session.ts';
 import { Moment } from '../parts/moment.tsx';
@@ -11,11 +13,11 @@ import type { Standing } from '../words/terms.ts';
 
 type Entries = AnswerOf<'GET /audit'>['entries'];
 
-const OUTCOMES: { readonly [outcome: string]: Standing } = {
+const OUTCOMES = lookupTable<Standing>({
   done: { text: 'done', tone: 'good' },
   refused: { text: 'refused', tone: 'warn' },
   failed: { text: 'failed', tone: 'bad' },
-};
+});
 
 const standingOf = (outcome: string): Standing => OUTCOMES[outcome] ?? { text: outcome, tone: '' };
 

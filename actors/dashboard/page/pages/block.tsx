@@ -1,7 +1,9 @@
 /** One block: what stands in it, and what became of each message. */
+
 import { Link, useParams } from 'wouter';
 import type { AnswerOf } from '#actors/api/client.ts';
 import { SUPPRESSED_WORDS } from '#actors/ensemble/explain/words.ts';
+import { lookupTable } from '#proto/lookup-table.ts';
 import { useLive } from '../node/live.ts';
 import { useAnswer } from '../node/queries.ts';
 import { Moment } from '../parts/moment.tsx';
@@ -10,10 +12,10 @@ import { bytes, count, figure } from '../words/format.ts';
 
 type Shown = AnswerOf<'GET /blocks/:height'>;
 
-const PAGES: { readonly [kind: string]: string } = {
+const PAGES = lookupTable<string>({
   anomaly: '/incidents/',
   policy: '/enforcement/',
-};
+});
 
 const Messages = ({ transactions, receipts }: Shown) => (
   <section className="card wide" aria-label="Messages of the block">

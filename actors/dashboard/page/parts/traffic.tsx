@@ -1,5 +1,7 @@
 /** The traffic around an incident: what the attacker sent, what the attacked got, and when the answer came. */
+
 import { useMemo } from 'react';
+import { lookupTable } from '#proto/lookup-table.ts';
 import type { Traffic } from '../node/answers.ts';
 import { figure } from '../words/format.ts';
 import type { Step } from '../words/way.ts';
@@ -21,7 +23,7 @@ const linesOf = ({ source, target, stopped }: Traffic): readonly Line[] => {
 };
 
 /** Steps of the way that the lines show something of. */
-const MARKED: { readonly [step: string]: string } = { seen: 'first packet', applied: 'answer' };
+const MARKED = lookupTable<string>({ seen: 'first packet', applied: 'answer' });
 
 const most = (values: readonly (number | null)[]): number =>
   Math.max(0, ...values.map((one) => one ?? 0));

@@ -1,5 +1,7 @@
 /** What an entry of the audit log is about, in plain words. What is not here is shown as the log names it. */
-const DEEDS: { readonly [action: string]: string } = {
+import { lookupTable } from '#proto/lookup-table.ts';
+
+const DEEDS = lookupTable<string>({
   'POST /policies/:id/remove': 'Take a policy back',
   'POST /policies/:id/extend': 'Extend a policy',
   'POST /policies/:id/approve': 'Approve a policy',
@@ -31,6 +33,6 @@ const DEEDS: { readonly [action: string]: string } = {
   resume: 'Resume an actor',
   restart: 'Restart an actor',
   kill: 'End an actor',
-};
+});
 
 export const deed = (action: string): string | undefined => DEEDS[action];

@@ -1,7 +1,8 @@
 /** The field's names in plain words. A name that is not here is shown as it is. */
+import { lookupTable } from '#proto/lookup-table.ts';
 import { type Attack, isDry } from './attacks.ts';
 
-const THREATS: { readonly [type: string]: string } = {
+const THREATS = lookupTable<string>({
   ddos: 'Flood from many sources',
   dos: 'Flood',
   port_scan: 'Port scan',
@@ -9,17 +10,17 @@ const THREATS: { readonly [type: string]: string } = {
   malware_c2: 'Intrusion, or command and control',
   data_exfil: 'Data exfiltration',
   anomaly: 'Unusual behaviour',
-};
+});
 export const threat = (type: string): string => THREATS[type] ?? type;
 
 /** As in "Drop 203.0.113.9". */
-const ACTIONS: { readonly [action: string]: string } = {
+const ACTIONS = lookupTable<string>({
   drop: 'Drop',
   reject: 'Reject',
   rate_limit: 'Limit',
   allow: 'Let through',
   syn_proxy: 'SYN proxy for',
-};
+});
 export const action = (name: string): string => ACTIONS[name] ?? name;
 
 export type Tone = 'good' | 'warn' | 'bad' | '';
@@ -34,14 +35,14 @@ export const ATTACK_STATES: { readonly [S in Attack['state']]: Standing } = {
   unknown: { text: 'not known', tone: '' },
 };
 
-const POLICY_STATES: { readonly [status: string]: Standing } = {
+const POLICY_STATES = lookupTable<Standing>({
   pending: { text: 'on its way into force', tone: '' },
   applied: { text: 'in force', tone: 'good' },
   failed: { text: 'failed', tone: 'bad' },
   held: { text: 'waits for approval', tone: 'warn' },
   expired: { text: 'over', tone: '' },
   removed: { text: 'taken back', tone: '' },
-};
+});
 
 /** A status in the summary of an agent. */
 export const policyStatus = (status: string, backend: string): string =>

@@ -1,5 +1,7 @@
 /** What waits for a person, the most harmful first. What needs nobody is not here. */
+
 import { holderOf } from '#proto/ack-codes.ts';
+import { lookupTable } from '#proto/lookup-table.ts';
 import { count } from './format.ts';
 import { type Committee, type Enforcement, heardWeight } from './now.ts';
 
@@ -16,11 +18,11 @@ export type Waiting = {
 type Agent = Enforcement & { readonly limitations: readonly string[] };
 
 /** What an agent's codes mean where its reason is no sentence; docs/error-codes.md has them all. */
-const MEANINGS: { readonly [code: string]: string } = {
+const MEANINGS = lookupTable<string>({
   'too-many-active': 'as many are in force as it allows',
   'too-many-a-minute': 'as many came within a minute as it allows',
   'too-many-in-window': 'its own rule allows no more of them so soon',
-};
+});
 
 /** What follows "because"; an agent writes `too-many-active: 5 of at most 5`. */
 export const reasonOf = (said: string): string => {

@@ -1,0 +1,7 @@
+/** Tables whose keys are looked up by text that others have written. */
+
+export type LookupTable<T> = { readonly [key: string]: T };
+
+/** Unlike a plain object it inherits nothing, so `constructor` and `toString` are missing like any other unknown key. */
+export const lookupTable = <T>(entries: LookupTable<T>): LookupTable<T> =>
+  Object.assign(Object.create(null), entries);
