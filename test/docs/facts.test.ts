@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import { WINDOW_STATISTICS } from '#actors/rules/statistics.ts';
 import { faultyMax, quorum } from '#proto/consensus/quorum.ts';
 import { defaultParameters } from '#proto/genesis.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
@@ -24,6 +25,13 @@ test('the page on the API has every route, and no other', () => {
   const { text } = pageAt('docs/api.md');
   const listed = [...text.matchAll(/^\| `(\/[^`]*)` \|/gm)].map((match) => match[1]!);
   expect(listed.sort()).toEqual(ROUTES.map((route) => route.path).sort());
+});
+
+test('the page on writing rules has every statistic of a window, and no other', () => {
+  const { text } = pageAt('docs/writing-rules.md');
+  const cells = text.slice(text.indexOf('### Volume')).match(/^\| `[^|]*/gm) ?? [];
+  const listed = cells.flatMap((cell) => cell.match(/\w+/g) ?? []);
+  expect(listed.sort()).toEqual([...WINDOW_STATISTICS.keys()].sort());
 });
 
 test('the page on wire formats has every topic and every domain, and no other', () => {
