@@ -140,7 +140,7 @@ export const WINDOW = layoutOf({
   intrusions: 'u32',
   /** 1 where a source got web answers of many different sizes within one second of the span: it fetches different files. */
   variedAnswers: 'u8',
-  /** 1 where several clients are behind the topPeer of a destination. */
+  /** 1 where several clients are behind the address of a source, or behind the topPeer of a destination. */
   sharedPeer: 'u8',
 });
 

@@ -8,7 +8,6 @@ import {
   flowFirstMs,
   flowHandshake,
   flowLastMs,
-  isServedByMany,
   vectorAt,
   WINDOW,
   windowSide,
@@ -189,12 +188,6 @@ export const subjectOf = (threat: Threat, subject: Subject, isOfSource = false):
   return { ...subject, protocol: subject.isByDatagram ? 'udp' : 'tcp', ports: [loginPort] };
 };
 
-/** Machines of different kinds complete connections from the source's address, or it is served by many hosts as well. */
-const isShared = (view: DataView, row: number, isSource: boolean): boolean =>
-  isSource
-    ? WINDOW.get.clientKinds(view, row) > 1 || isServedByMany(view, row)
-    : WINDOW.get.sharedPeer(view, row) === 1;
-
 /** Fewer are no flood for any rule. */
 const UNASKED_MIN = 30;
 
@@ -236,7 +229,7 @@ export const windowSubject = (view: DataView, row: number): Subject => {
     loginPort: loginPortOf(view, row),
     isByDatagram: get.datagramLogins(view, row) === 1,
     isPresumed: get.presumedLogins(view, row) === 1,
-    isShared: isShared(view, row, isSource),
+    isShared: get.sharedPeer(view, row) === 1,
     protocol,
     proof: proofOf(view, row, protocol),
     firstMs: get.firstMs(view, row),

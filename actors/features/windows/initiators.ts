@@ -26,7 +26,7 @@ export const describeInitiators = (
   }
 };
 
-/** Learns from the window of a source, and adds to that of a destination what is known of its busiest peer. */
+/** Learns from the window of a source, and adds to each window what is known of its source or of its busiest peer. */
 export const describeWindow = (
   { sources, second }: Known,
   host: Host,
@@ -35,6 +35,8 @@ export const describeWindow = (
 ): void => {
   if (host.side === 'source') {
     if (isServedByMany(view, row)) host.busySecond = second;
+    // A short window has too few of the hosts that a long one has shown.
+    if (isShared(host, second)) WINDOW.set.sharedPeer(view, row, 1);
     return;
   }
   const at = row * WINDOW.size + WINDOW.offset.topPeer;

@@ -1,0 +1,55 @@
+/** An address is dropped only for what it has provably done itself, and only if nobody else is behind it. */
+import { expect, test } from 'vitest';
+import type { Address } from '#test/lab/packet.ts';
+import { address, type Scene } from '#test/lab/scene.ts';
+import { type Ends, type Talk, talk } from '#test/lab/talk.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+const INNOCENT = address('81.2.69.1');
+const SERVER = address('10.0.0.7');
+
+const incidentsOf = async (make: (scene: Scene) => void, ml = false) => {
+  const scenario = { name: 's', class: 'benign', views: { oneWay: false, v6: false }, make };
+  return (await judgeVariant(scenario, 'development', 1, ml)).incidents;
+};
+
+const actionsOf = async (make: (scene: Scene) => void): Promise<string[]> => [
+  ...new Set((await incidentsOf(make)).map(({ threat, action }) => `${threat} ${action}`)),
+];
+
+const connect = (scene: Scene, client: Address, atS: number, ends: Partial<Ends> = {}): Talk => {
+  const atUs = scene.beganUs + atS * 1e6;
+  const line = talk(scene, { client, server: SERVER, port: 80, atUs, tripUs: 2_000, ...ends });
+  line.open();
+  return line;
+};
+
+const request = (scene: Scene, line: Talk, path = '/', answerBytes = 900): Talk => {
+  line.say('client', scene.rng.between(120, 500), `GET ${path} HTTP/1.1\r\n`);
+  line.say('server', answerBytes, 'HTTP/1.1 200 OK');
+  return line;
+};
+
+/** Fifty passwords within a second, in a web form or at an FTP server. */
+const guess = (scene: Scene, atS: number, port: 21 | 80): void => {
+  for (let i = 0; i < 50; i += 1) {
+    const line = connect(scene, INNOCENT, atS + i / 50, { port });
+    const form = `POST /login HTTP/1.1\r\nContent-Length: 27\r\n\r\nusername=a&password=${1e6 + i}`;
+    const text = port === 21 ? `PASS ${1e6 + i}\r\n` : form;
+    if (port === 21) line.say('server', 30, '220 ');
+    line.say('client', text.length, text);
+    line.say('server', 60, port === 21 ? '530 Login incorrect.' : 'HTTP/1.1 401 Unauthorized');
+    line.close('client');
+  }
+};
+
+test('a gateway is not dropped, although its ten hosts are spread over a minute', async () => {
+  const gateway = (hosts: number) => (scene: Scene) => {
+    for (let i = 0; i < hosts; i += 1) {
+      request(scene, connect(scene, INNOCENT, 3 * i, { server: scene.outside() })).close('server');
+    }
+    guess(scene, 46, 21);
+  };
+  expect(await actionsOf(gateway(3))).toEqual(['brute_force drop']);
+  expect(await actionsOf(gateway(15))).toEqual(['brute_force rate_limit']);
+});
