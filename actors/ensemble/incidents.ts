@@ -202,7 +202,7 @@ const add = (incident: Incident, { subject, vote, severity }: Sighting): void =>
     incident.shared.add(subject.source);
   if (vote.threat === 'brute_force' && subject.isPresumed === true) incident.isPresumed = true;
   for (const { engine, score } of vote.voices) {
-    if (score >= ACCUSES_FROM) incident.accusers.add(engine);
+    if (score >= ACCUSES_FROM && subject.isForgeable !== true) incident.accusers.add(engine);
   }
   addName(incident.targets, subject.target);
   addName(incident.peers, subject.peer ?? subject.target);

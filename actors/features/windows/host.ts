@@ -183,6 +183,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     periodSecond: 0,
     proxySecond: 0,
     busySecond: 0,
+    unprovenSecond: 0,
     hopTtl: 0,
     hopProbes: 0,
     reportsDue: 0,

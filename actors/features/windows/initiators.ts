@@ -4,6 +4,7 @@
  */
 import { CONTEXT } from '#proto/context.ts';
 import { FLOW, isServedByMany, WINDOW } from '#proto/flow-batch.ts';
+import { FORGEABLE } from '#proto/window.ts';
 import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
 import { isProxy, isShared } from './shared-address.ts';
@@ -26,6 +27,12 @@ export const describeInitiators = (
   }
 };
 
+const describeSource = (source: Host, second: number, view: DataView, row: number): void => {
+  if (isShared(source, second)) WINDOW.set.sharedPeer(view, row, 1);
+  const isForgeable = source.unprovenSecond * 1_000 >= WINDOW.get.startMs(view, row);
+  if (isForgeable) WINDOW.set.presumedFlags(view, row, FORGEABLE);
+};
+
 /** Learns from the window of a source, and adds to each window what is known of its source or of its busiest peer. */
 export const describeWindow = (
   { sources, second }: Known,
@@ -36,10 +43,10 @@ export const describeWindow = (
   if (host.side === 'source') {
     if (isServedByMany(view, row)) host.busySecond = second;
     // A short window has too few of the hosts that a long one has shown.
-    if (isShared(host, second)) WINDOW.set.sharedPeer(view, row, 1);
+    describeSource(host, second, view, row);
     return;
   }
   const at = row * WINDOW.size + WINDOW.offset.topPeer;
   const peer = find(sources, hashAddress(view, at), view, at);
-  if (peer !== undefined && isShared(peer, second)) WINDOW.set.sharedPeer(view, row, 1);
+  if (peer !== undefined) describeSource(peer, second, view, row);
 };

@@ -37,7 +37,7 @@ import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteRepeat } from './repeats.ts';
 import { expectReport, unexpectedOf } from './reports.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
-import { noteClient } from './shared-address.ts';
+import { noteClient, noteUnproven } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
 import { isWeb, type Turn } from './turn.ts';
 import { isCutOff } from './uplink.ts';
@@ -185,6 +185,7 @@ const countParties = (
   const hasNews = isEventful(turn) || turn.asked || turn.stalled || turn.engaged;
   if (beginner !== undefined) {
     if (hasNews && ahead) noteClient(beginner, p, turn, view);
+    if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);
     if (hasNews) countTurn(windows, beginner, turn, port);
     if (turn.asked || turn.closed) {
       noteRepeat(beginner.repeats, p, turn);

@@ -21,11 +21,13 @@ export type Clients = {
   proxySecond: number;
   /** When one of its windows last showed connections with many hosts; 0 = never. */
   busySecond: number;
+  /** When it last was charged with requests or logins that another machine could have forged; 0 = never. */
+  unprovenSecond: number;
 };
 
 export const forgetClients = (clients: Clients): void => {
   clients.systems = clients.systemsBefore = clients.sizes = clients.sizesBefore = 0;
-  clients.periodSecond = clients.proxySecond = clients.busySecond = 0;
+  clients.periodSecond = clients.proxySecond = clients.busySecond = clients.unprovenSecond = 0;
 };
 
 const turnPeriod = (clients: Clients, second: number): void => {
@@ -59,6 +61,19 @@ export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataV
   if (size === 0 || !isWeb(turn) || isPrivateAt(view, p.sourceAt)) return;
   turnPeriod(clients, p.second);
   clients.sizes |= size;
+};
+
+/**
+ * Heeds a packet of either side of a TCP conversation. Requests and logins count where only one direction is captured, so one machine
+ * can make them up in the name of another: by what it acknowledges, or by rejecting logins that nobody has tried.
+ */
+export const noteUnproven = (clients: Clients, p: Segment, turn: Turn): void => {
+  if (turn.isProven || turn.completed) return;
+  const isLogin = turn.refusedLogins > 0 || turn.refusedForm !== 0;
+  // A session of SSH or TLS is judged by its sizes when it closes.
+  if (isLogin || turn.closed || (turn.readBytes > 0 && isWeb(turn))) {
+    clients.unprovenSecond = p.second;
+  }
 };
 
 /** It is a proxy or a balancer of the own network. A stranger who says that he passes requests on is not believed. */

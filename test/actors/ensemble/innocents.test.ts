@@ -1,11 +1,13 @@
 /** An address is dropped only for what it has provably done itself, and only if nobody else is behind it. */
 import { expect, test } from 'vitest';
-import type { Address } from '#test/lab/packet.ts';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import type { Address, LabPacket } from '#test/lab/packet.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { type Ends, type Talk, talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 const INNOCENT = address('81.2.69.1');
+const OTHER = address('81.2.69.2');
 const SERVER = address('10.0.0.7');
 
 const incidentsOf = async (make: (scene: Scene) => void, ml = false) => {
@@ -52,4 +54,55 @@ test('a gateway is not dropped, although its ten hosts are spread over a minute'
   };
   expect(await actionsOf(gateway(3))).toEqual(['brute_force drop']);
   expect(await actionsOf(gateway(15))).toEqual(['brute_force rate_limit']);
+});
+
+/** Keeps only one side of what `act` adds: that is all that somebody else can forge. */
+const forge = (scene: Scene, sender: Address, act: () => void): void => {
+  const before = scene.packets.length;
+  act();
+  scene.packets.push(...scene.packets.splice(before).filter(({ from }) => from === sender));
+};
+
+test.each([
+  ['requests in its name', INNOCENT, 80],
+  ['rejections that are sent to it', SERVER, 21],
+] as const)('nobody is dropped as a guesser for %s', async (_, sender, port) => {
+  const forged = (scene: Scene): void => {
+    for (let i = 0; i < 5; i += 1) request(scene, connect(scene, INNOCENT, i / 5)).close('server');
+    forge(scene, sender, () => guess(scene, 0, port));
+  };
+  expect(await actionsOf(forged)).toEqual(['brute_force rate_limit']);
+});
+
+test('a guesser is dropped although its first connections began before the capture', async () => {
+  const underWay = (scene: Scene): void => {
+    for (let second = 0; second < 13; second += 1) guess(scene, second, 21);
+    const isMissed = ({ timeUs, flags = 0 }: LabPacket): boolean =>
+      (flags & TCP_FLAG.syn) !== 0 && timeUs < scene.beganUs + 200_000;
+    scene.packets.push(...scene.packets.splice(0).filter((packet) => !isMissed(packet)));
+  };
+  expect(await actionsOf(underWay)).toEqual(['brute_force drop']);
+});
+
+const BASELINE_S = 60;
+
+/** So `math` has a baseline of the server, and is the second engine against whoever floods it. */
+const visits = (scene: Scene): void => {
+  for (let i = 0; i < 3 * (BASELINE_S + 10); i += 1) {
+    request(scene, connect(scene, OTHER, i / 3)).close('server');
+  }
+};
+
+test("visitors' handshakes do not prove the source of a flood in one forged connection", async () => {
+  const flood = (scene: Scene): void => {
+    const line = connect(scene, INNOCENT, BASELINE_S);
+    for (let i = 0; i < 2_500; i += 1) request(scene, line);
+  };
+  const forged = (scene: Scene) => forge(scene, INNOCENT, () => flood(scene));
+  const beside = (act: typeof flood) => (scene: Scene) => {
+    visits(scene);
+    act(scene);
+  };
+  expect(await actionsOf(beside(flood))).toContain('dos drop');
+  expect(await actionsOf(beside(forged))).toEqual(['dos rate_limit']);
 });
