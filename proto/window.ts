@@ -35,7 +35,7 @@ export const WINDOW = layoutOf({
   /** IP bytes of the reflected packets and of all later fragments. */
   reflectedBytes: 'f64',
   address: 'address',
-  /** The peer with the most packets (heavy hitter). */
+  /** The peer with the most packets (heavy hitter). All zeros where a destination got most of its many requests or connections from others. */
   topPeer: 'address',
   /** 1,000 or 10,000. */
   spanMs: 'u32',

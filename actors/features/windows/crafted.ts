@@ -27,5 +27,7 @@ export const countCrafted = (
   receiver: Host | undefined,
 ): void => {
   if (sender !== undefined && hasOddFlags(p)) plus(sender, C.oddFlags);
-  if (receiver !== undefined && isFatal(p)) plus(receiver, C.fatalPackets);
+  if (!isFatal(p)) return;
+  if (sender !== undefined) plus(sender, C.fatalPackets);
+  if (receiver !== undefined) plus(receiver, C.fatalPackets);
 };

@@ -5,6 +5,7 @@
 import { CONTEXT } from '#proto/context.ts';
 import { FLOW, isServedByMany, WINDOW } from '#proto/flow-batch.ts';
 import { FORGEABLE } from '#proto/window.ts';
+import { C, COARSE, COARSE_SECONDS, FINE, settle, sumOf } from './counters.ts';
 import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
 import { isProxy, isShared } from './shared-address.ts';
@@ -33,6 +34,29 @@ const describeSource = (source: Host, second: number, view: DataView, row: numbe
   if (isForgeable) WINDOW.set.presumedFlags(view, row, FORGEABLE);
 };
 
+/** What a host is attacked with in few packets, and how many of each it takes at least. */
+const ATTACKS = [
+  { counter: C.requests, of: WINDOW.get.requests, countMin: 100 },
+  { counter: C.handshakes, of: WINDOW.get.handshakes, countMin: 100 },
+  { counter: C.questions, of: WINDOW.get.questions, countMin: 100 },
+  { counter: C.fatalPackets, of: WINDOW.get.fatalPackets, countMin: 1 },
+] as const;
+
+/** Whether most of these in the window of a destination came from others. One upload or download has more packets than a flood of requests. */
+const isBystander = (peer: Host, second: number, view: DataView, row: number): boolean => {
+  const isLong = WINDOW.get.spanMs(view, row) > 1_000 * FINE.buckets;
+  const unitS = isLong ? COARSE_SECONDS : 1;
+  const from = WINDOW.get.startMs(view, row) / 1_000 / unitS;
+  for (const { counter, of, countMin } of ATTACKS) {
+    const count = of(view, row);
+    if (count < countMin) continue;
+    settle(peer);
+    const own = sumOf(peer, isLong ? COARSE : FINE, from, Math.floor(second / unitS), counter);
+    if (own < count / 2) return true;
+  }
+  return false;
+};
+
 /** Learns from the window of a source, and adds to each window what is known of its source or of its busiest peer. */
 export const describeWindow = (
   { sources, second }: Known,
@@ -48,5 +72,7 @@ export const describeWindow = (
   }
   const at = row * WINDOW.size + WINDOW.offset.topPeer;
   const peer = find(sources, hashAddress(view, at), view, at);
-  if (peer !== undefined) describeSource(peer, second, view, row);
+  if (peer === undefined) return;
+  if (isBystander(peer, second, view, row)) WINDOW.address.topPeer(view, row).fill(0);
+  else describeSource(peer, second, view, row);
 };

@@ -1,7 +1,8 @@
 /** An address is dropped only for what it has provably done itself, and only if nobody else is behind it. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import type { Address, LabPacket } from '#test/lab/packet.ts';
+import { formatIp } from '#proto/ip.ts';
+import { type Address, type LabPacket, TCP } from '#test/lab/packet.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { type Ends, type Talk, talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
@@ -105,4 +106,38 @@ test("visitors' handshakes do not prove the source of a flood in one forged conn
   };
   expect(await actionsOf(beside(flood))).toContain('dos drop');
   expect(await actionsOf(beside(forged))).toEqual(['dos rate_limit']);
+});
+
+test.each([
+  ['during', -1],
+  ['after', 4],
+])('a client that uploads %s a flood of requests is not taken for its source', async (_, atS) => {
+  const incidents = await incidentsOf((scene) => {
+    visits(scene);
+    const bots = [scene.outside(), scene.outside(), scene.outside()];
+    for (let i = 0; i < 400; i += 1) {
+      request(scene, connect(scene, bots[i % 3]!, BASELINE_S + i / 100)).close('server');
+    }
+    connect(scene, INNOCENT, BASELINE_S + atS, { port: 443, tripUs: 1_500 }).say('client', 50e6);
+  });
+  expect(incidents.map(({ threat }) => threat)).toContain('dos');
+  expect(incidents.map(({ source }) => source)).not.toContain(formatIp(INNOCENT));
+});
+
+test("a server's only client is not taken for the source of LAND packets", async () => {
+  const incidents = await incidentsOf((scene) => {
+    for (let i = 0; i < 100; i += 1) request(scene, connect(scene, INNOCENT, i / 10), `/${i}`);
+    const land = {
+      from: SERVER,
+      to: SERVER,
+      fromPort: 80,
+      toPort: 80,
+      protocol: TCP,
+      flags: TCP_FLAG.syn,
+    };
+    for (let i = 0; i < 4; i += 1) {
+      scene.packets.push({ ...land, timeUs: scene.beganUs + 5e6 + i * 1e5 });
+    }
+  });
+  expect(incidents.map(({ threat, source }) => [threat, source])).toEqual([['dos', '']]);
 });
