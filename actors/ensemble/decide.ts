@@ -174,6 +174,21 @@ const withRecalled = (
   return opinions;
 };
 
+/** Of the engines that were recalled, those that have said it of other sources only: they vote, but accuse nobody here. */
+const recalledOfOthers = (
+  recall: Recall,
+  keys: Keys | undefined,
+  { source }: Subject,
+  heard: readonly Heard[],
+): readonly Engine[] =>
+  keys === undefined || source === ''
+    ? []
+    : ENGINES.filter(
+        (engine) =>
+          !heard.some(({ opinion }) => opinion.engine === engine) &&
+          !isRecalledOf(recall, engine, keys, source),
+      );
+
 /** The same vote with the reasons of each voice. */
 const withReasons = (
   decided: Vote,
@@ -266,7 +281,9 @@ const decideSubject = (
     if (decided === undefined || !decided.publish) continue;
     const severity = severityOf(config, batch, row, decided.threat);
     const about = subjectOf(decided.threat, subject, isOfSource(batch, row, decided.threat));
-    const incident = sight(config, deciding.incidents, { subject: about, vote: decided, severity });
+    const ofOthers = recalledOfOthers(recall, keys, subject, heard);
+    const sighting = { subject: about, vote: decided, severity, ofOthers };
+    const incident = sight(config, deciding.incidents, sighting);
     if (incident === undefined) continue;
     const told = withReasons(decided, recall, keys, row, heard);
     const facts =

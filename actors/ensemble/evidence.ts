@@ -7,7 +7,8 @@ import { type Cidr, contains, parseIp } from '#proto/ip.ts';
 import type { JsonObject } from '#proto/json.ts';
 import type { EnsembleConfig } from './config.ts';
 import { countsOf } from './counts.ts';
-import { type Incident, isDroppable, NAMES_MAX, soleName } from './incidents.ts';
+import { accusersOf, type Incident, isDroppable } from './incidents.ts';
+import { NAMES_MAX, soleName } from './names.ts';
 import type { Engine } from './protocol.ts';
 import type { Subject } from './subjects.ts';
 import type { Reason, Vote } from './vote.ts';
@@ -108,7 +109,7 @@ export const tellingOf = (
       threshold: vote.threshold,
       engines,
       // `engines` is the vote on one sighting; a drop rests on all of them.
-      accusers: [...incident.accusers].sort(),
+      accusers: accusersOf(incident, source).sort(),
       ends: {
         sources: source === '' ? everyName(incident.sources) : [source],
         targets: target === '' ? everyName(incident.peers) : [target],

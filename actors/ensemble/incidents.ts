@@ -9,7 +9,8 @@ import type { Threat } from '#proto/threats.ts';
 import type { EnsembleConfig } from './config.ts';
 import { addFlow, addWindow, type Counted, countsOf, newCounted } from './counts.ts';
 import { beganWithin } from './density.ts';
-import type { Engine } from './protocol.ts';
+import { addName, soleName } from './names.ts';
+import { ENGINES, type Engine } from './protocol.ts';
 import { isProven, type Subject } from './subjects.ts';
 import { ACCUSES_FROM, type Vote } from './vote.ts';
 
@@ -17,6 +18,8 @@ export type Sighting = {
   readonly subject: Subject;
   readonly vote: Vote;
   readonly severity: number;
+  /** Engines whose voice was recalled from what others did to the same target. */
+  readonly ofOthers?: readonly Engine[];
 };
 
 export type Incident = {
@@ -36,8 +39,8 @@ export type Incident = {
   readonly shared: Set<string>;
   /** Passwords are only presumed to be guessed, by the sizes of flows. */
   isPresumed?: boolean;
-  /** Engines that have spoken for it. */
-  readonly accusers: Set<Engine>;
+  /** By source, the engines that have accused it. */
+  readonly accusers: Map<string, Set<Engine>>;
   readonly sources: Map<string, number>;
   readonly targets: Map<string, number>;
   /** The targets again, with those of what is held against the source alone. */
@@ -91,23 +94,31 @@ const UNRULED_FLOWS_MIN = 50;
 
 const isDenial = (threat: Threat): boolean => threat === 'dos' || threat === 'ddos';
 
-const isSlight = ({ threat, accusers, counted }: Incident): boolean =>
-  isDenial(threat) && !accusers.has('rules') && countsOf(counted).flows < UNRULED_FLOWS_MIN;
+const isSlight = ({ threat, counted }: Incident, accusers: readonly Engine[]): boolean =>
+  isDenial(threat) && !accusers.includes('rules') && countsOf(counted).flows < UNRULED_FLOWS_MIN;
+
+/** The engines that have accused this source; without one, those that have spoken for the incident at all. */
+export const accusersOf = ({ accusers }: Incident, source: string): Engine[] =>
+  ENGINES.filter((engine) =>
+    source === ''
+      ? accusers.values().some((engines) => engines.has(engine))
+      : accusers.get(source)?.has(engine),
+  );
 
 /**
  * Whether everything of this source may be dropped: nobody forged its address, nobody else is behind it, and two engines
  * that know nothing of each other accuse it. Any of them can be wrong; who is blocked by mistake pays for it.
  */
 export const isDroppable = (incident: Incident, source: string): boolean => {
-  const { proven, shared, accusers } = incident;
-  const isAlone = source !== '' && proven.has(source) && !shared.has(source);
-  return isAlone && accusers.size >= ACCUSERS_MIN && !isSlight(incident) && !incident.isPresumed;
+  const { proven, shared, isPresumed } = incident;
+  if (source === '' || !proven.has(source) || shared.has(source) || isPresumed) return false;
+  const accusers = accusersOf(incident, source);
+  return accusers.length >= ACCUSERS_MIN && !isSlight(incident, accusers);
 };
 
-export const NAMES_MAX = 16;
+export { NAMES_MAX } from './names.ts';
+
 const PORTS_MAX = 64;
-/** The address behind this share of the sightings is the address of the incident. */
-const SOLE_SHARE = 0.9;
 
 /** `own`: the incident that a sighting begins; `others`: those that it joins first, where they are open. */
 type Keys = { readonly own: string; readonly others: readonly string[] };
@@ -149,7 +160,7 @@ const newIncident = (number: number, { subject, vote }: Sighting): Incident => (
   windowSightings: 0,
   proven: new Set(),
   shared: new Set(),
-  accusers: new Set(),
+  accusers: new Map(),
   sources: new Map(),
   targets: new Map(),
   peers: new Map(),
@@ -162,27 +173,20 @@ const newIncident = (number: number, { subject, vote }: Sighting): Incident => (
   tellings: 0,
 });
 
-const addName = (names: Map<string, number>, name: string): void => {
-  if (!names.has(name) && names.size >= NAMES_MAX) return;
-  names.set(name, (names.get(name) ?? 0) + 1);
-};
-
-/** The one address that nearly all sightings name; '' where there are several. */
-export const soleName = (names: ReadonlyMap<string, number>): string => {
-  let total = 0;
-  let best = '';
-  let most = 0;
-  for (const [name, count] of names) {
-    total += count;
-    if (count > most) {
-      best = name;
-      most = count;
-    }
+const addStanding = (incident: Incident, { subject, vote, ofOthers }: Sighting): void => {
+  const { source } = subject;
+  if (isProven(vote.threat, subject)) incident.proven.add(source);
+  if (subject.isShared === true) incident.shared.add(source);
+  if (subject.isForgeable === true) return;
+  const accusers = incident.accusers.get(source) ?? new Set();
+  incident.accusers.set(source, accusers);
+  for (const { engine, score } of vote.voices) {
+    if (score >= ACCUSES_FROM && !ofOthers?.includes(engine)) accusers.add(engine);
   }
-  return most >= SOLE_SHARE * total ? best : '';
 };
 
-const add = (incident: Incident, { subject, vote, severity }: Sighting): void => {
+const add = (incident: Incident, sighting: Sighting): void => {
+  const { subject, vote, severity } = sighting;
   incident.firstMs = Math.min(incident.firstMs, subject.firstMs);
   incident.lastMs = Math.max(incident.lastMs, subject.lastMs);
   if (subject.kind === 'flow') {
@@ -196,14 +200,9 @@ const add = (incident: Incident, { subject, vote, severity }: Sighting): void =>
     addWindow(incident.counted, subject);
   }
   addName(incident.sources, subject.source);
-  if (isProven(vote.threat, subject) && incident.proven.size < NAMES_MAX)
-    incident.proven.add(subject.source);
-  if (subject.isShared === true && incident.shared.size < NAMES_MAX)
-    incident.shared.add(subject.source);
+  // Only the sources that are kept can be named, and no others may take their places.
+  if (incident.sources.has(subject.source)) addStanding(incident, sighting);
   if (vote.threat === 'brute_force' && subject.isPresumed === true) incident.isPresumed = true;
-  for (const { engine, score } of vote.voices) {
-    if (score >= ACCUSES_FROM && subject.isForgeable !== true) incident.accusers.add(engine);
-  }
   addName(incident.targets, subject.target);
   addName(incident.peers, subject.peer ?? subject.target);
   for (const port of subject.ports) if (incident.ports.size < PORTS_MAX) incident.ports.add(port);
@@ -215,9 +214,7 @@ const add = (incident: Incident, { subject, vote, severity }: Sighting): void =>
 };
 
 const hasDroppable = (incident: Incident): boolean =>
-  incident.accusers.size >= ACCUSERS_MIN &&
-  incident.proven.size > 0 &&
-  isDroppable(incident, soleName(incident.sources));
+  incident.proven.size > 0 && isDroppable(incident, soleName(incident.sources));
 
 const isDue = (config: EnsembleConfig, incident: Incident, subject: Subject): boolean => {
   const { packets } = countsOf(incident.counted);
@@ -250,7 +247,7 @@ export const isFlooding = (
   subject: Subject,
 ): boolean => {
   const flood = open.get(`dos|${subject.source}>${subject.target}`);
-  if (flood === undefined || !flood.accusers.has('rules')) return false;
+  if (flood === undefined || !accusersOf(flood, '').includes('rules')) return false;
   return subject.firstMs > flood.toldMs && gapMs(flood, subject) <= config.coolDownS * 1000;
 };
 

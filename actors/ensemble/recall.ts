@@ -82,8 +82,10 @@ export const remember = (
   keys: Keys,
   { engine, score, confidence }: Opinion,
   reasons: FindingRef,
-  { source, lastMs: atMs }: Pick<Subject, 'source' | 'lastMs'>,
+  subject: Pick<Subject, 'source' | 'lastMs' | 'isForgeable'>,
 ): void => {
+  const atMs = subject.lastMs;
+  const source = subject.isForgeable === true ? '' : subject.source;
   const place = keys[engine];
   const known = recall.said.get(place);
   recall.said.delete(place);

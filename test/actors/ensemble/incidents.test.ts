@@ -8,8 +8,8 @@ import {
   isFlooding,
   newIncidents,
   sight,
-  soleName,
 } from '#actors/ensemble/incidents.ts';
+import { soleName } from '#actors/ensemble/names.ts';
 import type { Engine } from '#actors/ensemble/protocol.ts';
 import { isProven, type Subject } from '#actors/ensemble/subjects.ts';
 import type { Threat } from '#proto/threats.ts';
@@ -52,6 +52,22 @@ test('a source is dropped when it is proven, alone at its address, and accused b
   expect(isDropped({ proof }, ['rules'])).toBe(false);
   expect(isDropped({ proof, isShared: true }, ['rules', 'math'])).toBe(false);
   expect(isDropped({}, ['rules', 'math'])).toBe(false);
+});
+
+test('in a flood of many, no source is dropped for the accusers of another, or because its sharing found no place', () => {
+  const proof = { handshakeShare: 1, probes: 0, authSessions: 0 };
+  const crowded = (own: Partial<Subject>, engines: readonly Engine[]): boolean => {
+    const incidents = newIncidents();
+    const incident = see(incidents, 'ddos', { proof }, 4, ['rules'])!;
+    for (let n = 0; n < 20; n += 1) {
+      see(incidents, 'ddos', { source: `198.51.100.${n}`, isShared: true }, 4, ['math']);
+    }
+    see(incidents, 'ddos', own, 4, engines);
+    return isDroppable(incident, '192.0.2.1');
+  };
+  expect(crowded({}, ['math'])).toBe(true);
+  expect.soft(crowded({}, ['rules'])).toBe(false);
+  expect(crowded({ isShared: true }, ['math'])).toBe(false);
 });
 
 test('an attack is told again at once, and once, when its source may be dropped after all', () => {

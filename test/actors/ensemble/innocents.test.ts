@@ -141,3 +141,20 @@ test("a server's only client is not taken for the source of LAND packets", async
   });
   expect(incidents.map(({ threat, source }) => [threat, source])).toEqual([['dos', '']]);
 });
+
+test('a flood by somebody else is no second engine against a client that only ml suspects', async () => {
+  const incidents = await incidentsOf((scene) => {
+    const syn = { from: OTHER, to: SERVER, toPort: 80, protocol: TCP, flags: TCP_FLAG.syn };
+    for (let i = 0; i < 2_000; i += 1) {
+      scene.packets.push({ ...syn, fromPort: 1_024 + i, timeUs: scene.beganUs + i * 3_000 });
+    }
+    for (let i = 0; i < 600; i += 1) {
+      const line = connect(scene, INNOCENT, 3 + i / 10, { tripUs: 1_000 });
+      line.say('client', 350, 'GET /a HTTP/1.1\r\n');
+      line.say('server', 11_000, 'HTTP/1.1 200 OK');
+      line.close('client');
+    }
+  }, true);
+  expect(incidents.map(({ source }) => source)).toContain(formatIp(OTHER));
+  expect(incidents.map(({ action }) => action)).not.toContain('drop');
+});

@@ -1,0 +1,26 @@
+/** The addresses at one end of an incident, each with the number of sightings that name it. */
+
+/** Further addresses are not kept. */
+export const NAMES_MAX = 16;
+/** The address behind this share of the sightings is the address of the incident. */
+const SOLE_SHARE = 0.9;
+
+export const addName = (names: Map<string, number>, name: string): void => {
+  if (!names.has(name) && names.size >= NAMES_MAX) return;
+  names.set(name, (names.get(name) ?? 0) + 1);
+};
+
+/** The one address that nearly all sightings name; '' where there are several. */
+export const soleName = (names: ReadonlyMap<string, number>): string => {
+  let total = 0;
+  let best = '';
+  let most = 0;
+  for (const [name, count] of names) {
+    total += count;
+    if (count > most) {
+      best = name;
+      most = count;
+    }
+  }
+  return most >= SOLE_SHARE * total ? best : '';
+};
