@@ -212,6 +212,14 @@ const hasSoleSender = (view: DataView, row: number): boolean => {
   return handshakes === 0 && unasked >= get.packets(view, row) / 2;
 };
 
+/** Whether one peer got what a source is accused of. An ICMP tunnel may have far fewer packets than a download beside it. */
+const hasSoleReceiver = (view: DataView, row: number): boolean => {
+  const { get } = WINDOW;
+  if (get.distinctPeers(view, row) === 1) return true;
+  const isTunnelAside = get.swollenEchoes(view, row) > 0 && busiestProtocol(view, row) !== 'icmp';
+  return get.topPeerShare(view, row) >= SOLE_SHARE && !isTunnelAside;
+};
+
 export const windowSubject = (view: DataView, row: number): Subject => {
   const { get, address, size, offset } = WINDOW;
   const own = nameAt(view, row * size + offset.address);
@@ -219,9 +227,7 @@ export const windowSubject = (view: DataView, row: number): Subject => {
   const peers = get.distinctPeers(view, row);
   const peer = address.topPeer(view, row);
   const isSource = windowSide(view, row) === 'source';
-  const isMain = isSource
-    ? peers === 1 || get.topPeerShare(view, row) >= SOLE_SHARE
-    : hasSoleSender(view, row);
+  const isMain = isSource ? hasSoleReceiver(view, row) : hasSoleSender(view, row);
   const isSole = isMain && peers < 10 && !isNobody(peer);
   const other = isSole ? nameAt(view, row * size + offset.topPeer) : '';
   return {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { formatIp } from '#proto/ip.ts';
-import { type Address, type LabPacket, TCP } from '#test/lab/packet.ts';
+import { type Address, ICMP, type LabPacket, TCP } from '#test/lab/packet.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { type Ends, type Talk, talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
@@ -157,4 +157,18 @@ test('a flood by somebody else is no second engine against a client that only ml
   }, true);
   expect(incidents.map(({ source }) => source)).toContain(formatIp(OTHER));
   expect(incidents.map(({ action }) => action)).not.toContain('drop');
+});
+
+test('an ICMP tunnel is not held against the server from which its host downloads', async () => {
+  const incidents = await incidentsOf((scene) => {
+    const host = scene.inside(7);
+    for (let i = 0; i < 30; i += 1) {
+      const ping = { timeUs: scene.beganUs + i * 1e6, protocol: ICMP };
+      scene.packets.push({ ...ping, from: host, to: OTHER, icmpType: 8, payload: 20 });
+      scene.packets.push({ ...ping, from: OTHER, to: host, icmpType: 0, payload: 600 });
+      request(scene, connect(scene, host, i, { server: INNOCENT }), `/${i}`, 200_000 + 5_000 * i);
+    }
+  });
+  expect(incidents.map(({ threat }) => threat)).toContain('malware_c2');
+  expect(incidents.map(({ target }) => target)).not.toContain(formatIp(INNOCENT));
 });
