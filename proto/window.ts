@@ -11,9 +11,6 @@ export const WINDOW_SPANS_MS = [1_000, 10_000, 60_000] as const;
 /** A window counts repeated requests by the hundred. */
 export const REPEATS_UNIT = 100;
 
-/** Of `presumedFlags`. */
-export const FORGEABLE = 2;
-
 /**
  * What one address sent (side source) or got (side destination) in one span of capture time.
  * Counters follow packets on packet sources, finished flows on flow sources. "Peer" is the other
@@ -135,10 +132,7 @@ export const WINDOW = layoutOf({
   clientKinds: 'u8',
   /** 1 where authSessions are known by the sizes of flows, or by a log: nobody has heard the refusals. */
   presumedLogins: 'u8',
-  /**
-   * 1 where handshakes may be known by the sizes of flows alone: then they prove nobody's address. FORGEABLE where the source, or the
-   * topPeer of a destination, has requests or logins outside a completed connection.
-   */
+  /** 1 where handshakes may be known by the sizes of flows alone: then they prove nobody's address. */
   presumedFlags: 'u8',
   /** Of the requests of a source, those that were alike and got answers of one size, in REPEATS_UNIT. */
   repeats: 'u8',
@@ -146,8 +140,10 @@ export const WINDOW = layoutOf({
   intrusions: 'u32',
   /** 1 where a source got web answers of many different sizes within one second of the span: it fetches different files. */
   variedAnswers: 'u8',
-  /** 1 where several clients are behind the address of a source, or behind the topPeer of a destination. */
-  sharedPeer: 'u8',
+  /** 1 where several clients are behind the address of the source, which for a destination is its topPeer. */
+  sharedSource: 'u8',
+  /** 1 where that source has requests or logins outside a completed connection, which another machine can make up. */
+  forgeableSource: 'u8',
 });
 
 export const windowSide = (view: DataView, row: number): WindowSide =>

@@ -116,8 +116,6 @@ export const isDroppable = (incident: Incident, source: string): boolean => {
   return accusers.length >= ACCUSERS_MIN && !isSlight(incident, accusers);
 };
 
-export { NAMES_MAX } from './names.ts';
-
 const PORTS_MAX = 64;
 
 /** `own`: the incident that a sighting begins; `others`: those that it joins first, where they are open. */

@@ -18,7 +18,6 @@ import type { Json } from '#proto/json.ts';
 import { nameAt } from '#proto/known-addresses.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Threat } from '#proto/threats.ts';
-import { FORGEABLE } from '#proto/window.ts';
 
 /** Of TCP; all 0 for what an attacker can send in anybody's name. */
 export type Proof = {
@@ -155,7 +154,7 @@ const protocolOf = (view: DataView, row: number): string => {
 /** Only TCP has handshakes. Probes and logins are facts about TCP, whatever else the window holds. */
 const proofOf = (view: DataView, row: number, protocol: string): Proof => {
   const { get } = WINDOW;
-  if (get.presumedFlags(view, row) > 0) return UNPROVEN;
+  if (get.presumedFlags(view, row) === 1 || get.forgeableSource(view, row) === 1) return UNPROVEN;
   // A hundred requests that were answered prove an address as well, however long ago their connections were made.
   const isAnswered = get.repeats(view, row) > 0;
   const handshakes = isAnswered ? 1 : get.handshakes(view, row) / Math.max(1, get.flows(view, row));
@@ -238,8 +237,8 @@ export const windowSubject = (view: DataView, row: number): Subject => {
     loginPort: loginPortOf(view, row),
     isByDatagram: get.datagramLogins(view, row) === 1,
     isPresumed: get.presumedLogins(view, row) === 1,
-    isShared: get.sharedPeer(view, row) === 1,
-    isForgeable: get.presumedFlags(view, row) === FORGEABLE,
+    isShared: get.sharedSource(view, row) === 1,
+    isForgeable: get.forgeableSource(view, row) === 1,
     protocol,
     proof: proofOf(view, row, protocol),
     firstMs: get.firstMs(view, row),

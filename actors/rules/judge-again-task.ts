@@ -26,7 +26,8 @@ const UNRECORDED = {
   presumedFlags: 0,
   repeats: 0,
   variedAnswers: 0,
-  sharedPeer: 0,
+  sharedSource: 0,
+  forgeableSource: 0,
 };
 
 /** Undefined where the record lacks something that rules may judge by: it was made by an earlier version. */

@@ -8,7 +8,7 @@ import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { formatIp, parseIp } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
 import { lookupTable } from '#proto/lookup-table.ts';
-import { NAMES_MAX } from '../incidents.ts';
+import { NAMES_MAX } from '../names.ts';
 import { percent } from './figures.ts';
 
 /** Addresses in their own form, so that they can stand in a filter. A list is empty where they are many, or not known. */

@@ -4,7 +4,6 @@
  */
 import { CONTEXT } from '#proto/context.ts';
 import { FLOW, isServedByMany, WINDOW } from '#proto/flow-batch.ts';
-import { FORGEABLE } from '#proto/window.ts';
 import { C, COARSE, COARSE_SECONDS, FINE, settle, sumOf } from './counters.ts';
 import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
@@ -29,9 +28,9 @@ export const describeInitiators = (
 };
 
 const describeSource = (source: Host, second: number, view: DataView, row: number): void => {
-  if (isShared(source, second)) WINDOW.set.sharedPeer(view, row, 1);
+  if (isShared(source, second)) WINDOW.set.sharedSource(view, row, 1);
   const isForgeable = source.unprovenSecond * 1_000 >= WINDOW.get.startMs(view, row);
-  if (isForgeable) WINDOW.set.presumedFlags(view, row, FORGEABLE);
+  if (isForgeable) WINDOW.set.forgeableSource(view, row, 1);
 };
 
 /** What a host is attacked with in few packets, and how many of each it takes at least. */

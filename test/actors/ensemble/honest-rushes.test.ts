@@ -139,3 +139,23 @@ test('an installer fetches different files at a speed at which one answer again 
   expect(await threatsOf(burst(({ rng }) => Math.round(500 * 100 ** rng.unit())))).toEqual([]);
   expect(await threatsOf(burst(({ rng }) => rng.between(9_000, 12_000)))).toEqual(['dos']);
 });
+
+test('an ACK flood of a dozen hosts at twenty ports is a flood, although each second looks like a scan with decoys', async () => {
+  const threats = await threatsOf(({ rng, packets, beganUs, inside, outside }) => {
+    const sources = Array.from({ length: 12 }, outside);
+    for (let i = 0; i < 4_000; i += 1) {
+      const ends = { from: sources[rng.between(0, 11)]!, to: inside(7) };
+      const ports = { fromPort: rng.between(1_024, 65_000), toPort: rng.between(80, 99) };
+      const numbers = { sequence: rng.between(1, 4e9), acknowledgement: rng.between(1, 4e9) };
+      packets.push({
+        ...SYN,
+        ...ends,
+        ...ports,
+        ...numbers,
+        flags: ack,
+        timeUs: beganUs + i * 2_500,
+      });
+    }
+  });
+  expect(threats).toContain('ddos');
+});
