@@ -4,13 +4,13 @@ import type { AnomalyDetail, IncidentView, PolicyDetail } from '../views.ts';
 type Event = IncidentView['timeline'][number];
 
 const STATES: { readonly [state in AnomalyDetail['state']]: Omit<Event, 'atMs' | 'by'> } = {
-  DETECTED: { event: 'detected', text: 'recognised as an attack' },
+  DETECTED: { event: 'detected', text: 'detected as an attack' },
   PUBLISHED: { event: 'published', text: 'sent to the validators' },
   ADMITTED: { event: 'admitted', text: 'accepted by the validators' },
-  COMMITTED: { event: 'committed', text: 'agreed on by the validators' },
-  REJECTED: { event: 'rejected', text: 'refused by the validators' },
-  TIMEOUT: { event: 'unanswered', text: 'no validator answered in time' },
-  EXPIRED: { event: 'unanswered', text: 'nothing came of it in time' },
+  COMMITTED: { event: 'committed', text: 'committed by the validators' },
+  REJECTED: { event: 'rejected', text: 'rejected by the validators' },
+  TIMEOUT: { event: 'unanswered', text: 'no validator responded in time' },
+  EXPIRED: { event: 'unanswered', text: 'expired without being committed or rejected' },
 };
 
 const TRAFFIC = 'traffic';
@@ -44,7 +44,7 @@ const enforcementOf = (policy: PolicyDetail, nowMs: number): readonly Event[] =>
       event: 'policy',
       atMs: committedMs,
       by: CHAIN,
-      text: isRemoved ? `${what}: taken back` : what,
+      text: isRemoved ? `${what}: removed` : what,
     },
     ...own.map((atMs): Event => ({ event: 'in-force', atMs, by: NODE, text: 'in force' })),
     ...(acks ?? []).map(({ agent, result, code, reason, atMs }): Event => {
@@ -54,7 +54,7 @@ const enforcementOf = (policy: PolicyDetail, nowMs: number): readonly Event[] =>
         : { event: 'failed', atMs, by: agent, text: words };
     }),
     ...(expiresMs <= nowMs && !isRemoved
-      ? [{ event: 'over', atMs: expiresMs, by: CHAIN, text: 'its time was over' } as const]
+      ? [{ event: 'over', atMs: expiresMs, by: CHAIN, text: 'the policy expired' } as const]
       : []),
   ];
 };

@@ -7,9 +7,9 @@ import { count, height, jsonObject, next, timeMs } from './values.ts';
 const anomalyFields = {
   id: z.string(),
   type: z.string(),
-  source: z.string().describe("the detector's name"),
-  srcIp: z.string().describe("'' where there are many"),
-  dstIp: z.string().describe("'' where there are many"),
+  source: z.string().describe('The name of the detector'),
+  srcIp: z.string().describe("The source address, or '' if there are many"),
+  dstIp: z.string().describe("The destination address, or '' if there are many"),
   severity: z.int().min(1).max(10),
   confidence: z.number().min(0).max(1),
   detectedAtMs: timeMs,
@@ -19,31 +19,35 @@ const anomalyFields = {
       z.strictObject({
         state: z.enum(STATES),
         atMs: timeMs,
-        cause: z.string().describe('bus, validators 2/4, a rejection code, or deadline'),
+        cause: z
+          .string()
+          .describe(
+            'What caused it: detection, bus, a count such as validators 2/4, a rejection code, or deadline',
+          ),
       }),
     )
-    .describe('oldest first'),
-  height: height.describe('of its block; 0 while there is none'),
+    .describe('Its state changes, oldest first'),
+  height: height.describe('The height of its block, or 0 until it is committed'),
   judgement: z
     .strictObject({
       word: z.enum(WORDS),
-      by: z.string().describe('who said it'),
+      by: z.string().describe('Who gave the verdict'),
       reason: z.string(),
       atMs: timeMs,
     })
     .optional()
-    .describe('what a person said of it; absent while nobody has'),
+    .describe("An operator's verdict; absent if there is none"),
 };
 const validators = z
   .strictObject({ admitted: count, rejected: count, committed: count })
-  .describe('how many have said so');
+  .describe('How many validators have reported each outcome');
 
 export const anomaly = z.strictObject({ ...anomalyFields, validators }).meta({ id: 'Anomaly' });
 
 export const anomalyList = z
   .strictObject({
-    anomalies: z.array(anomaly).describe('newest first'),
-    total: count.describe('how many match, pages before and after included'),
+    anomalies: z.array(anomaly).describe('Newest first'),
+    total: count.describe('The number of matches on all pages'),
     next,
   })
   .meta({ id: 'AnomalyList' });
@@ -52,25 +56,29 @@ export const anomalyOnChain = z
   .strictObject({
     height,
     committedMs: timeMs.nullable(),
-    payload: jsonObject.nullable().describe('as the detector signed it'),
+    payload: jsonObject.nullable().describe('The payload that the detector signed'),
     evidence: jsonObject
       .nullable()
-      .describe('what the engines judged by: the content of its evidence message'),
+      .describe('The content of its evidence message: the data that the engines scored'),
     policy: policy
       .pick({ id: true, action: true, targets: true, offence: true })
       .extend({ committedMs: timeMs, expiresMs: timeMs })
       .nullable()
-      .describe('as its block wrote it; /policies/<id> has what became of it since'),
-    suppressed: z.string().describe("why no policy came of it (a code), or ''"),
-    missing: z.array(z.string()).describe('why a part is null'),
+      .describe('The policy as it was committed; /policies/<id> has its current status'),
+    suppressed: z.string().describe("The code that says why no policy was derived, or ''"),
+    missing: z.array(z.string()).describe('Explains each field that is null'),
   })
-  .meta({ id: 'AnomalyOnChain', description: 'What the committee agreed on about an anomaly' });
+  .meta({ id: 'AnomalyOnChain', description: 'What the validators committed for an anomaly' });
 
 export const anomalyDetail = z
   .strictObject({
     ...anomalyFields,
-    validators: validators.optional().describe('absent where no actor of this node hears them'),
-    chain: anomalyOnChain.optional().describe('once it is committed'),
+    validators: validators
+      .optional()
+      .describe(
+        'How many validators have reported each outcome; absent if this node does not track that',
+      ),
+    chain: anomalyOnChain.optional().describe('Present once the anomaly is committed'),
   })
   .meta({ id: 'AnomalyDetail' });
 
@@ -80,7 +88,7 @@ export const judgedAnomaly = anomalyDetail
       .string()
       .optional()
       .describe(
-        'after `expected`: the command that keeps policies off it; absent without an address',
+        'After the verdict `expected`, the command that allows the address; absent if there is no address',
       ),
   })
   .meta({ id: 'JudgedAnomaly' });

@@ -27,8 +27,8 @@ export const blockSummary = z
 
 export const blockPage = z
   .strictObject({
-    blocks: z.array(blockSummary).describe('ascending by height'),
-    head: height.describe('height of the newest committed block'),
+    blocks: z.array(blockSummary).describe('In ascending order of height'),
+    head: height.describe('The height of the newest committed block'),
     next,
   })
   .meta({ id: 'BlockPage' });
@@ -54,13 +54,17 @@ const header = z
 export const anchor = z
   .strictObject({
     ...cborFields,
-    anchorHeight: height.describe('the anchor is this block or a descendant of it'),
+    anchorHeight: height.describe(
+      'The height of the anchor, which is the proven block or a descendant of it',
+    ),
     anchorHash: hash,
-    signers: z.array(z.string()).describe('validators whose signatures certify the anchor'),
+    signers: z
+      .array(z.string())
+      .describe('The validators that signed the quorum certificate of the anchor'),
   })
   .meta({
     id: 'Anchor',
-    description: 'Why a block is final: [header b0, QC b0, header b1, QC b1] in CBOR',
+    description: 'The proof that a block is final: [header b0, QC b0, header b1, QC b1] in CBOR',
   });
 
 export const block = z
@@ -69,19 +73,19 @@ export const block = z
     header,
     transactions: z
       .array(z.strictObject({ id: hash, kind: z.string(), bytes: count }))
-      .describe("in block order; their ids give the header's txRoot"),
+      .describe("In block order; the header's txRoot is computed from their ids"),
     receipts: z
       .array(
         z.strictObject({
           txId: hash,
-          id: z.string().describe('of the anomaly, evidence or policy'),
+          id: z.string().describe('The id of the anomaly, evidence or policy'),
           status: z.string(),
-          policyId: z.string().describe("the policy that came of it, or ''"),
-          suppressed: z.string().describe("why it derived no policy, or ''"),
+          policyId: z.string().describe("The id of the resulting policy, or ''"),
+          suppressed: z.string().describe("The code that says why no policy was derived, or ''"),
         }),
       )
-      .describe('what became of each transaction, in block order'),
-    policies: z.array(z.string()).describe('ids of the policies that it wrote'),
+      .describe('The result of each transaction, in block order'),
+    policies: z.array(z.string()).describe('The ids of the policies that the block wrote'),
     proof: anchor,
   })
   .meta({ id: 'Block' });
@@ -91,13 +95,13 @@ export const stateRoot = z
     height,
     blockHash: hash,
     root: hash,
-    proof: anchor.nullable().describe('null at genesis, which nobody signs'),
+    proof: anchor.nullable().describe('Null for the genesis block, which is not signed'),
   })
   .meta({ id: 'StateRoot' });
 
 export const merkleProof = z
   .strictObject({
-    siblings: z.array(z.string()).describe('an empty one is an empty subtree'),
+    siblings: z.array(z.string()).describe("The sibling hashes; '' stands for an empty subtree"),
     other: z.strictObject({ path: hash, valueHash: hash }).nullable(),
   })
   .meta({ id: 'MerkleProof' });
@@ -108,7 +112,9 @@ export const stateProof = z.strictObject({
   valueHex: z.string(),
   merkle: merkleProof,
   anchor,
-  commitProof: cbor.describe('all of it at once: verifiable offline with the genesis file'),
+  commitProof: cbor.describe(
+    'The complete proof, which can be verified offline with the genesis file',
+  ),
 });
 
 export const stateValue = z
@@ -116,15 +122,15 @@ export const stateValue = z
     key: z.string(),
     height,
     root: hash,
-    value: anyJson.describe('null where the bytes are no JSON'),
-    valueHex: z.string().describe('the very bytes that the proof speaks of'),
+    value: anyJson.describe('The decoded value, or null if it is not JSON'),
+    valueHex: z.string().describe('The exact bytes that the proof covers, in hex'),
     proof: merkleProof,
   })
   .meta({ id: 'StateValue' });
 
 export const genesis = z
   .strictObject({
-    sha256: hash.describe('the hash that this node has pinned'),
-    genesis: jsonObject.describe('as `node runtime genesis` made it'),
+    sha256: hash.describe('The genesis hash that this node has pinned'),
+    genesis: jsonObject.describe('The document that `node runtime genesis` created'),
   })
   .meta({ id: 'Genesis' });

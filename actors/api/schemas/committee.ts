@@ -9,17 +9,17 @@ export const validator = z
     publicKey: hash,
     weight: count,
     reputation: z.number(),
-    proposed: count.describe('its blocks in the chain'),
-    committed: count.describe('those among them that have a successor'),
-    active: z.boolean().describe('its vote counts'),
-    leader: z.boolean().describe('leads the view that the asked validator is in'),
-    connected: z.boolean().describe('to the asked validator'),
+    proposed: count.describe('How many blocks of the chain it proposed'),
+    committed: count.describe('How many of those blocks have a successor in the chain'),
+    active: z.boolean().describe('Whether its vote counts'),
+    leader: z.boolean().describe('Whether it leads the current view of the queried validator'),
+    connected: z.boolean().describe('Whether it is connected to the queried validator'),
   })
   .meta({ id: 'Validator' });
 
 export const validatorList = z
   .strictObject({
-    height: height.describe('of the state that the figures come from'),
+    height: height.describe('The block height at which these figures were read'),
     view: count,
     validators: z.array(validator),
   })
@@ -36,10 +36,12 @@ const replica = z
     halted: z.boolean(),
     genesis: z
       .string()
-      .describe('agreed, or how far the ceremony is, with the validators that are refused and why'),
+      .describe(
+        'agreed, or the progress of the genesis ceremony; also names refused validators, with the reason',
+      ),
     standing: z
       .string()
-      .describe('member, or newcomer or observer with the reason: these two sign nothing'),
+      .describe('member, newcomer or observer; the last two sign nothing, and the reason follows'),
   })
   .meta({ id: 'Replica' });
 
@@ -59,19 +61,21 @@ export const consensus = z
     ),
     totalWeight: count,
     quorumWeight: count,
-    replicas: z.array(replica).describe('validators of this node that answered'),
-    silent: z.array(z.string()).describe('those that did not'),
+    replicas: z.array(replica).describe('The validators of this node that responded'),
+    silent: z.array(z.string()).describe('The validators of this node that did not respond'),
     misbehaviour: z
       .array(
         z
           .strictObject({
-            id: z.string().describe('of the validator'),
+            id: z.string().describe('The id of the validator'),
             name: z.string(),
             deed: z
               .enum(['double-vote', 'double-proposal', 'amnesia'])
-              .describe('it signed two votes or two proposals for a view, or denied a vote'),
-            view: count.describe('in which it contradicted itself'),
-            height: height.describe('of the block with the proof'),
+              .describe(
+                'It signed two votes or two proposals in one view, or a timeout that contradicts its earlier vote',
+              ),
+            view: count.describe('The view in which it misbehaved'),
+            height: height.describe('The height of the block with the evidence'),
             committedMs: timeMs,
           })
           .meta({ id: 'Misbehaviour' }),
@@ -79,7 +83,7 @@ export const consensus = z
       .nullable()
       .optional()
       .describe(
-        'what the chain has convicted validators of: the newest 100, the newest first; null where the chain does not answer; absent in other answers',
+        'The latest 100 proven cases of validator misbehaviour, newest first; null if the chain cannot be read; absent when this object is part of another response',
       ),
   })
   .meta({ id: 'Consensus' });

@@ -5,10 +5,14 @@ import { count, hash, height, jsonObject, next, timeMs } from './values.ts';
 
 const fields = {
   id: z.string(),
-  type: z.string().describe('as its detector calls it; misbehaviour is that of a validator'),
-  producer: hash.describe('public key of the detector, or of the convicted validator'),
-  refs: count.describe('how many messages it speaks of'),
-  height: height.describe('of the block with it'),
+  type: z
+    .string()
+    .describe(
+      'The type that the detector gave it, or misbehaviour for evidence against a validator',
+    ),
+  producer: hash.describe('The public key of the detector, or of the validator that misbehaved'),
+  refs: count.describe('How many messages it refers to'),
+  height: height.describe('The height of the block that contains it'),
   committedMs: timeMs,
 };
 
@@ -16,7 +20,7 @@ export const evidenceList = z
   .strictObject({
     evidence: z
       .array(z.strictObject(fields).meta({ id: 'Evidence' }))
-      .describe('newest first; old evidence is forgotten with its anomalies'),
+      .describe('Newest first; old evidence is deleted together with its anomalies'),
     next,
   })
   .meta({ id: 'EvidenceList' });
@@ -24,7 +28,9 @@ export const evidenceList = z
 export const evidenceDetail = z
   .strictObject({
     ...fields,
-    content: jsonObject.nullable().describe('as its detector signed it; null of misbehaviour'),
+    content: jsonObject
+      .nullable()
+      .describe('The content that the detector signed; null for misbehaviour'),
     proof: stateProof,
   })
   .meta({ id: 'EvidenceDetail' });

@@ -16,20 +16,27 @@ const actions = z.array(z.strictObject({ purpose: z.string(), command: z.string(
 const packets = z.strictObject({
   capture: z
     .strictObject({ source: z.string(), path: z.string() })
-    .describe('the kind of the source, and the name of its file, interface, table or topic'),
-  fromMs: timeMs.describe('by the clock of the traffic'),
-  toMs: timeMs.describe('included'),
-  bpf: z.string().nullable().describe('for tcpdump, without the times; null without an address'),
-  displayFilter: z.string().nullable().describe('for Wireshark, with the times'),
+    .describe('The kind of traffic source, and the name of its file, interface, table or topic'),
+  fromMs: timeMs.describe('The start of the time range, in capture time'),
+  toMs: timeMs.describe('The end of the time range, inclusive'),
+  bpf: z
+    .string()
+    .nullable()
+    .describe('A tcpdump filter without the time range; null if there is no address'),
+  displayFilter: z.string().nullable().describe('A Wireshark display filter with the time range'),
   origin: z
     .strictObject({
       unit: z.enum(['packet', 'row', 'offset']),
-      number: count.describe('packets and rows count from 1'),
-      file: count.describe('place among the files of the source, from 0; of Kafka, the partition'),
+      number: count.describe('The position; packets and rows are numbered from 1'),
+      file: count.describe('The index of the file in the source, from 0; for Kafka, the partition'),
     })
     .nullable()
-    .describe('where the flow that decided it begins; null where a window decided'),
-  commands: actions.describe('empty unless the source has packets'),
+    .describe(
+      'Where the flow that triggered the detection begins; null if a time window triggered it',
+    ),
+  commands: actions.describe(
+    'Commands that show the packets; empty unless the source provides packets',
+  ),
   text: lines,
 });
 
@@ -40,42 +47,48 @@ const explanation = z
     headline: z.string(),
     seen: z
       .strictObject({
-        source: z.string().describe("'' where there are many, or it is protected"),
+        source: z
+          .string()
+          .describe("The source address, or '' if there are many or it is protected"),
         target: z.string(),
         ports: z.array(count),
         protocol: z.string(),
         flows: count,
         packets: count,
         bytes: count,
-        firstSeenMs: timeMs.describe('by the clock of the traffic'),
+        firstSeenMs: timeMs.describe('The time of the first packet, in capture time'),
         lastSeenMs: timeMs,
         text: lines,
       })
       .nullable()
-      .describe('null where no detection is behind it, or its content is not known'),
-    packets: packets.nullable().describe('which packets show it; null where `seen` is'),
+      .describe('The observed traffic; null if there is no detection, or its content is unknown'),
+    packets: packets
+      .nullable()
+      .describe('How to find the packets of the incident; null if `seen` is null'),
     accusers: lines
       .nullable()
-      .describe('engines that accused it at any time of the incident; null where not recorded'),
+      .describe(
+        'The engines that flagged it at any time during the incident; null if not recorded',
+      ),
     engines: z.array(
       z.strictObject({
         engine: z.string(),
         score: z.number().min(0).max(1),
-        weight: z.number().min(0).max(1).describe('its share of the vote'),
-        passed: z.array(ground).describe('limits that it found passed'),
+        weight: z.number().min(0).max(1).describe("The engine's share of the ensemble's vote"),
+        passed: z.array(ground).describe('The limits that the traffic exceeded'),
         noticed: z.array(ground),
       }),
     ),
     confidence: z.number().nullable(),
-    threshold: z.number().nullable().describe('what the confidence had to pass'),
-    alternatives: lines.describe('what would have changed the decision'),
-    committee: lines.describe('what the validators decided'),
-    agents: lines.describe('what the firewalls did'),
-    judgement: lines.describe('what a person has said of it'),
+    threshold: z.number().nullable().describe('The confidence that was needed to report it'),
+    alternatives: lines.describe('What would have changed the decision'),
+    committee: lines.describe('What the validators decided'),
+    agents: lines.describe('What the firewall agents did'),
+    judgement: lines.describe("An operator's verdict"),
     actions,
-    missing: lines.describe('what is not known, and why'),
+    missing: lines.describe('What is not known, and why'),
   })
-  .meta({ id: 'Explanation', description: 'What `node runtime explain` says' });
+  .meta({ id: 'Explanation', description: 'The explanation that `node runtime explain` prints' });
 
 export const EVENTS = [
   ...(['first-packet', 'last-packet-seen', 'detected', 'published', 'admitted'] as const),
@@ -90,10 +103,12 @@ export const incident = z
         z.strictObject({
           event: z.enum(EVENTS),
           atMs: timeMs,
-          by: z.string().describe("whose clock: the detector's traffic, or the name of an agent"),
+          by: z
+            .string()
+            .describe('Whose clock gave the time: traffic, node, chain, or the name of an agent'),
           text: z.string(),
         }),
       )
-      .describe('what happened when, oldest first'),
+      .describe('The events of the incident, oldest first'),
   })
   .meta({ id: 'Incident' });

@@ -7,47 +7,51 @@ export const measured = z
     path: z.string(),
     actor: z.string(),
     state: z.enum(['starting', 'running', 'stopping', 'stopped', 'failed']),
-    facts: z.record(z.string(), z.string()).describe('such as the version of a model'),
+    facts: z.record(z.string(), z.string()).describe('Text values, such as the version of a model'),
     figures: z
       .record(z.string(), z.number())
-      .describe('counters since its start, and levels; names are those of /metrics'),
+      .describe('Counters since its start, and gauges, named as in /metrics'),
   })
   .meta({ id: 'Measured' });
 
 export const aiMetrics = z
-  .strictObject({ actors: z.array(measured).describe('engines, ensemble and signer') })
+  .strictObject({ actors: z.array(measured).describe('The engines, the ensemble and the signer') })
   .meta({ id: 'AiMetrics' });
 
 export const network = z
   .strictObject({
-    capture: z.array(measured).describe('where packets come in; empty without a detector'),
-    validators: z.array(measured).describe('those of this node: peers, messages, what waits'),
+    capture: z
+      .array(measured)
+      .describe('The actors that capture packets; empty if this node has no detector'),
+    validators: z
+      .array(measured)
+      .describe('Peers, messages and queues of the validators of this node'),
     busLagRecords: z
       .record(z.string(), z.number())
-      .describe('records that a reader of the bus has not read yet'),
+      .describe('Consumer lag: the records that each bus consumer has not read yet'),
   })
   .meta({ id: 'Network' });
 
 const rates = z.array(z.number().min(0).nullable());
 const end = z.strictObject({
   address: z.string(),
-  packets: rates.describe('a second'),
-  flows: rates.describe('begun, a second'),
+  packets: rates.describe('Packets per second'),
+  flows: rates.describe('New flows per second'),
 });
 
 export const traffic = z
   .strictObject({
     stepMs: count,
-    fromMs: timeMs.describe('when the first step began, by the clock of the traffic'),
-    firstMs: timeMs.describe('first packet of the incident, or when it was reported'),
-    lastMs: timeMs.describe('last packet before the report'),
-    source: end.nullable().describe('all that it sent; null where there are many sources'),
-    target: end.nullable().describe('all that it got; null where there are many targets'),
+    fromMs: timeMs.describe('The start of the first interval, in capture time'),
+    firstMs: timeMs.describe("The time of the incident's first packet, or else of its report"),
+    lastMs: timeMs.describe('The time of the last packet before the report'),
+    source: end.nullable().describe('All traffic from the source; null if there are many sources'),
+    target: end.nullable().describe('All traffic to the target; null if there are many targets'),
     stopped: rates
       .nullable()
-      .describe('packets a second that policies stopped on this node, all of them together'),
+      .describe('Packets per second that were stopped by all policies on this node'),
   })
   .meta({
     id: 'Traffic',
-    description: 'One entry a step, oldest first; null where it is not known',
+    description: 'Time series with one value per interval of stepMs, oldest first; null if unknown',
   });

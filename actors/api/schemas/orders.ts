@@ -6,33 +6,35 @@ export const orderOutcome = z
   .strictObject({
     ok: z
       .boolean()
-      .describe('committed, and no agent has failed or holds it, except an allowance by its brake'),
+      .describe(
+        'True if the order is committed and no agent failed or holds it; an allowance that only the emergency brake holds also counts',
+      ),
     decisions: z.array(
       z.strictObject({
         policyId: z.string(),
         action: z.enum(['add', 'remove']),
-        allows: z.boolean().describe('it lets addresses through'),
+        allows: z.boolean().describe('Whether the policy allows addresses'),
         fate: z
           .enum(['committed', 'refused', 'unanswered'])
-          .describe('unanswered: it may yet be committed'),
+          .describe('An unanswered order may still be committed'),
         height: height.nullable(),
-        code: z.string().describe("of the first refusal, or ''"),
+        code: z.string().describe("The error code of the first rejection, or ''"),
         detail: z.string(),
-        refusedBy: count.describe('validators'),
+        refusedBy: count.describe('How many validators rejected it'),
         acks: z.array(
           z.strictObject({
             agent: z.string(),
-            result: z.string().describe('applied or failed; what is held is failed, too'),
+            result: z.string().describe('applied or failed; a held policy is reported as failed'),
             code: z.string(),
             reason: z.string(),
             heldBy: z
               .enum(['approval', 'host', 'brake'])
               .nullable()
-              .describe('what it waits for; null where it is applied or has really failed'),
-            remedy: z.string().describe("what ends the waiting, or ''"),
+              .describe('What a held policy waits for; null if it is not held'),
+            remedy: z.string().describe("How to release a held policy, or ''"),
           }),
         ),
-        silent: z.array(z.string()).describe('agents that have not answered yet'),
+        silent: z.array(z.string()).describe('The agents that have not acknowledged it yet'),
       }),
     ),
     stillInForce: z
@@ -44,6 +46,6 @@ export const orderOutcome = z
         }),
       )
       .optional()
-      .describe('what goes on blocking the same addresses'),
+      .describe('Other policies that still block the same addresses'),
   })
   .meta({ id: 'OrderOutcome' });

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { stateProof } from './chain.ts';
 import { count, hash, height, next, timeMs } from './values.ts';
 
-const targets = z.array(z.string()).describe('addresses and networks');
+const targets = z.array(z.string()).describe('Addresses and networks');
 
 export const agentPolicy = z
   .strictObject({
@@ -11,42 +11,46 @@ export const agentPolicy = z
     action: z.string(),
     targets,
     status: z.enum(['pending', 'applied', 'failed', 'held', 'expired', 'removed']),
-    reason: z.string().describe('noop, dry_run, or why it failed'),
+    reason: z.string().describe('noop, dry_run, removed, or why it failed or is held'),
     anomaly: z.string(),
     committedMs: timeMs,
-    appliedAtMs: timeMs.describe('0: never'),
+    appliedAtMs: timeMs.describe('When it was applied, or 0 if it never was'),
     expiresMs: timeMs,
     anchorHeight: height,
     knownPackets: count.describe(
-      'packets that it stopped of clients that were there before the attack',
+      'How many packets it stopped from clients that were known before the attack',
     ),
   })
-  .meta({ id: 'AgentPolicy', description: 'What the agent of this node has made of a policy' });
+  .meta({ id: 'AgentPolicy', description: 'The status of a policy at the agent of this node' });
 
 const policyFields = {
   id: z.string(),
-  type: z.string().describe('rule_type of the rule'),
+  type: z.string().describe('The rule_type of the rule'),
   action: z.string(),
   targets,
   ttlS: count,
-  active: z.boolean().describe('in force by the chain: not removed and not expired'),
+  active: z.boolean().describe('True if the policy is neither removed nor expired on the chain'),
   status: z.string(),
-  offence: count.describe('how often the target has offended'),
-  anomaly: z.string().describe("the anomaly that it answers, or ''"),
+  offence: count.describe(
+    "Which offence of the target it responds to, from 1; 0 for an operator's policy",
+  ),
+  anomaly: z.string().describe("The id of the anomaly that caused it, or ''"),
   height,
   committedMs: timeMs,
   expiresMs: timeMs,
   enforcement: agentPolicy
     .nullable()
-    .describe('null where no agent runs on this node or it is not among its newest 1,000'),
+    .describe(
+      "Null if this node has no agent, or the policy is not among the agent's newest 1,000",
+    ),
 };
 export const policy = z.strictObject(policyFields).meta({ id: 'Policy' });
 
 export const policyList = z
   .strictObject({
-    height: height.describe('of the state that the list is confirmed by'),
-    policies: z.array(policy).describe('newest first'),
-    activeInState: count.describe("in force by the state's totals"),
+    height: height.describe('The block height of the state against which the list was checked'),
+    policies: z.array(policy).describe('Newest first'),
+    activeInState: count.describe("The number of active policies according to the chain's state"),
     next,
   })
   .meta({ id: 'PolicyList' });
@@ -54,21 +58,21 @@ export const policyList = z
 export const agentWord = z
   .strictObject({
     policy: z.string(),
-    key: hash.describe('public key of the agent'),
+    key: hash.describe('The public key of the agent'),
     agent: z.string(),
     result: z.enum(['applied', 'failed']),
-    code: z.string().describe("why it failed, or ''"),
+    code: z.string().describe("The error code, or ''"),
     reason: z.string(),
-    atMs: timeMs.describe('by the clock of the agent'),
-    heardAtMs: timeMs.describe('when this node heard it'),
+    atMs: timeMs.describe("The time of the acknowledgement, by the agent's clock"),
+    heardAtMs: timeMs.describe('When this node received it'),
   })
   .meta({
     id: 'AgentWord',
-    description: 'The newest acknowledgement of an agent, of this node or another',
+    description: 'The latest acknowledgement from an agent on any node',
   });
 
 export const policyAcks = z
-  .strictObject({ policy: z.string(), acks: z.array(agentWord).describe('newest first') })
+  .strictObject({ policy: z.string(), acks: z.array(agentWord).describe('Newest first') })
   .meta({ id: 'PolicyAcks' });
 
 export const policyDetail = z
@@ -77,8 +81,10 @@ export const policyDetail = z
     acks: z
       .array(agentWord)
       .nullable()
-      .describe('null where no actor of this node hears them; forgotten after two weeks'),
-    rule: z.string().describe('byte for byte as it was agreed on'),
+      .describe(
+        'Acknowledgements, which are kept for two weeks; null if this node does not track them',
+      ),
+    rule: z.string().describe('The rule, byte for byte as it was committed'),
     proof: stateProof,
   })
   .meta({ id: 'PolicyDetail' });
@@ -86,12 +92,22 @@ export const policyDetail = z
 export const brake = z
   .strictObject({
     engaged: z.boolean(),
-    code: z.string().nullable().describe('panic (by hand) or kill-switch (in the topology)'),
+    code: z
+      .string()
+      .nullable()
+      .describe('panic if engaged by hand, kill-switch if set in the topology'),
     reason: z.string().nullable(),
     by: z.string().nullable(),
     sinceMs: timeMs.nullable(),
-    untilMs: timeMs.nullable().describe('null: until somebody ends it'),
+    untilMs: timeMs.nullable().describe('When it expires; null if it has no time limit'),
     backend: z.string(),
-    coverage: z.number().min(0).max(1).describe('in force of what is committed'),
+    coverage: z
+      .number()
+      .min(0)
+      .max(1)
+      .describe('The share of the policies that the agent should enforce that are in force'),
   })
-  .meta({ id: 'Brake', description: 'Of the agents of this node, and of no other' });
+  .meta({
+    id: 'Brake',
+    description: 'The emergency brake, which affects only the agents of this node',
+  });

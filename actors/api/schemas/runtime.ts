@@ -2,12 +2,12 @@
 import { z } from 'zod';
 import { anyJson, count, timeMs } from './values.ts';
 
-const path = z.string().describe('of the actor in the supervision tree');
+const path = z.string().describe("The actor's path in the supervision tree");
 
 export const actors = z
   .strictObject({
     atMs: timeMs,
-    residentBytes: count.describe('of the whole process'),
+    residentBytes: count.describe('The resident memory of the whole process'),
     actors: z.array(
       z
         .strictObject({
@@ -17,24 +17,26 @@ export const actors = z
           state: z.enum(['starting', 'running', 'stopping', 'stopped', 'failed']),
           suspended: z.boolean(),
           restarts: count,
-          messages: count.describe('handled since its start; a rate comes of two answers'),
-          depth: count.describe('messages that wait'),
+          messages: count.describe(
+            'Messages handled since its start; compare two responses to get a rate',
+          ),
+          depth: count.describe('Messages waiting in its mailbox'),
           depthMax: count,
           threadMemoryBytes: count
             .nullable()
             .describe(
-              'of its thread, which all actors with the same `thread` share; null at first',
+              'Heap and array buffers of its thread, shared by all actors with the same `thread`; null until first measured',
             ),
           handledMs: z
             .strictObject({ p50: z.number(), p99: z.number() })
-            .describe('what a message takes, since its start'),
+            .describe('Handling time per message, since its start'),
         })
         .meta({ id: 'ActorNumbers' }),
     ),
     threads: z.array(
       z.strictObject({
         thread: count,
-        lagMs: z.number().describe('how late it was at most in the last minute'),
+        lagMs: z.number().describe('The longest event loop delay in the last minute'),
         heapBytes: count,
         arrayBufferBytes: count,
       }),
@@ -47,8 +49,12 @@ export const settings = z
     settings: z.array(
       z.strictObject({
         path: z.string(),
-        value: anyJson.describe('secrets are masked'),
-        source: z.string().describe('a file with its line, a variable, --set, or default'),
+        value: anyJson.describe('The value, with secrets masked'),
+        source: z
+          .string()
+          .describe(
+            'Where the value comes from: a file and line, an environment variable, --set, or default',
+          ),
       }),
     ),
   })
@@ -58,7 +64,7 @@ const cause = z.enum(['message', 'answer', 'timer', 'io', 'own', 'start', 'recor
 
 export const traces = z
   .strictObject({
-    recording: z.number().min(0).max(1).describe('share of all traces that is recorded now'),
+    recording: z.number().min(0).max(1).describe('The share of traces that is currently recorded'),
     traces: z
       .array(
         z.strictObject({
@@ -67,11 +73,11 @@ export const traces = z
           elapsedMs: z.number(),
           spans: count,
           actors: count,
-          actor: path.describe('where it began'),
+          actor: path.describe('The path of the actor in which the trace began'),
           kind: z.string(),
         }),
       )
-      .describe('those with the most actors first, then the newest'),
+      .describe('Sorted by number of actors, most first, and then newest first'),
   })
   .meta({ id: 'Traces' });
 
@@ -83,18 +89,18 @@ export const trace = z
         z.strictObject({
           trace: z.string(),
           span: z.string(),
-          parent: z.string().describe("the step that caused it; '' where the trace begins"),
+          parent: z.string().describe("The parent span, or '' for the root span"),
           actor: path,
-          from: z.string().describe("path of the sender, or ''"),
-          kind: z.string().describe('of the message'),
+          from: z.string().describe("The path of the sender, or ''"),
+          kind: z.string().describe('The kind of the message'),
           cause,
           startMs: timeMs,
           handledMs: z.number(),
         }),
       )
-      .describe('steps of actors, oldest first'),
+      .describe('One span for each step of an actor, oldest first'),
   })
-  .meta({ id: 'Trace', description: "A message's whole way" });
+  .meta({ id: 'Trace', description: 'The spans of one trace, across actors' });
 
 export const messages = z
   .strictObject({
@@ -108,10 +114,10 @@ export const messages = z
         trace: z.string(),
         span: z.string(),
         handledMs: z.number(),
-        text: z.string().describe('the message, shortened and without secrets'),
+        text: z.string().describe('The message, shortened and without secrets'),
       }),
     ),
-    leftOut: count.describe('messages that matched and were not shown'),
+    leftOut: count.describe('How many matching messages were omitted'),
   })
   .meta({ id: 'Messages' });
 

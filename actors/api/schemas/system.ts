@@ -10,15 +10,15 @@ export const health = z
   .strictObject({ status: z.literal('ok'), node: z.string() })
   .meta({ id: 'Health' });
 
-export const prometheusText = z.string().describe('text format 0.0.4');
+export const prometheusText = z.string().describe('Prometheus text format 0.0.4');
 /** Its own schema is the standard's: OpenAPI 3.1. */
-export const document = jsonObject.describe('OpenAPI 3.1');
+export const document = jsonObject.describe('An OpenAPI 3.1 document');
 
 export const ready = z
   .strictObject({
     ready: z.literal(true),
-    height: height.nullable().describe('null on a node without a chain'),
-    standing: z.string().optional().describe('of a validator: whether it votes or observes'),
+    height: height.nullable().describe('The height of the chain; null on a node without one'),
+    standing: z.string().optional().describe('For a validator, whether it votes or only observes'),
   })
   .meta({ id: 'Ready' });
 
@@ -28,14 +28,14 @@ export const treeNode = z
     path: z.string(),
     kind: z.enum(['supervisor', 'actor']),
     strategy: z.string().optional(),
-    actor: z.string().optional().describe('its folder under actors/'),
+    actor: z.string().optional().describe("The actor's folder under actors/"),
     thread: count.optional(),
     state: z.enum(['starting', 'running', 'stopping', 'stopped', 'failed']),
     restarts: count,
-    suspended: z.literal(true).optional().describe('an operator has suspended it'),
+    suspended: z.literal(true).optional().describe('Present if an operator has suspended it'),
     mailboxDepth: count.optional(),
     mailboxDepthMax: count.optional(),
-    messages: count.optional().describe('handled since its start'),
+    messages: count.optional().describe('Messages handled since its start'),
     facts: z.record(z.string(), z.string()).optional(),
     gauges: z.record(z.string(), z.number()).optional(),
     get children() {
@@ -48,28 +48,36 @@ const notice = z
   .strictObject({ atMs: timeMs, path: z.string(), topic: z.string(), text: z.string() })
   .meta({ id: 'Notice' });
 
-const projection = z
-  .strictObject({ height, lag: count, connected: z.boolean() })
-  .meta({ id: 'Projection', description: 'How far SQL is behind the chain, in blocks' });
+const projection = z.strictObject({ height, lag: count, connected: z.boolean() }).meta({
+  id: 'Projection',
+  description: 'How many blocks the SQL database lags behind the chain',
+});
 
 const stages = z
   .strictObject(
     Object.fromEntries(STAGES.map(([stage]) => [stage, count])) as { [S in Stage]: typeof count },
   )
-  .meta({ id: 'Stages', description: 'What passed each stage of the pipeline since the start' });
+  .meta({
+    id: 'Stages',
+    description: 'How many items have passed each stage of the pipeline since the start',
+  });
 
 export const enforcement = z
   .strictObject({
     backend: z.string(),
-    byStatus: z.record(z.string(), count).describe('policies by what became of them'),
-    coverage: z.number().min(0).max(1).describe('in force of what is committed'),
+    byStatus: z.record(z.string(), count).describe('The number of policies in each status'),
+    coverage: z
+      .number()
+      .min(0)
+      .max(1)
+      .describe('The share of the policies that the agent should enforce that are in force'),
     acksWaiting: count,
-    packets: z.record(z.string(), count).describe('met by policies, by action'),
+    packets: z.record(z.string(), count).describe('Packets that matched a policy, by action'),
     brake: z
       .strictObject({
         code: z.string(),
-        reason: z.string().describe('who, until when and why, in one line'),
-        said: z.string().describe("why, in the words of who pulled it, or ''"),
+        reason: z.string().describe('One line that says who engaged it, until when and why'),
+        said: z.string().describe("The reason given by whoever engaged it, or ''"),
         by: z.string(),
         sinceMs: timeMs.nullable(),
         untilMs: timeMs.nullable(),
@@ -78,20 +86,25 @@ export const enforcement = z
     fault: z
       .strictObject({ code: z.string(), reason: z.string() })
       .nullable()
-      .describe('why the firewall cannot be changed'),
-    limitations: z.array(z.string()).describe('what the agent cannot see or enforce here'),
+      .describe('Why the agent cannot change the firewall; null if it can'),
+    limitations: z.array(z.string()).describe('What the agent cannot see or enforce on this host'),
   })
-  .meta({ id: 'Enforcement', description: 'The agent of this node' });
+  .meta({ id: 'Enforcement', description: 'The status of the agent of this node' });
 
 const feedback = z
   .strictObject({
-    counts: z.record(z.string(), count).describe('anomalies by state'),
+    counts: z.record(z.string(), count).describe('The number of anomalies in each state'),
     open: count,
-    openPolicies: count.describe('that no agent has answered yet'),
-    acceptance: z.number().min(0).max(1).nullable().describe('committed of those that are final'),
+    openPolicies: count.describe('Policies that no agent has acknowledged yet'),
+    acceptance: z
+      .number()
+      .min(0)
+      .max(1)
+      .nullable()
+      .describe('The share of committed anomalies among those that recently reached a final state'),
     acceptanceSamples: count,
   })
-  .meta({ id: 'Feedback', description: 'What became of detections' });
+  .meta({ id: 'Feedback', description: 'The outcomes of detections' });
 
 export const overview = z
   .strictObject({
@@ -103,12 +116,17 @@ export const overview = z
     stateRoot: hash.nullable(),
     blocks: z.array(blockSummary).nullable(),
     consensus: consensus.nullable(),
-    policies: z.array(agentPolicy).nullable().describe('the newest of the agent'),
+    policies: z
+      .array(agentPolicy)
+      .nullable()
+      .describe('The newest policies of the agent of this node'),
     enforcement: enforcement.nullable(),
     feedback: feedback.nullable(),
     projection: projection.nullable(),
     notices: z.array(notice),
-    missing: z.array(z.string()).describe('whose part is null, since it did not answer'),
+    missing: z
+      .array(z.string())
+      .describe('The components that did not respond; their fields are null'),
   })
   .meta({ id: 'Overview' });
 
@@ -117,9 +135,12 @@ const steps = z.array(z.number().nullable());
 export const hour = z
   .strictObject({
     stepMs: z.int().min(1),
-    fromMs: timeMs.describe('when the first step began'),
-    packets: steps.describe('captured, a second'),
-    stopped: steps.describe('stopped by the firewalls of this node, a second'),
-    detections: steps.describe('reported in the whole step'),
+    fromMs: timeMs.describe('The start of the first interval'),
+    packets: steps.describe('Packets captured per second'),
+    stopped: steps.describe('Packets per second that the firewalls of this node stopped'),
+    detections: steps.describe('Detections reported in the interval'),
   })
-  .meta({ id: 'Hour', description: 'One entry a step, oldest first; null where it is not known' });
+  .meta({
+    id: 'Hour',
+    description: 'Time series with one value per interval of stepMs, oldest first; null if unknown',
+  });

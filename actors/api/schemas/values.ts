@@ -1,22 +1,25 @@
 /** What many answers are made of. Times are Unix milliseconds; hashes, keys and ids are lower-case hex. */
 import { z } from 'zod';
 
-export const timeMs = z.number().describe('Unix milliseconds');
-export const hash = z.string().describe('lower-case hex');
-export const height = z.int().min(0).describe('of a block of the chain');
+export const timeMs = z.number().describe('Unix time in milliseconds');
+export const hash = z.string().describe('Lower-case hexadecimal');
+export const height = z.int().min(0).describe('A block height');
 export const count = z.int().min(0);
 /** Any JSON: what is shown as its author wrote it. */
 export const anyJson = z.unknown().refine((value) => value !== undefined);
 export const jsonObject = z.record(z.string(), z.unknown());
-export const next = z.string().nullable().describe('path of the next page; null on the last one');
+export const next = z
+  .string()
+  .nullable()
+  .describe('The path of the next page; null on the last page');
 
 export const cborFields = {
   encoding: z.literal('cbor'),
-  base64: z.string().describe('RFC 4648 with padding'),
+  base64: z.string().describe('Base64 with padding (RFC 4648)'),
 };
 export const cbor = z
   .strictObject(cborFields)
-  .meta({ id: 'Cbor', description: 'Canonical CBOR in text' });
+  .meta({ id: 'Cbor', description: 'Canonical CBOR, encoded as Base64' });
 
 /**
  * What an answer looks like in the code that makes it, and in that of a client: nobody changes it. Kept plain, since every

@@ -47,7 +47,8 @@ const Why = ({ anomaly, policy }: { anomaly: WholeAnomaly; policy: WholePolicy |
         <ul className="soft">
           {why.confidence !== null && why.threshold !== null && (
             <li>
-              Together they are {percent(why.confidence)} sure; {percent(why.threshold)} was needed.
+              The confidence is {percent(why.confidence)}; {percent(why.threshold)} was needed to
+              report it.
             </li>
           )}
           {why.alternatives.map((text) => (
@@ -58,7 +59,7 @@ const Why = ({ anomaly, policy }: { anomaly: WholeAnomaly; policy: WholePolicy |
       {why.engines.map(({ engine, score, weight, passed, noticed }) => (
         <details key={engine}>
           <summary>
-            The engine {engine} is {percent(score)} sure, with {percent(weight)} of the vote
+            The {engine} engine scores {percent(score)} and has {percent(weight)} of the vote
           </summary>
           <ul className="soft">
             {[...passed, ...noticed].map(({ text }) => (
@@ -70,7 +71,7 @@ const Why = ({ anomaly, policy }: { anomaly: WholeAnomaly; policy: WholePolicy |
       {why.packets !== null && <WhichPackets packets={why.packets} />}
       {why.missing.length > 0 && (
         <div>
-          <h3>Not known here</h3>
+          <h3>What is not known</h3>
           <ul className="soft">
             {why.missing.map((text) => (
               <li key={text}>{text}</li>
