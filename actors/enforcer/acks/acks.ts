@@ -100,7 +100,6 @@ export const ackApplied = (entry: Entry, signer: Signer, atMs: number): Unsigned
 
 export const ackFailed = (
   refusal: Refusal & {
-    readonly anomaly?: string;
     readonly anchorHash?: string;
     readonly turn?: number;
   },

@@ -20,7 +20,8 @@ const isHarmful = (state: State, entry: Entry, { collateralPackets }: PolicyEffe
 const takeBack = (state: State, entry: Entry, effect: PolicyEffect, fx: Fx): Refusal => {
   const { collateralPackets: packets } = effect;
   const reason = `it stopped ${packets} packets of clients from before the attack, more than ${state.config.knownPacketsMax}`;
-  return hold(state, entry, { code: HARMS_CLIENTS, reason }, fx);
+  // Feedback proposes thresholds from the incidents that these acknowledgements name.
+  return { ...hold(state, entry, { code: HARMS_CLIENTS, reason }, fx), anomaly: entry.anomaly };
 };
 
 /** True when the limit has to be written anew, because it was released or limits again. */

@@ -36,6 +36,8 @@ export type Refusal = {
   readonly reason: string;
   /** Hex; '' where not even the rule could be read. */
   readonly ruleHash: string;
+  /** The incident that led to the policy, where the acknowledgement has to name it. */
+  readonly anomaly?: string;
 };
 
 export const refusal = (
