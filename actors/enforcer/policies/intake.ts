@@ -22,10 +22,10 @@ import {
   allowances,
   countActive,
   desired,
+  desiredRules,
   type Entry,
   isActive,
   observationsOf,
-  rulesInForce,
 } from './registry.ts';
 
 /** Batches that were fetched and wait for those before them. */
@@ -142,7 +142,7 @@ type GrowingBatch = {
 /** Kept from batch to batch: only what leaves force, or another neighbourhood, makes it be counted anew. */
 const activeTotalsNow = (state: State, atMs: number): ActiveTotals => {
   state.activeTotals ??= {
-    cut: cutOffPeers(rulesInForce(state.registry), state.host),
+    cut: cutOffPeers(desiredRules(state.registry, atMs), state.host),
     allowed: allowances(state.registry, atMs),
     ...countActive(state.registry, atMs),
   };

@@ -84,8 +84,9 @@ const MINUTE_MS = 60_000;
 export const inForce = (entry: Entry): boolean =>
   entry.status === 'applied' || entry.status === 'pending';
 
-export function* rulesInForce(registry: Registry): Generator<PolicyRule> {
-  for (const entry of registry.entries.values()) if (inForce(entry)) yield entry.rule;
+/** Those that failed are among them: they come into force without another verdict, as when the brake is released. */
+export function* desiredRules(registry: Registry, atMs: number): Generator<PolicyRule> {
+  for (const entry of registry.entries.values()) if (desired(entry, atMs)) yield entry.rule;
 }
 
 /** What the backend should have in force; what it failed to do is tried again until its time is over. */

@@ -5,8 +5,10 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { brakeCommands } from '#actors/enforcer/brake/commands.ts';
 import { auditFile, engageBrake, readBrake } from '#actors/enforcer/brake/file.ts';
 import { config } from '#actors/enforcer/config.ts';
+import { NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
 import type { Self } from '#actors/enforcer/state.ts';
 import { writeKeyPair } from '#native/crypto.ts';
+import { parseIp } from '#proto/ip.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Agent, agentIn } from '../../../integration/firewall/agent.ts';
 import { committedPolicy, genesis, updateOf } from '../policies.ts';
@@ -70,6 +72,19 @@ test('pulled, nothing is enforced from the answer on; released, what is committe
     { event: 'clear', backend: 'noop', error: null },
     { event: 'end', by: 'somebody else' },
   ]);
+  await agent.close();
+});
+
+test('what arrives under the brake cuts off no more peers after it than it would have without', async () => {
+  const agent = await begin();
+  const peers = Array.from({ length: 20 }, (_, k) => `198.51.100.${k + 1}`);
+  const host = { ...NO_HOST, peers: peers.map((peer) => parseIp(peer)!) };
+  await agent.tell({ kind: 'surveyed', host });
+  await agent.tell(pull);
+  for (const peer of peers.slice(0, 12)) await agent.receive(updateOf(committedPolicy(peer)));
+  await agent.tell(release);
+  agent.replies();
+  expect((await shown(agent)).byStatus).toEqual({ applied: 10, held: 2 });
   await agent.close();
 });
 

@@ -223,7 +223,7 @@ test('two batches are heard beyond those in hand, and no more until one is durab
   expect(agent.state.fetchedBatches).toHaveLength(1);
 });
 
-test('peers that one batch cuts off count for the next ones; those of a policy that is not in force do not', () => {
+test('peers that one batch cuts off count for the next ones, also where the backend has to try again', () => {
   const peers = policies.slice(0, 20).map(({ state }) => parseIp(state.targets[0]!)!);
   agent = began({ ...NO_HOST, peers }, { peersShareMax: 0.1 });
   const codeOf = (k: number, spoiled: readonly string[] = []): string => {
@@ -233,7 +233,7 @@ test('peers that one batch cuts off count for the next ones; those of a policy t
   };
   expect(codeOf(0)).toBe('applied');
   expect(codeOf(1, [ids[1]!])).toBe('failed rejected');
-  expect([2, 3].map((k) => codeOf(k))).toEqual(['applied', 'failed too-many-peers']);
+  expect(codeOf(2)).toBe('failed too-many-peers');
   // Other neighbours: those that were cut off are not among them.
   const others = policies.slice(4, 24).map(({ state }) => parseIp(state.targets[0]!)!);
   agent.step({ kind: 'surveyed', host: { ...NO_HOST, peers: others } });
