@@ -29,7 +29,10 @@ export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
 export const heldForHost = (registry: Registry, atMs: number): readonly Entry[] =>
   allHeld(registry, atMs).filter(({ reason }) => reason.startsWith(HOST_UNSEEN));
 
-/** What was approved comes into force for what is left of its time, unless it has become forbidden meanwhile. */
+/**
+ * What was approved comes into force for what is left of its time. What has become forbidden meanwhile ends: if it stayed
+ * held, its approval would bring it into force at some later restart, when nobody expects that.
+ */
 export const approved = (
   state: State,
   { by }: Extract<Self, { kind: 'approved' }>,
@@ -38,6 +41,7 @@ export const approved = (
 ): void => {
   state.approved = by;
   const apply: Entry[] = [];
+  const held: Entry[] = [];
   const refused: Refusal[] = [];
   const admitted: Admission[] = [];
   const allowed = allowances(state.registry, atMs);
@@ -45,6 +49,10 @@ export const approved = (
     if (!by.has(entry.id)) continue;
     const why = prohibitionOf(entry, state.agentRules!, state.host, allowed);
     if (why !== undefined) {
+      // One that only waits for a look at the host is judged again after that look.
+      entry.reason = `${why.code}: ${why.reason}`;
+      if (why.code !== HOST_UNSEEN) Object.assign(entry, { status: 'removed', endedAtMs: atMs });
+      held.push(entry);
       refused.push({ policyId: entry.id, ...why, ruleHash: entry.ruleHash });
       continue;
     }
@@ -57,6 +65,6 @@ export const approved = (
   }
   if (apply.length + refused.length === 0) return;
   state.activeTotals = undefined;
-  const nothing = { remove: [], renewed: [], held: [], positions: [] };
-  fx.io('enforce', { apply, refused, admitted, ...nothing, sinceMs: atMs });
+  const nothing = { remove: [], renewed: [], positions: [] };
+  fx.io('enforce', { apply, held, refused, admitted, ...nothing, sinceMs: atMs });
 };

@@ -161,6 +161,8 @@ export const judge = (
     return isSame ? known : refusal(id, 'expired', 'its time is over', ruleHash);
   }
   if (isSame && inForce(previous)) return ok({ kind: 'apply', entry });
+  // What was taken out for an allowance or a protected address stays out, however late another proof of it comes.
+  if (isSame && previous.status === 'removed') return known;
   const isTakenBack = previous?.status === 'held' && previous.reason.startsWith(HARMS_CLIENTS);
   if (isTakenBack && isSame && !situation.isLetThrough(id)) return known;
   // The chain has judged the evidence; the agent repeats what needs no evidence, with its own limits.

@@ -1,5 +1,6 @@
 /** What an operator lets through: nothing that the chain agreed on before it blocks it any more. */
 import { expect, test } from 'vitest';
+import { approve } from '#actors/enforcer/guardrails/approvals.ts';
 import type { PolicyRule } from '#proto/policy.ts';
 import { chainOf } from '#test/kit/chain/chain.ts';
 import { policyTx } from '#test/kit/chain/messages.ts';
@@ -15,6 +16,7 @@ const ordering = () => {
   const order = (over: Partial<PolicyRule>) =>
     provenBlock(chain, policyTx(over, { counter: ++counter }));
   return {
+    order,
     block: (policy_id: string, target: PolicyRule['target']) => order({ policy_id, target }),
     allow: (policy_id: string, target: PolicyRule['target'], ttl_seconds = 600) =>
       order({ policy_id, target, action: 'allow', guardrails: { ttl_seconds } }),
@@ -69,4 +71,31 @@ test('it ends with its time', async () => {
   expect(await statusOf(agent)).toEqual({ free: 'expired' });
   await agent.receive(updateOf(before));
   expect(agent.acks()).toEqual(['applied', 'applied']);
+});
+
+test('a block that was approved while its address was let through does not come into force afterwards', async () => {
+  const { order, allow } = ordering();
+  const guardrails = { ttl_seconds: 600, approval_required: true };
+  const asking = order({ policy_id: 'asking', target: host, guardrails });
+  const agent = await home.begin();
+  await agent.receive(updateOf(asking), updateOf(allow('free', host, 2)));
+  const approved = { id: 'asking', untilMs: asking.state.expiresMs, held: '' };
+  approve(home.path, [approved], 'somebody', '', home.nowMs);
+  await agent.tell({ kind: 'tick' });
+  expect(agent.acks().at(-1)).toBe('failed allowed');
+  home.nowMs += 3000;
+  await home.end();
+  const again = await home.begin();
+  await again.tell({ kind: 'tick' });
+  expect(await statusOf(again)).toEqual({ asking: 'removed', free: 'expired' });
+});
+
+test('a block that it took out does not return with the proof of a validator that lagged behind', async () => {
+  const { allow } = ordering();
+  const policy = committedPolicy();
+  const agent = await home.begin();
+  await agent.receive(updateOf(policy), updateOf(allow('free', host, 2)));
+  home.nowMs += 3000;
+  await agent.receive(updateOf(policy, { commitProof: policy.later }, 'v2'));
+  expect(await statusOf(agent)).toMatchObject({ [policy.policyId]: 'removed' });
 });

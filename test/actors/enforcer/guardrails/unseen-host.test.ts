@@ -1,5 +1,6 @@
 /** An agent that has never seen its host blocks nothing there, says why, and makes up for it as soon as it has. */
 import { expect, test } from 'vitest';
+import { approve } from '#actors/enforcer/guardrails/approvals.ts';
 import { type HostNetwork, NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
 import { hostCidr, parseIp } from '#proto/ip.ts';
 import type { Agent } from '../../../integration/firewall/agent.ts';
@@ -52,6 +53,18 @@ test('what the first look forbids is refused then, and stays so', async () => {
   await look(agent, NO_HOST);
   expect(agent.acks()).toEqual(['failed host-unseen', 'failed node-service']);
   expect(await viewsOf(agent)).toMatchObject([{ status: 'removed' }]);
+});
+
+test('what is approved while the host is unseen comes into force when it is seen', async () => {
+  const { added } = orderedPolicy({ guardrails: { ttl_seconds: 600, approval_required: true } });
+  const agent = await begin();
+  await agent.receive(updateOf(added));
+  await look(agent, unseen);
+  const approved = { id: added.policyId, untilMs: added.state.expiresMs, held: '' };
+  approve(home.path, [approved], 'somebody', '', home.nowMs);
+  await agent.tell({ kind: 'tick' });
+  await look(agent, NO_HOST);
+  expect(agent.acks()).toEqual(['failed approval-required', 'failed host-unseen', 'applied']);
 });
 
 test('a restart that sees the host makes up for it, too', async () => {
