@@ -28,7 +28,10 @@ type Silenced = { readonly wrong: number; readonly right: number };
 
 const silencedBy = (judged: readonly Judged[], configured: number, raise: number): Silenced => {
   const threshold = raisedBy(configured, raise);
-  const silent = raise === 0 ? [] : judged.filter(({ confidence }) => confidence <= threshold);
+  // Incidents from before the setting was raised may lie below it, and no raise changes anything about those.
+  const isSilenced = ({ confidence }: Judged) =>
+    confidence >= configured && confidence <= threshold;
+  const silent = raise === 0 ? [] : judged.filter(isSilenced);
   const right = silent.filter(({ isRight }) => isRight).length;
   return { right, wrong: silent.length - right };
 };

@@ -40,6 +40,12 @@ test('nothing is raised where that would lose right reports, or not spare the wr
   expect(settled(said(false, 0.99, 500))).toBe(0);
 });
 
+test('what the configured threshold keeps back by itself speaks neither for a raise nor against one', () => {
+  expect(nextRaise(said(false, 0.73, 6), 0.8, 0)).toBeUndefined();
+  const judged = [...said(true, 0.73, 6), ...said(false, 0.81, 5)];
+  expect(nextRaise(judged, 0.8, 0)?.to).toBe(STEP);
+});
+
 test('who calls right what they had called wrong brings it back', () => {
   expect(settled(said(true, 0.715, 5), RAISE_MAX)).toBe(0);
 });
