@@ -37,7 +37,9 @@ const JUDGED = `
   WHERE json_extract(a.body, '$.type') = ? AND j.word <> 'expected' AND j.at_ms > ?
   GROUP BY address ORDER BY atMs DESC LIMIT ?`;
 
-type JudgedRow = { readonly confidence: number; readonly word: string };
+type Row = { readonly confidence: number; readonly address: string };
+type JudgedRow = Row & { readonly word: string };
+type Evidence = Judged & Row;
 
 /** Of each address the newest harm, where no person has judged the incident. */
 const HARMED = `
@@ -76,17 +78,21 @@ export const inForceBy = (changes: readonly Change[], configured: Thresholds): T
 /** What speaks for a change: confidences of the newest incidents, each of another address. */
 const evidenceIn = (store: Pick<Store, 'statement'>) => {
   const judged = store.statement<[string, number, number], JudgedRow>(JUDGED);
-  const harmed = store.statement<[string, number, number], { readonly confidence: number }>(HARMED);
+  const harmed = store.statement<[string, number, number], Row>(HARMED);
   return {
-    said: (threat: Threat, sinceMs: number): readonly Judged[] =>
+    said: (threat: Threat, sinceMs: number): readonly Evidence[] =>
       judged
         .all(threat, sinceMs, JUDGED_MAX)
-        .map(({ confidence, word }) => ({ confidence, isRight: word === 'right' })),
+        .map(({ confidence, address, word }) => ({
+          confidence,
+          address,
+          isRight: word === 'right',
+        })),
     /** As if people had called them wrong. */
-    hurt: (threat: Threat, sinceMs: number): readonly Judged[] =>
+    hurt: (threat: Threat, sinceMs: number): readonly Evidence[] =>
       harmed
         .all(threat, sinceMs, JUDGED_MAX)
-        .map(({ confidence }) => ({ confidence, isRight: false })),
+        .map(({ confidence, address }) => ({ confidence, address, isRight: false })),
   };
 };
 
@@ -121,7 +127,9 @@ export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Ch
 
   const propose = (threat: Threat, configured: number, atMs: number): Proposal | undefined => {
     const { before, isPaused, sinceMs, said } = standing(threat, atMs);
-    const hurt = evidence.hurt(threat, sinceMs);
+    // Each address counts once, and a person's word on it goes before the figures of an agent.
+    const judged = new Set(said.map(({ address }) => address));
+    const hurt = evidence.hurt(threat, sinceMs).filter(({ address }) => !judged.has(address));
     if (isPaused || hurt.length === 0) return undefined;
     const move = nextRaise([...said, ...hurt], configured, before);
     if (move === undefined || move.to <= before) return undefined;

@@ -139,3 +139,19 @@ test('what people have explained is no reason for a proposal, whatever its polic
   expect((await detection(folder, 'thresholds', 'x.yaml')).said).not.toContain('proposed');
   await host.close();
 });
+
+test('an address counts once in a proposal, though one of its incidents was judged and another one hurt', async () => {
+  const folder = freshFolder();
+  const judged = incidents(3);
+  const later = judged.map((one) => ({ ...one, id: `${one.id}-later` }));
+  const host = await detector(folder, [...judged, ...later]);
+  for (const { id } of judged) {
+    await host.ask({ kind: 'judge', id, word: 'wrong', by: '', reason: '' }, 1);
+  }
+  await host.hurt(
+    later.map(({ id }) => id),
+    2,
+  );
+  expect((await detection(folder, 'thresholds', 'x.yaml')).said).not.toContain('proposed');
+  await host.close();
+});
