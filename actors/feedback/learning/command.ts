@@ -23,6 +23,11 @@ import { raisedBy } from './raise.ts';
 
 const OPTIONS = { set: { type: 'string', multiple: true } } as const;
 export const ACTIONS = ['thresholds', 'accept', 'revert'] as const;
+/** What an action takes behind the topology file. */
+const OBJECTS = new Map([
+  ['accept', 'the threat'],
+  ['revert', 'the change'],
+]);
 
 type Site = {
   readonly changes: Changes;
@@ -105,7 +110,7 @@ export const run = async (
   io: CliIo,
   command: Command,
 ): Promise<number> => {
-  const what = { accept: 'the threat', revert: 'the change' }[args[0] ?? ''];
+  const what = OBJECTS.get(args[0] ?? '');
   const words = [ACTIONS.join('|'), 'the topology file', ...(what === undefined ? [] : [what])];
   const parsed = readArguments(args, OPTIONS, words);
   if (!parsed.ok) return refuse(io, command, parsed.error);

@@ -155,3 +155,8 @@ test('an address counts once in a proposal, though one of its incidents was judg
   expect((await detection(folder, 'thresholds', 'x.yaml')).said).not.toContain('proposed');
   await host.close();
 });
+
+test('an action that is not known is named, whatever it is called', async () => {
+  const { code, said } = await detection(freshFolder(), 'constructor', 'x.yaml');
+  expect([code, said]).toEqual([2, expect.stringContaining('unknown: constructor')]);
+});
