@@ -49,9 +49,10 @@ const enforcementOf = (policy: PolicyDetail, nowMs: number): readonly Event[] =>
     ...own.map((atMs): Event => ({ event: 'in-force', atMs, by: NODE, text: 'in force' })),
     ...(acks ?? []).map(({ agent, result, code, reason, atMs }): Event => {
       const words = [code, reason].filter((word) => word !== '').join(': ');
-      return result === 'applied'
-        ? { event: 'in-force', atMs, by: agent, text: words === '' ? 'in force' : words }
-        : { event: 'failed', atMs, by: agent, text: words };
+      if (result !== 'applied') return { event: 'failed', atMs, by: agent, text: words };
+      // An agent acknowledges a removal as applied, too.
+      const event = reason.startsWith('removed') ? 'over' : 'in-force';
+      return { event, atMs, by: agent, text: words === '' ? 'in force' : words };
     }),
     ...(expiresMs <= nowMs && !isRemoved
       ? [{ event: 'over', atMs: expiresMs, by: CHAIN, text: 'the policy expired' } as const]

@@ -112,6 +112,14 @@ test('a timeline goes from the first packet to the end of the policy', () => {
   expect(eventsOf(anomaly, policy, NOW - 1000).at(-1)).toEqual(['in-force', -7800]);
 });
 
+test('an agent that has taken a block back does not have it in force', () => {
+  const removed = { ...policy, status: 'removed', acks: [{ ...word, reason: 'removed' }] };
+  expect(eventsOf(undefined, removed as unknown as PolicyDetail, NOW).at(-1)).toEqual([
+    'over',
+    -7800,
+  ]);
+});
+
 test('the times of traffic that was recorded on another day are left out', () => {
   const payload = { first_seen_ms: 1000, last_seen_ms: 2000 };
   const recorded = { ...anomaly, chain: { payload } } as unknown as AnomalyDetail;
