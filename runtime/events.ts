@@ -11,7 +11,7 @@ export type DeadReason =
   | 'cancelled'
   | 'stash-full'
   | 'undecodable'
-  /** The message has killed two incarnations in a row. */
+  /** The message has crashed its actor as often in a row as `mailbox.attempts` allows. */
   | 'poison';
 
 /** The counter of an actor for those of its dead letters that were told, and that the end of an actor has left unhandled. */

@@ -191,7 +191,7 @@ export type SystemSpec = {
   readonly spinUs?: number;
   /**
    * A thread that does not answer for so long is treated as crashed, unless it is in native code
-   * (default 10,000).
+   * (default 30,000).
    */
   readonly silentMs?: number;
   /**

@@ -42,8 +42,7 @@ export type SystemOptions = Omit<GroupOptions, 'name' | 'restart' | 'significant
   };
 
 /**
- * What is started: with what is left out as in a topology, but for two things. The heap of a thread has V8's own limit, and
- * no spare thread is kept: it would cost the memory of a thread.
+ * What is started: with what is left out as in a topology, except that the heap of a thread has V8's own limit.
  */
 export const specOf = (options: SystemOptions): SystemSpec => {
   const { name, dataDir, shutdown, controlSocket, kafka, ...above } = options;

@@ -81,13 +81,11 @@ const evidenceIn = (store: Pick<Store, 'statement'>) => {
   const harmed = store.statement<[string, number, number], Row>(HARMED);
   return {
     said: (threat: Threat, sinceMs: number): readonly Evidence[] =>
-      judged
-        .all(threat, sinceMs, JUDGED_MAX)
-        .map(({ confidence, address, word }) => ({
-          confidence,
-          address,
-          isRight: word === 'right',
-        })),
+      judged.all(threat, sinceMs, JUDGED_MAX).map(({ confidence, address, word }) => ({
+        confidence,
+        address,
+        isRight: word === 'right',
+      })),
     /** As if people had called them wrong. */
     hurt: (threat: Threat, sinceMs: number): readonly Evidence[] =>
       harmed

@@ -136,7 +136,7 @@ const Shown = ({ anomaly }: { anomaly: WholeAnomaly }) => {
               ) : (
                 <>
                   <h2>No policy is in force against it</h2>
-                  <p className="soft">What decided it stands beside.</p>
+                  <p className="soft">The explanation on this page says why.</p>
                 </>
               )}
             </section>
