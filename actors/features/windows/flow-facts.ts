@@ -41,6 +41,8 @@ export type Facts = {
   readonly rst: number;
   /** Both sides had something to say. */
   readonly talked: boolean;
+  /** Of TCP: its server has sent data or a FIN, which it does only in a connection that it has accepted. */
+  readonly isAccepted: boolean;
   /** Of TCP: both sides took part in it, as far as its exporter tells, with or without a beginning. */
   readonly isConnection: boolean;
   /** Of TCP: its exporter has cut it off a connection whose beginning it told before, or has never seen that. */
@@ -129,6 +131,7 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
     synAck,
     rst: backward > 0 ? known(at(F.rst_flag_cnt)) : 0,
     talked,
+    isAccepted: backBytes > 0 || at(F.fin_flag_cnt) > 1,
     isConnection:
       isMade || (wentOn && foreBytes > 0) || (isTcp && !begun && backward > 0 && !isReset),
     isRest: isExported && isTcp && at(F.syn_flag_cnt) === 0 && (isReset || at(F.ack_flag_cnt) > 0),

@@ -10,9 +10,9 @@ import { heedIntrusion } from './intrusions.ts';
 import { countTurn } from './observe.ts';
 import { countPeer, hostOf, toldTimeOf } from './observe-flow.ts';
 import { noteLoggedRepeat } from './repeats.ts';
-import { noteClient } from './shared-address.ts';
+import { noteClient, noteUnanswered } from './shared-address.ts';
 import { noteTold } from './told-services.ts';
-import { clearTurn, type Turn } from './turn.ts';
+import { clearTurn, isWeb, type Turn } from './turn.ts';
 import { advance, burst, type Windows } from './windows.ts';
 
 const TCP = 6;
@@ -78,6 +78,8 @@ export const observeExchange = (windows: Windows, columns: DataView, row: number
     noteClient(client, p, connections.turn, columns);
     noteAnswerSize(client, connections.turn, p.second);
     noteLoggedRepeat(client.repeats, p, connections.turn, FLOW.get.domainHead(columns, row));
+    if (isWeb(connections.turn) && connections.turn.readBytes === 0)
+      noteUnanswered(client, p.second);
     count(windows, client, columns, p.destinationAt, p.destinationHash);
   }
   if (server !== undefined) count(windows, server, columns, p.sourceAt, p.sourceHash);

@@ -25,6 +25,7 @@ import { countPartial, creditSender } from './partial-flows.ts';
 import { countPresumedRequests, presumedRequestsOf } from './presumed-requests.ts';
 import { expectReports, unexpectedOf } from './reports.ts';
 import { isIcmp, type Segment } from './segment.ts';
+import { noteUnanswered } from './shared-address.ts';
 import { HISTOGRAM_BINS, weigh } from './sketch.ts';
 import type { Turn } from './turn.ts';
 import { weighFlow } from './unanswered-flows.ts';
@@ -204,6 +205,7 @@ export const observeFlow = (
   if (beginner !== undefined) {
     count(windows, beginner, facts, verdict);
     countPeer(beginner, columns, p.destinationAt, p.destinationHash, p.second);
+    if (facts.isExported && turn.completed && !facts.isAccepted) noteUnanswered(beginner, p.second);
     if (turn.attempt) expectReports(beginner, facts.perSecond);
     if (!group && !isTraced(p)) {
       countFailure(windows, columns, beginner, turn, p.destinationHash, p.destinationPort, isCut);

@@ -73,6 +73,15 @@ export const noteLoggedRepeat = (repeats: Repeats, p: Segment, turn: Turn, hash:
   else extend(requests, hash, turn.readBytes);
 };
 
+/** A run of this length takes 100 answered requests a second. */
+const FLOOD_LENGTH = 1_000;
+
+/** Whether the requests that were answered are a flood by themselves. */
+export const isAnsweredFlood = (repeats: Repeats, second: number): boolean => {
+  age(repeats, second);
+  return repeats.requests.length >= FLOOD_LENGTH;
+};
+
 /** How many of the `requestCount` requests since `fromSecond` were the same, in REPEATS_UNIT. */
 export const repeatsAmong = (
   repeats: Repeats,

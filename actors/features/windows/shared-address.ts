@@ -2,6 +2,7 @@
 import { PACKET_MARK } from '#proto/flow-batch.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { areVaried, countBits, sizeClassOf } from './answer-sizes.ts';
+import { isAnsweredFlood, type Repeats } from './repeats.ts';
 import type { Segment } from './segment.ts';
 import { isWeb, type Turn } from './turn.ts';
 
@@ -74,6 +75,14 @@ export const noteUnproven = (clients: Clients, p: Segment, turn: Turn): void => 
   if (isLogin || turn.closed || (turn.readBytes > 0 && isWeb(turn))) {
     clients.unprovenSecond = p.second;
   }
+};
+
+/**
+ * Heeds a connection or a request of which a flow record or a log shows no answer. They have no sequence numbers, so a forged ACK looks like
+ * the right one. A server that is flooded fails to answer some requests, and that must not shield a source whose other requests prove it.
+ */
+export const noteUnanswered = (host: Clients & { repeats: Repeats }, second: number): void => {
+  if (!isAnsweredFlood(host.repeats, second)) host.unprovenSecond = second;
 };
 
 /** It is a proxy or a balancer of the own network. A stranger who says that he passes requests on is not believed. */

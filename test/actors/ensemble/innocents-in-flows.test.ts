@@ -1,0 +1,79 @@
+/** Flow records and logs have no sequence numbers, and tell a flood in one record. Neither may turn a policy against the innocent. */
+import { expect, test } from 'vitest';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import type { Address } from '#test/lab/packet.ts';
+import type { Scenario } from '#test/lab/scenarios.ts';
+import { address, type Scene } from '#test/lab/scene.ts';
+import { type Ends, type Talk, talk } from '#test/lab/talk.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+const INNOCENT = address('81.2.69.1');
+const OTHER = address('81.2.69.2');
+const SERVER = address('10.0.0.7');
+
+const judged = (toldBy: Scenario['toldBy'], make: (scene: Scene) => void) => {
+  const views = { oneWay: false, v6: false };
+  return judgeVariant({ name: 's', class: 'benign', views, make, toldBy }, 'development', 1, false);
+};
+
+const actionsOf = async (...given: Parameters<typeof judged>): Promise<string[]> => [
+  ...new Set((await judged(...given)).incidents.map(({ action }) => action)),
+];
+
+const connect = (scene: Scene, client: Address, atS: number, ends: Partial<Ends> = {}): Talk => {
+  const atUs = scene.beganUs + atS * 1e6;
+  const line = talk(scene, { client, server: SERVER, port: 80, atUs, tripUs: 2_000, ...ends });
+  line.open();
+  return line;
+};
+
+const request = (line: Talk): Talk => {
+  line.say('client', 300, 'GET / HTTP/1.1\r\n');
+  line.say('server', 900, 'HTTP/1.1 200 OK');
+  return line;
+};
+
+/** Leaves what somebody else can forge, and the SYN-ACKs, which a server sends to anybody. */
+const forge = (scene: Scene, act: (scene: Scene) => void): void => {
+  const before = scene.packets.length;
+  act(scene);
+  const all = scene.packets.splice(before);
+  scene.packets.push(
+    ...all.filter(({ from, flags = 0 }) => from === INNOCENT || (flags & TCP_FLAG.syn) !== 0),
+  );
+};
+
+test.each(['router', 'zeek', 'eve'] as const)(
+  'nobody is dropped for connections that the server has never accepted (%s)',
+  async (toldBy) => {
+    const flood = (scene: Scene): void => {
+      for (let i = 0; i < 2_000; i += 1) {
+        connect(scene, INNOCENT, i / 200, { clientPort: 2_000 + i }).close('client');
+      }
+    };
+    expect(await actionsOf(toldBy, flood)).toEqual(['drop']);
+    expect(await actionsOf(toldBy, (scene) => forge(scene, flood))).toEqual(['rate_limit']);
+  },
+);
+
+test('nobody is dropped for logged requests that were never answered', async () => {
+  const forged = (scene: Scene): void => {
+    for (let i = 0; i < 240; i += 1) request(connect(scene, INNOCENT, i / 3)).close('server');
+    forge(scene, () => {
+      const line = connect(scene, INNOCENT, 60);
+      for (let i = 0; i < 2_500; i += 1) request(line);
+    });
+  };
+  expect(await actionsOf('zeek', forged)).toEqual(['rate_limit']);
+});
+
+test('a flood of logged requests is dropped although the server fails to answer some', async () => {
+  const flood = (scene: Scene): void => {
+    for (let i = 0; i < 6_000; i += 1) {
+      const line = connect(scene, OTHER, i / 400, { clientPort: 2_000 + i });
+      if (i % 50 === 0) line.say('client', 300, 'GET / HTTP/1.1\r\n');
+      else request(line).close('server');
+    }
+  };
+  expect(await actionsOf('zeek', flood)).toContain('drop');
+});
