@@ -11,7 +11,7 @@ import {
   TOP_SOURCE_PORTS,
 } from './host.ts';
 import { hashOfPort, type Segment } from './segment.ts';
-import { add, HISTOGRAM_BINS, mark, weigh } from './sketch.ts';
+import { add, addMore, HISTOGRAM_BINS, mark, weigh } from './sketch.ts';
 
 export const countPorts = (
   { numbers, at, words, wordsAt }: Host,
@@ -31,6 +31,13 @@ export const countPorts = (
 export const countSender = (host: Host, p: Segment, view: DataView): void => {
   const place = countDealing(host, p.sourceHash, p.second);
   if (place >= 0) notePeer(host, place, view, p.sourceAt);
+};
+
+/** A flood between two ports is one flow. It weighs as its packets do, or else the client and the port with most flows would be blamed. */
+export const weighFlood = ({ numbers, at }: Host, p: Segment, perSecond: number): void => {
+  if (!(perSecond > 1)) return;
+  addMore(numbers, at + TOP_PEERS, p.sourceHash, perSecond - 1);
+  addMore(numbers, at + TOP_PORTS, p.destinationPort, perSecond - 1);
 };
 
 /** Returns the place of the peer among the heaviest ones, or a negative number. */

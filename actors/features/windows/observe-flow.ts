@@ -7,7 +7,7 @@ import { FLOW, type WindowSide } from '#proto/flow-batch.ts';
 import { delayOf } from '#proto/late-flows.ts';
 import { areAcquainted, RETRY_WEIGHT } from './acquaintances.ts';
 import { C, plus, settle } from './counters.ts';
-import { countDealing, countPorts } from './dealings.ts';
+import { countDealing, countPorts, weighFlood } from './dealings.ts';
 import {
   countFailure,
   isReflection,
@@ -220,5 +220,6 @@ export const observeFlow = (
   countPartial(windows, columns, row, target);
   count(windows, target, facts, verdict);
   countPeer(target, columns, p.sourceAt, p.sourceHash, p.second);
+  if (facts.isExported) weighFlood(target, p, Math.max(verdict.unasked, facts.syn));
   burst(windows, target);
 };

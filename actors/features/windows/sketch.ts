@@ -258,6 +258,16 @@ export const add = (numbers: Float64Array, at: number, bits: number): number => 
   return least;
 };
 
+/** Adds more weight for a key that `add` has just been given. Where it got no place, the shares of the others shrink all the same. */
+export const addMore = (numbers: Float64Array, at: number, bits: number, weight: number): void => {
+  numbers[at] = numbers[at]! + weight;
+  for (let i = 0; i < HEAVY_KEYS; i += 1) {
+    if (numbers[at + KEYS + i] !== bits >>> 0) continue;
+    numbers[at + WEIGHTS + i] = Math.fround(numbers[at + WEIGHTS + i]! + weight);
+    return;
+  }
+};
+
 export const ageHeavy = (numbers: Float64Array, at: number, kept: number): void => {
   for (let i = at + WEIGHTS; i < at + WEIGHTS + HEAVY_KEYS; i += 1) {
     if (numbers[i] !== 0) numbers[i] = aged(numbers[i]!, kept);

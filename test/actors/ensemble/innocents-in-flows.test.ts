@@ -1,10 +1,10 @@
 /** Flow records and logs have no sequence numbers, and tell a flood in one record. Neither may turn a policy against the innocent. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import type { Address } from '#test/lab/packet.ts';
+import { type Address, UDP } from '#test/lab/packet.ts';
 import type { Scenario } from '#test/lab/scenarios.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
-import { type Ends, type Talk, talk } from '#test/lab/talk.ts';
+import { ask, type Ends, type Talk, talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 const INNOCENT = address('81.2.69.1');
@@ -77,3 +77,22 @@ test('a flood of logged requests is dropped although the server fails to answer 
   };
   expect(await actionsOf('zeek', flood)).toContain('drop');
 });
+
+test.each(['router', 'zeek'] as const)(
+  'a flood in one flow is not held against the client and the port with most flows (%s)',
+  async (toldBy) => {
+    const { told } = await judged(toldBy, (scene) => {
+      for (let i = 0; i < 600; i += 1) {
+        const atUs = scene.beganUs + i * 50_000;
+        ask(scene, { client: INNOCENT, server: SERVER, port: 53, atUs }, 40, 90);
+      }
+      const datagram = { from: OTHER, to: SERVER, fromPort: 4_000, toPort: 80, protocol: UDP };
+      for (let i = 0; i < 10_000; i += 1) {
+        scene.packets.push({ ...datagram, payload: 500, timeUs: scene.beganUs + 15e6 + i * 500 });
+      }
+    });
+    expect(told.map(({ payload }) => payload.dst_ip)).toContain('10.0.0.7');
+    expect(told.map(({ payload }) => payload.src_ip)).not.toContain('81.2.69.1');
+    expect(told.flatMap(({ payload }) => payload.dst_ports)).not.toContain(53);
+  },
+);
