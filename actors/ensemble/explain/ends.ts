@@ -66,9 +66,10 @@ const hintOf = (evidence: Json): readonly string[] => {
   if (newest !== undefined) return [`The flow that triggered the report went to ${newest}.`];
   const window = sender.safeParse(evidence).data?.subject;
   if (window === undefined || window.topPeerShare < 0.5) return [];
-  return [
-    `${percent(window.topPeerShare)} of the source's recent packets went to ${window.topPeer}.`,
-  ];
+  // A busiest peer that was a bystander is recorded as `::`.
+  return addressesIn([window.topPeer]).map(
+    (peer) => `${percent(window.topPeerShare)} of the source's recent packets went to ${peer}.`,
+  );
 };
 
 export type EndWords = {

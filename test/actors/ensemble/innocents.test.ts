@@ -172,3 +172,38 @@ test('an ICMP tunnel is not held against the server from which its host download
   expect(incidents.map(({ threat }) => threat)).toContain('malware_c2');
   expect(incidents.map(({ target }) => target)).not.toContain(formatIp(INNOCENT));
 });
+
+const BYSTANDER = address('10.0.0.8');
+
+const floodInOneConnection = (scene: Scene): void => {
+  const line = connect(scene, OTHER, 1);
+  for (let i = 0; i < 900; i += 1) request(scene, line, '/a');
+};
+
+const stallRequests = (scene: Scene): void => {
+  for (let i = 0; i < 50; i += 1) {
+    const line = connect(scene, OTHER, 1 + i / 50);
+    line.say('client', 100, 'GET / HTTP/1.1\r\n');
+    for (let header = 0; header < 3; header += 1) {
+      line.wait(8e6);
+      line.say('client', 10, 'X-a: b\r\n');
+    }
+  }
+};
+
+test.each([
+  ['a flood of requests', floodInOneConnection, 1, 80e6],
+  ['slow requests', stallRequests, 30, 1e6],
+])('%s: a server to which the attacker uploads is not limited', async (_, attack, count, bytes) => {
+  const incidents = await incidentsOf((scene) => {
+    attack(scene);
+    for (let atS = 0; atS < count; atS += 1) {
+      const line = connect(scene, OTHER, atS, { server: BYSTANDER, port: 443, tripUs: 1_500 });
+      line.say('client', bytes);
+      line.say('server', 300);
+      line.close('client');
+    }
+  });
+  expect(incidents.map(({ source }) => source)).toContain(formatIp(OTHER));
+  expect(incidents.map(({ target }) => target)).not.toContain(formatIp(BYSTANDER));
+});
