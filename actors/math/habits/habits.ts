@@ -163,27 +163,34 @@ const judgeNames = (
   return [{ subject, threat, reasons, about: 'source' }];
 };
 
-/** Why the host seems to be led by the one that it has called. */
+type Lead = Pick<Accusation, 'reasons' | 'about'>;
+
+const against = (about: Lead['about'], reasons: Reasons | undefined): Lead | undefined =>
+  reasons && { reasons, about };
+
+/** Why the host seems to be led by the one that it has called, or by one among decoys. */
 const judgeLead = (
   { hosts, orders, leads, keys, pages, fetches, doubts, deadEnds, readers }: Habits,
   host: Host,
   contact: Contact,
   isInside: boolean,
-): Reasons | undefined => {
+): Lead | undefined => {
   const order = heedOrders(orders, hosts, contact, isInside);
   const led = obey(leads, hosts, contact, isInside);
   const strange = heedKeys(keys, hosts, contact, isInside);
   const page = isInside ? undefined : heedPage(pages, contact);
   const points = doubt(doubts, hosts, contact, isInside, { fetches, deadEnds, readers });
-  const reasons =
-    (order && ofOrder(order)) ??
-    (led && ofLed(led)) ??
-    (strange && ofKeys(strange)) ??
-    (page && ofPages(page)) ??
-    (!isInside && isAfterProgram(fetches, hosts, contact) ? AFTER_PROGRAM : undefined) ??
-    (points && ofDoubts(points));
-  if (reasons !== undefined) suspect(host, 'orders', contact.beganS);
-  return reasons;
+  const own = (order && ofOrder(order)) ?? (led && ofLed(led)) ?? (strange && ofKeys(strange));
+  const lead =
+    against('both', own) ??
+    against('source', page && ofPages(page)) ??
+    against(
+      'both',
+      !isInside && isAfterProgram(fetches, hosts, contact) ? AFTER_PROGRAM : undefined,
+    ) ??
+    against('both', points && ofDoubts(points));
+  if (lead !== undefined) suspect(host, 'orders', contact.beganS);
+  return lead;
 };
 
 /** Between two hosts of the own network. */
@@ -198,7 +205,7 @@ const judgeInside = (habits: Habits, host: Host, contact: Contact): Reasons | un
   if (held !== undefined || opened !== undefined) suspect(host, 'orders', contact.beganS);
   const begun = follow(host, peer, contact);
   if (held !== undefined) return ofGrasp(held);
-  if (lead !== undefined) return lead;
+  if (lead !== undefined) return lead.reasons;
   if (opened !== undefined) return ofShares(opened);
   return begun === undefined ? undefined : ofSpread(begun, host);
 };
@@ -208,7 +215,7 @@ const judgeOutside = (
   habits: Habits,
   host: Host,
   contact: Contact,
-): Omit<Accusation, 'subject' | 'about'>[] => {
+): Omit<Accusation, 'subject'>[] => {
   const { hosts, callbacks, uploads, thefts } = habits;
   const lead = judgeLead(habits, host, contact, false);
   const servers = heedMail(habits.mailings, hosts.sizeMax, contact);
@@ -222,17 +229,18 @@ const judgeOutside = (
   const parts = hearTunnel(habits.tunnels, contact);
   const isBlind = isBlindAt(habits.orders, contact);
   const theft = isMeasured ? carryOff(thefts, hosts, contact, isBlind) : undefined;
-  const called =
-    lead ??
-    (regular && ofCallbacks(regular)) ??
+  // These are shown by many servers, or by a public service. A policy against one of them would hit only its other users.
+  const ofHost =
     (servers === undefined ? undefined : ofMailing(servers)) ??
     (sites === undefined ? undefined : ofKnocks(sites)) ??
     (parts === undefined ? undefined : ofTunnel(parts)) ??
     (theft !== undefined && isInbox(theft, contact) ? ASKED_DROP_PLACE : undefined);
+  const called =
+    lead ?? against('both', regular && ofCallbacks(regular)) ?? against('source', ofHost);
   const taken = upload ? ofUpload(upload, config.uploadMinBytes) : theft && ofTheft(theft);
   return [
-    ...(called ? [{ threat: 'malware_c2', reasons: called } as const] : []),
-    ...(taken ? [{ threat: 'data_exfil', reasons: taken } as const] : []),
+    ...(called ? [{ threat: 'malware_c2', ...called } as const] : []),
+    ...(taken ? [{ threat: 'data_exfil', reasons: taken, about: 'both' } as const] : []),
   ];
 };
 
@@ -273,7 +281,7 @@ const judgeContact = (
   if (named.length > 0) return named;
   if (!staysIn) {
     const found = judgeOutside(config, habits, host, contact);
-    return found.map((one) => ({ subject, ...one, about: 'both' }));
+    return found.map((one) => ({ subject, ...one }));
   }
   const reasons = judgeInside(habits, host, contact);
   return reasons ? [{ subject, threat: 'malware_c2', reasons, about: 'source' }] : [];
