@@ -15,7 +15,7 @@ import { type DeadEnds, heedDeadEnd } from './dead-ends.ts';
 import { type Doubts, doubt, newDoubts } from './doubts.ts';
 import { addGuesses, type Guesses, guessesOf } from './guesses.ts';
 import { acquaint, type Home, isHome, networkOf, newHome } from './home.ts';
-import { type Host, type Hosts, hostAt, newHosts, suspect } from './hosts.ts';
+import { type Host, type Hosts, hostAt, newHosts, noteAudience, suspect } from './hosts.ts';
 import { heedKnock, type Knocks } from './knocks.ts';
 import { type Leads, newLeads, obey } from './leads.ts';
 import { heedMail, heedReader, type Mailings, type Readers } from './mailings.ts';
@@ -217,6 +217,8 @@ const judgeOutside = (
   contact: Contact,
 ): Omit<Accusation, 'subject'>[] => {
   const { hosts, callbacks, uploads, thefts } = habits;
+  // Also what no habit looks at makes an address popular: mail, DNS, and the updates that share a CDN with others.
+  noteAudience(hosts, contact.target, contact.source);
   const lead = judgeLead(habits, host, contact, false);
   const servers = heedMail(habits.mailings, hosts.sizeMax, contact);
   const regular = contact.isCall ? listen(callbacks, hosts, host, contact) : undefined;

@@ -61,13 +61,22 @@ const AUDIENCE_MAX = 32;
 const POPULAR_SHARE = 0.1;
 const POPULAR_FROM = 2;
 
-/** Notes that the host talks with the place, and says whether hardly anybody else does. */
-export const isRare = ({ known, audiences, sizeMax }: Hosts, place: string, host: string) => {
+/** Notes that the host talks with the place, and returns the number of hosts that do. */
+export const noteAudience = (
+  { audiences, sizeMax }: Hosts,
+  place: string,
+  host: string,
+): number => {
   const audience = audiences.get(place) ?? [];
   if (audience.length < AUDIENCE_MAX && !audience.includes(host)) audience.push(host);
   renew(audiences, place, audience, 4 * sizeMax);
-  const few = Math.max(POPULAR_FROM, POPULAR_SHARE * known.size);
-  return audience.length <= Math.min(few, AUDIENCE_MAX - 1);
+  return audience.length;
+};
+
+/** Notes that the host talks with the place, and says whether hardly anybody else does. */
+export const isRare = (hosts: Hosts, place: string, host: string): boolean => {
+  const few = Math.max(POPULAR_FROM, POPULAR_SHARE * hosts.known.size);
+  return noteAudience(hosts, place, host) <= Math.min(few, AUDIENCE_MAX - 1);
 };
 
 /** The first reason stands. */

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { config } from '#actors/math/config.ts';
 import { judgeHabits, newHabits } from '#actors/math/habits/habits.ts';
 import { CLUE } from '#proto/clues.ts';
+import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { F, FEATURE_COUNT, floatsOf } from '#proto/flow-batch.ts';
 import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
@@ -48,4 +49,16 @@ test('a chat service is not named for the commands that pass through it', () => 
   expect(accused([{ ...upload, doubts: DOUBT.dropPlace | DOUBT.tool }], polled)).toEqual([
     'habit.askedDropPlace source',
   ]);
+});
+
+test.each([
+  ['the name of a vendor', { context: CONTEXT.maker }],
+  ['mail', { port: 993 }],
+])('an address that many hosts use is popular, also if they use it for %s', (_, use) => {
+  const others = Array.from({ length: 20 }, (_, i) => ({
+    ...{ atS: i / 2, from: `10.0.1.${i + 1}`, to: MASTER, ...use },
+  }));
+  const beacon = calls(25, 30, {}, 20);
+  expect(accused(beacon)).toEqual(['habit.calls both']);
+  expect(accused([...others, ...beacon])).toEqual([]);
 });
