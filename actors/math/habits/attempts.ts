@@ -1,5 +1,5 @@
 /** Whether the source of a TCP flow has asked for anything. The first host that a sensor hears is not always the one that began. */
-import { F, FEATURE_COUNT, FLOW, flowHandshake } from '#proto/flow-batch.ts';
+import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 
 const { get } = FLOW;
 
@@ -8,10 +8,14 @@ const { get } = FLOW;
  * answers, whoever has caused them: so the victim of a flood tries nothing. Nor does a connection that is older than the sensor.
  */
 export const isAttempt = (view: DataView, row: number, vectors: Float32Array): boolean => {
-  if (flowHandshake(view, row) !== 'none') return true;
   const first = row * FEATURE_COUNT;
-  if (vectors[first + F.syn_flag_cnt]! > 0 || get.payloadBytes(view, row) > 0) return false;
   const isAnswered = get.packets(view, row) > get.forwardPackets(view, row);
+  if (flowHandshake(view, row) !== 'none') {
+    // An exporter may tell a SYN-ACK apart from the SYN that caused it, as a flow that the server has begun.
+    const isExported = (get.marks(view, row) & FLOW_MARK.exported) !== 0;
+    return isAnswered || !isExported || !(vectors[first + F.ack_flag_cnt]! > 0);
+  }
+  if (vectors[first + F.syn_flag_cnt]! > 0 || get.payloadBytes(view, row) > 0) return false;
   const isReset = vectors[first + F.rst_flag_cnt]! > 0;
   return isAnswered === isReset;
 };

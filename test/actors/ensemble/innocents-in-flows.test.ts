@@ -1,7 +1,7 @@
 /** Flow records and logs have no sequence numbers, and tell a flood in one record. Neither may turn a policy against the innocent. */
 import { expect, test } from 'vitest';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { type Address, UDP } from '#test/lab/packet.ts';
+import { type Address, TCP, UDP } from '#test/lab/packet.ts';
 import type { Scenario } from '#test/lab/scenarios.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { ask, type Ends, type Talk, talk } from '#test/lab/talk.ts';
@@ -96,3 +96,14 @@ test.each(['router', 'zeek'] as const)(
     expect(told.flatMap(({ payload }) => payload.dst_ports)).not.toContain(53);
   },
 );
+
+test('a server is no scanner for SYN-ACKs that a router exports by themselves', async () => {
+  const { incidents } = await judged('router', (scene) => {
+    for (let i = 0; i < 20; i += 1) {
+      const answer = { from: SERVER, to: OTHER, fromPort: 80, toPort: 2_000 + i, protocol: TCP };
+      const flags = TCP_FLAG.syn | TCP_FLAG.ack;
+      scene.packets.push({ ...answer, flags, timeUs: scene.beganUs + i * 1e6 });
+    }
+  });
+  expect(incidents).toEqual([]);
+});
