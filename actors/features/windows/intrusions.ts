@@ -56,6 +56,9 @@ export const heedIntrusion = (
   }
   // Outside of a connection anybody can send it in the name of others.
   const kind = turn.stray ? ODDITIES : code;
+  // It takes no more than a forged SYN to seem within one. Logs have no handshakes, and are judged by their answers.
+  const isUnproven = !windows.isOfFlows && !turn.isProven && !turn.completed;
+  if (isUnproven && sender !== undefined) sender.unprovenSecond = second;
   blame(sender, kind, code === SHELLS ? destinationHash : nameHash, second);
   // Whoever claims a name by a datagram does nothing to the one who asked.
   if (code === SHELLS || protocol === UDP) return;

@@ -207,3 +207,22 @@ test.each([
   expect(incidents.map(({ source }) => source)).toContain(formatIp(OTHER));
   expect(incidents.map(({ target }) => target)).not.toContain(formatIp(BYSTANDER));
 });
+
+test('a forged exploit is no second engine against a server that its host polls', async () => {
+  const host = address('10.0.0.9');
+  const exploit = (scene: Scene): void => {
+    request(scene, connect(scene, host, 230, { server: OTHER }), '/?a=../../../../etc/passwd');
+  };
+  const polling = (act: typeof exploit) => (scene: Scene) => {
+    for (let i = 0; i < 30; i += 1) {
+      const line = connect(scene, host, 10 * i, { server: INNOCENT, port: 443 });
+      line.say('client', 500);
+      line.say('server', 200);
+      line.close('client');
+    }
+    act(scene);
+  };
+  const forged = (scene: Scene) => forge(scene, host, () => exploit(scene));
+  expect(await actionsOf(polling(exploit))).toContain('malware_c2 drop');
+  expect(await actionsOf(polling(forged))).toEqual(['malware_c2 rate_limit', 'malware_c2 none']);
+});
