@@ -40,6 +40,8 @@ export type Subject = {
   /** Of a window: the port where sessions logged in; 0 or absent where none did. */
   readonly loginPort?: number;
   readonly isByDatagram?: boolean;
+  /** Of a window: it has echo replies that are larger than their requests, as an ICMP tunnel does. */
+  readonly hasSwollenEchoes?: boolean;
   /** Its logins only look as if they had failed, as the short ones of programs do. */
   readonly isPresumed?: boolean;
   /** Several clients use the source's address: a NAT, a proxy, a resolver. */
@@ -180,11 +182,14 @@ const loginPortOf = (view: DataView, row: number): number => {
 };
 
 /**
- * Guessing passwords is about the port where one logs in, whatever else the source does; and what is held against the source
- * alone (`isOfSource`) names no target, so that no policy is made against one.
+ * Guessing passwords is about the port where one logs in, and an ICMP tunnel about ICMP, whatever else the source does. What is
+ * held against the source alone (`isOfSource`) names no target, so that no policy is made against one.
  */
 export const subjectOf = (threat: Threat, subject: Subject, isOfSource = false): Subject => {
   if (isOfSource) return { ...subject, target: '', peer: subject.target, ports: [] };
+  if (threat === 'malware_c2' && subject.hasSwollenEchoes === true) {
+    return { ...subject, protocol: 'icmp', ports: [], proof: UNPROVEN };
+  }
   const { loginPort = 0 } = subject;
   if (threat !== 'brute_force' || loginPort === 0) return subject;
   return { ...subject, protocol: subject.isByDatagram ? 'udp' : 'tcp', ports: [loginPort] };
@@ -236,6 +241,7 @@ export const windowSubject = (view: DataView, row: number): Subject => {
     ports: portsOf(view, row, protocol),
     loginPort: loginPortOf(view, row),
     isByDatagram: get.datagramLogins(view, row) === 1,
+    hasSwollenEchoes: get.swollenEchoes(view, row) > 0,
     isPresumed: get.presumedLogins(view, row) === 1,
     isShared: get.sharedSource(view, row) === 1,
     isForgeable: get.forgeableSource(view, row) === 1,

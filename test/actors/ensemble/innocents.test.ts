@@ -226,3 +226,18 @@ test('a forged exploit is no second engine against a server that its host polls'
   expect(await actionsOf(polling(exploit))).toContain('malware_c2 drop');
   expect(await actionsOf(polling(forged))).toEqual(['malware_c2 rate_limit', 'malware_c2 none']);
 });
+
+test('an ICMP tunnel does not limit the TCP service at its other end', async () => {
+  const make = (scene: Scene): void => {
+    for (let i = 0; i < 30; i += 1) {
+      const ping = { timeUs: scene.beganUs + i * 1e6, protocol: ICMP };
+      scene.packets.push({ ...ping, from: BYSTANDER, to: SERVER, icmpType: 8, payload: 20 });
+      scene.packets.push({ ...ping, from: SERVER, to: BYSTANDER, icmpType: 0, payload: 600 });
+      for (const atS of [i, i + 0.5])
+        request(scene, connect(scene, BYSTANDER, atS)).close('server');
+    }
+  };
+  const scenario = { name: 's', class: 'benign', views: { oneWay: false, v6: false }, make };
+  const { told } = await judgeVariant(scenario, 'development', 1, false);
+  expect(new Set(told.map(({ payload }) => payload.protocol))).toEqual(new Set(['icmp']));
+});
