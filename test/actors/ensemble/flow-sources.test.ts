@@ -315,13 +315,6 @@ describe('a firewall that tells no flags', () => {
   test.each(['vertical-syn', 'syn-flood', 'ssh'])('shows %s', async (name) => {
     expect((await flagless(name, 1)).rightS).toBeDefined();
   });
-
-  test('has nobody dropped who would be by flags', async () => {
-    const withFlags = await judged('router', 'silent-connections', 8);
-    expect(withFlags.incidents.map(({ action }) => action)).toContain('drop');
-    const { incidents } = await flagless('silent-connections', 8);
-    expect(new Set(incidents.map(({ action }) => action))).toEqual(new Set(['rate_limit']));
-  });
 });
 
 test('a scan without any flag is found where a router tells only the way in', async () => {

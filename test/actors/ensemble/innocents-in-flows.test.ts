@@ -11,9 +11,18 @@ const INNOCENT = address('81.2.69.1');
 const OTHER = address('81.2.69.2');
 const SERVER = address('10.0.0.7');
 
-const judged = (toldBy: Scenario['toldBy'], make: (scene: Scene) => void) => {
+const judged = (
+  toldBy: Scenario['toldBy'],
+  make: (scene: Scene) => void,
+  quirk?: Scenario['quirk'],
+) => {
   const views = { oneWay: false, v6: false };
-  return judgeVariant({ name: 's', class: 'benign', views, make, toldBy }, 'development', 1, false);
+  return judgeVariant(
+    { name: 's', class: 'benign', views, make, toldBy, quirk },
+    'development',
+    1,
+    false,
+  );
 };
 
 const actionsOf = async (...given: Parameters<typeof judged>): Promise<string[]> => [
@@ -43,18 +52,25 @@ const forge = (scene: Scene, act: (scene: Scene) => void): void => {
   );
 };
 
+const emptyConnections = (scene: Scene): void => {
+  for (let i = 0; i < 2_000; i += 1) {
+    connect(scene, INNOCENT, i / 200, { clientPort: 2_000 + i }).close('client');
+  }
+};
+
 test.each(['router', 'zeek', 'eve'] as const)(
   'nobody is dropped for connections that the server has never accepted (%s)',
   async (toldBy) => {
-    const flood = (scene: Scene): void => {
-      for (let i = 0; i < 2_000; i += 1) {
-        connect(scene, INNOCENT, i / 200, { clientPort: 2_000 + i }).close('client');
-      }
-    };
-    expect(await actionsOf(toldBy, flood)).toEqual(['drop']);
-    expect(await actionsOf(toldBy, (scene) => forge(scene, flood))).toEqual(['rate_limit']);
+    expect(await actionsOf(toldBy, emptyConnections)).toEqual(['drop']);
+    expect(await actionsOf(toldBy, (scene) => forge(scene, emptyConnections))).toEqual([
+      'rate_limit',
+    ]);
   },
 );
+
+test('a firewall that tells no flags has nobody dropped who would be by flags', async () => {
+  expect(await actionsOf('router', emptyConnections, 'no-flags')).toEqual(['rate_limit']);
+});
 
 test('nobody is dropped for logged requests that were never answered', async () => {
   const forged = (scene: Scene): void => {
