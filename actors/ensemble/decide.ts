@@ -143,6 +143,12 @@ const nameOf = (family: Family, heard: readonly Heard[], subject: Subject): Thre
   return family.threats[0] ?? 'anomaly';
 };
 
+/** Whom a drop would hit: for C2 the server. What a host does among several peers says nothing about the one that it polls. */
+const suspectOf = (family: Family, { source, target, hasOtherPeers }: Subject): string => {
+  if (family.name !== 'malware_c2') return source;
+  return hasOtherPeers === true ? '' : target;
+};
+
 /** Flows that ml must have called an attack, before their window hears of it. */
 const RECALLED_FLOWS_MIN = 3;
 
@@ -150,6 +156,7 @@ const withRecalled = (
   recall: Recall,
   keys: Keys | undefined,
   subject: Subject,
+  suspect: string,
   row: number,
   heard: readonly Heard[],
 ): readonly Opinion[] => {
@@ -160,8 +167,7 @@ const withRecalled = (
     // Windows hear of flows, which ml judges; flows hear of windows, which the others judge.
     if ((engine === 'ml') === isFlow) continue;
     if (heard.some(({ opinion }) => opinion.engine === engine)) continue;
-    const { source } = subject;
-    if (engine === 'ml' && source !== '' && !isRecalledOf(recall, engine, keys, source)) continue;
+    if (engine === 'ml' && suspect !== '' && !isRecalledOf(recall, engine, keys, suspect)) continue;
     const countMin = engine === 'ml' ? RECALLED_FLOWS_MIN : 1;
     const said = recalled(recall, engine, keys, subject.lastMs, countMin);
     if (said !== undefined) opinions.push(said);
@@ -169,24 +175,31 @@ const withRecalled = (
   for (const { opinion, threat, verdict } of heard) {
     if ((opinion.engine === 'ml') !== isFlow || opinion.score < RECALLED_FROM) continue;
     const place = { findings: verdict.findings, subject: row, threat };
-    remember(recall, keys, opinion, place, subject);
+    remember(
+      recall,
+      keys,
+      opinion,
+      place,
+      subject.isForgeable === true ? '' : suspect,
+      subject.lastMs,
+    );
   }
   return opinions;
 };
 
-/** Of the engines that were recalled, those that have said it of other sources only: they vote, but accuse nobody here. */
+/** Of the engines that were recalled, those that have said it of others only: they vote, but accuse nobody here. */
 const recalledOfOthers = (
   recall: Recall,
   keys: Keys | undefined,
-  { source }: Subject,
+  suspect: string,
   heard: readonly Heard[],
 ): readonly Engine[] =>
-  keys === undefined || source === ''
+  keys === undefined || suspect === ''
     ? []
     : ENGINES.filter(
         (engine) =>
           !heard.some(({ opinion }) => opinion.engine === engine) &&
-          !isRecalledOf(recall, engine, keys, source),
+          !isRecalledOf(recall, engine, keys, suspect),
       );
 
 /** The same vote with the reasons of each voice. */
@@ -276,12 +289,13 @@ const decideSubject = (
     if (!heard.some(({ opinion }) => opinion.score >= RECALLED_FROM)) continue;
     const address = subject[family.about];
     const keys = address === '' ? undefined : keysOf(recall, family.name, address);
-    const opinions = withRecalled(recall, keys, subject, row, heard);
+    const suspect = suspectOf(family, subject);
+    const opinions = withRecalled(recall, keys, subject, suspect, row, heard);
     const decided = voteOn(config, nameOf(family, heard, subject), opinions);
     if (decided === undefined || !decided.publish) continue;
     const severity = severityOf(config, batch, row, decided.threat);
     const about = subjectOf(decided.threat, subject, isOfSource(batch, row, decided.threat));
-    const ofOthers = recalledOfOthers(recall, keys, subject, heard);
+    const ofOthers = recalledOfOthers(recall, keys, suspect, heard);
     const sighting = { subject: about, vote: decided, severity, ofOthers };
     const incident = sight(config, deciding.incidents, sighting);
     if (incident === undefined) continue;

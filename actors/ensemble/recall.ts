@@ -7,7 +7,6 @@ import { makeRoom, renew } from '#proto/bounded-map.ts';
 import type { Threat } from '#proto/threats.ts';
 import { type Findings, findingAt } from './findings.ts';
 import type { Engine } from './protocol.ts';
-import type { Subject } from './subjects.ts';
 import type { Opinion, Reason } from './vote.ts';
 
 /** Where the reasons of an opinion stand. */
@@ -24,8 +23,8 @@ type Remembered = {
   reasons: readonly Reason[] | FindingRef;
   count: number;
   atMs: number;
-  /** Of the newest subjects that it was said of, the oldest first. */
-  readonly sources: Map<string, true>;
+  /** The newest addresses that it was said of, the oldest first. */
+  readonly suspects: Map<string, true>;
 };
 
 /** Of a family of threats and an address, the keys under which the engines are remembered. */
@@ -68,7 +67,7 @@ const RECALL_MAX_MS = 120_000;
 /** Weight of the newest score in the mean over the flows of an address. */
 const NEWEST_WEIGHT = 0.1;
 /** Who floods comes again soon, and so is never among those that are forgotten for long. */
-const SOURCES_MAX = 32;
+const SUSPECTS_MAX = 32;
 
 /** What a batch said is known by then: its text may go. */
 export const readReasons = (recall: Recall): void => {
@@ -82,10 +81,9 @@ export const remember = (
   keys: Keys,
   { engine, score, confidence }: Opinion,
   reasons: FindingRef,
-  subject: Pick<Subject, 'source' | 'lastMs' | 'isForgeable'>,
+  suspect: string,
+  atMs: number,
 ): void => {
-  const atMs = subject.lastMs;
-  const source = subject.isForgeable === true ? '' : subject.source;
   const place = keys[engine];
   const known = recall.said.get(place);
   recall.said.delete(place);
@@ -97,7 +95,7 @@ export const remember = (
       reasons,
       count: 1,
       atMs,
-      sources: new Map([[source, true as const]]),
+      suspects: new Map([[suspect, true as const]]),
     };
     recall.said.set(place, fresh);
     recall.unread.push(fresh);
@@ -108,7 +106,7 @@ export const remember = (
   known.confidence = Math.max(known.confidence, confidence);
   known.reasons = reasons;
   known.count += 1;
-  if (!known.sources.has(source)) renew(known.sources, source, true, SOURCES_MAX);
+  if (!known.suspects.has(suspect)) renew(known.suspects, suspect, true, SUSPECTS_MAX);
   known.atMs = Math.max(known.atMs, atMs);
   recall.said.set(place, known);
 };
@@ -127,13 +125,13 @@ export const recalled = (
   return { engine, score: known.score, confidence: known.confidence, reasons: [] };
 };
 
-/** Whether the engine has said it of this source. What others did to a target is not held against its visitors. */
+/** Whether the engine has said it of this address. What others did to a target is not held against its visitors. */
 export const isRecalledOf = (
   { said }: Recall,
   engine: Engine,
   keys: Keys,
-  source: string,
-): boolean => said.get(keys[engine])?.sources.has(source) === true;
+  suspect: string,
+): boolean => said.get(keys[engine])?.suspects.has(suspect) === true;
 
 export const recalledReasons = ({ said }: Recall, engine: Engine, keys: Keys): readonly Reason[] =>
   listOf(said.get(keys[engine])?.reasons ?? []);

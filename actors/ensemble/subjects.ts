@@ -40,6 +40,8 @@ export type Subject = {
   /** Of a window: the port where sessions logged in; 0 or absent where none did. */
   readonly loginPort?: number;
   readonly isByDatagram?: boolean;
+  /** Of a window: its address has had more than one peer. */
+  readonly hasOtherPeers?: boolean;
   /** Of a window: it has echo replies that are larger than their requests, as an ICMP tunnel does. */
   readonly hasSwollenEchoes?: boolean;
   /** Its logins only look as if they had failed, as the short ones of programs do. */
@@ -241,6 +243,7 @@ export const windowSubject = (view: DataView, row: number): Subject => {
     ports: portsOf(view, row, protocol),
     loginPort: loginPortOf(view, row),
     isByDatagram: get.datagramLogins(view, row) === 1,
+    hasOtherPeers: peers > 1,
     hasSwollenEchoes: get.swollenEchoes(view, row) > 0,
     isPresumed: get.presumedLogins(view, row) === 1,
     isShared: get.sharedSource(view, row) === 1,

@@ -208,12 +208,12 @@ test.each([
   expect(incidents.map(({ target }) => target)).not.toContain(formatIp(BYSTANDER));
 });
 
-test('a forged exploit is no second engine against a server that its host polls', async () => {
+test('an exploit that is forged, or sent elsewhere, is no second engine against a server that its host polls', async () => {
   const host = address('10.0.0.9');
-  const exploit = (scene: Scene): void => {
-    request(scene, connect(scene, host, 230, { server: OTHER }), '/?a=../../../../etc/passwd');
+  const exploit = (scene: Scene, server = INNOCENT): void => {
+    request(scene, connect(scene, host, 230, { server }), '/?a=../../../../etc/passwd');
   };
-  const polling = (act: typeof exploit) => (scene: Scene) => {
+  const polling = (act: (scene: Scene) => void) => (scene: Scene) => {
     for (let i = 0; i < 30; i += 1) {
       const line = connect(scene, host, 10 * i, { server: INNOCENT, port: 443 });
       line.say('client', 500);
@@ -224,7 +224,9 @@ test('a forged exploit is no second engine against a server that its host polls'
   };
   const forged = (scene: Scene) => forge(scene, host, () => exploit(scene));
   expect(await actionsOf(polling(exploit))).toContain('malware_c2 drop');
-  expect(await actionsOf(polling(forged))).toEqual(['malware_c2 rate_limit', 'malware_c2 none']);
+  for (const act of [forged, (scene: Scene) => exploit(scene, OTHER)]) {
+    expect(await actionsOf(polling(act))).toEqual(['malware_c2 rate_limit', 'malware_c2 none']);
+  }
 });
 
 test('an ICMP tunnel does not limit the TCP service at its other end', async () => {
