@@ -30,7 +30,9 @@ export const recordAt = async (
     const messages = found?.messages ?? [];
     const message = messages.find((one) => Number(one.offset) === offset);
     if (message !== undefined) return { outcome: 'ok', record: recordOf(partition, message) };
-    if (messages.length > 0) return { outcome: 'dropped' };
+    // Compaction keeps the last batch of each producer even without records, and then that is all the answer has.
+    const isInside = found !== undefined && Number(found.lastStableOffset) > offset;
+    if (messages.length > 0 || isInside) return { outcome: 'dropped' };
   } catch (error) {
     if (kafkaTypeOf(error) !== OUT_OF_RANGE) throw error;
   }

@@ -8,8 +8,10 @@
 import type { Broker, FetchedPartition } from 'kafkajs/src/broker/index.js';
 import type { Link } from '#runtime/bus/kafka/link.ts';
 
-type Batch = { readonly offset: number; readonly bytes: number; readonly text: string };
+type Batch = { readonly offset: number; readonly bytes: number; readonly text?: string };
 type Part = { leader: number; readonly batches: Batch[] };
+
+const EMPTY_BATCH_BYTES = 61;
 
 const messageOf = ({ offset, text }: Batch): FetchedPartition['messages'][number] => ({
   offset: String(offset),
@@ -37,7 +39,7 @@ const fetchFrom = (parts: readonly Part[], { topics, maxBytes }: Request) => {
       for (const batch of firstBytes > roomBytes ? [] : wanted) {
         bytes += batch.bytes;
         if (bytes > roomBytes) break;
-        messages.push(messageOf(batch));
+        if (batch.text !== undefined) messages.push(messageOf(batch));
       }
       if (bytes > 0) isFirst = false;
       leftBytes = Math.max(0, leftBytes - Math.min(bytes, roomBytes));
@@ -52,6 +54,8 @@ export type Partitions = {
   readonly link: Link;
   /** Appends a batch of one record. */
   readonly append: (partition: number, text: string, bytes: number) => void;
+  /** Takes the record out of a batch and leaves the batch, as compaction does with the last one of each producer. */
+  readonly compact: (partition: number, offset: number) => void;
   /** Makes another broker the leader; -1 for none. */
   readonly lead: (partition: number, leader: number) => void;
   /** Requests to this broker fail, or work again. */
@@ -75,6 +79,9 @@ export const openPartitions = (leaders: readonly number[]): Partitions => {
     append: (partition, text, bytes) => {
       const { batches } = parts[partition]!;
       batches.push({ offset: batches.length, bytes, text });
+    },
+    compact: (partition, offset) => {
+      parts[partition]!.batches[offset] = { offset, bytes: EMPTY_BATCH_BYTES };
     },
     lead: (partition, leader) => {
       parts[partition]!.leader = leader;

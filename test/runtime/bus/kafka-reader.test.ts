@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Health } from '#runtime/bus/kafka/health.ts';
 import { FETCH_BYTES, openReader } from '#runtime/bus/kafka/reader.ts';
+import { recordAt } from '#runtime/bus/kafka/record-at.ts';
 import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
 import { openPartitions, type Partitions } from '#test/kit/kafka/partitions.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
@@ -65,4 +66,13 @@ test('a broker that fails holds up only the partitions that it leads; when all f
   await expect(next()).rejects.toBe(refused);
   topic.fail(1, undefined);
   expect(await next()).toEqual(['from 0']);
+});
+
+test('a record of which compaction has left an empty batch counts as dropped', async () => {
+  const topic = openPartitions([1]);
+  for (const text of ['old', 'new']) topic.append(0, text, SMALL);
+  topic.compact(0, 0);
+  const at = (offset: number) => recordAt(topic.link, 't', { partition: 0, offset });
+  expect(await at(0)).toEqual({ outcome: 'dropped' });
+  expect(await at(1)).toMatchObject({ outcome: 'ok', record: { offset: 1 } });
 });
