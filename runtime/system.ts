@@ -130,6 +130,7 @@ class Running {
     this.children = new Children(spec, this.population, this.supervision, {
       drained: (m) => this.drained(m),
       load: (line) => this.deciders.load(line),
+      removed: (members) => this.letters.keep(members),
       warn: (text) => this.log('warn', text),
     });
     const limits = { silentMs: spec.silentMs ?? SILENT_MS, offHeapMb: spec.offHeapMb };

@@ -99,17 +99,14 @@ export const figuresOf = (
     });
   });
 
-/**
- * Every actor counts its dead letters in shared memory. `unread` are those that the system itself
- * found.
- */
+/** Every actor counts its dead letters in shared memory. `others` are those that none of these has counted. */
 export const deadLettersOf = (
-  population: Population,
-  unread: number,
+  members: readonly Member[],
+  others: DeadLetters['byReason'],
   newest: DeadLetters['newest'],
 ): DeadLetters => {
-  const byReason: Record<string, number> = unread > 0 ? { 'actor-stopped': unread } : {};
-  for (const member of population.members) {
+  const byReason: Record<string, number> = { ...others };
+  for (const member of members) {
     for (const [name, n] of Object.entries(readCounts(member.metrics).counters)) {
       if (!name.startsWith(DEAD)) continue;
       const reason = name.slice(DEAD.length);

@@ -27,6 +27,8 @@ type Surroundings = {
   readonly drained: (member: Member) => Promise<void>;
   /** Loads the code that supervisors of this line ask. */
   readonly load: (line: ChildSpec) => Promise<void>;
+  /** These have ended, and are no part of the tree any more. */
+  readonly removed: (members: readonly Member[]) => void;
   readonly warn: (text: string) => void;
 };
 
@@ -197,7 +199,7 @@ export class Children {
     await this.supervision.remove(members);
     // The stop of the system ends whoever stands in the tree, and their threads.
     if (this.supervision.halted) return;
-    this.population.census.remove(path);
+    this.on.removed(this.population.census.remove(path));
     this.supervision.forget(members);
     this.left(members);
     await this.vacancies.add(members);

@@ -10,11 +10,17 @@ import type { SystemRecord } from './record.ts';
 const unhandledOf = ({ metrics }: Member): number =>
   readCounts(metrics).counters[TELLS_UNHANDLED] ?? 0;
 
+const withStopped = (byReason: DeadLetters['byReason'], count: number) => ({
+  ...byReason,
+  'actor-stopped': (byReason['actor-stopped'] ?? 0) + count,
+});
+
 export class DeadLetterBook {
   private readonly population: Population;
   private readonly record: SystemRecord;
   private readonly report: (letter: DeadLetter) => void;
-  private unreadCount = 0;
+  /** What the system itself has found, and what actors had counted that have left the tree. */
+  private others: DeadLetters['byReason'] = {};
   private atStop: DeadLetters | undefined;
   /** The counter of each actor when the shutdown began. */
   private readonly unhandledBefore = new Map<Member, number>();
@@ -28,7 +34,14 @@ export class DeadLetterBook {
   }
 
   all(): DeadLetters {
-    return this.atStop ?? deadLettersOf(this.population, this.unreadCount, this.record.letters());
+    return (
+      this.atStop ?? deadLettersOf(this.population.members, this.others, this.record.letters())
+    );
+  }
+
+  /** Actors that were started at run time leave the tree, and their counters with them. */
+  keep(members: readonly Member[]): void {
+    this.others = deadLettersOf(members, this.others, []).byReason;
   }
 
   /**
@@ -64,7 +77,7 @@ export class DeadLetterBook {
     if (count === 0) return;
     const from = { atMs: unixMs(), path, peer: path, kind: `${count} unread`, trace: '' };
     const letter: DeadLetter = { ...from, reason: 'actor-stopped' };
-    this.unreadCount += count;
+    this.others = withStopped(this.others, count);
     this.record.letter(letter);
     this.addAtStop(count);
     this.report(letter);
@@ -75,7 +88,7 @@ export class DeadLetterBook {
     const { total, byReason } = this.atStop;
     this.atStop = {
       total: total + count,
-      byReason: { ...byReason, 'actor-stopped': (byReason['actor-stopped'] ?? 0) + count },
+      byReason: withStopped(byReason, count),
       newest: this.record.letters(),
     };
   }

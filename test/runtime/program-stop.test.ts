@@ -4,6 +4,7 @@ import { afterAll, expect, test } from 'vitest';
 import { type RuntimeEvent, startSystem } from '#runtime/library.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { fixture } from './driver.ts';
+import { scripted } from './fixtures/scripted.ts';
 import { counted, note, numbersOf, run, scriptedLine, to } from './scripts.ts';
 
 const folder = temporaryFolder('program-stop-');
@@ -56,6 +57,21 @@ test('what actors have told and nobody has handled is reported at the stop, and 
   const unread = { path: 'deaf', kind: '5 unread', reason: 'actor-stopped' };
   expect(letters).toContainEqual(expect.objectContaining(unread));
   expect(system.deadLetters()).toMatchObject({ total: 45, byReason: { 'actor-stopped': 45 } });
+});
+
+test('the dead letters of an actor that was started at run time stay counted when it has left', async () => {
+  const children = [scriptedLine('host', { mailbox: { depth: 16 } })];
+  const system = await startSystem({ dataDir: folder.path, spares: 0, children }, () => {});
+  await system.start(scripted, scriptedLine('guest', { thread: '.host' }));
+  await system.inside.suspend('host');
+  await run(system, 'guest', ({ fx, to }) => {
+    for (let n = 0; n < 40; n++) fx.tell(to('host'), { kind: 'note', key: '', n, text: '' });
+    fx.emit('said', 1);
+  });
+  await counted(system, 'guest', 'said', 1);
+  await system.stop(to('guest'));
+  await system.stop();
+  expect(system.deadLetters().byReason).toEqual({ 'actor-stopped': 40 });
 });
 
 test('an actor that has stopped itself and waits for room is not asked to drain', async () => {
