@@ -342,14 +342,16 @@ export class Line implements Way, Outbox {
     if (this.outbox.length === ITEMS_MAX || this.outboxBytes >= FRAME_BYTES) this.flush();
   }
 
-  ended(actor: number, reason: EndReason | undefined): void {
+  ended(actor: number, reason: EndReason | undefined): boolean {
     const isGone = this.stage.isGone(actor);
     const kind = REASONS.indexOf(reason ?? 'crash');
     // A node that stops may start again: what others deliver has to wait for that, as after a crash of it.
     const isForGood = isGone && !this.stage.isLeaving(actor);
+    if (isForGood && this.stage.hasUnsent(actor, this.mailboxes)) return false;
     this.send(plainItem('ended', actor, { kind, n: isForGood ? 1 : 0 }));
     const own = this.mailboxes.get(this.stage.programOf(this.name));
     if (!isGone) own?.watches.add([actor], { kind: '\0ended', actor } as Message);
+    return true;
   }
 
   here(actor: number): ReturnType<Stage['addressOf']> {

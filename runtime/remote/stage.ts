@@ -83,6 +83,15 @@ export class Stage {
     return this.loadWith(actor, waiting);
   }
 
+  /** Whether something that an actor here has written still waits for one of these stand-ins. */
+  hasUnsent(actor: number, standIns: ReadonlyMap<number, Mailbox>): boolean {
+    return this.ground.wiring.links.some(({ from, to, memory }) => {
+      if (from !== actor || !standIns.has(to)) return false;
+      const lane = laneView(memory);
+      return lane.tail() !== lane.cursor();
+    });
+  }
+
   /** Shows every sender here how many messages an actor of another node has still to handle. */
   setLoad(actor: number, load: number): void {
     Atomics.store(this.loads, actor, load);

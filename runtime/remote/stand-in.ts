@@ -26,8 +26,11 @@ export type Way = {
   declarationOf(actor: number): Address['declaration'];
   /** A number that no other open question has. */
   number(): number;
-  /** An actor that runs here has ended. */
-  ended(actor: number, reason: EndReason | undefined): void;
+  /**
+   * An actor that runs here has ended. False when that cannot be said yet, because its last messages have not left: the other node
+   * takes none of an actor that has ended for good.
+   */
+  ended(actor: number, reason: EndReason | undefined): boolean;
   /** The actor itself has ended, and all that it said before has been said here. */
   left(actor: number, item: Item): void;
   /** The other side has said what cannot be. */
@@ -81,6 +84,9 @@ type Life = {
   readonly said: Map<number, PassingOn>;
 };
 type Fx = Parameters<Actor['core']['step']>[2];
+
+/** How often it is looked whether the last messages of an actor that has ended have left. */
+const ENDED_AGAIN_MS = 5;
 
 const NONE = new Uint8Array();
 /** Field by field: to copy what is given would take longer than all else that happens to an item. */
@@ -214,6 +220,8 @@ const hear = (life: Life, item: Item, fx: Fx): void => {
     case 'give-up':
       return fx.giveUp(`${item.n}`);
     case 'ended':
+      // What follows is left to its next life: a message that found no room now would be lost with this one.
+      if (item.n !== 1) life.mailbox!.suspended = true;
       return way.left(me, item);
     default:
       throw new TypeError(`${item.what} is not for a stand-in`);
@@ -266,7 +274,8 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
       if (!life.questions.delete(own.n)) return;
       return way.send(plainItem('give-up', own.from, { n: own.n }));
     case '\0ended':
-      return way.ended(own.actor, own.terminated.reason);
+      if (!way.ended(own.actor, own.terminated.reason)) fx.after(ENDED_AGAIN_MS, own as never);
+      return;
     case '\0last':
       return; // It only marks the end of the queue (leftovers.ts).
     default:

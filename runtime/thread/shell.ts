@@ -286,7 +286,7 @@ export class Shell {
     const { pace } = this;
     const { local, account } = mailbox;
     while (local.length > 0 && n < pace.quantum) {
-      if (mailbox.held.length > 0 || mailbox.ending !== undefined) break;
+      if (mailbox.held.length > 0 || mailbox.ending !== undefined || mailbox.suspended) break;
       const beganMs = account.each ? performance.now() : 0;
       mailbox.stepLocal();
       if (beganMs > 0) this.lap(account, beganMs);

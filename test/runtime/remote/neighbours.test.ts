@@ -37,6 +37,9 @@ beforeAll(async () => {
       ...['sender', 'watcher'].map((one) => line(one, 'home')),
       ...['slow', 'store', 'fickle'].map((one) => line(one, 'away')),
       line('mortal', 'away', { mailbox: { depth: 64 } }),
+      line('quitter', 'home', { restart: 'transient' }),
+      line('heir', 'away'),
+      ...['early', 'late'].map((one) => line(one, 'away', { mailbox: { depth: 16 } })),
       line('strict', 'away', { mailbox: { depth: 16, onFull: 'fail' } }),
       line('crew', 'away', { pool: { size: 2, threads: 1, route: 'least-loaded' } }),
       ...own,
@@ -96,6 +99,54 @@ test('a crash of an actor for which much waits costs no other message', async ()
       fx.tell(to('mortal'), { kind: 'note', key: '', n, text: 'x'.repeat(3_000) });
   });
   expect(await counted(away, 'mortal', 'note', 800)).toBe(800);
+});
+
+test('a sender that restarts while its messages wait for room there loses none of them', async () => {
+  const sent = async (receiver: string): Promise<void> => {
+    await who(home, 'sender');
+    await until(() => waiting(home, receiver) === 0);
+    await who(home, 'slow'); // The question travels behind the notes.
+  };
+  for (const path of ['early', 'late']) await away.inside.suspend(path);
+  await run(home, 'sender', ({ fx, to }) => {
+    for (let n = 0; n < 20; n++) fx.tell(to('early'), { kind: 'note', key: '', n, text: '' });
+  });
+  await sent('early');
+  await home.inside.restart('sender');
+  await sent('early');
+  await run(home, 'sender', ({ fx, to }) => {
+    for (let n = 0; n < 20; n++) fx.tell(to('late'), { kind: 'note', key: '', n, text: '' });
+    fx.tell(to('late'), { kind: 'run', key: '', code: '({ fx }) => fx.emit("last", 1)' });
+  });
+  await sent('late');
+  await away.inside.resume('early');
+  await until(() => waiting(away, 'late') > 0);
+  await away.inside.resume('late');
+  await counted(away, 'late', 'last', 1);
+  expect(['early', 'late'].map((path) => numbersOf(away, path)!.counters.note)).toEqual([20, 20]);
+});
+
+test('what an actor has told before it ended for good arrives, also where it had to wait on its own node', async () => {
+  await run(away, 'store', ({ fx, to }) => fx.watch(to('quitter'), { kind: 'quit' }));
+  await away.inside.suspend('heir');
+  // This is more than may be under way to one actor, so what follows stays on its own node.
+  await run(home, 'sender', ({ fx, to }) => {
+    const text = 'x'.repeat(30_000);
+    for (let n = 0; n < 100; n++) fx.tell(to('heir'), { kind: 'note', key: '', n, text });
+  });
+  await until(() => waiting(away, 'heir') > 0 && waiting(home, 'heir') > 0);
+  await run(home, 'quitter', ({ fx, to }) => {
+    fx.tell(to('heir'), { kind: 'run', key: '', code: '({ fx }) => fx.emit("bequest", 1)' });
+    fx.stop('normal');
+  });
+  await until(async () => (await who(home, 'quitter')) === 'no-such-actor');
+  await who(home, 'slow');
+  await away.inside.resume('heir');
+  await counted(away, 'store', 'quit_normal', 1);
+  await counted(away, 'heir', 'note', 100);
+  await until(() => waiting(away, 'heir') === 0);
+  await who(away, 'heir');
+  expect(numbersOf(away, 'heir')!.counters.bequest).toBe(1);
 });
 
 test('a sender that begins anew may deliver beside all that its last life has left open, from any number on', async () => {
