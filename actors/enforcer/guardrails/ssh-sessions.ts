@@ -45,6 +45,8 @@ const sshdSockets = (root: string): ReadonlyMap<string, boolean> => {
 /** Undefined where logind keeps no sessions that this process may read. */
 const recordedSessions = (root: string): readonly Address[] | undefined =>
   namesIn(root, LOGIND)?.flatMap((id) => {
+    // Beside each session lies a pipe, `ID.ref`. Reading it would last until the session ends.
+    if (id.includes('.')) return [];
     const text = textOf(root, LOGIND, id) ?? '';
     if (/^STATE=closing$/m.test(text)) return [];
     const [, host = ''] = /^REMOTE_HOST=(.+)$/m.exec(text) ?? [];

@@ -1,4 +1,5 @@
 /** Whom an agent protects on hosts that show it more or less of themselves. The files are those of a made-up host. */
+import { execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -76,6 +77,19 @@ describe.skipIf(!hasPrograms('ip'))('on a host (needs ip)', () => {
     write('run/systemd/sessions/8', 'UID=1000\nSTATE=active\nTTY=tty1\n');
     write('run/systemd/sessions/9', 'UID=1000\nSTATE=closing\nREMOTE_HOST=198.51.100.9\n');
     expect(await looking('pid:[4026532000]')()).toMatchObject({ admins: [ADMIN], limitations: '' });
+  });
+
+  test('the pipe that logind keeps beside a session is not read, because that would last as long as the session', async () => {
+    write('run/systemd/sessions/7', 'UID=1000\nSTATE=active\nREMOTE_HOST=198.51.100.7\n');
+    const pipe = path.join(folder.path, 'run/systemd/sessions/7.ref');
+    execFileSync('mkfifo', [pipe]);
+    // Nothing is written to a real one. This one answers, so that reading it fails the test and does not hang it.
+    const holder = spawn('sh', ['-c', 'echo REMOTE_HOST=198.51.100.9 > "$0"', pipe]);
+    try {
+      expect((await looking()()).admins).toEqual([ADMIN]);
+    } finally {
+      holder.kill();
+    }
   });
 
   test('an agent that sees neither says so, and protects a connection that sshd has not closed after three minutes', async () => {
