@@ -114,8 +114,9 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
   return async () => {
     const [own, ...defaults] = await Promise.all([
       ip(['-j', 'addr', 'show']),
-      ip(['-j', 'route', 'show', 'default']),
-      ip(['-j', '-6', 'route', 'show', 'default']),
+      // A second uplink or a VPN has its default route in a table of its own.
+      ip(['-j', '-4', 'route', 'show', 'default', 'table', 'all']),
+      ip(['-j', '-6', 'route', 'show', 'default', 'table', 'all']),
     ]);
     if (!own.ok) return own;
     const text = await connections();

@@ -24,8 +24,12 @@ describe.skipIf(!isRoot || !hasPrograms('ip'))('a default route (needs root and 
       ['via', 'inet6', 'fd77::1', 'dev', 'wire'],
       ['fd77::1/128'],
     ],
+    ['in another table', ['via', '10.77.0.3', 'table', '100'], ['10.77.0.3/32']],
+    ['in another table of IPv6', ['via', 'fd77::3', 'table', '100'], ['fd77::3/128']],
   ])('%s', async (_, route, gateways) => {
-    world.victim.exec('ip', 'route', 'flush', 'exact', 'default');
+    for (const family of ['-4', '-6']) {
+      world.victim.exec('ip', family, 'route', 'flush', 'exact', 'default', 'table', 'all');
+    }
     world.victim.exec('ip', 'route', 'add', 'default', ...route);
     const { name: netns } = world.victim;
     const found = await surveyor({ netns, sshConnection: '', now: Date.now })();
