@@ -37,6 +37,9 @@ const parseSockets = (text: string): Socket[] =>
 export const parseConnections = (text: string): Connection[] =>
   parseSockets(text).filter(({ state }) => state === ESTABLISHED);
 
+export const parseListeners = (text: string): Connection[] =>
+  parseSockets(text).filter(({ state }) => state === LISTENING);
+
 /**
  * Where the holder of these sockets has connected to, or tries to connect to. Connections that others have opened to one
  * of its ports do not count, because anybody can open one.

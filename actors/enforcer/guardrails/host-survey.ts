@@ -8,7 +8,7 @@ import { type Address, type Cidr, formatIp, hostCidr, parseIp } from '#proto/ip.
 import { ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backends/backend.ts';
 import { program } from '../backends/program.ts';
-import { type Connection, parseConnections, parseServices } from './connections.ts';
+import { type Connection, parseConnections, parseListeners, parseServices } from './connections.ts';
 import { socketsOf, textOf } from './host-files.ts';
 import type { HostNetwork } from './protected-addresses.ts';
 import { isLoopback, resolversOf } from './resolvers.ts';
@@ -121,7 +121,7 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
     if (!own.ok) return own;
     const text = await connections();
     const open = parseConnections(text ?? '');
-    const { admins, isLate } = sessionsOn(open);
+    const { admins, isLate } = sessionsOn(open, parseListeners(text ?? ''));
     const resolvers = resolversOf(root, netns);
     const limitations = [
       ...defaults.flatMap((one) =>

@@ -66,12 +66,15 @@ export const sshSessions = ({ root, now, pidNamespace }: SessionOptions) => {
   let since = new Map<string, number>();
   const seesProcesses = (): boolean =>
     pidNamespace === HOST_PIDS && socketsOf(root, '1') !== undefined;
-  return (open: readonly Connection[]): SshSessions => {
+  return (open: readonly Connection[], listeners: readonly Connection[]): SshSessions => {
     const atMs = now();
-    const atSsh = open.filter(({ localPort }) => localPort === SSH_PORT);
+    const sockets = open.length === 0 ? new Map<string, boolean>() : sshdSockets(root);
+    // A port on which a session listens is one that it forwards. Who connects there has not logged in.
+    const ofSshd = listeners.filter(({ inode }) => sockets.get(inode) === false);
+    const ports = new Set([SSH_PORT, ...ofSshd.map(({ localPort }) => localPort)]);
+    const atSsh = open.filter(({ localPort }) => ports.has(localPort));
     since = new Map(atSsh.map(({ inode }) => [inode, since.get(inode) ?? atMs]));
     const recorded = recordedSessions(root);
-    const sockets = atSsh.length === 0 ? new Map<string, boolean>() : sshdSockets(root);
     const loggedIn = atSsh.filter(
       ({ inode }) => sockets.get(inode) ?? atMs - since.get(inode)! >= LOGGED_IN_MS,
     );

@@ -72,6 +72,19 @@ describe.skipIf(!hasPrograms('ip'))('on a host (needs ip)', () => {
     expect(await look()).toMatchObject({ admins: [ADMIN] });
   });
 
+  test('a session is known on whichever port sshd listens, and what it forwards is no session', async () => {
+    const others = `   2: 00000000:08AE 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 4700 1
+   3: 0100007F:9C42 096433C6:0050 01 00000000:00000000 00:00000000 00000000     0        0 4713 1
+`;
+    write('proc/net/tcp', CONNECTIONS.replaceAll(':0016', ':08AE') + others);
+    runs(1, '/sbin/init', 1);
+    runs(60, 'sshd: /usr/sbin/sshd -D [listener] 1 of 10-100 startups', 4700);
+    runs(71, 'sshd: admin@pts/0', 4711);
+    symlinkSync('socket:[4713]', path.join(folder.path, 'proc/71/fd/5'));
+    runs(72, 'sshd: root [priv]', 4712);
+    expect(await looking()()).toMatchObject({ admins: [ADMIN], limitations: '' });
+  });
+
   test('an agent that sees no other process takes sessions from systemd-logind, until they are closed', async () => {
     write('run/systemd/sessions/7', 'UID=1000\nSTATE=active\nREMOTE_HOST=198.51.100.7\n');
     write('run/systemd/sessions/8', 'UID=1000\nSTATE=active\nTTY=tty1\n');
