@@ -175,6 +175,16 @@ test('a restart while the server is away lifts nothing: what stands goes on unti
   expect(world.reaches(ATTACKER)).toBe(false);
 });
 
+test('what expires while the server is away after a restart is removed by the next comparison', async () => {
+  const entry = blocked();
+  await bring(backend, entry);
+  const again = world.backend();
+  failing({ status: 403 }, 1, ({ verb }) => verb === 'list');
+  expect(codes(await again.restore([entry], now()))).toEqual(['no-permission']);
+  await reconcile(again, [], () => entry.expiresMs);
+  expect(world.reaches(ATTACKER)).toBe(true);
+});
+
 test('a write that came through though its answer was lost is found to be in force', async () => {
   let isLost = false;
   world.api.before = (asked) => {

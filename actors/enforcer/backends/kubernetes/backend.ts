@@ -160,7 +160,8 @@ const bring = async (
   return [...outcomes, ...takenOut(ended, written)];
 };
 
-const census = async (held: Held): Promise<Result<Inspection, Fault>> => {
+const census = async (held: Held, atMs: number): Promise<Result<Inspection, Fault>> => {
+  forgetOwed(held, atMs);
   const link = await linked(held);
   if (!link.ok) return link;
   const { connection, api } = link.value;
@@ -231,7 +232,7 @@ export const kubernetesBackend = (options: KubernetesOptions): Backend => {
       return bring(held, entries, [], atMs);
     },
     change: (entries, gone, atMs) => bring(held, entries, gone, atMs),
-    inspect: () => census(held),
+    inspect: (atMs) => census(held, atMs),
     limitations: () => [],
     clear: async () => {
       held.wishes.clear();
