@@ -244,10 +244,8 @@ const census = async (site: Site, atMs: number): Promise<Result<Inspection, Faul
   const { packets, sets, structure } = site;
   const effects = site.effects.effects();
   const known = found === undefined ? [] : site.regulars.observe(found.observed.talkers, atMs);
-  if (known.length > 0) {
-    const remembered = await site.driver.remember(known, atMs);
-    if (!remembered.ok) return remembered;
-  }
+  // This fails while the set of clients is full, and must not keep entries from being repaired. The next look tries again.
+  if (known.length > 0) await site.driver.remember(known, atMs);
   const isOurs = found?.structure === structure && found.isOvertaken !== true;
   if (found === undefined || sets === undefined || !isOurs) {
     // Elements enforce nothing without the rules that refer to them.

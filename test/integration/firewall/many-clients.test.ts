@@ -1,0 +1,37 @@
+/** A host with more clients than the firewall remembers. */
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { iptablesBackend } from '#actors/enforcer/backends/iptables/backend.ts';
+import { nftablesBackend } from '#actors/enforcer/backends/nftables/backend.ts';
+import { REGULAR_MS } from '#actors/enforcer/backends/regulars.ts';
+import { ATTACKER, arrivals, type Scene, scene, VICTIM } from '#test/kit/machine/namespaces.ts';
+import { runWith } from '#test/kit/machine/shell.ts';
+import { entryOf, KINDS } from './backends.ts';
+
+const PORT = 8080;
+const CLIENTS = Array.from({ length: 16_384 }, (_, k) => `10.128.${k >> 8}.${k & 255}`);
+
+for (const { name, has, needs } of KINDS) {
+  describe.skipIf(!has)(`${name} ${needs}`, () => {
+    let world: Scene;
+    beforeAll(async () => {
+      world = await scene([PORT]);
+    });
+    afterAll(() => world?.remove());
+
+    test('a regular sender for whom there is no room does not keep the firewall from being read', async () => {
+      const netns = world.victim.name;
+      const options = { failsafe: [], netns, timeoutMs: 60_000, now: Date.now };
+      const backend = (name === 'nftables' ? nftablesBackend : iptablesBackend)(options);
+      await backend.restore([entryOf({ target: { ips: ['192.0.2.7'] } })], Date.now());
+      const [script, ...words] =
+        name === 'nftables'
+          ? [`add element inet cybermesh clients4 { ${CLIENTS.join()} }`, 'nft', '-f', '-']
+          : [CLIENTS.map((one) => `add cybermesh_clients4 ${one}`).join('\n'), 'ipset', 'restore'];
+      runWith(`${script}\n`, 'ip', 'netns', 'exec', netns, ...words);
+      const flow = { from: ATTACKER[4], to: VICTIM[4], port: PORT };
+      await arrivals(world.attacker, world.victim, flow);
+      expect(await backend.inspect(Date.now())).toMatchObject({ ok: true });
+      expect(await backend.inspect(Date.now() + REGULAR_MS)).toMatchObject({ ok: true });
+    });
+  });
+}
