@@ -24,6 +24,7 @@ import {
   elementScript,
   fillScript,
   isMeter,
+  lateScript,
   meterNames,
   presenceScript,
   removalScript,
@@ -40,10 +41,14 @@ type Tools = {
   lacksIpv6: boolean;
   /** Undefined until the kernel has been asked for its SYN proxy. */
   proxy: ProxyOptions | 'missing' | undefined;
+  /** Whether the table `security` held rules of ours when it was read last. */
+  hasLate: boolean;
 };
 
 /** What `iptables-save` shows, by address family. A family that the kernel does not have is missing. */
-type Saved = ReadonlyMap<Family, Rules>;
+type Saved = ReadonlyMap<Family, Standing>;
+/** The table `filter`, and as `late` the table `security`. */
+type Standing = Rules & { readonly late: Rules };
 
 /** How ip6tables fails on a host that was started with `ipv6.disable=1`. */
 const NO_SUCH_FAMILY = /address family not supported/i;
@@ -68,23 +73,32 @@ const toolsOf = ({ netns, timeoutMs }: FirewallOptions): Tools => {
     ],
     lacksIpv6: false,
     proxy: undefined,
+    hasLate: false,
   };
 };
 
 /** IPv6 is asked for each time, because its module may be loaded later. */
-const savedRules = async (tools: Tools): Promise<Result<Saved, Fault>> => {
-  const all = new Map<Family, Rules>();
+const savedRules = async (tools: Tools, readsLate = true): Promise<Result<Saved, Fault>> => {
+  const all = new Map<Family, Standing>();
   for (const { family, save } of tools.families) {
     const saved = await save(['-c', '-t', 'filter']);
-    if (saved.ok) all.set(family, parseRules(saved.value));
-    else if (family === 4 || !NO_SUCH_FAMILY.test(saved.error.text)) return saved;
+    if (!saved.ok) {
+      if (family === 4 || !NO_SUCH_FAMILY.test(saved.error.text)) return saved;
+      continue;
+    }
+    // A kernel may lack this table. Then it has no proxy of ours.
+    const shown = readsLate ? await save(['-c', '-t', 'security']) : undefined;
+    all.set(family, { ...parseRules(saved.value), late: parseRules(shown?.ok ? shown.value : '') });
   }
   tools.lacksIpv6 = !all.has(6);
+  tools.hasLate = all.values().some(({ late }) => late.chains.length > 0);
   return ok(all);
 };
 
 const structureOf = (saved: Saved): string =>
-  [...saved].map(([family, { structure }]) => `IPv${family}\n${structure}`).join('\n');
+  [...saved]
+    .map(([family, { structure, late }]) => `IPv${family}\n${structure}\n${late.structure}`)
+    .join('\n');
 
 const isOvertaken = (saved: Saved): boolean => [...saved.values()].some((one) => one.isOvertaken);
 
@@ -92,7 +106,7 @@ const isOvertaken = (saved: Saved): boolean => [...saved.values()].some((one) =>
 const load = async (
   { families }: Tools,
   saved: Saved,
-  scriptOf: (family: Family, standing: Rules) => string,
+  scriptOf: (family: Family, standing: Standing) => string,
 ): Promise<Result<void, Fault>> => {
   for (const { family, restore } of families) {
     const standing = saved.get(family);
@@ -122,7 +136,7 @@ const read = async (
   const sets = parseSets(saved.value, atMs);
   for (const name of sets.keys()) if (clientSetNames.has(name) || isMeter(name)) sets.delete(name);
   const standing = [...rules.value.values()];
-  const isThere = standing.some((one) => one.chains.length > 0) || sets.size > 0;
+  const isThere = standing.some((one) => one.chains.length > 0) || tools.hasLate || sets.size > 0;
   if (!isThere) return ok(undefined);
   const packets = { ...earlier };
   for (const one of standing) {
@@ -146,7 +160,7 @@ const trySets = async (tools: Tools): Promise<Result<void, Fault>> => {
   const [{ restore }] = tools.families;
   const tried = await restore(
     RESTORE,
-    trialScript(`-m set --match-set ${TRIAL_SET} src -j RETURN`),
+    trialScript('filter', `-m set --match-set ${TRIAL_SET} src -j RETURN`),
   );
   const gone = await ipset(tools, `destroy ${TRIAL_SET}`);
   return tried.ok ? gone : tried;
@@ -155,12 +169,14 @@ const trySets = async (tools: Tools): Promise<Result<void, Fault>> => {
 /** The options of the SYN proxy; undefined where the kernel has none. */
 const proxyOf = async (
   tools: Tools,
+  saved: Saved,
   { netns, timeoutMs }: FirewallOptions,
 ): Promise<ProxyOptions | undefined> => {
   if (tools.proxy === undefined) {
     const options = { windowScale: await windowScale(netns, timeoutMs) };
-    const [{ restore }] = tools.families;
-    const tried = await restore(RESTORE, trialScript(proxyTrial(4, options)));
+    const tried = await load(tools, saved, (family) =>
+      trialScript('security', proxyTrial(family, options)),
+    );
     tools.proxy = tried.ok ? options : 'missing';
   }
   return tools.proxy === 'missing' ? undefined : tools.proxy;
@@ -178,9 +194,12 @@ const replace = async (
   const filled = await ipset(tools, fillScript(sets, atMs));
   if (!filled.ok) return filled;
   const specs = sets.map(({ set }) => set);
-  const proxyOptions = await proxyOf(tools, options);
-  const loaded = await load(tools, rules.value, (family, { jumps }) =>
-    rulesScript(family, specs, { ...options, proxyOptions }, jumps),
+  const how = { ...options, proxyOptions: await proxyOf(tools, rules.value, options) };
+  const loaded = await load(
+    tools,
+    rules.value,
+    (family, standing) =>
+      rulesScript(family, specs, how, standing) + lateScript(family, specs, how, standing.late),
   );
   if (!loaded.ok) return loaded;
   const names = await setNames(tools);
@@ -198,7 +217,7 @@ const confirm = async (
   changes: readonly SetChange[],
 ): Promise<Result<string, Fault>> => {
   const [rules, there] = await Promise.all([
-    savedRules(tools),
+    savedRules(tools, tools.hasLate),
     ipset(tools, presenceScript(changes)),
   ]);
   if (!rules.ok) return rules;
@@ -209,8 +228,10 @@ const confirm = async (
 const remove = async (tools: Tools): Promise<Result<void, Fault>> => {
   const rules = await savedRules(tools);
   if (!rules.ok) return rules;
-  const loaded = await load(tools, rules.value, (_, { jumps, chains }) =>
-    removalScript(jumps, chains),
+  const loaded = await load(
+    tools,
+    rules.value,
+    (_, standing) => removalScript('security', standing.late) + removalScript('filter', standing),
   );
   if (!loaded.ok) return loaded;
   const names = await setNames(tools);

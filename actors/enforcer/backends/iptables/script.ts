@@ -20,6 +20,8 @@ export const CHAIN = 'CYBERMESH';
 export const HOOKS = ['INPUT', 'FORWARD', 'OUTPUT'] as const;
 type Hook = (typeof HOOKS)[number];
 
+export type Table = 'filter' | 'security';
+
 const STAGES = ['DRY', 'DROP', 'REJECT', 'LIMIT'] as const;
 /** UDP services whose answers are much longer than the questions; at most 15, as many as one rule can name. */
 const REFLECTOR_PORTS = '17,19,53,69,111,123,137,161,389,520,1900,3283,3702,5353,11211';
@@ -43,7 +45,6 @@ export const CHAINS: readonly string[] = [
   `${CHAIN}-OUT-LIMIT`,
   ...STAGES.map((stage) => `${CHAIN}-DO-${stage}`),
   `${CHAIN}-PROXY`,
-  `${CHAIN}-DO-PROXY`,
 ];
 
 /** Undefined for exempt addresses, to whose packets nothing is done. */
@@ -252,6 +253,9 @@ const endings = (family: Family): readonly string[] => [
   `-A ${CHAIN}-DO-LIMIT -j DROP`,
 ];
 
+/** Our chains in one table, and the jumps into them. */
+type Standing = { readonly jumps: readonly string[]; readonly chains: readonly string[] };
+
 export type RuleOptions = {
   readonly failsafe: readonly FailsafePorts[];
   /** Undefined where the kernel has no SYN proxy. */
@@ -260,22 +264,25 @@ export type RuleOptions = {
 
 /**
  * Writes all of our chains anew, and the jumps into them before the rules of others, in one transaction for each address
- * family. `jumps` are those that stand there.
+ * family.
  */
 export const rulesScript = (
   family: Family,
   sets: readonly SetSpec[],
   options: RuleOptions,
-  jumps: readonly string[],
+  { jumps, chains }: Standing,
 ): string => {
+  // Another release may have left chains, and they would keep the sets that they refer to from being deleted.
+  const stale = chains.filter((name) => !CHAINS.includes(name));
   const { proxyOptions } = options;
-  const proxy = { chain: `${CHAIN}-PROXY`, end: `${CHAIN}-DO-PROXY` };
+  const proxy = { chain: `${CHAIN}-PROXY`, answersSyns: false };
   const own = sets.filter((set) => set.family === family);
   const ordered = STAGES.flatMap((stage) => own.filter((set) => stageOf(set) === stage));
   const exempt = exemptSetOf(own, family);
   return [
     '*filter',
-    ...CHAINS.map((name) => `:${name} - [0:0]`),
+    ...[...CHAINS, ...stale].map((name) => `:${name} - [0:0]`),
+    ...stale.map((name) => `-X ${name}`),
     ...endings(family),
     ...ordered.flatMap((set) => setRules(set, exempt)),
     `-A ${CHAIN}-IN-LIMIT ${talkerRule(family)}`,
@@ -287,10 +294,41 @@ export const rulesScript = (
   ].join('\n');
 };
 
+/**
+ * Writes the part of the SYN proxy that stands behind the filters of others, or removes it where no limit needs it. It ends
+ * handshakes, too, so that clients still get in when somebody has flushed the table `filter`.
+ */
+export const lateScript = (
+  family: Family,
+  sets: readonly SetSpec[],
+  { failsafe, proxyOptions }: RuleOptions,
+  standing: Standing,
+): string => {
+  const chain = `${CHAIN}-PROXY`;
+  const own = sets.filter((set) => set.family === family);
+  const proxy = { chain, answersSyns: true };
+  const rules = proxyOptions === undefined ? [] : proxyRules(family, own, proxyOptions, proxy);
+  if (rules.length === 0) return removalScript('security', standing);
+  const passing = [
+    '-i lo',
+    '-m conntrack --ctstate ESTABLISHED,RELATED',
+    ...portList(failsafe, 'tcp', ':').map((ports) => `-p tcp --dport ${ports}`),
+  ];
+  return [
+    '*security',
+    `:${chain} - [0:0]`,
+    ...passing.map((match) => `-A ${chain} ${match} -j RETURN`),
+    ...rules,
+    ...standing.jumps.map((jump) => jump.replace(/^-A/, '-D')),
+    `-A INPUT -p tcp -j ${chain}`,
+    'COMMIT\n',
+  ].join('\n');
+};
+
 /** Asks the kernel whether it takes a rule. The chain of the rule is gone again at the end of the transaction. */
-export const trialScript = (rule: string): string =>
+export const trialScript = (table: Table, rule: string): string =>
   [
-    '*filter',
+    `*${table}`,
     `:${CHAIN}-TRIAL - [0:0]`,
     `-A ${CHAIN}-TRIAL ${rule}`,
     `-F ${CHAIN}-TRIAL`,
@@ -298,13 +336,15 @@ export const trialScript = (rule: string): string =>
     'COMMIT\n',
   ].join('\n');
 
-/** Removes our jumps and chains. `jumps` and `chains` are those that stand there. */
-export const removalScript = (jumps: readonly string[], chains: readonly string[]): string =>
-  [
-    '*filter',
+/** Removes our jumps and chains. A table that has none is not touched. */
+export const removalScript = (table: Table, { jumps, chains }: Standing): string => {
+  if (chains.length === 0) return '';
+  return [
+    `*${table}`,
     ...jumps.map((jump) => jump.replace(/^-A/, '-D')),
     // A declaration empties a chain. Once all are empty none refers to another, and each can be deleted.
     ...chains.map((name) => `:${name} - [0:0]`),
     ...chains.map((name) => `-X ${name}`),
     'COMMIT\n',
   ].join('\n');
+};

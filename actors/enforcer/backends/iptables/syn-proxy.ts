@@ -4,11 +4,15 @@
  *
  * Usually a rule in the table `raw` keeps such SYNs out of connection tracking. It is not needed: the proxy takes each
  * packet away before conntrack keeps an entry for it.
+ *
+ * The proxy reaches the service over the loopback device, where firewalls accept everything. So it answers a SYN only in the
+ * table `security`, which sees what the table `filter` has let pass. It takes the ACK before the rules of others, because many drop a
+ * new connection that begins without a SYN.
  */
 import type { Family } from '../firewall-rules.ts';
 import { type ProxyOptions, SEGMENT_BYTES } from '../proxy-options.ts';
 import type { SetSpec } from '../set-elements.ts';
-import { countFor, isStranger, strangersOf } from './clients.ts';
+import { isStranger } from './clients.ts';
 
 const IS_SYN = '-p tcp --tcp-flags FIN,SYN,RST,ACK SYN';
 const IS_ACK = '-p tcp --tcp-flags SYN,RST,ACK ACK';
@@ -28,22 +32,23 @@ const isProxied = ({ direction, effect, shape }: SetSpec): boolean =>
 export const proxyTrial = (family: Family, options: ProxyOptions): string =>
   `${IS_SYN} ${target(family, options)}`;
 
-/** `chain` sends new connections to limited addresses to `end`, where the proxy answers them. */
+/** The rules of `chain`, which gets no packets of established connections. Empty where no limit needs the proxy. */
 export const proxyRules = (
   family: Family,
   sets: readonly SetSpec[],
   options: ProxyOptions,
-  { chain, end }: { readonly chain: string; readonly end: string },
+  { chain, answersSyns }: { readonly chain: string; readonly answersSyns: boolean },
 ): readonly string[] => {
   const proxied = sets.filter(isProxied);
   if (proxied.length === 0) return [];
+  // An ACK may be that of a known client: another connection may have made it known since its SYN was answered.
+  const packets = answersSyns ? [IS_ACK, `${IS_SYN} ${isStranger(family)}`] : [IS_ACK];
   return [
-    ...proxied.map(({ name, shape }) => {
-      const fields = shape === 'port' ? 'dst,dst' : 'dst';
-      return `-A ${chain} -p tcp ${isStranger(family)} -m set --match-set ${name} ${fields} -j ${end}`;
+    // The proxy cannot carry a connection whose destination is translated, or one that is not tracked.
+    `-A ${chain} -m conntrack --ctstate DNAT,UNTRACKED -j RETURN`,
+    ...proxied.flatMap(({ name, shape }) => {
+      const match = `-m set --match-set ${name} ${shape === 'port' ? 'dst,dst' : 'dst'}`;
+      return packets.map((one) => `-A ${chain} ${one} ${match} ${target(family, options)}`);
     }),
-    `-A ${end} ${countFor(strangersOf(family), 'dst', IS_SYN)}`,
-    `-A ${end} ${IS_SYN} ${target(family, options)}`,
-    `-A ${end} ${IS_ACK} ${target(family, options)}`,
   ];
 };

@@ -5,15 +5,20 @@
  *
  * The proxy's usual setup forbids conntrack to take up a connection in its middle, for the whole host. These rules do without:
  * the ACK that ends a proxied handshake is new to conntrack, and goes to the proxy by that.
+ *
+ * The proxy reaches the service over the loopback device, where firewalls accept everything. So it answers a SYN only after the
+ * filters of others have let it pass. It takes the ACK before them, because many drop a new connection that begins without a SYN.
  */
 import { type FailsafePorts, portList } from '../../guardrails/failsafe-ports.ts';
 import type { Family } from '../firewall-rules.ts';
 import { type ProxyOptions, SEGMENT_BYTES } from '../proxy-options.ts';
 import type { SetSpec } from '../set-elements.ts';
-import { clientsOf, strangersOf } from './clients.ts';
-import { addressField, FAMILIES, matchOf, OURS } from './table.ts';
+import { clientsOf } from './clients.ts';
+import { addressField, matchOf, OURS } from './table.ts';
 
 export const PROXY_CHAIN = 'proxy';
+/** After the filters of others, also those of the table `security`, to which iptables-nft gives the priority 150. */
+const LATE_PRIORITY = 200;
 const IS_SYN = 'tcp flags & (fin | syn | rst | ack) == syn';
 const IS_ACK = 'tcp flags & (syn | rst | ack) == ack';
 
@@ -32,11 +37,8 @@ export const proxyProbe = (options: ProxyOptions): string =>
     `add rule ${OURS}_probe input tcp dport 1 ct state invalid,untracked ${statement(4, options)}`,
   ].join('\n');
 
-/** The chains stand before the rules that jump to them. */
-export const proxyChains = (): readonly string[] => [
-  `add chain ${OURS} ${PROXY_CHAIN}`,
-  ...FAMILIES.map((family) => `add chain ${OURS} ${PROXY_CHAIN}${family}`),
-];
+/** The chain stands before the rule that jumps to it. */
+export const proxyChains = (): readonly string[] => [`add chain ${OURS} ${PROXY_CHAIN}`];
 
 export const proxyRules = (
   sets: readonly SetSpec[],
@@ -45,28 +47,23 @@ export const proxyRules = (
 ): readonly string[] => {
   const proxied = sets.filter(isProxied);
   if (proxied.length === 0) return [];
-  const early = `add rule ${OURS} early`;
-  const proxy = `add rule ${OURS} ${PROXY_CHAIN}`;
+  const late = `add rule ${OURS} late`;
+  const early = `add rule ${OURS} ${PROXY_CHAIN}`;
   const open = portList(failsafe, 'tcp', '-').join(', ');
-  const known = FAMILIES.map((family) => `${addressField(family, 'saddr')} @${clientsOf(family)}`);
   return [
-    `add chain ${OURS} early { type filter hook prerouting priority raw; policy accept; }`,
-    `${early} meta l4proto != tcp accept`,
-    `${early} tcp flags & (fin | syn | rst | ack) != syn accept`,
-    ...(open === '' ? [] : [`${early} tcp dport { ${open} } accept`]),
-    `${early} fib daddr type != local accept`,
-    ...known.map((match) => `${early} ${match} accept`),
-    ...proxied.map((set) => `${early} ${matchOf(set, 'daddr')} notrack`),
-    `${proxy} meta l4proto != tcp return`,
-    ...known.map((match) => `${proxy} ${match} return`),
-    ...proxied.map((set) => `${proxy} ${matchOf(set, 'daddr')} goto ${PROXY_CHAIN}${set.family}`),
-    ...FAMILIES.flatMap((family) => {
-      const chain = `add rule ${OURS} ${PROXY_CHAIN}${family}`;
-      const victim = addressField(family, 'daddr');
+    `add chain ${OURS} late { type filter hook input priority ${LATE_PRIORITY}; policy accept; }`,
+    `${late} iif lo accept`,
+    ...(open === '' ? [] : [`${late} tcp dport { ${open} } accept`]),
+    // The proxy cannot carry a connection whose destination is translated, or one that is not tracked.
+    ...[early, late].map((chain) => `${chain} ct status dnat return`),
+    ...proxied.flatMap((set) => {
+      const { family } = set;
+      const proxy = `${matchOf(set, 'daddr')} ${statement(family, options)}`;
+      const isStranger = `${addressField(family, 'saddr')} != @${clientsOf(family)}`;
       return [
-        `${chain} ${IS_SYN} update @${strangersOf(family)} { ${victim} counter }`,
-        `${chain} ct state invalid,untracked ${statement(family, options)}`,
-        `${chain} ct state new ${IS_ACK} ${statement(family, options)}`,
+        `${late} ct state new ${IS_SYN} ${isStranger} ${proxy}`,
+        // Another connection may have made the client known since its SYN was answered.
+        `${early} ct state new,invalid ${IS_ACK} ${proxy}`,
       ];
     }),
   ];
