@@ -109,7 +109,12 @@ type Site = {
    * last so much longer than asked.
    */
   writingMs: number;
+  /** The firewall has refused the regular senders of the last look. */
+  isForgetful: boolean;
 };
+
+const FORGETFUL =
+  'the firewall could not remember further regular senders, probably because its set of known clients is full: a rate limit treats them as strangers';
 
 /** Every packet is compared with every set, and each rate needs a set of its own. */
 const SETS_MAX = 256;
@@ -245,7 +250,8 @@ const census = async (site: Site, atMs: number): Promise<Result<Inspection, Faul
   const effects = site.effects.effects();
   const known = found === undefined ? [] : site.regulars.observe(found.observed.talkers, atMs);
   // This fails while the set of clients is full, and must not keep entries from being repaired. The next look tries again.
-  if (known.length > 0) await site.driver.remember(known, atMs);
+  const remembered = known.length > 0 ? await site.driver.remember(known, atMs) : undefined;
+  site.isForgetful = remembered?.ok === false;
   const isOurs = found?.structure === structure && found.isOvertaken !== true;
   if (found === undefined || sets === undefined || !isOurs) {
     // Elements enforce nothing without the rules that refer to them.
@@ -281,7 +287,7 @@ export const setBackend = (
       regulars: regulars(),
       observed: NOTHING_OBSERVED,
     },
-    ...{ sets: undefined, structure: '', packets: NO_PACKETS, writingMs: 0 },
+    ...{ sets: undefined, structure: '', packets: NO_PACKETS, writingMs: 0, isForgetful: false },
   };
   return {
     name: driver.name,
@@ -299,7 +305,7 @@ export const setBackend = (
       return bring(site, entries, ended, atMs);
     },
     inspect: (atMs) => census(site, atMs),
-    limitations: driver.limitations,
+    limitations: () => [...driver.limitations(), ...(site.isForgetful ? [FORGETFUL] : [])],
     clear: async () => {
       const seen = await driver.read(now());
       forgetAll(site);

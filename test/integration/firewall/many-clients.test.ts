@@ -32,6 +32,8 @@ for (const { name, has, needs } of KINDS) {
       await arrivals(world.attacker, world.victim, flow);
       expect(await backend.inspect(Date.now())).toMatchObject({ ok: true });
       expect(await backend.inspect(Date.now() + REGULAR_MS)).toMatchObject({ ok: true });
+      // ipset does not keep to its bound exactly, so it may have taken one more.
+      if (name === 'nftables') expect(backend.limitations().join()).toContain('regular senders');
     });
   });
 }
