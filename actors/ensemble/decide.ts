@@ -172,17 +172,11 @@ const withRecalled = (
     const said = recalled(recall, engine, keys, subject.lastMs, countMin);
     if (said !== undefined) opinions.push(said);
   }
+  const accused = subject.isForgeable === true ? '' : suspect;
   for (const { opinion, threat, verdict } of heard) {
     if ((opinion.engine === 'ml') !== isFlow || opinion.score < RECALLED_FROM) continue;
     const place = { findings: verdict.findings, subject: row, threat };
-    remember(
-      recall,
-      keys,
-      opinion,
-      place,
-      subject.isForgeable === true ? '' : suspect,
-      subject.lastMs,
-    );
+    remember(recall, keys, opinion, place, accused, subject.lastMs);
   }
   return opinions;
 };

@@ -1,0 +1,65 @@
+/** Whether the busiest peer of a window has no part in the attack that the window shows, and so must not be named. */
+import { WINDOW } from '#proto/flow-batch.ts';
+import { C, COARSE, COARSE_SECONDS, FINE, settle, sumOf } from './counters.ts';
+import type { Host } from './host.ts';
+import { find, type HostTable } from './host-table.ts';
+import { hashAddress } from './sketch.ts';
+
+/** What a host is attacked with in few packets, and how many of each it takes at least. */
+const ATTACKS = [
+  { counter: C.requests, of: WINDOW.get.requests, countMin: 100 },
+  { counter: C.handshakes, of: WINDOW.get.handshakes, countMin: 100 },
+  { counter: C.questions, of: WINDOW.get.questions, countMin: 100 },
+  { counter: C.fatalPackets, of: WINDOW.get.fatalPackets, countMin: 1 },
+] as const;
+
+/** What a source is accused of in few packets. */
+const DEEDS = [
+  ...ATTACKS,
+  { counter: C.stalls, of: WINDOW.get.stalls, countMin: 8 },
+  { counter: C.swollenEchoes, of: WINDOW.get.swollenEchoes, countMin: 4 },
+] as const;
+type Deed = (typeof DEEDS)[number];
+
+/** Whether the window has enough of these, and the peer had part in fewer than half of them. */
+const isBeside = (peer: Host, deed: Deed, second: number, view: DataView, row: number): boolean => {
+  const count = deed.of(view, row);
+  if (count < deed.countMin) return false;
+  const isLong = WINDOW.get.spanMs(view, row) > 1_000 * FINE.buckets;
+  const unitS = isLong ? COARSE_SECONDS : 1;
+  const from = WINDOW.get.startMs(view, row) / 1_000 / unitS;
+  settle(peer);
+  const own = sumOf(peer, isLong ? COARSE : FINE, from, Math.floor(second / unitS), deed.counter);
+  return own < count / 2;
+};
+
+/** Whether most of these in the window of a destination came from others. One upload or download has more packets than a flood of requests. */
+export const isBystander = (peer: Host, second: number, view: DataView, row: number): boolean => {
+  for (const attack of ATTACKS) if (isBeside(peer, attack, second, view, row)) return true;
+  return false;
+};
+
+/**
+ * Whether the busiest peer in the window of a source is not the one that it attacks. Only what stands out most counts: a flood keeps its
+ * target although its source also asks a resolver for names.
+ */
+export const isSpared = (
+  destinations: HostTable,
+  second: number,
+  view: DataView,
+  row: number,
+): boolean => {
+  if (WINDOW.get.distinctPeers(view, row) <= 1) return false;
+  let main: Deed | undefined;
+  let most = 1;
+  for (const deed of DEEDS) {
+    const multiple = deed.of(view, row) / deed.countMin;
+    if (multiple < most) continue;
+    main = deed;
+    most = multiple;
+  }
+  if (main === undefined) return false;
+  const at = row * WINDOW.size + WINDOW.offset.topPeer;
+  const peer = find(destinations, hashAddress(view, at), view, at);
+  return peer !== undefined && isBeside(peer, main, second, view, row);
+};
