@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Resolves after `ms`, or as soon as `signal` is aborted. The caller tells which of both it was by the signal. */
-export const pause = async (ms: number, signal: AbortSignal | undefined): Promise<void> => {
+export const pause = async (ms: number, signal?: AbortSignal): Promise<void> => {
   try {
     await sleep(ms, undefined, { signal });
   } catch (fault) {

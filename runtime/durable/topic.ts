@@ -3,9 +3,10 @@
  * disk. A record has several letters of one sender, and the next one is written when the brokers have the last. So no letter
  * overtakes another one.
  */
-import { setTimeout as pause } from 'node:timers/promises';
+
 import type { Field } from '#native/lanes/fields.ts';
 import { decodeNested, encodeNested } from '#native/lanes/nested.ts';
+import { pause } from '#native/pause.ts';
 import { unreachable } from '#proto/result.ts';
 import type { IoPort } from '../actor.ts';
 import { blob, f64, list, str, struct } from '../actor.ts';
@@ -127,8 +128,7 @@ type TopicContext = {
   readonly closing: AbortSignal;
 };
 
-const rest = (ms: number, { closing }: TopicContext): Promise<void> =>
-  pause(ms, undefined, { signal: closing }).catch(() => {}); // it closes
+const rest = (ms: number, { closing }: TopicContext): Promise<void> => pause(ms, closing);
 
 /** Writes what is sent, and tells the core when the brokers have it. */
 const writer = (place: TopicContext) => {

@@ -6,6 +6,7 @@
  * continues by itself afterwards. If waiting does not help (a wrong password or certificate, a missing right, missing topics
  * that may not be made), opening the bus fails with a KafkaRefusal.
  */
+import { pause } from '#native/pause.ts';
 import { type Bus, type FetchOutcome, startsOf } from '../driver.ts';
 import { BEGINNING } from '../protocol.ts';
 import type { BusPosition } from '../record.ts';
@@ -19,7 +20,7 @@ import { openReader } from './reader.ts';
 import { type RecordAt, recordAt } from './record-at.ts';
 import type { KafkaSettings } from './settings.ts';
 import { prepareTopics, topicKeeper } from './topics.ts';
-import { pause, within } from './waiting.ts';
+import { within } from './waiting.ts';
 import { openWatch } from './watch.ts';
 
 const OPEN_MS = 15_000;

@@ -3,13 +3,14 @@
  * are committed as those of a group without members. All marks of a group are written together, MARKS_MS after the first.
  */
 
+import { pause } from '#native/pause.ts';
 import { BEGINNING } from '../protocol.ts';
 import { GROUP_DENIED, KafkaRefusal, kafkaTypeOf, lacking } from './faults.ts';
 import { CONNECTION, type Health } from './health.ts';
 import type { Link } from './link.ts';
 import { EARLIEST, offsetsOf } from './offsets.ts';
 import type { KafkaSettings } from './settings.ts';
-import { pause, within } from './waiting.ts';
+import { within } from './waiting.ts';
 
 export type Marks = {
   /**

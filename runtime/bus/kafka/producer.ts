@@ -7,6 +7,7 @@
  *
  * At most QUEUE_BYTES_MAX wait for all partitions together. Beyond that, publishers get `unavailable` at once.
  */
+import { pause } from '#native/pause.ts';
 import { unreachable } from '#proto/result.ts';
 import { type Publish, type PublishOutcome, partitionOf } from '../driver.ts';
 import { kafkaTypeOf, LeaderMissing, NO_LEADER } from './faults.ts';
@@ -27,7 +28,7 @@ import {
 } from './lane.ts';
 import type { Link } from './link.ts';
 import type { KafkaSettings } from './settings.ts';
-import { pause, within } from './waiting.ts';
+import { within } from './waiting.ts';
 
 export type Producer = {
   readonly publish: (batch: readonly Publish[]) => Promise<readonly PublishOutcome[]>;

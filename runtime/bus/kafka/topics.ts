@@ -1,6 +1,7 @@
 /**
  * Makes the topics that the bus needs. If it may not make them, an error names those that are missing and what to do.
  */
+import { pause } from '#native/pause.ts';
 import {
   KafkaRefusal,
   kafkaTypeOf,
@@ -12,7 +13,6 @@ import {
 } from './faults.ts';
 import type { Link } from './link.ts';
 import type { KafkaSettings, NewTopics } from './settings.ts';
-import { pause } from './waiting.ts';
 
 const TOPIC_RESOURCE = 2;
 const CREATE_MS = 10_000;

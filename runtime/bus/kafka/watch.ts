@@ -3,14 +3,15 @@
  * connections of their own, because a broker answers the requests of one connection one after the other. Only the ends of
  * the partitions are looked at; consumers read the records.
  */
+
 import { setMaxListeners } from 'node:events';
 import type { FetchedPartition } from 'kafkajs/src/broker/index.js';
+import { pause } from '#native/pause.ts';
 import { kafkaTypeOf, NO_LEADER } from './faults.ts';
 import { CONNECTION, type Health } from './health.ts';
 import type { Link } from './link.ts';
 import { LATEST, offsetsOf } from './offsets.ts';
 import type { KafkaSettings } from './settings.ts';
-import { pause } from './waiting.ts';
 
 export type Watch = {
   /** From now on `appended` is called when this topic has grown. */
