@@ -152,6 +152,7 @@ const suspectOf = (family: Family, { source, target, hasOtherPeers }: Subject): 
 /** Flows that ml must have called an attack, before their window hears of it. */
 const RECALLED_FLOWS_MIN = 3;
 
+/** The opinions that were heard, and behind them those that are recalled. */
 const withRecalled = (
   recall: Recall,
   keys: Keys | undefined,
@@ -181,20 +182,18 @@ const withRecalled = (
   return opinions;
 };
 
-/** Of the engines that were recalled, those that have said it of others only: they vote, but accuse nobody here. */
+/** Of the opinions that were recalled, the engines that have said it of others only: they vote, but accuse nobody here. */
 const recalledOfOthers = (
   recall: Recall,
   keys: Keys | undefined,
   suspect: string,
-  heard: readonly Heard[],
+  opinions: readonly Opinion[],
 ): readonly Engine[] =>
   keys === undefined || suspect === ''
     ? []
-    : ENGINES.filter(
-        (engine) =>
-          !heard.some(({ opinion }) => opinion.engine === engine) &&
-          !isRecalledOf(recall, engine, keys, suspect),
-      );
+    : opinions
+        .map(({ engine }) => engine)
+        .filter((engine) => !isRecalledOf(recall, engine, keys, suspect));
 
 /** The same vote with the reasons of each voice. */
 const withReasons = (
@@ -289,7 +288,7 @@ const decideSubject = (
     if (decided === undefined || !decided.publish) continue;
     const severity = severityOf(config, batch, row, decided.threat);
     const about = subjectOf(decided.threat, subject, isOfSource(batch, row, decided.threat));
-    const ofOthers = recalledOfOthers(recall, keys, suspect, heard);
+    const ofOthers = recalledOfOthers(recall, keys, suspect, opinions.slice(heard.length));
     const sighting = { subject: about, vote: decided, severity, ofOthers };
     const incident = sight(config, deciding.incidents, sighting);
     if (incident === undefined) continue;

@@ -58,8 +58,9 @@ export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataV
   const isPassedOn = (p.webMarks & PACKET_MARK.passedOn) !== 0;
   if (isPassedOn && isPrivateAt(view, p.sourceAt)) clients.proxySecond = p.second;
   // Of the own network all machines browse, and a router there shows by the many servers that it asks.
+  if (turn.readBytes === 0 || !isWeb(turn) || isPrivateAt(view, p.sourceAt)) return;
   const size = sizeClassOf(turn.readBytes);
-  if (size === 0 || !isWeb(turn) || isPrivateAt(view, p.sourceAt)) return;
+  if (size === 0) return;
   turnPeriod(clients, p.second);
   clients.sizes |= size;
 };
