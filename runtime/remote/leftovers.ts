@@ -10,7 +10,7 @@ import type { Stage } from './stage.ts';
 import type { Own } from './stand-in.ts';
 
 /** Empties the queue of a stand-in, and returns the receiver of each told message that was in it. */
-export const toldIn = ({ local }: Mailbox): readonly number[] => {
+export const takeTold = ({ local }: Mailbox): readonly number[] => {
   const receivers: number[] = [];
   while (local.length > 0) {
     const own = local.shift().message as Own;
@@ -51,7 +51,7 @@ export class Leftovers {
   drop(mailbox: Mailbox): void {
     const { stage } = this;
     mailbox.held.abandon();
-    for (const to of toldIn(mailbox)) stage.lost(mailbox, to);
+    for (const to of takeTold(mailbox)) stage.lost(mailbox, to);
     stage.fall(mailbox.index, 'unreachable', false);
   }
 }

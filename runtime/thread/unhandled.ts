@@ -4,7 +4,7 @@
  */
 import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
-import { toldIn } from '../remote/leftovers.ts';
+import { takeTold } from '../remote/leftovers.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import { CAUSE } from '../trace/ring.ts';
 
@@ -18,7 +18,7 @@ const reportOwn = (mailbox: Mailbox, host: Host): void => {
 };
 
 const reportRelayed = (standIn: Mailbox, host: Host): void => {
-  for (const to of toldIn(standIn)) host.dead(standIn, 'actor-stopped', `#${to}`, 'tell', true);
+  for (const to of takeTold(standIn)) host.dead(standIn, 'actor-stopped', `#${to}`, 'tell', true);
 };
 
 /** Returns the function that has to be called with each actor of the thread when it is closed. */

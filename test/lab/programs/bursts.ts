@@ -1,7 +1,7 @@
 /** Honest clients at full speed, on a line without delay: each is over within a second or a few. */
 import { bytesOf, chore, several } from './chores.ts';
-import { http, https, type Service, write } from './services.ts';
-import { SERVER, type Site } from './site.ts';
+import { http, https, originOf, type Service, write } from './services.ts';
+import type { Site } from './site.ts';
 import { madeUp, type Trial } from './trial.ts';
 
 /** Files from 200 bytes to 100 KB, of which small ones are the most. Returns their paths. */
@@ -12,9 +12,6 @@ const writeFiles = (site: Site, count: number): readonly string[] =>
     write(site, `www/${name}`, bytesOf(site, bytes, bytes));
     return name;
   });
-
-const originOf = (service: Service): string =>
-  `${service === https ? 'https' : 'http'}://${SERVER}`;
 
 const curl = (service: Service, names: readonly string[], ...how: readonly string[]) => [
   ...['curl', '-qfksS', ...how],

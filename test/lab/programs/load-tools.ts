@@ -1,5 +1,5 @@
 /** Slow requests by slowhttptest, floods and a scan by hping3, and scans by masscan. */
-import { http, https, type Service, serve, write } from './services.ts';
+import { http, https, originOf, type Service, serve, write } from './services.ts';
 import { ABSENT, BRIDGE_MAC, PRESENT, SERVER, type Site } from './site.ts';
 import type { Trial } from './trial.ts';
 
@@ -44,7 +44,7 @@ const slow = (name: string, kind: string, service: Service): Trial =>
       '-i',
       `${rng.between(3, 15)}`,
     ];
-    const page = `${service === https ? 'https' : 'http'}://${SERVER}/${kind === '-X' ? 'large.html' : ''}`;
+    const page = `${originOf(service)}/${kind === '-X' ? 'large.html' : ''}`;
     return [kind, ...pace, '-l', `${SLOW_S}`, '-v', '0', '-u', page];
   });
 

@@ -105,6 +105,9 @@ const nginx = (usual: number, isSecret: boolean): Service => ({
 });
 export const [http, https] = [nginx(80, false), nginx(443, true)];
 
+export const originOf = (service: Service): string =>
+  `${service === https ? 'https' : 'http'}://${SERVER}`;
+
 /** Only `anonymous` gets in. */
 export const vsftpd: Service = {
   port: 21,
