@@ -2,9 +2,10 @@
  * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
  * is right.
  *
- *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--timeouts kind] [--zeek | --eve | --suricata] [part of a name ...]
+ *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--busy visits] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--timeouts kind] [--zeek | --eve | --suricata] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
+ * `--busy`: the target is a web server with so many visits a second, of about 30 packets each.
  * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
  * `--sampling`: of a router that looks at one packet of so many. `--quirk`: of one that tells each flow twice, has no-flags, zero-flags or first-flags,
@@ -13,6 +14,7 @@
  * the log of that program itself, which has to be installed.
  */
 import { parseArgs } from 'node:util';
+import { atBusyServer } from '#test/lab/busy-server.ts';
 import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';
 import { TIMEOUTS, type Timeouts } from '#test/lab/router.ts';
 import { isRouterQuirk, ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
@@ -91,6 +93,7 @@ const OPTIONS = {
   eve: { type: 'boolean', default: false },
   suricata: { type: 'boolean', default: false },
   sampling: { type: 'string', default: '1' },
+  busy: { type: 'string', default: '' },
   mirror: { type: 'string' },
   quirk: { type: 'string' },
   timeouts: { type: 'string' },
@@ -98,7 +101,7 @@ const OPTIONS = {
 
 type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
 
-const countOf = (values: Values, name: 'variants' | 'first' | 'sampling'): number => {
+const countOf = (values: Values, name: 'variants' | 'first' | 'sampling' | 'busy'): number => {
   if (/^[1-9]\d{0,8}$/.test(values[name])) return Number(values[name]);
   throw new Error(`--${name} takes a whole number from 1 on`);
 };
@@ -148,7 +151,9 @@ const main = async (): Promise<void> => {
   const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
   const wanted = ({ name, class: of }: Scenario): boolean =>
     positionals.length === 0 || positionals.some((part) => `${of} ${name}`.includes(part));
-  const scenarios = SCENARIOS.filter(wanted).map((one) => sensed(values, one));
+  const scenarios = SCENARIOS.filter(wanted)
+    .map((one) => (values.busy === '' ? one : atBusyServer(one, countOf(values, 'busy'))))
+    .map((one) => sensed(values, one));
   if (scenarios.length === 0) throw new Error(`no scenario is called ${positionals.join(' or ')}`);
   const [first, variants] = [countOf(values, 'first'), countOf(values, 'variants')];
   const split = splitOf(values);
