@@ -6,6 +6,12 @@
 import { FEATURE_NAMES, FLOW, PACKET, WINDOW } from './flow-batch.ts';
 import { THREATS } from './threats.ts';
 
-const LAYOUTS = [PACKET, FLOW, WINDOW].map(({ size, offset }) => [size, ...Object.entries(offset)]);
+/** These lie in bytes that earlier releases leave at 0 and do not read, and 0 accuses nobody. So such nodes may still meet. */
+const IN_SPARE_BYTES: ReadonlySet<string> = new Set(['botPages', 'botConnections']);
+
+const LAYOUTS = [PACKET, FLOW, WINDOW].map(({ size, offset }) => [
+  size,
+  ...Object.entries(offset).filter(([name]) => !IN_SPARE_BYTES.has(name)),
+]);
 
 export const RECORD_FORM: string = [...LAYOUTS, ...FEATURE_NAMES, ...THREATS].join();

@@ -8,7 +8,8 @@ import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
 import { findingAt } from './findings.ts';
 import { type Growth, grown, postpone } from './growth.ts';
-import { type Incidents, isFlooding, sight } from './incidents.ts';
+import { type Incidents, isDenial, isFlooding, sight } from './incidents.ts';
+import { continuesFlood } from './lasting-floods.ts';
 import { ENGINES, type Engine } from './protocol.ts';
 import {
   isRecalledOf,
@@ -263,6 +264,20 @@ const isOfSource = (batch: Pending, row: number, threat: Threat): boolean => {
   return false;
 };
 
+/** In a flood that has lasted for minutes, `math` may have grown used to it: then the others vote without it. */
+const voteOf = (
+  { config, incidents }: Deciding,
+  threat: Threat,
+  subject: Subject,
+  opinions: readonly Opinion[],
+): Vote | undefined => {
+  const ofAll = voteOn(config, threat, opinions);
+  if (ofAll?.publish === true || !isDenial(threat) || !continuesFlood(incidents, subject))
+    return ofAll;
+  const others = opinions.filter(({ engine }) => engine !== 'math');
+  return voteOn(config, threat, others);
+};
+
 const decideSubject = (
   deciding: Deciding,
   batch: Pending,
@@ -284,7 +299,7 @@ const decideSubject = (
     const keys = address === '' ? undefined : keysOf(recall, family.name, address);
     const suspect = suspectOf(family, subject);
     const opinions = withRecalled(recall, keys, subject, suspect, row, heard);
-    const decided = voteOn(config, nameOf(family, heard, subject), opinions);
+    const decided = voteOf(deciding, nameOf(family, heard, subject), subject, opinions);
     if (decided === undefined || !decided.publish) continue;
     const severity = severityOf(config, batch, row, decided.threat);
     const about = subjectOf(decided.threat, subject, isOfSource(batch, row, decided.threat));

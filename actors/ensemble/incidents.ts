@@ -92,7 +92,7 @@ export const ACCUSERS_MIN = 2;
 /** The model judges single flows and `math` a change of habit: without a rule, fewer flows deny nobody anything. */
 const UNRULED_FLOWS_MIN = 50;
 
-const isDenial = (threat: Threat): boolean => threat === 'dos' || threat === 'ddos';
+export const isDenial = (threat: Threat): boolean => threat === 'dos' || threat === 'ddos';
 
 const isSlight = ({ threat, counted }: Incident, accusers: readonly Engine[]): boolean =>
   isDenial(threat) && !accusers.includes('rules') && countsOf(counted).flows < UNRULED_FLOWS_MIN;

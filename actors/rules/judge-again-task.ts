@@ -28,6 +28,8 @@ const UNRECORDED = {
   variedAnswers: 0,
   sharedSource: 0,
   forgeableSource: 0,
+  botPages: 0,
+  botConnections: 0,
 };
 
 /** Undefined where the record lacks something that rules may judge by: it was made by an earlier version. */

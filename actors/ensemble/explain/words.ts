@@ -51,6 +51,8 @@ const STATISTICS = lookupTable<string>({
   requests: 'HTTP or TLS requests',
   homeRequests: 'requests for the home page of a web server',
   pages: 'HTML pages served',
+  botPages: 'requests from clients that ask only for pages (at most six a second of each)',
+  botConnections: 'connections from clients that send no data (at most six a second of each)',
   bareKeys: 'TLS connections closed after little more than the handshake',
   lostNames: 'NXDOMAIN responses for new names',
   heldConnections: 'idle connections held open without data',

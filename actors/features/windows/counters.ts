@@ -41,6 +41,8 @@ export const COUNTERS = [
   'guesses',
   'oddFlags',
   'fatalPackets',
+  'botPages',
+  'botConnections',
 ] as const;
 export type Counter = (typeof COUNTERS)[number];
 

@@ -144,6 +144,10 @@ export type Host = Counted &
     readonly refused: Uint32Array;
     refusedNext: number;
     readonly repeats: Repeats;
+    /** How many more of its requests and connections count as a bot's in `botSecond` (bots.ts). */
+    botSecond: number;
+    botPagesLeft: number;
+    botConnectionsLeft: number;
     /** What it did to break into others, if it did (signs.ts). */
     signs: Signs | undefined;
   };
@@ -193,6 +197,9 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     answerClasses: 0,
     answerSecond: 0,
     variedSecond: 0,
+    botSecond: 0,
+    botPagesLeft: 0,
+    botConnectionsLeft: 0,
     signs: undefined,
   };
 };
@@ -217,7 +224,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.agedSecond = host.lastSecond = host.slowSecond = 0;
   forgetClients(host);
   forgetAnswerSizes(host);
-  host.datagramLoginSecond = 0;
+  host.datagramLoginSecond = host.botSecond = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = 0;
   host.refused.fill(0);
   host.refusedNext = 0;

@@ -2,6 +2,7 @@
 import { EXCHANGE, intrusionCodeOf } from '#proto/exchange.ts';
 import { FLOW, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { noteAnswerSize } from './answer-sizes.ts';
+import { countBot } from './bots.ts';
 import { C, plus } from './counters.ts';
 import { countPorts } from './dealings.ts';
 import { readEnds } from './flow-facts.ts';
@@ -82,5 +83,7 @@ export const observeExchange = (windows: Windows, columns: DataView, row: number
       noteUnanswered(client, p.second);
     count(windows, client, columns, p.destinationAt, p.destinationHash);
   }
-  if (server !== undefined) count(windows, server, columns, p.sourceAt, p.sourceHash);
+  if (server === undefined) return;
+  if (client !== undefined) countBot(client, server, p, connections.turn);
+  count(windows, server, columns, p.sourceAt, p.sourceHash);
 };

@@ -6,6 +6,7 @@ import { hasPresumedFlags } from '#proto/context.ts';
 import { FLOW, type WindowSide } from '#proto/flow-batch.ts';
 import { delayOf } from '#proto/late-flows.ts';
 import { areAcquainted, RETRY_WEIGHT } from './acquaintances.ts';
+import { countBot } from './bots.ts';
 import { C, plus, settle } from './counters.ts';
 import { countDealing, countPorts, weighFlood } from './dealings.ts';
 import {
@@ -219,6 +220,7 @@ export const observeFlow = (
   if (target === undefined) return;
   countPartial(windows, columns, row, target);
   count(windows, target, facts, verdict);
+  if (beginner !== undefined) countBot(beginner, target, p, turn);
   countPeer(target, columns, p.sourceAt, p.sourceHash, p.second);
   if (facts.isExported) weighFlood(target, p, Math.max(verdict.unasked, facts.syn));
   burst(windows, target);

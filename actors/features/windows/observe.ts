@@ -3,6 +3,7 @@ import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
 import { ARP_PROTOCOL } from '#proto/ip.ts';
 import { RETRY_WEIGHT } from './acquaintances.ts';
 import { noteAnswerSize } from './answer-sizes.ts';
+import { countBot } from './bots.ts';
 import { follow } from './connections.ts';
 import { C, plus } from './counters.ts';
 import { countCrafted } from './crafted.ts';
@@ -200,6 +201,7 @@ const countParties = (
   }
   if (target === undefined) return;
   if (hasNews) countTurn(windows, target, turn, port);
+  if (hasNews && beginner !== undefined) countBot(beginner, target, p, turn);
   if (ahead) {
     countPeer(windows, target, view, p.sourceAt, p.sourceHash);
     // A storm of ARP has a rule of its own, whose limit a large network may have to raise.

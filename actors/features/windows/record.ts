@@ -66,6 +66,8 @@ const SUMMED_BYTES = [
   'reflectedBytes',
 ] as const satisfies readonly Counter[];
 
+const U16_MAX = 65_535;
+
 /** Where each sum is, and where it belongs. */
 const FROM = Uint8Array.from(SUMMED, (name) => C[name]);
 const TO = Uint16Array.from(SUMMED, (name) => WINDOW.offset[name]);
@@ -148,6 +150,9 @@ export const writeWindow = (
     set.failedPorts(view, row, distinct(words, FAILED_PORTS, fromSecond, wordsAt));
     set.failedTcpPairs(view, row, distinct(words, FAILED_TCP_PAIRS, fromSecond, wordsAt));
     set.failedTcpPorts(view, row, distinct(words, FAILED_TCP_PORTS, fromSecond, wordsAt));
+  } else {
+    set.botPages(view, row, Math.min(U16_MAX, sums[C.botPages]!));
+    set.botConnections(view, row, Math.min(U16_MAX, sums[C.botConnections]!));
   }
   set.authPort(view, row, host.authPort);
   set.datagramLogins(view, row, host.datagramLoginSecond >= fromSecond ? 1 : 0);

@@ -1,0 +1,25 @@
+/**
+ * `math` learns any level of traffic that lasts for ten minutes, and then votes against the rules. That is right for a server that has
+ * become busier. For a flood it would end the incident, and with it the rate limit, while the attack goes on.
+ */
+import type { Incidents } from './incidents.ts';
+import type { Subject } from './subjects.ts';
+
+/** What a node finds when it starts is learned within a minute, so an incident of this age has risen above an earlier level. */
+const AGE_MIN_MS = 5 * 60_000;
+/** After a day, the level counts as normal after all. */
+const AGE_MAX_MS = 24 * 3_600_000;
+/** The flood has not paused if it was sighted so recently. */
+const PAUSE_MAX_MS = 15_000;
+
+/** Whether this window continues a flood on its target that has been reported for minutes. */
+export const continuesFlood = ({ open, lone }: Incidents, subject: Subject): boolean => {
+  const { kind, target, lastMs } = subject;
+  if (kind === 'flow' || target === '') return false;
+  return [`ddos|*>${target}`, lone.get(target) ?? `dos|*>${target}`].some((key) => {
+    const flood = open.get(key);
+    if (flood === undefined || Math.abs(lastMs - flood.lastMs) > PAUSE_MAX_MS) return false;
+    const ageMs = lastMs - flood.firstMs;
+    return ageMs >= AGE_MIN_MS && ageMs < AGE_MAX_MS;
+  });
+};

@@ -1,0 +1,55 @@
+/**
+ * What bots add to the load of a server. The rules for a distributed flood of pages or of empty connections look at a server's traffic
+ * as a whole, and at a busy server its visitors dilute that. So the same question is asked of each client: has it done hardly anything
+ * else in the last ten seconds?
+ */
+import { C, FINE, FINE_BUCKETS, plus, sumOf } from './counters.ts';
+import type { Host } from './host.ts';
+import type { Segment } from './segment.ts';
+import { isShared } from './shared-address.ts';
+import { isWeb, type Turn } from './turn.ts';
+
+/** No reader loads so many pages without their files, and no browser opens so many connections in vain. */
+const EVENTS_MIN = 5;
+const PAGE_SHARE_MIN = 0.8;
+/** A client that loads files by FTP says more than this for each connection. */
+const EMPTY_BYTES_MAX = 4;
+/** A client counts no more than this in a second. One that floods a server by itself has rules of its own, which name it. */
+const COUNTED_PER_SECOND_MAX = 6;
+
+const lately = (client: Host, second: number, counter: number): number =>
+  sumOf(client, FINE, second - FINE_BUCKETS + 1, second - 1, counter);
+
+const asksOnlyForPages = (client: Host, second: number): boolean => {
+  const pages = Math.max(lately(client, second, C.homeRequests), lately(client, second, C.pages));
+  return pages >= EVENTS_MIN && pages >= PAGE_SHARE_MIN * lately(client, second, C.requests);
+};
+
+const saysNothing = (client: Host, second: number): boolean => {
+  const made = lately(client, second, C.handshakes);
+  return made >= EVENTS_MIN && lately(client, second, C.payloadBytes) <= EMPTY_BYTES_MAX * made;
+};
+
+/** A client is judged once a second, by the seconds before. */
+const judge = (client: Host, second: number): void => {
+  const allowed = (isBot: boolean): number =>
+    isBot && !isShared(client, second) ? COUNTED_PER_SECOND_MAX : 0;
+  client.botSecond = second;
+  client.botPagesLeft = allowed(asksOnlyForPages(client, second));
+  client.botConnectionsLeft = allowed(saysNothing(client, second));
+};
+
+/** Adds a request or a completed handshake to the window of its server, if its client is a bot. */
+export const countBot = (client: Host, server: Host, { second }: Segment, turn: Turn): void => {
+  const isRequest = turn.asked && isWeb(turn);
+  if (!isRequest && !turn.completed) return;
+  if (second > client.botSecond) judge(client, second);
+  if (isRequest && client.botPagesLeft > 0) {
+    client.botPagesLeft -= 1;
+    plus(server, C.botPages);
+  }
+  if (turn.completed && client.botConnectionsLeft > 0) {
+    client.botConnectionsLeft -= 1;
+    plus(server, C.botConnections);
+  }
+};

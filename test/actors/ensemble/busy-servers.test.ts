@@ -1,0 +1,76 @@
+/** Floods at servers that have visitors of their own, whose traffic `math` has learned. */
+import { expect, test } from 'vitest';
+import { atBusyServer, visitors } from '#test/lab/busy-server.ts';
+import { UDP } from '#test/lab/packet.ts';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
+import type { Scene } from '#test/lab/scene.ts';
+import { ask, talk } from '#test/lab/talk.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+const judged = (make: (scene: Scene) => void) =>
+  judgeVariant({ ...scenarioNamed('coffee-break'), make }, 'development', 1, false);
+
+test.each([
+  ['home-pages', 1, undefined],
+  ['home-pages', 3, 'zeek'],
+  ['silent-connections', 3, undefined],
+  ['silent-connections', 4, 'router'],
+] as const)('%s of many bots is found among visitors: variant %i, %s', async (name, k, toldBy) => {
+  const busy = { ...atBusyServer(scenarioNamed(name), 12), toldBy };
+  const { incidents } = await judgeVariant(busy, 'development', k, false);
+  expect(incidents.map(({ threat, source, action }) => [threat, source, action])).toEqual([
+    ['ddos', '', 'rate_limit'],
+  ]);
+});
+
+test('screens that poll a page are not reported when a crowd of visitors comes', async () => {
+  const { incidents } = await judged((scene) => {
+    const { beganUs } = scene;
+    const site = { server: scene.inside(3), port: 80 };
+    for (let screen = 0; screen < 40; screen += 1) {
+      const line = talk(scene, { ...site, client: scene.outside(), atUs: beganUs + screen * 2e4 });
+      line.open();
+      while (line.nowUs() < beganUs + 70e6) {
+        line.say('client', 300, 'GET / HTTP/1.1\r\n');
+        line.say('server', 900, 'HTTP/1.1 200 OK');
+        line.wait(950_000);
+      }
+    }
+    visitors(scene, site, 5, beganUs, beganUs + 60e6);
+    visitors(scene, site, 150, beganUs + 60e6, beganUs + 64e6);
+  });
+  expect(incidents).toEqual([]);
+});
+
+/** A name server with 30 queries a second, which also gets 25 reflected responses a second from `fromS` to `untilS`. */
+const reflectedFrom = (fromS: number, untilS: number) => (scene: Scene) => {
+  const { beganUs, packets } = scene;
+  const [server, clients] = [scene.inside(3), Array.from({ length: 30 }, scene.outside)];
+  for (let second = 0; second < untilS; second += 1) {
+    const atUs = beganUs + second * 1e6;
+    for (const [k, client] of clients.entries()) {
+      ask(scene, { client, server, port: 53, atUs: atUs + k * 30_000, tripUs: 500 }, 40, 120);
+    }
+    for (let k = 0; second >= fromS && k < 25; k += 1) {
+      const ends = { from: scene.outside(), to: server, fromPort: 123, toPort: 40_000 + k };
+      packets.push({ ...ends, timeUs: atUs + k * 39_000, protocol: UDP, payload: 440 });
+    }
+  }
+};
+
+const lastReportS = async (make: (scene: Scene) => void): Promise<number> => {
+  let beganUs = 0;
+  const { told } = await judged((scene) => {
+    beganUs = scene.beganUs;
+    make(scene);
+  });
+  return (Math.max(...told.map(({ readUs }) => readUs)) - beganUs) / 1e6;
+};
+
+test('a flood is still reported when math has learned its level, so that its limit is renewed', async () => {
+  expect(await lastReportS(reflectedFrom(60, 1_200))).toBeGreaterThan(900);
+});
+
+test('a level that was there when the node started is soon taken as normal', async () => {
+  expect(await lastReportS(reflectedFrom(0, 650))).toBeLessThan(120);
+});
