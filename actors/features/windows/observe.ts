@@ -36,7 +36,7 @@ import { isNewlyLost } from './lost-names.ts';
 import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteRepeat } from './repeats.ts';
-import { expectReport, unexpectedOf } from './reports.ts';
+import { countReport, expectReport } from './reports.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
 import { noteClient, noteUnproven } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
@@ -386,10 +386,7 @@ export const observePacket = (windows: Windows, view: DataView, row: number): vo
   if (!p.isLaterFragment) {
     if (p.protocol === TCP) countCrafted(p, sender, receiver);
     if (!p.isReport) converse(windows, view, row, sender, receiver);
-    else if (receiver !== undefined && unexpectedOf(windows, view, 1) > 0) {
-      plus(receiver, C.icmpPackets);
-      countSender(receiver, p, view);
-    }
+    else if (receiver !== undefined) countReport(windows, receiver, view);
   } else {
     if (!p.isCut) countFragment(windows, sender, receiver);
     if (receiver !== undefined) countSender(receiver, p, view);

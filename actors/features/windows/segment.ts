@@ -29,6 +29,7 @@ export type Segment = {
   echoAnswer: boolean;
   /** An ICMP message about another packet (unreachable, time exceeded, redirect), which begins nothing. */
   isReport: boolean;
+  icmpType: number;
   /** Any part of a datagram, the first one included. */
   isFragment: boolean;
   isLaterFragment: boolean;
@@ -62,6 +63,7 @@ export const newSegment = (): Segment => ({
   echoRequest: false,
   echoAnswer: false,
   isReport: false,
+  icmpType: 0,
   isFragment: false,
   isLaterFragment: false,
   isCut: false,
@@ -73,7 +75,7 @@ export const newSegment = (): Segment => ({
 const { offset: P, size: SIZE } = PACKET;
 const WEB_MARKS = PACKET_MARK.page | PACKET_MARK.parts | PACKET_MARK.passedOn;
 const ICMP = 1;
-const ICMP6 = 58;
+export const ICMP6 = 58;
 
 export const isIcmp = (protocol: number): boolean => protocol === ICMP || protocol === ICMP6;
 
@@ -90,6 +92,7 @@ export const hashOfPort = (protocol: number, port: number): number => {
 
 /** `type`: of ICMP, where the protocol is that. */
 export const readControl = (p: Segment, type: number): void => {
+  p.icmpType = type;
   p.echoRequest = isEchoRequest(p.protocol, type);
   p.echoAnswer = p.protocol === ICMP ? type === 0 : p.protocol === ICMP6 && type === 129;
   p.isReport = isIcmp(p.protocol) && !p.echoRequest && !p.echoAnswer;
