@@ -94,7 +94,12 @@ export const judge = (
     return err({ code: 'bad-signature', detail: 'not all signatures were looked at' });
   }
   const crypto = answersOf(item, results, context.crypto);
-  return verify(AI_TOPICS[item.kind], item.bytes, { ...context, crypto });
+  try {
+    return verify(AI_TOPICS[item.kind], item.bytes, { ...context, crypto });
+  } catch (cause) {
+    // A crash would not get rid of the record: every validator reads it again after its restart.
+    return err({ code: 'bad-payload', detail: `cannot be checked: ${String(cause)}` });
+  }
 };
 
 export const transactionOf = (item: Item): Transaction => ({ kind: item.kind, bytes: item.bytes });
