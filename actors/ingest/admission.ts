@@ -26,6 +26,12 @@ export const finish = (state: State, place: TopicPosition): void => {
 type Fault = { readonly code: string; readonly detail: string };
 
 /**
+ * The sender chooses the key of a record and parts of a detail. A text in a message to the bus has
+ * at most 32 KiB, so both are cut off here.
+ */
+const LETTER_TEXT_CHARS_MAX = 1024;
+
+/**
  * Publishes the original bytes to the dead-letter queue. The record is finished when the bus has
  * taken the dead letter.
  */
@@ -39,12 +45,13 @@ export const bury = (
   fx.emit('stage_rejected', 1);
   const headers = {
     [DLQ_HEADERS.code]: code,
-    [DLQ_HEADERS.detail]: detail,
+    [DLQ_HEADERS.detail]: detail.slice(0, LETTER_TEXT_CHARS_MAX),
     [DLQ_HEADERS.topic]: place.topic,
     [DLQ_HEADERS.partition]: String(place.partition),
     [DLQ_HEADERS.offset]: String(place.offset),
   };
-  publish(state.letters, { key: item.key, value: item.bytes, headers, settles: place }, fx);
+  const key = item.key.slice(0, LETTER_TEXT_CHARS_MAX);
+  publish(state.letters, { key, value: item.bytes, headers, settles: place }, fx);
 };
 
 const isBuried = ({ letters }: State, place: TopicPosition): boolean =>
