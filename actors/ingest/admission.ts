@@ -160,9 +160,18 @@ export const enter = (
     case 'full':
       if (own) giveBack(state.pace, producer);
       return 'room';
-    case 'present':
-      if (item.place !== null) adopt(state.pool, admission.entry.txId, item.place, item.key);
-      break;
+    case 'present': {
+      const { entry } = admission;
+      if (item.place === null) break;
+      if (entry.place === null) {
+        adopt(state.pool, entry.txId, item.place, item.key);
+        break;
+      }
+      // Both copies were held back, so neither was known when the other was judged.
+      const code = entry.txId === hex(txId) ? 'replayed' : 'duplicate';
+      bury(state, item, item.place, { code, detail: 'another record has the same content' }, fx);
+      return 'entered';
+    }
     default:
       state.fresh.push({ tx, txId, own });
       admitted(state, chain, message.message.ts * 1000, atMs);

@@ -1,0 +1,33 @@
+/** What becomes of messages that have to wait: for room, for a block, or for a validator that was away. */
+import { expect, test } from 'vitest';
+import { crypto } from '#native/crypto.ts';
+import { hex } from '#proto/bytes.ts';
+import { type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
+import { TOPICS } from '#proto/wire/topics.ts';
+import { type IngestHost, ingestHost, letters } from '#test/kit/chain/ingest-host.ts';
+import { anomalyOf, anomalyTx, policyTx } from '#test/kit/chain/messages.ts';
+import { appendTo } from '#test/kit/chain/test-bus.ts';
+
+const MINUTE_MS = 60_000;
+
+const idsOf = (txs: readonly Transaction[]) => txs.map((tx) => txIdBytes(tx, crypto));
+const commit = (host: IngestHost, txs: readonly Transaction[]): void =>
+  host.send({ kind: 'included', height: 1, timeMs: host.driver.nowMs, ids: idsOf(txs) });
+const numbered = (n: number) => anomalyTx({ flows: n }, { counter: n });
+
+/** The bus received the anomaly at `timestampMs` by its own clock, and ingest reads it now. */
+const readLate = (host: IngestHost, { bytes: value }: Transaction, timestampMs: number): void => {
+  const record = { key: 'k', value, headers: {}, timestampMs };
+  host.redeliver(TOPICS.anomalies, appendTo(host.bus, TOPICS.anomalies, record));
+};
+
+test('a message that stands twice on the bus while it waits for its turn leaves no record unfinished', () => {
+  const host = ingestHost({ admissionsPerSecondMax: 1 });
+  host.message(numbered(1));
+  const record = { key: 'k', value: numbered(2).bytes, headers: {}, timestampMs: 0 };
+  appendTo(host.bus, TOPICS.anomalies, record);
+  host.message(numbered(2));
+  host.advance(2500);
+  commit(host, host.take());
+  expect([host.mark(TOPICS.anomalies), letters(host)]).toEqual([3, ['replayed@2']]);
+});
