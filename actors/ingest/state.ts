@@ -187,7 +187,8 @@ export type State = {
   told: { count: number; latestMs: number };
 };
 
-const READ_TOPICS = [TOPICS.anomalies, TOPICS.evidence, TOPICS.policy];
+/** Messages that were held back get room in this order, so no flood keeps an operator waiting. */
+const READ_TOPICS = [TOPICS.policy, TOPICS.anomalies, TOPICS.evidence];
 
 const laneOf = (topic: string, config: IngestConfig): Lane => ({
   topic,

@@ -31,3 +31,19 @@ test('a message that stands twice on the bus while it waits for its turn leaves 
   commit(host, host.take());
   expect([host.mark(TOPICS.anomalies), letters(host)]).toEqual([3, ['replayed@2']]);
 });
+
+test.each([{ poolTransactionsMax: 2 }, { admissionsPerSecondMax: 2 }])(
+  'an order of an operator does not wait behind a flood of detections (%o)',
+  (settings) => {
+    const host = ingestHost(settings);
+    for (let n = 1; n < 30; n++) {
+      const record = { key: 'k', value: numbered(n).bytes, headers: {}, timestampMs: 0 };
+      appendTo(host.bus, TOPICS.anomalies, record);
+    }
+    host.message(numbered(30));
+    host.message(policyTx());
+    commit(host, host.take());
+    host.advance(1000);
+    expect(host.take()).toContainEqual(policyTx());
+  },
+);
