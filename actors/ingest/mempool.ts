@@ -74,8 +74,8 @@ export const mempool = (limits: PoolLimits): Mempool => ({
 const rank = (pool: Mempool, entry: Entry): number =>
   entry.admittedMs - entry.severity * pool.limits.severityStepMs;
 
-const before = (pool: Mempool) => (a: Entry, b: Entry) =>
-  rank(pool, a) - rank(pool, b) || (a.txId < b.txId ? -1 : 1);
+/** Equal ranks stay in the order of admission, in which the removal of a policy follows the policy. */
+const before = (pool: Mempool) => (a: Entry, b: Entry) => rank(pool, a) - rank(pool, b);
 
 const insert = (pool: Mempool, entry: Entry): void => {
   pool.byTx.set(entry.txId, entry);

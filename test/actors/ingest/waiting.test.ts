@@ -47,3 +47,13 @@ test.each([{ poolTransactionsMax: 2 }, { admissionsPerSecondMax: 2 }])(
     expect(host.take()).toContainEqual(policyTx());
   },
 );
+
+test('the removal of a policy does not overtake the policy when both are read at once', () => {
+  const host = ingestHost();
+  const orders = [1, 2, 3, 4, 5, 6].flatMap((n) => [
+    policyTx({ policy_id: `p-${n}` }, { counter: 2 * n }),
+    policyTx({ policy_id: `p-${n}`, action: 'remove' }, { counter: 2 * n + 1 }),
+  ]);
+  for (const tx of orders) host.message(tx);
+  expect(idsOf(host.take()).map(hex)).toEqual(idsOf(orders).map(hex));
+});
