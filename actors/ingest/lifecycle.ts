@@ -11,7 +11,7 @@ import { unpublishedCount } from '#runtime/bus/publisher.ts';
 import { bury, finish } from './admission.ts';
 import { look, oldestOf } from './lateness.ts';
 import { best, type Entry, expire, remove } from './mempool.ts';
-import { forgetNonces } from './nonces.ts';
+import { forgetContent, forgetNonces } from './nonces.ts';
 import { reportUncommitted } from './reports.ts';
 import type { Fx, Self, State } from './state.ts';
 
@@ -83,6 +83,7 @@ export const refused = (state: State, message: Of<'refused'>, fx: Fx, atMs: numb
     }
     const code = CODES.has(detail) ? detail : 'guardrail';
     fx.emit('refused', 1);
+    forgetContent(state.nonces, entry.contentHash);
     const { kind, bytes } = entry.tx;
     if (entry.place === null || kind === 'misbehaviour') continue;
     bury(state, { bytes, key: entry.key }, entry.place, { code, detail }, fx);
@@ -138,6 +139,7 @@ export const housekeep = (state: State, fx: Fx, atMs: number): void => {
   const gone = expire(state.pool, oldestOf(state, chain));
   look(state, atMs);
   for (const entry of gone) {
+    forgetContent(state.nonces, entry.contentHash);
     settle(state, entry);
     // The same code as that of validators that read it too late, because feedback only adds up
     // equal reports.

@@ -67,6 +67,14 @@ const forgetBucket = (seen: Nonces, minute: number): void => {
   seen.buckets.delete(minute);
 };
 
+/** Forgets a message that has not counted after all, so that it may come again. */
+export const forgetContent = (seen: Nonces, contentHash: string): void => {
+  const key = seen.contents.get(contentHash);
+  if (key === undefined) return;
+  seen.contents.delete(contentHash);
+  for (const bucket of seen.buckets.values()) if (bucket.delete(key)) seen.size -= 1;
+};
+
 /** Forgets the minutes that ended before `oldestMs`. */
 export const forgetNonces = (seen: Nonces, oldestMs: number): void => {
   for (const minute of [...seen.buckets.keys()]) {

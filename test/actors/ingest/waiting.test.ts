@@ -57,3 +57,28 @@ test('the removal of a policy does not overtake the policy when both are read at
   for (const tx of orders) host.message(tx);
   expect(idsOf(host.take()).map(hex)).toEqual(idsOf(orders).map(hex));
 });
+
+test('an order that the chain has refused can be replayed, or signed again', () => {
+  const host = ingestHost();
+  const refuse = () =>
+    host.send({ kind: 'refused', ids: idsOf(host.take()), reasons: ['no-such-policy'] });
+  host.message(policyTx());
+  refuse();
+  host.message(policyTx());
+  refuse();
+  const again = policyTx({}, { counter: 2 });
+  host.message(again);
+  expect(letters(host)).toEqual(['no-such-policy@0', 'no-such-policy@1']);
+  expect(host.take()).toEqual([again]);
+});
+
+test('a detection that has expired without a block is no duplicate when it is signed again', () => {
+  const host = ingestHost();
+  host.message(anomalyTx());
+  host.advance(6 * MINUTE_MS);
+  commit(host, []);
+  host.advance(1000);
+  const again = anomalyTx({}, { counter: 2, tsMs: host.driver.nowMs });
+  host.message(again);
+  expect(host.take()).toEqual([again]);
+});
