@@ -1,7 +1,7 @@
 /**
  * Decides what becomes of a message: it enters the mempool, goes to the dead-letter queue, is held
  * back, or is known already. The consumer may move past a record only when its message is
- * committed, dead-lettered or expired.
+ * committed or dead-lettered.
  */
 import { EMPTY, fromHex, hex } from '#proto/bytes.ts';
 import { txIdBytes } from '#proto/consensus/transaction.ts';
@@ -23,7 +23,7 @@ export const finish = (state: State, place: TopicPosition): void => {
   if (lane !== undefined) done(lane.sub, place.partition, place.offset);
 };
 
-type Fault = { readonly code: string; readonly detail: string };
+export type Fault = { readonly code: string; readonly detail: string };
 
 /**
  * The sender chooses the key of a record and parts of a detail. A text in a message to the bus has

@@ -1,6 +1,6 @@
 /**
  * Ingest consumes the ai.* topics, verifies messages in batches and keeps the mempool. It is
- * responsible for each record until its message is committed, dead-lettered or expired. It applies
+ * responsible for each record until its message is committed or dead-lettered. It applies
  * back-pressure by not fetching a topic whose messages wait.
  */
 

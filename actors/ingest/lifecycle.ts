@@ -8,7 +8,7 @@ import { replica } from '#actors/replica/protocol.ts';
 import { fromHex, hex } from '#proto/bytes.ts';
 import { BLOCK_TX_MAX, encodeTransactions } from '#proto/consensus/transaction.ts';
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
-import { bury, finish } from './admission.ts';
+import { bury, type Fault, finish } from './admission.ts';
 import { look, oldestOf } from './lateness.ts';
 import { best, type Entry, expire, remove } from './mempool.ts';
 import { forgetContent, forgetNonces } from './nonces.ts';
@@ -68,10 +68,15 @@ const CODES: ReadonlySet<string> = new Set([
   'removal-needs-operator',
 ]);
 
-/**
- * The rules of the chain keep these transactions out of every block. Those from our own records
- * become dead letters.
- */
+/** A transaction has left the mempool without a block. One from our own records becomes a dead letter. */
+const giveUp = (state: State, entry: Entry, fault: Fault, fx: Fx, atMs: number): void => {
+  forgetContent(state.nonces, entry.contentHash);
+  if (entry.place === null) return;
+  bury(state, { bytes: entry.tx.bytes, key: entry.key }, entry.place, fault, fx);
+  reportUncommitted(state, entry, fault.code, atMs);
+};
+
+/** The rules of the chain keep these transactions out of every block. */
 export const refused = (state: State, message: Of<'refused'>, fx: Fx, atMs: number): void => {
   for (const [at, id] of message.ids.entries()) {
     const entry = remove(state.pool, hex(id));
@@ -83,11 +88,7 @@ export const refused = (state: State, message: Of<'refused'>, fx: Fx, atMs: numb
     }
     const code = CODES.has(detail) ? detail : 'guardrail';
     fx.emit('refused', 1);
-    forgetContent(state.nonces, entry.contentHash);
-    const { kind, bytes } = entry.tx;
-    if (entry.place === null || kind === 'misbehaviour') continue;
-    bury(state, { bytes, key: entry.key }, entry.place, { code, detail }, fx);
-    reportUncommitted(state, entry, code, atMs);
+    giveUp(state, entry, { code, detail }, fx, atMs);
   }
 };
 
@@ -138,13 +139,10 @@ export const housekeep = (state: State, fx: Fx, atMs: number): void => {
   if (chain === undefined) return;
   const gone = expire(state.pool, oldestOf(state, chain));
   look(state, atMs);
-  for (const entry of gone) {
-    forgetContent(state.nonces, entry.contentHash);
-    settle(state, entry);
-    // The same code as that of validators that read it too late, because feedback only adds up
-    // equal reports.
-    reportUncommitted(state, entry, 'timestamp', atMs);
-  }
+  // The same code as that of validators that read it too late, because feedback only adds up equal
+  // reports.
+  const fault = { code: 'timestamp', detail: 'grew too old while it waited for a block' };
+  for (const entry of gone) giveUp(state, entry, fault, fx, atMs);
   if (gone.length > 0) fx.emit('expired', gone.length);
   recheck(state, fx, atMs);
   forwardWaiting(state, fx, atMs);

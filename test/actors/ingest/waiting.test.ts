@@ -82,3 +82,12 @@ test('a detection that has expired without a block is no duplicate when it is si
   host.message(again);
   expect(host.take()).toEqual([again]);
 });
+
+test('an order that grows too old in the mempool becomes a dead letter', () => {
+  const host = ingestHost();
+  host.message(policyTx());
+  host.advance(6 * MINUTE_MS);
+  commit(host, []);
+  host.advance(1000);
+  expect([letters(host), host.mark(TOPICS.policy)]).toEqual([['timestamp@0'], 1]);
+});
