@@ -34,6 +34,8 @@ export type Item = {
    * is the timestamp of the message itself.
    */
   readonly sentMs: number;
+  /** The timestamp that the message claims, in Unix milliseconds. 0 if it cannot be parsed. */
+  readonly tsMs: number;
   /**
    * The 32 bytes that the message claims as its content hash. Undefined if the message cannot be
    * parsed.
@@ -57,15 +59,17 @@ export const itemOf = (
 ): Item => {
   const kind = kindOfTopic(topic);
   if (kind === undefined) throw new Error(`ingest reads no such topic: ${topic}`);
-  const shapeless = { kind, bytes, key, place, sentMs: 0, contentHash: undefined, claims: [] };
+  const received = { kind, bytes, key, place };
+  const shapeless = { ...received, sentMs: 0, tsMs: 0, contentHash: undefined, claims: [] };
   if (sizeProblem(bytes) !== undefined) return shapeless;
   const { subject, problem } = parseSubject(kind, bytes);
   const broken = problem ?? shapeProblem(subject, 'structure') ?? shapeProblem(subject, 'limits');
   if (broken !== undefined) return shapeless;
   const { contentHash, producerId, nonce: bare, ts } = subject.message;
-  const sentMs = appendedMs ?? ts * 1000;
+  const tsMs = ts * 1000;
+  const sentMs = appendedMs ?? tsMs;
   const nonce = nonceKey(hex(producerId), hex(bare));
-  return { kind, bytes, key, place, sentMs, contentHash, claims: claimsOf(subject), nonce };
+  return { ...received, sentMs, tsMs, contentHash, claims: claimsOf(subject), nonce };
 };
 
 /** Answers `verify` with the results that the thread pool has found for exactly these claims. */

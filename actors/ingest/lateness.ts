@@ -43,15 +43,16 @@ export const oldestOf = ({ lateness }: Pick<State, 'lateness'>, chain: Chain): n
  * The time with which the timestamp of a message is compared. A message that was on time when the bus
  * appended it is still admitted if there was no block since then. Such messages hold back the clock
  * of the chain, so their number is bounded. Otherwise a detector that sends old messages all the time
- * would keep new ones out.
+ * would keep new ones out. Only our own clock says that a message is from the future, because that of
+ * the bus may be behind.
  */
 export const judgedAt = (
   { lateness, config }: Pick<State, 'lateness' | 'config'>,
-  { sentMs }: Item,
+  { sentMs, tsMs }: Item,
   atMs: number,
 ): number => {
   if (lateness.admitted >= config.lateMax) return atMs;
-  return Math.min(atMs, Math.max(sentMs, lateness.headMs));
+  return Math.min(atMs, Math.max(sentMs, tsMs, lateness.headMs));
 };
 
 export const admitted = (

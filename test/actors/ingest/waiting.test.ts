@@ -91,3 +91,13 @@ test('an order that grows too old in the mempool becomes a dead letter', () => {
   host.advance(1000);
   expect([letters(host), host.mark(TOPICS.policy)]).toEqual([['timestamp@0'], 1]);
 });
+
+test('a broker whose clock is behind does not make a message on a quiet chain one from the future', () => {
+  const host = ingestHost();
+  host.advance(10 * MINUTE_MS);
+  const { nowMs } = host.driver;
+  const tx = anomalyTx({}, { tsMs: nowMs });
+  readLate(host, tx, nowMs - 6 * MINUTE_MS);
+  readLate(host, anomalyTx({ flows: 2 }, { counter: 2, tsMs: nowMs + 6 * MINUTE_MS }), nowMs);
+  expect([letters(host), host.take()]).toEqual([['timestamp@1'], [tx]]);
+});
