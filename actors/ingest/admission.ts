@@ -83,6 +83,8 @@ type Looked = {
   readonly item: Item;
   /** For each of its signatures, whether it verifies. */
   readonly results: readonly boolean[];
+  /** Whether the chain has its content. */
+  readonly known: boolean;
   /** What another process of this validator has seen of its nonce. */
   readonly shared?: SeenNonce | undefined;
 };
@@ -91,7 +93,7 @@ type Looked = {
 const verdict = (
   state: State,
   chain: Chain,
-  { item, results, shared }: Looked,
+  { item, results, known, shared }: Looked,
   atMs: number,
   withMemory = true,
 ) => {
@@ -100,7 +102,7 @@ const verdict = (
   let nonce = '';
   return judge(item, results, state.verify, {
     crypto: state.crypto,
-    nowMs: judgedAt(state, item, atMs),
+    nowMs: judgedAt(state, item, known, atMs),
     timeSkewMs: parameters.blockTimeSkewMs,
     roleOf: rolesBy(chain.roles),
     detectorsMayPropose: parameters.detectorsMayPropose,
@@ -182,19 +184,15 @@ export const enter = (
   return 'entered';
 };
 
-/**
- * Judges a record of a topic whose signatures have been verified. `known` says that the chain has
- * its content.
- */
+/** Judges a record of a topic whose signatures have been verified. */
 export const receive = (
   state: State,
   chain: Chain,
   looked: Looked,
-  known: boolean,
   fx: Fx,
   atMs: number,
 ): Held | undefined => {
-  const { item } = looked;
+  const { item, known } = looked;
   const { place } = item;
   if (place === null) throw new Error('a forwarded message on the way of the records');
   let judged = verdict(state, chain, looked, atMs);
@@ -244,7 +242,7 @@ export const receiveForwarded = (
   atMs: number,
 ): void => {
   if (known) return;
-  const judged = verdict(state, chain, { item, results }, atMs);
+  const judged = verdict(state, chain, { item, results, known }, atMs);
   if (judged.ok) {
     const outcome = enter(state, chain, { item, message: judged.value }, fx, atMs);
     if (outcome !== 'entered') fx.emit('forwarded_dropped', 1);

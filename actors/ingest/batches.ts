@@ -165,7 +165,7 @@ const admitBatch = (
     if (lane === null) receiveForwarded(state, chain, item, results, isKnown, fx, atMs);
     else {
       const shared = batch.sightings[index] ?? undefined;
-      const held = receive(state, chain, { item, results, shared }, isKnown, fx, atMs);
+      const held = receive(state, chain, { item, results, known: isKnown, shared }, fx, atMs);
       if (held !== undefined) lane.held.push(held);
     }
   }

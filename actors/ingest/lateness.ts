@@ -44,13 +44,16 @@ export const oldestOf = ({ lateness }: Pick<State, 'lateness'>, chain: Chain): n
  * appended it is still admitted if there was no block since then. Such messages hold back the clock
  * of the chain, so their number is bounded. Otherwise a detector that sends old messages all the time
  * would keep new ones out. Only our own clock says that a message is from the future, because that of
- * the bus may be behind.
+ * the bus may be behind. A message whose content is `known` to the chain needs no block any more, so
+ * the time since the bus appended it does not count.
  */
 export const judgedAt = (
   { lateness, config }: Pick<State, 'lateness' | 'config'>,
   { sentMs, tsMs }: Item,
+  known: boolean,
   atMs: number,
 ): number => {
+  if (known) return Math.min(atMs, Math.max(sentMs, tsMs));
   if (lateness.admitted >= config.lateMax) return atMs;
   return Math.min(atMs, Math.max(sentMs, tsMs, lateness.headMs));
 };

@@ -101,3 +101,13 @@ test('a broker whose clock is behind does not make a message on a quiet chain on
   readLate(host, anomalyTx({ flows: 2 }, { counter: 2, tsMs: nowMs + 6 * MINUTE_MS }), nowMs);
   expect([letters(host), host.take()]).toEqual([['timestamp@1'], [tx]]);
 });
+
+test('a validator that was away writes no dead letters for what the others have committed meanwhile', () => {
+  const host = ingestHost();
+  const sentMs = host.driver.nowMs;
+  host.advance(10 * MINUTE_MS);
+  host.known.add(hex(anomalyOf().contentHash));
+  commit(host, []);
+  readLate(host, anomalyTx(), sentMs);
+  expect([letters(host), host.mark(TOPICS.anomalies)]).toEqual([[], 1]);
+});
