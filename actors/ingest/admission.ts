@@ -11,7 +11,7 @@ import type { NonceSighting, VerifiedMessage } from '#proto/wire/verification.ts
 import { publish, unpublished } from '#runtime/bus/publisher.ts';
 import { done } from '#runtime/bus/subscription.ts';
 import { type Item, judge, producerOf, severityOf, transactionOf } from './intake.ts';
-import { admitted, judgedAt } from './lateness.ts';
+import { admitted, isOverdue, judgedAt } from './lateness.ts';
 import { admit, adopt, type TopicPosition } from './mempool.ts';
 import { findNonce, isDuplicate, nonceKey, rememberNonce, type SeenNonce } from './nonces.ts';
 import { giveBack, mayEnter } from './pace.ts';
@@ -148,16 +148,17 @@ export const enter = (
   if (pace !== 'yes') return pace === 'quota' ? 'quota' : 'room';
   const tx = transactionOf(item);
   const txId = txIdBytes(tx, state.crypto);
-  const admission = admit(state.pool, {
+  const candidate = {
     txId: hex(txId),
     contentHash: hex(message.message.contentHash),
     tx,
     key: item.key,
     severity: severityOf(message),
-    tsMs: message.message.ts * 1000,
+    tsMs: item.tsMs,
     admittedMs: atMs,
     place: item.place,
-  });
+  };
+  const admission = admit(state.pool, candidate, own && isOverdue(state, chain, item.tsMs, atMs));
   switch (admission.outcome) {
     case 'full':
       if (own) giveBack(state.pace, producer);
@@ -176,7 +177,7 @@ export const enter = (
     }
     default:
       state.fresh.push({ tx, txId, own });
-      admitted(state, chain, message.message.ts * 1000, atMs);
+      admitted(state, chain, item.tsMs, atMs);
       if (admission.evicted.length > 0) fx.emit('evicted', admission.evicted.length);
   }
   remember(state, message, item.place, atMs);

@@ -58,6 +58,18 @@ export const judgedAt = (
   return Math.min(atMs, Math.max(sentMs, tsMs, lateness.headMs));
 };
 
+/**
+ * Whether a message is late because the clock of the chain has stood still. It must not wait outside
+ * the mempool, because that clock waits only for what is inside.
+ */
+export const isOverdue = (
+  { lateness, config }: Pick<State, 'lateness' | 'config'>,
+  chain: Chain,
+  tsMs: number,
+  atMs: number,
+): boolean =>
+  lateness.admitted < config.lateMax && Math.max(tsMs, lateness.headMs) < atMs - skewOf(chain);
+
 export const admitted = (
   { lateness }: Pick<State, 'lateness'>,
   chain: Chain,

@@ -93,9 +93,11 @@ export const remove = (pool: Mempool, txId: string): Entry | undefined => {
   return entry;
 };
 
-const fits = (pool: Mempool, entry: Entry, lessCount = 0, lessBytes = 0): boolean =>
-  pool.byTx.size - lessCount < pool.limits.transactionsMax &&
+const fitsBytes = (pool: Mempool, entry: Entry, lessBytes = 0): boolean =>
   pool.bytes - lessBytes + entry.tx.bytes.length <= pool.limits.bytesMax;
+
+const fits = (pool: Mempool, entry: Entry, lessCount = 0, lessBytes = 0): boolean =>
+  pool.byTx.size - lessCount < pool.limits.transactionsMax && fitsBytes(pool, entry, lessBytes);
 
 /**
  * The forwarded entries that have to be evicted to make room, the last in rank first. Undefined if
@@ -114,10 +116,11 @@ const victims = (pool: Mempool, entry: Entry): readonly Entry[] | undefined => {
   return fits(pool, entry, leaving.length, bytes) ? leaving : undefined;
 };
 
-export const admit = (pool: Mempool, entry: Entry): Admission => {
+/** Only the bound on bytes applies to an entry that `isOverdue`: the caller bounds their number. */
+export const admit = (pool: Mempool, entry: Entry, isOverdue = false): Admission => {
   const present = pool.byContent.get(entry.contentHash) ?? pool.byTx.get(entry.txId);
   if (present !== undefined) return { outcome: 'present', entry: present };
-  if (fits(pool, entry)) {
+  if (isOverdue ? fitsBytes(pool, entry) : fits(pool, entry)) {
     insert(pool, entry);
     return { outcome: 'admitted', evicted: [] };
   }

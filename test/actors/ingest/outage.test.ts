@@ -13,7 +13,7 @@ import {
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { type ExecutorHost, executorHost, freshFolder } from '#test/kit/chain/executor-host.ts';
 import { type IngestHost, ingestHost, letters } from '#test/kit/chain/ingest-host.ts';
-import { anomalyOf, anomalyTx } from '#test/kit/chain/messages.ts';
+import { anomalyOf, anomalyTx, evidenceTx } from '#test/kit/chain/messages.ts';
 import { recordsIn } from '#test/kit/chain/test-bus.ts';
 
 const MINUTE_MS = 60_000;
@@ -114,5 +114,21 @@ test('late messages are bounded, and new ones do not wait for those beyond', asy
   expect(letters(node.ingest)).toHaveLength(15);
   for (let blocks = 0; node.ingest.take().length > 0 && blocks < 100; blocks += 1) agree(node);
   expect(numbers.filter((n) => stands(node, n))).toEqual([1, 2, 3, 4, 5, ...numbers.slice(20)]);
+  node.executor.close();
+});
+
+test('more than the mempool holds may wait for a quorum, in several topics', async () => {
+  const node = await start({ poolTransactionsMax: 4 });
+  for (const n of numbers.slice(0, 10)) {
+    const stamp = { counter: n, tsMs: node.ingest.driver.nowMs };
+    node.ingest.message(message(node, n));
+    node.ingest.message(evidenceTx(`198.51.100.${n}`, stamp));
+    node.ingest.advance(6 * MINUTE_MS);
+  }
+  let carried = 0;
+  for (let blocks = 0; node.ingest.take().length > 0 && blocks < 100; blocks += 1) {
+    carried += agree(node);
+  }
+  expect([carried, letters(node.ingest)]).toEqual([20, []]);
   node.executor.close();
 });
