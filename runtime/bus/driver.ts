@@ -27,7 +27,10 @@ export type FetchOutcome =
 export type Bus = {
   /** Appends a batch. Resolves when it is durable, with one outcome for each message, in order. */
   publish(batch: readonly Publish[]): Promise<readonly PublishOutcome[]>;
-  /** Returns what there is now, without waiting: at most `recordsMax` records and about 4 MiB. */
+  /**
+   * Returns what there is now, without waiting: at most `recordsMax` records and about 4 MiB. Older
+   * records come first, so that a consumer that is behind advances in all partitions alike.
+   */
   fetch(
     topic: string,
     group: string,

@@ -1,7 +1,7 @@
 /** The tables of the embedded bus and their statements. */
 import { openStore, type Store } from '#native/store.ts';
 import type { Publish } from './driver.ts';
-import type { BusRecord } from './record.ts';
+import type { BusPosition, BusRecord } from './record.ts';
 
 const MIGRATIONS = [
   `CREATE TABLE records (
@@ -41,6 +41,22 @@ const recordOf = (row: Row): BusRecord => ({
   headers: JSON.parse(row.headers),
   value: row.value,
 });
+
+const readingOf = (store: Store) => {
+  const ids = store.statement<[string, number, number, number], { id: number }>(
+    `SELECT rowid AS id FROM records
+     WHERE topic = ? AND part = ? AND offset >= ? ORDER BY offset LIMIT ?`,
+  );
+  const row = store.statement<[number], Row>(
+    'SELECT part, offset, at_ms, key, headers, value FROM records WHERE rowid = ?',
+  );
+  /** The oldest records from these positions on. Row ids rise in the order in which records were appended. */
+  return function* (topic: string, from: readonly BusPosition[], limit: number) {
+    const found = from.flatMap(({ partition, offset }) => ids.all(topic, partition, offset, limit));
+    const oldest = found.sort((a, b) => a.id - b.id).slice(0, limit);
+    for (const { id } of oldest) yield recordOf(row.get(id)!);
+  };
+};
 
 /** Statements that free room in a topic. */
 const droppingOf = (store: Store) => {
@@ -100,10 +116,6 @@ export const openLog = (file: string) => {
   const ends = store.statement<[], { topic: string; partition: number; end: number }>(
     'SELECT topic, part AS partition, next AS end FROM ends',
   );
-  const page = store.statement<[string, number, number, number], Row>(
-    `SELECT part, offset, at_ms, key, headers, value FROM records
-     WHERE topic = ? AND part = ? AND offset >= ? ORDER BY offset LIMIT ?`,
-  );
   const mark = store.statement<[string, string, number, number]>(
     `INSERT INTO marks VALUES (?, ?, ?, ?) ON CONFLICT (topic, grp, part)
      DO UPDATE SET next = max(next, excluded.next)`,
@@ -120,9 +132,7 @@ export const openLog = (file: string) => {
       end.run(topic, partition, offset + 1);
     },
     ends: () => ends.all(),
-    *read(topic: string, partition: number, from: number, limit: number): Generator<BusRecord> {
-      for (const row of page.each(topic, partition, from, limit)) yield recordOf(row);
-    },
+    read: readingOf(store),
     mark: (topic: string, group: string, positions: readonly number[]) => {
       for (const [part, next] of positions.entries()) mark.run(topic, group, part, next);
     },

@@ -200,14 +200,14 @@ const fetch = (
     : startsOf(positions, partitions).map((from, part) => (isThere(from, ends[part]!) ? from : 0));
   const records: BusRecord[] = [];
   let bytes = 0;
-  for (let part = 0; part < partitions; part++) {
-    if (after[part]! >= ends[part]!) continue;
-    for (const record of book.log.read(topic, part, after[part]!, recordsMax - records.length)) {
-      if (bytes > FETCH_BYTES_MAX) break;
-      bytes += record.value.length;
-      records.push(record);
-      after[part] = record.offset + 1;
-    }
+  const unread = after.flatMap((offset, partition) =>
+    offset < ends[partition]! ? { partition, offset } : [],
+  );
+  for (const record of book.log.read(topic, unread, recordsMax)) {
+    bytes += record.value.length;
+    records.push(record);
+    after[record.partition] = record.offset + 1;
+    if (bytes > FETCH_BYTES_MAX) break;
   }
   return { outcome: 'ok', records, positions: after };
 };

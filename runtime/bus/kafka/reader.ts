@@ -172,19 +172,32 @@ const request = async (asked: Asked, turns: Turns): Promise<Answers> => {
   return { found, failure: failures[0] };
 };
 
+/** Merges the records of partitions by time. Each partition keeps its order, also where its timestamps go back. */
+const oldestFirst = (lists: readonly (readonly BusRecord[])[]): readonly BusRecord[] =>
+  lists
+    .flatMap((records) => {
+      let atMs = Number.NEGATIVE_INFINITY;
+      return records.map((record) => {
+        atMs = Math.max(atMs, record.timestampMs);
+        return { record, atMs };
+      });
+    })
+    .sort((a, b) => a.atMs - b.atMs)
+    .map(({ record }) => record);
+
 const read = async (asked: Asked, turns: Turns): Promise<Page> => {
   const { positions } = asked;
   const { found, failure } = await request(asked, turns);
   const after = [...positions];
   const ends = [...positions];
-  const records: BusRecord[] = [];
+  const lists: (readonly BusRecord[])[] = [];
   for (const one of found.toSorted((a, b) => a.partition - b.partition)) {
     const opened = openPartition(one, positions[one.partition]!);
     after[one.partition] = opened.after;
     ends[one.partition] = Math.max(Number(one.highWatermark), opened.after);
-    records.push(...opened.records);
+    lists.push(opened.records);
   }
-  return { records, after, ends, failure };
+  return { records: oldestFirst(lists), after, ends, failure };
 };
 
 /** Replaces positions that the topic does not have, or not any more, by its beginning. An error in the log says so. */

@@ -8,14 +8,19 @@
 import type { Broker, FetchedPartition } from 'kafkajs/src/broker/index.js';
 import type { Link } from '#runtime/bus/kafka/link.ts';
 
-type Batch = { readonly offset: number; readonly bytes: number; readonly text?: string };
+type Batch = {
+  readonly offset: number;
+  readonly bytes: number;
+  readonly text?: string;
+  readonly atMs?: number;
+};
 type Part = { leader: number; readonly batches: Batch[] };
 
 const EMPTY_BATCH_BYTES = 61;
 
-const messageOf = ({ offset, text }: Batch): FetchedPartition['messages'][number] => ({
+const messageOf = ({ offset, text, atMs = 0 }: Batch): FetchedPartition['messages'][number] => ({
   offset: String(offset),
-  timestamp: '0',
+  timestamp: String(atMs),
   key: null,
   value: new TextEncoder().encode(text),
   headers: {},
@@ -53,7 +58,7 @@ const fetchFrom = (parts: readonly Part[], { topics, maxBytes }: Request) => {
 export type Partitions = {
   readonly link: Link;
   /** Appends a batch of one record. */
-  readonly append: (partition: number, text: string, bytes: number) => void;
+  readonly append: (partition: number, text: string, bytes: number, atMs?: number) => void;
   /** Takes the record out of a batch and leaves the batch, as compaction does with the last one of each producer. */
   readonly compact: (partition: number, offset: number) => void;
   /** Makes another broker the leader; -1 for none. */
@@ -76,9 +81,9 @@ export const openPartitions = (leaders: readonly number[]): Partitions => {
   const link: Partial<Link> = { known: place, place: async () => place(), blame: () => {}, node };
   return {
     link: link as Link,
-    append: (partition, text, bytes) => {
+    append: (partition, text, bytes, atMs = 0) => {
       const { batches } = parts[partition]!;
-      batches.push({ offset: batches.length, bytes, text });
+      batches.push({ offset: batches.length, bytes, text, atMs });
     },
     compact: (partition, offset) => {
       parts[partition]!.batches[offset] = { offset, bytes: EMPTY_BATCH_BYTES };

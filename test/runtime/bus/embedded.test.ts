@@ -56,3 +56,18 @@ test('a full topic that no group reads loses its oldest records, and never refus
   expect(got.records.map(({ headers }) => headers.k).sort()).toEqual(['4', '5']);
   await bus.close();
 });
+
+test('a consumer that is behind gets the oldest records first, whatever their partitions', async () => {
+  const bus = open('oldest');
+  const keys = Array.from({ length: 12 }, (_, k) => `host ${k}`);
+  await bus.publish(keys.map((key) => ({ ...large, key })));
+  const read: string[] = [];
+  for (let positions: readonly number[] = []; read.length < keys.length; ) {
+    const got = await bus.fetch('a', 'g', positions, 2);
+    if (got.outcome !== 'ok') throw new Error(got.outcome);
+    read.push(...got.records.map(({ key }) => key));
+    positions = got.positions;
+  }
+  expect(read).toEqual(keys);
+  await bus.close();
+});

@@ -76,3 +76,11 @@ test('a record of which compaction has left an empty batch counts as dropped', a
   expect(await at(0)).toEqual({ outcome: 'dropped' });
   expect(await at(1)).toMatchObject({ outcome: 'ok', record: { offset: 1 } });
 });
+
+test('the oldest records of a page come first, and each partition stays in order whatever its timestamps say', async () => {
+  const topic = openPartitions([1, 1]);
+  for (const atMs of [10, 30, 5]) topic.append(0, `0 at ${atMs}`, SMALL, atMs);
+  for (const atMs of [20, 40]) topic.append(1, `1 at ${atMs}`, SMALL, atMs);
+  const { next } = open(topic, 2);
+  expect(await next()).toEqual(['0 at 10', '1 at 20', '0 at 30', '0 at 5', '1 at 40']);
+});
