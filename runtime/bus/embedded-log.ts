@@ -58,6 +58,9 @@ const readingOf = (store: Store) => {
   };
 };
 
+/** Deleting a whole topic at once would stop the bus for many seconds. */
+const DROP_RECORDS_MAX = 128;
+
 /** Statements that free room in a topic. */
 const droppingOf = (store: Store) => {
   const floors = store.statement<[string], { part: number; floor: number }>(
@@ -82,10 +85,17 @@ const droppingOf = (store: Store) => {
   return {
     /** The group that has finished least of a topic; undefined when no group has ever read it. */
     lastGroup: (topic: string): string | undefined => last.get(topic)?.grp,
-    /** Deletes what every group of the topic has finished. Returns how many bytes that were. */
+    /**
+     * Deletes the oldest few records of each partition that every group of the topic has finished.
+     * Returns how many bytes that were.
+     */
     dropFinished: (topic: string): number => {
       let freed = 0;
-      for (const { part, floor } of floors.all(topic)) freed += dropBelow(topic, part, floor);
+      for (const { part, floor } of floors.all(topic)) {
+        const first = head.get(topic, part)?.offset ?? floor;
+        if (first < floor)
+          freed += dropBelow(topic, part, Math.min(floor, first + DROP_RECORDS_MAX));
+      }
       return freed;
     },
     /**

@@ -7,8 +7,8 @@
  * makes the group read a few records again, which at-least-once delivery allows, and saves an fsync
  * for each mark.
  *
- * A topic may take `topicBytesMax`. When it is full, records that every group has finished are
- * deleted. If that is not enough, publishing fails with `unavailable` until a consumer has moved
+ * A topic may take `topicBytesMax`. When it is nearly full, records that every group has finished
+ * are deleted. If that is not enough, publishing fails with `unavailable` until a consumer has moved
  * on. In a topic that no group reads, the oldest records are deleted.
  */
 import {
@@ -70,8 +70,8 @@ const sizeOf = (message: Publish): number =>
   message.value.length + message.key.length + OVERHEAD_BYTES;
 
 /**
- * A topic that was reported as full is reported as free again when this share of it is free, and
- * not after each deleted record.
+ * Finished records are deleted while less than this share of a topic is free. A topic that was
+ * reported as full is reported as free again only then, and not after each deleted record.
  */
 const ROOM_SHARE = 1 / 8;
 
@@ -88,12 +88,22 @@ const tellFull = (book: Book, topic: string): void => {
   );
 };
 
+/** Deletes a few finished records, and more while fewer than `bytes` are freed. Returns how many are. */
+const dropFinished = (log: EmbeddedLog, topic: string, bytes: number): number => {
+  for (let freed = 0; ; ) {
+    const more = log.dropFinished(topic);
+    freed += more;
+    if (more === 0 || freed >= bytes) return freed;
+  }
+};
+
 /** True when there is room for so many more bytes, after deleting what may be deleted. */
 const makeRoom = (book: Book, topic: string, bytes: number): boolean => {
   const { settings, log, used, full } = book;
   const { topicBytesMax, partitions } = settings;
   let size = used.get(topic)! + bytes;
-  if (size > topicBytesMax) size -= log.dropFinished(topic);
+  const roomyBytes = topicBytesMax * (1 - ROOM_SHARE);
+  if (size > roomyBytes) size -= dropFinished(log, topic, size - topicBytesMax);
   if (size > topicBytesMax && holderOf(book, topic) === undefined) {
     size -= log.dropOldest(topic, partitions, size - topicBytesMax);
   }
@@ -102,7 +112,7 @@ const makeRoom = (book: Book, topic: string, bytes: number): boolean => {
     tellFull(book, topic);
     return false;
   }
-  if (size <= topicBytesMax * (1 - ROOM_SHARE) && full.delete(topic)) {
+  if (size <= roomyBytes && full.delete(topic)) {
     settings.recovered(`${topic} has room again`);
   }
   return true;

@@ -71,3 +71,16 @@ test('a consumer that is behind gets the oldest records first, whatever their pa
   expect(read).toEqual(keys);
   await bus.close();
 });
+
+test('a full topic deletes its finished records a few at a time, so no publisher waits for all of them', async () => {
+  const bus = open('steps', 400_000);
+  const small = Array.from({ length: 1000 }, () => ({ ...large, value: new Uint8Array(35) }));
+  for (let k = 0; k < 5; k++) {
+    await bus.commit('a', 'g', (await bus.ends('a', 'g')).ends);
+    expect((await bus.publish(small)).every(({ outcome }) => outcome === 'ok')).toBe(true);
+  }
+  const got = await bus.fetch('a', 'a look', [], 5000);
+  if (got.outcome !== 'ok') throw new Error(got.outcome);
+  expect(got.records.length).toBeGreaterThan(3000);
+  await bus.close();
+});
