@@ -70,6 +70,10 @@ const droppingOf = (store: Store) => {
   const last = store.statement<[string], { grp: string }>(
     'SELECT grp FROM marks WHERE topic = ? GROUP BY grp ORDER BY sum(next) LIMIT 1',
   );
+  const groups = store.statement<[string], { grp: string }>(
+    'SELECT DISTINCT grp FROM marks WHERE topic = ?',
+  );
+  const forget = store.statement<[string, string]>('DELETE FROM marks WHERE topic = ? AND grp = ?');
   const head = store.statement<[string, number], { part: number; offset: number; at_ms: number }>(
     'SELECT part, offset, at_ms FROM records WHERE topic = ? AND part = ? ORDER BY offset LIMIT 1',
   );
@@ -85,6 +89,8 @@ const droppingOf = (store: Store) => {
   return {
     /** The group that has finished least of a topic; undefined when no group has ever read it. */
     lastGroup: (topic: string): string | undefined => last.get(topic)?.grp,
+    groups: (topic: string): readonly string[] => groups.all(topic).map(({ grp }) => grp),
+    forgetGroup: (topic: string, group: string): void => void forget.run(topic, group),
     /**
      * Deletes the oldest few records of each partition that every group of the topic has finished.
      * Returns how many bytes that were.

@@ -56,6 +56,9 @@ type Book = {
    * yet.
    */
   readonly begun: Map<string, string>;
+  /** The groups that have read or committed anything since `openedMs`. */
+  readonly present: Set<string>;
+  readonly openedMs: number;
   /** Topics that have been reported as full. */
   readonly full: Set<string>;
   /** Why the last batch was refused; '' when it was accepted. */
@@ -97,6 +100,22 @@ const dropFinished = (log: EmbeddedLog, topic: string, bytes: number): number =>
   }
 };
 
+/** A group that has not appeared so long after the start has been taken out of the topology. */
+const ABSENT_MS = 600_000;
+
+/** Forgets the marks of groups that are gone, which would never move again. True if there were any. */
+const forgetAbsent = ({ settings, log, present, openedMs }: Book, topic: string): boolean => {
+  if (settings.now() - openedMs < ABSENT_MS) return false;
+  const absent = log.groups(topic).filter((group) => !present.has(group));
+  for (const group of absent) {
+    log.forgetGroup(topic, group);
+    settings.recovered(
+      `${topic} keeps no records for ${group} any more: it is full, and that group has not read since the start`,
+    );
+  }
+  return absent.length > 0;
+};
+
 /** True when there is room for so many more bytes, after deleting what may be deleted. */
 const makeRoom = (book: Book, topic: string, bytes: number): boolean => {
   const { settings, log, used, full } = book;
@@ -104,6 +123,9 @@ const makeRoom = (book: Book, topic: string, bytes: number): boolean => {
   let size = used.get(topic)! + bytes;
   const roomyBytes = topicBytesMax * (1 - ROOM_SHARE);
   if (size > roomyBytes) size -= dropFinished(log, topic, size - topicBytesMax);
+  if (size > topicBytesMax && forgetAbsent(book, topic)) {
+    size -= dropFinished(log, topic, size - topicBytesMax);
+  }
   if (size > topicBytesMax && holderOf(book, topic) === undefined) {
     size -= log.dropOldest(topic, partitions, size - topicBytesMax);
   }
@@ -203,6 +225,7 @@ const fetch = (
   const ends = book.next.get(topic);
   if (ends === undefined) return { outcome: 'unknown-topic' };
   const { partitions } = book.settings;
+  book.present.add(group);
   const fromMark = positions.length === 0;
   if (fromMark || positions.includes(BEGINNING)) book.begun.set(topic, group);
   const after = fromMark
@@ -238,6 +261,8 @@ const bookOf = (settings: EmbeddedSettings): Book => {
     used,
     marks: new Map(),
     begun: new Map(),
+    present: new Set(),
+    openedMs: settings.now(),
     full: new Set(),
     fault: '',
   };
@@ -261,6 +286,7 @@ export const openEmbedded = (settings: EmbeddedSettings): Bus => {
       fetch(book, topic, group, positions, recordsMax),
     commit: async (topic, group, positions) => {
       if (!book.next.has(topic)) return;
+      book.present.add(group);
       const known = book.marks.get(`${topic} ${group}`)?.positions ?? [];
       const newest = positions.map((mark, part) => Math.max(mark, known[part] ?? 0));
       book.marks.set(`${topic} ${group}`, { topic, group, positions: newest });

@@ -84,3 +84,25 @@ test('a full topic deletes its finished records a few at a time, so no publisher
   expect(got.records.length).toBeGreaterThan(3000);
   await bus.close();
 });
+
+test('a group that no longer reads does not keep a full topic from being written for ever', async () => {
+  const before = open('left', 50_000);
+  await before.commit('a', 'gone', [0, 0, 0]);
+  await before.publish([large, large]);
+  await before.close();
+  const said: string[] = [];
+  const bus = open('left', 50_000, said);
+  const { ends } = await bus.ends('a', 'slow');
+  await bus.commit('a', 'slow', ends);
+  // It may only be starting.
+  expect(await bus.publish([large])).toMatchObject([{ outcome: 'unavailable' }]);
+  atMs += 3_600_000;
+  expect(await bus.publish([large, large, large])).toMatchObject([
+    { outcome: 'ok' },
+    { outcome: 'ok' },
+    { outcome: 'unavailable' },
+  ]);
+  expect(said).toContainEqual(expect.stringMatching(/^a keeps no records for gone any more/));
+  expect(said.at(-1)).toMatch(/slow has not finished/);
+  await bus.close();
+});
