@@ -247,15 +247,18 @@ const fetch = (
 
 const bookOf = (settings: EmbeddedSettings): Book => {
   const log = openLog(settings.file);
-  const { topics, partitions } = settings;
+  const { topics } = settings;
+  const stored = log.ends();
+  // With fewer partitions than before, the records of the others would never be read.
+  const partitions = Math.max(settings.partitions, ...stored.map(({ partition }) => partition + 1));
   const next = new Map(topics.map((topic) => [topic, new Array<number>(partitions).fill(0)]));
-  for (const { topic, partition, end } of log.ends()) {
+  for (const { topic, partition, end } of stored) {
     const known = next.get(topic);
-    if (known !== undefined && partition < partitions) known[partition] = end;
+    if (known !== undefined) known[partition] = end;
   }
   const used = new Map(topics.map((topic) => [topic, log.bytes(topic)]));
   return {
-    settings,
+    settings: { ...settings, partitions },
     log,
     next,
     used,

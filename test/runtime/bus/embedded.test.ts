@@ -7,11 +7,11 @@ import { busContract } from './contract.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'cybermesh-bus-'));
 let atMs = 1;
-const open = (name: string, topicBytesMax = 1 << 20, said?: string[]) =>
+const open = (name: string, topicBytesMax = 1 << 20, said?: string[], partitions = 3) =>
   openEmbedded({
     file: join(folder, `${name}.sqlite`),
     topics: ['a', 'b'],
-    partitions: 3,
+    partitions,
     recordBytesMax: 65_536,
     topicBytesMax,
     now: () => atMs++,
@@ -104,5 +104,14 @@ test('a group that no longer reads does not keep a full topic from being written
   ]);
   expect(said).toContainEqual(expect.stringMatching(/^a keeps no records for gone any more/));
   expect(said.at(-1)).toMatch(/slow has not finished/);
+  await bus.close();
+});
+
+test('fewer partitions in the settings hide no records that are in the log', async () => {
+  const before = open('fewer');
+  await before.publish([0, 1, 2, 3, 4, 5].map((k) => ({ ...large, key: `host ${k}` })));
+  await before.close();
+  const bus = open('fewer', undefined, undefined, 1);
+  expect(await bus.fetch('a', 'g', [], 10)).toMatchObject({ records: { length: 6 } });
   await bus.close();
 });
