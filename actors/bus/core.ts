@@ -2,10 +2,11 @@
  * The bus actor: turns publishes, long polls and marks into commands of its driver. It keeps no record:
  * only the polls that wait, each with its deadline, at most `fetchesOpenMax` of them.
  */
+import { EMPTY } from '#proto/bytes.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Core, MessagesTo, ReplyTo } from '#runtime/actor.ts';
 import type { FetchOutcome, PublishOutcome } from '#runtime/bus/driver.ts';
-import { encodeRecords } from '#runtime/bus/record.ts';
+import { type BusRecord, encodeRecords } from '#runtime/bus/record.ts';
 import type { BusConfig } from './config.ts';
 import type { bus } from './protocol.ts';
 
@@ -63,11 +64,26 @@ export type State = {
 };
 
 const RECORDS_MAX = 4096;
+/** What a `blob` field carries. */
+const BLOB_BYTES_MAX = 32 << 20;
 type Fx = Parameters<NonNullable<Core<BusConfig, State, Self, Commands>['step']>>[2];
 
 const read = (state: State, poll: Poll, fx: Fx): void => {
   state.seen.set(poll.id, state.appends.get(poll.topic) ?? 0);
   fx.io('fetch', poll);
+};
+
+/**
+ * Another producer can compress more into one record than a message carries. Drivers end a fetch with
+ * such a record. It is delivered without its content, so that its consumers can move past it.
+ */
+const encoded = (topic: string, records: readonly BusRecord[], fx: Fx): Uint8Array => {
+  const bytes = encodeRecords(records);
+  if (bytes.length <= BLOB_BYTES_MAX) return bytes;
+  const last = records.at(-1)!;
+  const { partition, offset } = last;
+  fx.log('error', 'a record is too large and is delivered empty', { topic, partition, offset });
+  return encodeRecords(records.with(-1, { ...last, key: '', value: EMPTY, headers: {} }));
 };
 
 const answer = (state: State, poll: Poll, outcome: FetchOutcome, fx: Fx): void => {
@@ -85,7 +101,7 @@ const answer = (state: State, poll: Poll, outcome: FetchOutcome, fx: Fx): void =
   }
   fx.reply(to, {
     outcome: 'ok',
-    records: encodeRecords(outcome.records),
+    records: encoded(poll.topic, outcome.records, fx),
     positions: outcome.positions,
   });
 };

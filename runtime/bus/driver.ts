@@ -24,6 +24,9 @@ export type FetchOutcome =
     }
   | { readonly outcome: 'unknown-topic' | 'unavailable' };
 
+/** A fetch ends with the record with which it reaches this size. */
+export const FETCH_BYTES_MAX = 4 << 20;
+
 export type Bus = {
   /** Appends a batch. Resolves when it is durable, with one outcome for each message, in order. */
   publish(batch: readonly Publish[]): Promise<readonly PublishOutcome[]>;

@@ -13,6 +13,7 @@
  */
 import {
   type Bus,
+  FETCH_BYTES_MAX,
   type FetchOutcome,
   type Publish,
   type PublishOutcome,
@@ -65,7 +66,6 @@ type Book = {
   fault: string;
 };
 
-const FETCH_BYTES_MAX = 4 << 20;
 const MARKS_MS = 200;
 const OVERHEAD_BYTES = 64;
 

@@ -5,6 +5,7 @@
  */
 import type { FetchedMessage, FetchedPartition } from 'kafkajs/src/broker/index.js';
 import filterAbortedMessages from 'kafkajs/src/consumer/filterAbortedMessages.js';
+import { FETCH_BYTES_MAX } from '../driver.ts';
 import { BEGINNING } from '../protocol.ts';
 import type { BusRecord } from '../record.ts';
 import { kafkaTypeOf, LeaderMissing, NO_LEADER } from './faults.ts';
@@ -233,10 +234,22 @@ const mended = async (
 const sameAs = (a: readonly number[], b: readonly number[]): boolean =>
   a.length === b.length && a.every((one, k) => one === b[k]);
 
-/** Divides a page into its first `recordsMax` records and the rest. */
+/** How many records one fetch returns. The broker's limits are on compressed bytes, so a page may be far larger. */
+const countOf = ({ records }: Page, recordsMax: number): number => {
+  let [count, bytes] = [0, 0];
+  for (const { key, value, headers } of records) {
+    if (count >= recordsMax || bytes >= FETCH_BYTES_MAX) break;
+    count += 1;
+    bytes += key.length + value.length;
+    for (const [name, text] of Object.entries(headers)) bytes += name.length + text.length;
+  }
+  return count;
+};
+
+/** Divides a page into the records of one fetch and the rest. */
 const served = (page: Page, next: readonly number[], recordsMax: number) => {
-  const records = page.records.slice(0, recordsMax);
-  const rest = page.records.slice(recordsMax);
+  const records = page.records.slice(0, countOf(page, recordsMax));
+  const rest = page.records.slice(records.length);
   const positions = [...page.after];
   for (const [partition] of positions.entries()) {
     if (!rest.some((one) => one.partition === partition)) continue;

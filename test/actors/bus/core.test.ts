@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { config } from '#actors/bus/config.ts';
 import { type Commands, core, type Self } from '#actors/bus/core.ts';
+import { BLOB_BYTES_MAX } from '#native/lanes/codecs.ts';
 import { decodeRecords } from '#runtime/bus/record.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';
 
@@ -102,4 +103,18 @@ test('polls beyond the bound are answered at once instead of waiting', () => {
   }
   expect(fx.take().map((e) => e.effect)).toContain('reply');
   expect(state.parked.size).toBe(1);
+});
+
+test('a record that no message can carry is delivered without its content, and the log says so', () => {
+  const { state } = start();
+  const fx = recorder<Self, Commands>(true);
+  core.step(state, fetch(1000), fx, 0);
+  const poll = pollOf(fx.take());
+  const huge = { ...record, offset: 1, value: new Uint8Array(BLOB_BYTES_MAX) };
+  const outcome = { outcome: 'ok', records: [record, huge], positions: [2] } as const;
+  core.step(state, { kind: 'fetched', poll, outcome }, fx, 1);
+  const effects = fx.take();
+  const { records } = effects.find((e) => e.effect === 'reply')!.answer as { records: Uint8Array };
+  expect(decodeRecords(records).map(({ value }) => value.length)).toEqual([2, 0]);
+  expect(effects.filter((e) => e.effect === 'log')).toMatchObject([{ level: 'error' }]);
 });

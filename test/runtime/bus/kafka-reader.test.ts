@@ -84,3 +84,10 @@ test('the oldest records of a page come first, and each partition stays in order
   const { next } = open(topic, 2);
   expect(await next()).toEqual(['0 at 10', '1 at 20', '0 at 30', '0 at 5', '1 at 40']);
 });
+
+test('records that were small while they were compressed are handed out a few MiB at a time', async () => {
+  const topic = openPartitions([1]);
+  for (let k = 0; k < 8; k++) topic.append(0, 'x'.repeat(1 << 20), SMALL);
+  const { next } = open(topic, 1);
+  expect([(await next()).length, (await next()).length]).toEqual([4, 4]);
+});
