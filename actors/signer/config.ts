@@ -33,7 +33,9 @@ export const config = z.strictObject({
     .min(1)
     .max(1_000)
     .default(32)
-    .describe('Detections on their way to the bus at once, 1..1,000; one an entity'),
+    .describe(
+      'Detections on their way to the bus at once, and as many that it has refused, 1..1,000; one an entity',
+    ),
   publishTimeoutMs: z
     .int()
     .min(10)

@@ -12,106 +12,18 @@
 import { ensemble } from '#actors/ensemble/protocol.ts';
 import { feedback } from '#actors/feedback/protocol.ts';
 import { unreachable } from '#proto/result.ts';
-import { TOPICS } from '#proto/wire/topics.ts';
 import type { Core, Effects } from '#runtime/actor.ts';
-import {
-  answered,
-  type Outgoing,
-  type Publisher,
-  pausing,
-  publish,
-  publishAgain,
-  publisher,
-  withdraw,
-} from '#runtime/bus/publisher.ts';
+import { answered, pausing, publish, publishAgain, withdraw } from '#runtime/bus/publisher.ts';
 import type { SignerConfig } from './config.ts';
 import type { Release } from './envelope.ts';
-import { exhaust, type Limiter, limiter, take } from './limiter.ts';
-import type { Accepted, Commands, Fate, Part, Self } from './messages.ts';
-import { joinRound, type Rounds, rounds, untilRound } from './rounds.ts';
-import type { Waiting } from './store.ts';
-
-type Entry = {
-  readonly row: number;
-  readonly id: string;
-  readonly entity: string;
-  epoch: number;
-  seq: number;
-  release: Release;
-  stage: 'queued' | 'sending' | 'finishing';
-  /** Its round has begun: it only waits for another detection of its entity. */
-  isDue: boolean;
-  bytes: { readonly evidence: Uint8Array; readonly anomaly: Uint8Array } | undefined;
-  /** What the bus does not have yet, and how much of it is on its way. */
-  left: readonly Part[];
-  underway: number;
-  fate: Fate;
-};
-
-/** The anomaly or the evidence of a detection, on its way to the bus. */
-type Message = Outgoing & { readonly row: number };
-
-export type State = {
-  readonly config: SignerConfig;
-  readonly limiter: Limiter;
-  readonly rounds: Rounds;
-  readonly publishers: { readonly [P in Part]: Publisher<Message> };
-  loaded: boolean;
-  instance: number;
-  counter: number;
-  /** Oldest first. */
-  readonly entries: Map<number, Entry>;
-  /** Entities that have a detection on its way. */
-  readonly busy: Set<string>;
-  /** Detections that are being stored in the outbox. */
-  accepting: number;
-  published: number;
-  ended: boolean;
-  draining: boolean;
-};
+import { exhaust, take } from './limiter.ts';
+import type { Accepted, Commands, Part, Self } from './messages.ts';
+import { joinRound, untilRound } from './rounds.ts';
+import { type Entry, entryOf, init, type State } from './state.ts';
 
 type Fx = Effects<Self, Commands>;
 const HOUR_MS = 3_600_000;
 const COUNTERS = 2 ** 32;
-
-const publisherOf = (topic: string, config: SignerConfig): Publisher<Message> => {
-  const { inFlightMax, publishTimeoutMs: deadlineMs, retryFirstMs, retryLastMs } = config;
-  return publisher({ topic, inFlightMax, deadlineMs, retryFirstMs, retryLastMs });
-};
-
-const init = (config: SignerConfig): State => ({
-  config,
-  limiter: limiter(config.perSecondMax),
-  rounds: rounds(config.gatherMs),
-  publishers: {
-    anomaly: publisherOf(TOPICS.anomalies, config),
-    evidence: publisherOf(TOPICS.evidence, config),
-  },
-  loaded: false,
-  instance: 0,
-  counter: 0,
-  entries: new Map(),
-  busy: new Set(),
-  accepting: 0,
-  published: 0,
-  ended: false,
-  draining: false,
-});
-
-const entryOf = ({ row, id, entity, epoch, seq, release }: Waiting): Entry => ({
-  row,
-  id,
-  entity,
-  epoch,
-  seq,
-  release,
-  stage: 'queued',
-  isDue: false,
-  bytes: undefined,
-  left: ['anomaly', 'evidence'],
-  underway: 0,
-  fate: 'published',
-});
 
 const isFresh = (state: State, release: Release, atMs: number): boolean =>
   release.tsMs > 0 && Math.abs(atMs - release.tsMs) < state.config.resignAfterMs;
@@ -139,11 +51,17 @@ const pump = (state: State, fx: Fx, atMs: number): void => {
   if (!state.loaded) return;
   const roundMs = untilReleaseMs(state, atMs);
   if (roundMs > 0) fx.after(roundMs, { kind: 'pump' }, 'pump');
+  const { inFlightMax } = state.config;
   for (const entry of state.entries.values()) {
-    if (state.busy.size >= state.config.inFlightMax) return;
     if (entry.stage !== 'queued' || (roundMs > 0 && !entry.isDue)) continue;
     entry.isDue = true;
-    if (state.busy.has(entry.entity)) continue;
+    if (state.busy.has(entry.entity) && !entry.hasFailed) continue;
+    const underway = entry.hasFailed ? state.repeating : state.trying;
+    if (underway.size >= inFlightMax) {
+      // Each first attempt ends soon, and this runs again then.
+      if (!entry.hasFailed) return;
+      continue;
+    }
     const waitMs = take(state.limiter, atMs);
     if (waitMs > 0) {
       fx.emit('limited', 1);
@@ -151,7 +69,9 @@ const pump = (state: State, fx: Fx, atMs: number): void => {
     }
     joinRound(state.rounds, atMs);
     state.busy.add(entry.entity);
+    underway.add(entry.row);
     entry.stage = 'sending';
+    if (entry.hasFailed && !isFresh(state, entry.release, atMs)) fx.emit('signed_afresh', 1);
     entry.release = releaseOf(state, entry, atMs);
     fx.io('sign', { row: entry.row, release: entry.release });
   }
@@ -160,7 +80,7 @@ const pump = (state: State, fx: Fx, atMs: number): void => {
 const send = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
   const { row, entity, left, bytes } = entry;
   if (bytes === undefined || !isFresh(state, entry.release, atMs)) {
-    return signAfresh(state, entry, fx, atMs);
+    return queueAgain(state, entry, fx, atMs);
   }
   entry.underway = left.length;
   for (const part of left) {
@@ -168,25 +88,40 @@ const send = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
   }
 };
 
+const vacate = ({ trying, repeating }: State, { row }: Entry): void => {
+  trying.delete(row);
+  repeating.delete(row);
+};
+
 /**
- * Validators refuse messages that are older than five minutes. The detection goes back to the
- * limiter and gets a new time and nonce.
+ * The detection goes back to the limiter: either there is no room to repeat it, or it needs a new
+ * time and nonce, because validators refuse messages that are older than five minutes.
  */
-const signAfresh = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
-  fx.emit('signed_afresh', 1);
+const queueAgain = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
   entry.stage = 'queued';
+  entry.hasFailed = true;
   entry.bytes = undefined;
-  state.busy.delete(entry.entity);
+  vacate(state, entry);
   pump(state, fx, atMs);
 };
 
-/** One part is not on its way any more. With the last one the detection is finished, or signed afresh. */
+/** One part is not on its way any more. With the last one the detection is finished, or queued again. */
 const landed = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
   entry.underway -= 1;
   if (entry.underway > 0) return;
-  if (entry.left.length > 0) return signAfresh(state, entry, fx, atMs);
+  if (entry.left.length > 0) return queueAgain(state, entry, fx, atMs);
   entry.stage = 'finishing';
   fx.io('finish', { row: entry.row, fate: entry.fate, atMs });
+};
+
+/** The first failure decides whether a detection is repeated now, or waits in the queue for room. */
+const failed = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
+  if (entry.hasFailed) return;
+  entry.hasFailed = true;
+  if (state.repeating.size >= state.config.inFlightMax) return;
+  state.trying.delete(entry.row);
+  state.repeating.add(entry.row);
+  pump(state, fx, atMs);
 };
 
 const partOf = (state: State, topic: string): Part =>
@@ -205,8 +140,8 @@ const onPublished = (
   const { outcome } = attempt;
   if (outcome === 'failed') {
     // The outbox is durable, so a stop need not wait for a bus that does not answer.
-    if (state.draining) fx.stop('normal');
-    return;
+    if (state.draining) return fx.stop('normal');
+    return failed(state, entry, fx, atMs);
   }
   if (outcome !== 'published') {
     fx.log('error', 'the bus refuses a message for good', { id: entry.id, part, outcome });
@@ -224,7 +159,8 @@ const onPublishAgain = (
 ): void => {
   const from = state.publishers[partOf(state, message.topic)];
   const entry = state.entries.get(pausing(from, message)!.row)!;
-  if (isFresh(state, entry.release, atMs)) return publishAgain(from, message, fx);
+  const isRepeated = state.repeating.has(entry.row) && isFresh(state, entry.release, atMs);
+  if (isRepeated) return publishAgain(from, message, fx);
   withdraw(from, message, fx);
   landed(state, entry, fx, atMs);
 };
@@ -288,6 +224,7 @@ const onFinished = (
   if (entry === undefined) return;
   state.entries.delete(row);
   state.busy.delete(entry.entity);
+  vacate(state, entry);
   const { id, epoch, seq } = entry;
   if (fate === 'published') {
     state.published += 1;

@@ -122,6 +122,39 @@ test('an unavailable bus is tried again with growing pauses until it takes the m
   expect(anomalies(one.bus)).toHaveLength(1);
 });
 
+test('detections for a partition without a leader hold up no others, and follow in order when it is back', () => {
+  const one = world({
+    file: storeFile(),
+    settings: { inFlightMax: 2 },
+    mood: (_, atMs, __, key) =>
+      key.startsWith('10.9.') && atMs < START_MS + 60_000 ? 'unavailable' : 'ok',
+  });
+  for (let n = 0; n < 12; n += 1) one.tell(messageOf(detection(n, `10.9.9.${n % 6}`), n));
+  one.tell(messageOf(detection(12, '10.1.1.1'), 12));
+  one.run(START_MS + 5_000);
+  expect(anomalies(one.bus).map(({ key }) => key)).toEqual(['10.1.1.1']);
+  one.run(START_MS + 70_000);
+  const order = repliesOf(one.told).map(({ seq }) => seq);
+  expect([order.length, one.bus.length]).toEqual([13, 26]);
+  for (let n = 0; n < 6; n += 1) expect(order.indexOf(n)).toBeLessThan(order.indexOf(n + 6));
+});
+
+test('while the bus is away each detection is tried once, and only the oldest again and again', () => {
+  const tries = new Map<string, number>();
+  const one = world({
+    file: storeFile(),
+    settings: { inFlightMax: 2 },
+    mood: (_, __, topic, key) => {
+      if (topic === TOPICS.anomalies) tries.set(key, (tries.get(key) ?? 0) + 1);
+      return 'unavailable';
+    },
+  });
+  for (let n = 1; n <= 8; n += 1) one.tell(messageOf(detection(n), n));
+  one.run(START_MS + 300_000);
+  const repeated = [...tries].filter(([, count]) => count > 1).map(([key]) => key);
+  expect(repeated).toEqual(['10.0.0.1', '10.0.0.2']);
+});
+
 test('what could not be sent for four minutes is signed afresh', () => {
   const one = world({
     file: storeFile(),

@@ -3,10 +3,11 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { config } from '#actors/signer/config.ts';
-import { core, type State } from '#actors/signer/core.ts';
+import { core } from '#actors/signer/core.ts';
 import type { Detection } from '#actors/signer/envelope.ts';
 import { accept, sign } from '#actors/signer/io.ts';
 import type { Commands, Self } from '#actors/signer/messages.ts';
+import type { State } from '#actors/signer/state.ts';
 import { openSignerStore, type SignerStore } from '#actors/signer/store.ts';
 import { crypto, readPrivateKey, writeKeyPair } from '#native/crypto.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';
@@ -22,7 +23,7 @@ type Answer = 'ok' | 'unavailable' | 'too-large' | 'timeout' | 'lost-answer';
  * `attempt` counts those of the topic. `lost-answer`: the record is on the bus, but the asker sees a
  * timeout.
  */
-export type BusMood = (attempt: number, atMs: number, topic: string) => Answer;
+export type BusMood = (attempt: number, atMs: number, topic: string, key: string) => Answer;
 
 const folder = mkdtempSync(path.join(tmpdir(), 'signer-'));
 const keyFile = path.join(folder, 'detector.pem');
@@ -116,7 +117,7 @@ export const world = (options: {
     const { topic, key, value } = effect.message as Omit<Published, 'atMs'>;
     const attempt = (attempts.get(topic) ?? 0) + 1;
     attempts.set(topic, attempt);
-    const answer = mood(attempt, self.atMs, topic);
+    const answer = mood(attempt, self.atMs, topic, key);
     if (answer === 'ok' || answer === 'lost-answer')
       bus.push({ topic, key, value, atMs: self.atMs });
     const failed = answer === 'timeout' || answer === 'lost-answer';

@@ -1,0 +1,100 @@
+/** What the signer holds in memory of the detections in its outbox. */
+import { TOPICS } from '#proto/wire/topics.ts';
+import { type Outgoing, type Publisher, publisher } from '#runtime/bus/publisher.ts';
+import type { SignerConfig } from './config.ts';
+import type { Release } from './envelope.ts';
+import { type Limiter, limiter } from './limiter.ts';
+import type { Fate, Part } from './messages.ts';
+import { type Rounds, rounds } from './rounds.ts';
+import type { Waiting } from './store.ts';
+
+export type Entry = {
+  readonly row: number;
+  readonly id: string;
+  readonly entity: string;
+  epoch: number;
+  seq: number;
+  release: Release;
+  stage: 'queued' | 'sending' | 'finishing';
+  /** Its round has begun: it only waits for another detection of its entity. */
+  isDue: boolean;
+  bytes: { readonly evidence: Uint8Array; readonly anomaly: Uint8Array } | undefined;
+  /** An attempt to publish it has failed. It keeps its entity busy even while it is queued again. */
+  hasFailed: boolean;
+  /** What the bus does not have yet, and how much of it is on its way. */
+  left: readonly Part[];
+  underway: number;
+  fate: Fate;
+};
+
+/** The anomaly or the evidence of a detection, on its way to the bus. */
+type Message = Outgoing & { readonly row: number };
+
+export type State = {
+  readonly config: SignerConfig;
+  readonly limiter: Limiter;
+  readonly rounds: Rounds;
+  readonly publishers: { readonly [P in Part]: Publisher<Message> };
+  loaded: boolean;
+  instance: number;
+  counter: number;
+  /** Oldest first. */
+  readonly entries: Map<number, Entry>;
+  /** Entities that have a detection on its way. */
+  readonly busy: Set<string>;
+  /**
+   * The rows that are on their way for the first time, and those that are being repeated. Each set
+   * has at most `inFlightMax`, so that what a partition without a leader refuses holds up no others.
+   */
+  readonly trying: Set<number>;
+  readonly repeating: Set<number>;
+  /** Detections that are being stored in the outbox. */
+  accepting: number;
+  published: number;
+  ended: boolean;
+  draining: boolean;
+};
+
+const publisherOf = (topic: string, config: SignerConfig): Publisher<Message> => {
+  const { publishTimeoutMs: deadlineMs, retryFirstMs, retryLastMs } = config;
+  // Nothing may wait in a publisher, where it would grow too old unnoticed.
+  const inFlightMax = 2 * config.inFlightMax;
+  return publisher({ topic, inFlightMax, deadlineMs, retryFirstMs, retryLastMs });
+};
+
+export const init = (config: SignerConfig): State => ({
+  config,
+  limiter: limiter(config.perSecondMax),
+  rounds: rounds(config.gatherMs),
+  publishers: {
+    anomaly: publisherOf(TOPICS.anomalies, config),
+    evidence: publisherOf(TOPICS.evidence, config),
+  },
+  loaded: false,
+  instance: 0,
+  counter: 0,
+  entries: new Map(),
+  busy: new Set(),
+  trying: new Set(),
+  repeating: new Set(),
+  accepting: 0,
+  published: 0,
+  ended: false,
+  draining: false,
+});
+
+export const entryOf = ({ row, id, entity, epoch, seq, release }: Waiting): Entry => ({
+  row,
+  id,
+  entity,
+  epoch,
+  seq,
+  release,
+  stage: 'queued',
+  isDue: false,
+  hasFailed: false,
+  bytes: undefined,
+  left: ['anomaly', 'evidence'],
+  underway: 0,
+  fate: 'published',
+});
