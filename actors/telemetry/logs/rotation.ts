@@ -71,13 +71,16 @@ const fileAt = (file: string): SourceFile | undefined => {
   return stat?.isFile() === true ? describeFile(file, stat) : undefined;
 };
 
-/** Rotated files of this log that are still in its folder, the oldest first. */
+const PACKED = /\.(?:gz|zst|xz)$/;
+
+/** Rotated files of this log that are still in its folder, the newest first. A packed one is not whole while its original is there. */
 const rotatedOf = (log: string): readonly SourceFile[] => {
   const [folder, name] = [path.dirname(log), path.basename(log)];
-  return readdirSync(folder)
-    .filter((other) => other !== name && familyOf(other) === familyOf(name))
-    .flatMap((other) => fileAt(path.join(folder, other)) ?? [])
-    .sort((one, other) => one.modifiedMs - other.modifiedMs || byName(other.name, one.name));
+  const family = new Set(readdirSync(folder).filter((one) => familyOf(one) === familyOf(name)));
+  return [...family]
+    .filter((one) => one !== name && !(PACKED.test(one) && family.has(one.replace(PACKED, ''))))
+    .flatMap((one) => fileAt(path.join(folder, one)) ?? [])
+    .sort((one, other) => other.modifiedMs - one.modifiedMs || byName(one.name, other.name));
 };
 
 /**
@@ -94,13 +97,16 @@ export const pieceAfter = (
   if (file !== undefined && file.bytes >= place.offset && isPlaceIn(place, headOf(file))) {
     return { piece: { file, offset: place.offset, isCurrent: true }, isLost: false };
   }
-  const rotated = rotatedOf(log);
-  const at = rotated.findIndex((one) => isPlaceIn(place, headOf(one)));
-  if (at === -1) return { piece: current, isLost: !place.isDone };
-  const next = rotated[place.isDone ? at + 1 : at];
-  if (next === undefined) return { piece: current, isLost: false };
-  const offset = place.isDone ? 0 : place.offset;
-  return { piece: { file: next, offset, isCurrent: false }, isLost: false };
+  let next: Piece | undefined = current;
+  // Of several copies the newest counts: behind an older one, the next file would be the same again.
+  for (const one of rotatedOf(log)) {
+    const piece = { file: one, offset: 0, isCurrent: false };
+    if (isPlaceIn(place, headOf(one))) {
+      return { piece: place.isDone ? next : { ...piece, offset: place.offset }, isLost: false };
+    }
+    next = piece;
+  }
+  return { piece: current, isLost: !place.isDone };
 };
 
 /** Why this cannot be a log that is read; one that is not there yet may come. */

@@ -1,0 +1,55 @@
+/** What logrotate leaves in a folder, also while it is still at work: each line of the log is read once. */
+import { utimesSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { expect, test } from 'vitest';
+import { config, type LogConfig } from '#actors/telemetry/config.ts';
+import { follow, logOf } from '#actors/telemetry/logs/following.ts';
+import { type LogPlace, placeOf } from '#actors/telemetry/logs/rotation.ts';
+import { logFolder } from '#test/kit/traffic/judged-log.ts';
+
+type Files = { readonly [name: string]: string | Uint8Array };
+
+/** Each file is a minute newer than the one before, and the last one is the log. */
+const written = (files: Files, folder = logFolder()): string =>
+  Object.entries(files).reduce((_, [name, content], minute) => {
+    const file = path.join(folder, name);
+    writeFileSync(file, content);
+    utimesSync(file, 60 * minute, 60 * minute);
+    return file;
+  }, '');
+
+/** A reader that goes round in circles is stopped after so many files. */
+const FILES_MAX = 8;
+
+/** A run that reads on behind `from` until it would have to wait. */
+const readOn = async (file: string, from: LogPlace | undefined) => {
+  const source = config.parse({ source: { kind: 'eve', path: file } }).source as LogConfig;
+  const warnings: string[] = [];
+  const say = (level: string, text: string) => void (level === 'warn' && warnings.push(text));
+  const { signal } = new AbortController();
+  const report = { emit: () => undefined, log: say };
+  const how = { source, report, signal, everyMs: 0, now: Date.now };
+  const log = logOf(how, file, from);
+  const lines: unknown[] = [];
+  let files = 0;
+  for await (const news of follow(log, how)) {
+    if (news.kind !== 'lines' && (news.kind !== 'fileEnd' || ++files > FILES_MAX)) break;
+    for (const { text, end } of news.kind === 'lines' ? news.lines : []) {
+      lines.push(text);
+      log.end = end;
+    }
+  }
+  return { lines, warnings, place: log.placeAt(log.end) };
+};
+
+const BEHIND_A = placeOf(Buffer.from('a\n'), 2);
+
+test.each([
+  ['is being compressed', 'eve.json.1.gz', gzipSync('a\nb\n').subarray(0, -4)],
+  ['has just begun to be compressed', 'eve.json.1.gz', gzipSync('a')],
+  ['has been copied', 'eve.json.1-20231114', 'a\nb\n'],
+])('a rotated file that %s is read once', async (_, name, content) => {
+  const log = written({ 'eve.json.1': 'a\nb\n', [name]: content, 'eve.json': 'c\n' });
+  expect(await readOn(log, BEHIND_A)).toMatchObject({ lines: ['b', 'c'], warnings: [] });
+});
