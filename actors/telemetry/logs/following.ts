@@ -9,7 +9,15 @@ import type { LogFormat } from './format.ts';
 import { growing } from './growing.ts';
 import { type LogLine, logLines } from './lines.ts';
 import { resolverFormat } from './resolvers/format.ts';
-import { headOf, type LogPosition, type Piece, pieceAfter, placeIn, placeOf } from './rotation.ts';
+import {
+  headOf,
+  type LogPlace,
+  type LogPosition,
+  type Piece,
+  pieceAfter,
+  placeIn,
+  placeOf,
+} from './rotation.ts';
 import { zeekFormat } from './zeek.ts';
 
 const FORMATS = { zeek: zeekFormat, eve: eveFormat, dns: resolverFormat } as const;
@@ -64,16 +72,22 @@ async function* whole(log: Log, piece: Piece): AsyncGenerator<News, void, void> 
   yield { kind: 'fileEnd', fault: file.fault() };
 }
 
-async function* written(log: Log, piece: Piece, how: Following): AsyncGenerator<News, void, void> {
+/** `before`: the place that has led to this file, which holds until the file has a beginning. */
+async function* written(
+  log: Log,
+  piece: Piece,
+  before: LogPlace | undefined,
+  how: Following,
+): AsyncGenerator<News, void, void> {
   const [file, lines] = [growing(piece, how.everyMs, how.signal), logLines(piece.offset)];
-  log.placeAt = (offset) => file.place(offset, false);
+  log.placeAt = (offset) => file.place(offset, false) ?? before;
   for await (const chunk of file.chunks()) {
     yield chunk === 'quiet' ? { kind: 'quiet' } : { kind: 'lines', lines: lines.push(chunk) };
   }
   if (how.signal.aborted) return;
   // A copy of a log that was emptied has its last line whole.
   if (!file.isEmptied()) yield { kind: 'lines', lines: lines.rest() };
-  log.placeAt = (offset) => file.place(offset, !file.isEmptied());
+  log.placeAt = (offset) => file.place(offset, !file.isEmptied()) ?? before;
   yield { kind: 'fileEnd' };
 }
 
@@ -96,7 +110,8 @@ export async function* follow(log: Log, how: Following): AsyncGenerator<News, vo
   const { source, report, signal, everyMs } = how;
   let isToldLost = false;
   while (!signal.aborted && !log.isLast) {
-    const { piece, isLost } = pieceAfter(log.path, log.placeAt(log.end));
+    const place = log.placeAt(log.end);
+    const { piece, isLost } = pieceAfter(log.path, place);
     if (isLost) log.backlog.earlier = NOTHING_EARLIER;
     if (isLost && !isToldLost) report.log('warn', GONE, { log: log.path });
     isToldLost = isLost && piece === undefined;
@@ -106,6 +121,6 @@ export async function* follow(log: Log, how: Following): AsyncGenerator<News, vo
       continue;
     }
     enter(log, piece, how);
-    yield* isEnded(piece, source.follow) ? whole(log, piece) : written(log, piece, how);
+    yield* isEnded(piece, source.follow) ? whole(log, piece) : written(log, piece, place, how);
   }
 }

@@ -9,7 +9,8 @@ const HEAD_BYTES = 1 << 10;
 export type Growing = {
   /** `quiet`: nothing new is there, and it will be looked again. Ends once the log goes on in another file, and when it is closed. */
   chunks(): AsyncGenerator<Uint8Array | 'quiet', void, void>;
-  place(offset: number, isDone: boolean): LogPlace;
+  /** Undefined while it is empty: every file begins so. */
+  place(offset: number, isDone: boolean): LogPlace | undefined;
   /** Somebody has emptied it: a copy may have what was not read yet. */
   isEmptied(): boolean;
 };
@@ -57,7 +58,7 @@ export const growing = (piece: Piece, everyMs: number, signal: AbortSignal): Gro
         closeSync(descriptor);
       }
     },
-    place: (end, isDone) => placeOf(head, end, isDone),
+    place: (end, isDone) => (head.length === 0 ? undefined : placeOf(head, end, isDone)),
     isEmptied: () => isEmptied,
   };
 };

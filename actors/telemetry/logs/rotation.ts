@@ -101,7 +101,10 @@ export const pieceAfter = (
   // Of several copies the newest counts: behind an older one, the next file would be the same again.
   for (const one of rotatedOf(log)) {
     const piece = { file: one, offset: 0, isCurrent: false };
-    if (isPlaceIn(place, headOf(one))) {
+    const head = headOf(one);
+    // An empty file has no beginning by which it could be known again.
+    if (head.length === 0) continue;
+    if (isPlaceIn(place, head)) {
       return { piece: place.isDone ? next : { ...piece, offset: place.offset }, isLost: false };
     }
     next = piece;

@@ -53,3 +53,19 @@ test.each([
   const log = written({ 'eve.json.1': 'a\nb\n', [name]: content, 'eve.json': 'c\n' });
   expect(await readOn(log, BEHIND_A)).toMatchObject({ lines: ['b', 'c'], warnings: [] });
 });
+
+test.each([
+  ['eve.json.2', ''],
+  ['eve.json.2.gz', gzipSync('')],
+])('the files behind an empty %s are read', async (name, content) => {
+  const files = { 'eve.json.3': 'a\n', [name]: content, 'eve.json.1': 'b\n', 'eve.json': 'c\n' };
+  expect(await readOn(written(files), BEHIND_A)).toMatchObject({ lines: ['b', 'c'] });
+});
+
+test('a log that was empty when a run stopped is read, though it has been rotated since', async () => {
+  const log = written({ 'eve.json.1': 'a\n', 'eve.json': '' });
+  const { place } = await readOn(log, BEHIND_A);
+  const folder = path.dirname(log);
+  written({ 'eve.json.2': 'a\n', 'eve.json.1': 'b\n', 'eve.json': 'c\n' }, folder);
+  expect(await readOn(log, place)).toMatchObject({ lines: ['b', 'c'] });
+});
