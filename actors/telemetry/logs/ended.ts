@@ -1,8 +1,8 @@
 /** A log to which nothing is added any more, whatever its encoding, packed or not. */
 import { TextDecoder } from 'node:util';
 import { encodingOf } from '#proto/text.ts';
-import { isPacked, openBytes } from '../files.ts';
-import { headOf, type Piece } from './rotation.ts';
+import { firstBytes, isPacked, openBytes } from '../files.ts';
+import type { Piece } from './rotation.ts';
 
 async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let decoder: TextDecoder | undefined;
@@ -18,7 +18,8 @@ async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
 export const isEnded = ({ file, isCurrent }: Piece, follow: boolean): boolean =>
   !isCurrent ||
   !follow ||
-  (file.bytes > 0 && (isPacked(file) || encodingOf(headOf(file)) !== 'utf-8'));
+  (file.bytes > 0 &&
+    (isPacked(file) || encodingOf(firstBytes(file) ?? new Uint8Array(0)) !== 'utf-8'));
 
 export type Ended = {
   /** From the beginning of the piece to the end of the file. */

@@ -63,8 +63,8 @@ export type News =
   | { readonly kind: 'quiet' | 'missing' }
   | { readonly kind: 'fileEnd'; readonly fault?: string | undefined };
 
-async function* whole(log: Log, piece: Piece): AsyncGenerator<News, void, void> {
-  const [file, head, lines] = [ended(piece), headOf(piece.file), logLines(piece.offset)];
+async function* whole(log: Log, piece: Piece, head: Uint8Array): AsyncGenerator<News, void, void> {
+  const [file, lines] = [ended(piece), logLines(piece.offset)];
   log.placeAt = (offset) => placeOf(head, offset);
   for await (const chunk of file.chunks()) yield { kind: 'lines', lines: lines.push(chunk) };
   yield { kind: 'lines', lines: lines.rest() };
@@ -92,14 +92,19 @@ async function* written(
 }
 
 /** Goes to the place where the piece begins to be read. What stands before it may describe the lines to come. */
-const enter = (log: Log, piece: Piece, { source, report, now }: Following): void => {
+const enter = (
+  log: Log,
+  piece: Piece,
+  head: Uint8Array,
+  { source, report, now }: Following,
+): void => {
   const { file, offset } = piece;
   report.log('info', 'reading', { file: file.path, from: offset });
   if (log.format.outlastsFile !== true) log.format = FORMATS[source.kind](now);
   log.end = offset;
   log.isLast = piece.isCurrent && isEnded(piece, source.follow);
   if (offset === 0) return;
-  for (const { text } of logLines(0).push(headOf(file))) log.format.header(text ?? '');
+  for (const { text } of logLines(0).push(head)) log.format.header(text ?? '');
 };
 
 const GONE =
@@ -111,7 +116,7 @@ export async function* follow(log: Log, how: Following): AsyncGenerator<News, vo
   let isToldLost = false;
   while (!signal.aborted && !log.isLast) {
     const place = log.placeAt(log.end);
-    const { piece, isLost } = pieceAfter(log.path, place);
+    const { piece, isLost } = await pieceAfter(log.path, place);
     if (isLost) log.backlog.earlier = NOTHING_EARLIER;
     if (isLost && !isToldLost) report.log('warn', GONE, { log: log.path });
     isToldLost = isLost && piece === undefined;
@@ -120,7 +125,10 @@ export async function* follow(log: Log, how: Following): AsyncGenerator<News, vo
       await pause(everyMs, signal);
       continue;
     }
-    enter(log, piece, how);
-    yield* isEnded(piece, source.follow) ? whole(log, piece) : written(log, piece, place, how);
+    const head = await headOf(piece.file);
+    enter(log, piece, head, how);
+    yield* isEnded(piece, source.follow)
+      ? whole(log, piece, head)
+      : written(log, piece, place, how);
   }
 }

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { accessSync, constants, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
-import { byName, codeOf, describeFile, firstBytes, type SourceFile } from '../files.ts';
+import { byName, codeOf, describeFile, firstBytes, openBytes, type SourceFile } from '../files.ts';
 import { familyOf } from '../inspect.ts';
 
 const place = z.strictObject({
@@ -64,7 +64,22 @@ export type Piece = {
   readonly isCurrent: boolean;
 };
 
-export const headOf = (file: SourceFile): Uint8Array => firstBytes(file) ?? new Uint8Array(0);
+/** More than the lines at the top of a log of Zeek. */
+const STREAMED_HEAD_BYTES = 1 << 14;
+
+/** How a file begins, unpacked. Only a stream tells that of xz, and of what is damaged further on. */
+export const headOf = async (file: SourceFile): Promise<Uint8Array> => {
+  const known = firstBytes(file);
+  if (known !== undefined) return known;
+  const opened = openBytes(file);
+  let head = Buffer.alloc(0);
+  for await (const chunk of opened.chunks()) {
+    head = Buffer.concat([head, chunk]);
+    if (head.length >= STREAMED_HEAD_BYTES) break;
+  }
+  opened.close();
+  return head;
+};
 
 const fileAt = (file: string): SourceFile | undefined => {
   const stat = statSync(file, { throwIfNoEntry: false });
@@ -87,21 +102,21 @@ const rotatedOf = (log: string): readonly SourceFile[] => {
  * What to read next, behind `place`; undefined where the log is not there (yet). `isLost`: the file of `place` is gone, and
  * what came behind it there with it.
  */
-export const pieceAfter = (
+export const pieceAfter = async (
   log: string,
   place: LogPlace | undefined,
-): { readonly piece: Piece | undefined; readonly isLost: boolean } => {
+): Promise<{ readonly piece: Piece | undefined; readonly isLost: boolean }> => {
   const file = fileAt(log);
   const current = file && { file, offset: 0, isCurrent: true };
   if (place === undefined) return { piece: current, isLost: false };
-  if (file !== undefined && file.bytes >= place.offset && isPlaceIn(place, headOf(file))) {
+  if (file !== undefined && file.bytes >= place.offset && isPlaceIn(place, await headOf(file))) {
     return { piece: { file, offset: place.offset, isCurrent: true }, isLost: false };
   }
   let next: Piece | undefined = current;
   // Of several copies the newest counts: behind an older one, the next file would be the same again.
   for (const one of rotatedOf(log)) {
     const piece = { file: one, offset: 0, isCurrent: false };
-    const head = headOf(one);
+    const head = await headOf(one);
     // An empty file has no beginning by which it could be known again.
     if (head.length === 0) continue;
     if (isPlaceIn(place, head)) {

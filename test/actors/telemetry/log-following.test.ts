@@ -1,4 +1,5 @@
 /** What logrotate leaves in a folder, also while it is still at work: each line of the log is read once. */
+import { execFileSync } from 'node:child_process';
 import { utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -6,6 +7,7 @@ import { expect, test } from 'vitest';
 import { config, type LogConfig } from '#actors/telemetry/config.ts';
 import { follow, logOf } from '#actors/telemetry/logs/following.ts';
 import { type LogPlace, placeOf } from '#actors/telemetry/logs/rotation.ts';
+import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { logFolder } from '#test/kit/traffic/judged-log.ts';
 
 type Files = { readonly [name: string]: string | Uint8Array };
@@ -68,4 +70,11 @@ test('a log that was empty when a run stopped is read, though it has been rotate
   const folder = path.dirname(log);
   written({ 'eve.json.2': 'a\n', 'eve.json.1': 'b\n', 'eve.json': 'c\n' }, folder);
   expect(await readOn(log, place)).toMatchObject({ lines: ['b', 'c'] });
+});
+
+test.skipIf(!hasPrograms('xz'))('files that were rotated with xz are read (needs xz)', async () => {
+  const xz = (input: string): Uint8Array => execFileSync('xz', ['-0'], { input });
+  const files = { 'eve.json.2.xz': xz('a\nb\n'), 'eve.json.1.xz': xz('c\n'), 'eve.json': 'd\n' };
+  const run = await readOn(written(files), BEHIND_A);
+  expect(run).toMatchObject({ lines: ['b', 'c', 'd'], warnings: [] });
 });

@@ -16,26 +16,30 @@ const folderWith = (files: { readonly [name: string]: string }): string => {
   });
   return path.join(folder, 'eve.json');
 };
-const found = (log: string, place: Parameters<typeof pieceAfter>[1]) => {
-  const { piece, isLost } = pieceAfter(log, place);
+const found = async (log: string, place: Parameters<typeof pieceAfter>[1]) => {
+  const { piece, isLost } = await pieceAfter(log, place);
   return { name: piece?.file.name, offset: piece?.offset, isLost };
 };
 const head = Buffer.from('first');
 
-test('after several rotations every file is read, the oldest first', () => {
+test('after several rotations every file is read, the oldest first', async () => {
   const files = { 'eve.json.3.gz': 'first', 'eve.json.2.gz': 'second', 'eve.json.1': 'third' };
   const log = folderWith({ ...files, 'stats.log': 'other', 'eve.json': 'fourth' });
-  expect(found(log, placeOf(head, 3))).toEqual({ name: 'eve.json.3.gz', offset: 3, isLost: false });
+  expect(await found(log, placeOf(head, 3))).toEqual({
+    name: 'eve.json.3.gz',
+    offset: 3,
+    isLost: false,
+  });
   const next = ['first', 'second', 'third'].map(
-    (text) => found(log, placeOf(Buffer.from(text), text.length, true)).name,
+    async (text) => (await found(log, placeOf(Buffer.from(text), text.length, true))).name,
   );
-  expect(next).toEqual(['eve.json.2.gz', 'eve.json.1', 'eve.json']);
+  expect(await Promise.all(next)).toEqual(['eve.json.2.gz', 'eve.json.1', 'eve.json']);
 });
 
-test('where the file is gone in which reading had stopped, that is said, unless it was read to its end', () => {
+test('where the file is gone in which reading had stopped, that is said, unless it was read to its end', async () => {
   const log = folderWith({ 'eve.json': 'second' });
-  expect(found(log, placeOf(head, 3))).toEqual({ name: 'eve.json', offset: 0, isLost: true });
-  expect(found(log, placeOf(head, 5, true))).toEqual({
+  expect(await found(log, placeOf(head, 3))).toEqual({ name: 'eve.json', offset: 0, isLost: true });
+  expect(await found(log, placeOf(head, 5, true))).toEqual({
     name: 'eve.json',
     offset: 0,
     isLost: false,
