@@ -86,12 +86,19 @@ const fileAt = (file: string): SourceFile | undefined => {
   return stat?.isFile() === true ? describeFile(file, stat) : undefined;
 };
 
+/** Rotation adds numbers and dates to a name. Those that the log has itself tell it from its neighbours: eve-eth0.json, 10.0.0.1.log. */
+const isNamedAfter = (name: string): ((other: string) => boolean) => {
+  const stem = path.parse(name).name;
+  const own = /\d/.test(stem) ? new RegExp(`(?<!\\d)${RegExp.escape(stem)}(?!\\d)`) : undefined;
+  return (other) => familyOf(other) === familyOf(name) && own?.test(other) !== false;
+};
+
 const PACKED = /\.(?:gz|zst|xz)$/;
 
 /** Rotated files of this log that are still in its folder, the newest first. A packed one is not whole while its original is there. */
 const rotatedOf = (log: string): readonly SourceFile[] => {
   const [folder, name] = [path.dirname(log), path.basename(log)];
-  const family = new Set(readdirSync(folder).filter((one) => familyOf(one) === familyOf(name)));
+  const family = new Set(readdirSync(folder).filter(isNamedAfter(name)));
   return [...family]
     .filter((one) => one !== name && !(PACKED.test(one) && family.has(one.replace(PACKED, ''))))
     .flatMap((one) => fileAt(path.join(folder, one)) ?? [])

@@ -78,3 +78,12 @@ test.skipIf(!hasPrograms('xz'))('files that were rotated with xz are read (needs
   const run = await readOn(written(files), BEHIND_A);
   expect(run).toMatchObject({ lines: ['b', 'c', 'd'], warnings: [] });
 });
+
+test.each([
+  ['10.0.0.1.log', '10.0.0.11.log'],
+  ['eve-eth0.json', 'eve-eth1.json'],
+  ['eve.1.json', 'eve.2.json.1'],
+])('%s has no rotated file in %s', async (name, other) => {
+  const log = written({ [`${name}.1`]: 'a\n', [other]: 'other\n', [name]: 'b\n' });
+  expect(await readOn(log, BEHIND_A)).toMatchObject({ lines: ['b'], warnings: [] });
+});
