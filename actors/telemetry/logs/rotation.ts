@@ -3,7 +3,7 @@
  * So a file is known again by how it begins, whatever its name is now.
  */
 import { createHash } from 'node:crypto';
-import { accessSync, constants, readdirSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
 import { byName, codeOf, describeFile, firstBytes, openBytes, type SourceFile } from '../files.ts';
@@ -98,6 +98,7 @@ const PACKED = /\.(?:gz|zst|xz)$/;
 /** Rotated files of this log that are still in its folder, the newest first. A packed one is not whole while its original is there. */
 const rotatedOf = (log: string): readonly SourceFile[] => {
   const [folder, name] = [path.dirname(log), path.basename(log)];
+  if (!existsSync(folder)) return [];
   const family = new Set(readdirSync(folder).filter(isNamedAfter(name)));
   return [...family]
     .filter((one) => one !== name && !(PACKED.test(one) && family.has(one.replace(PACKED, ''))))

@@ -87,3 +87,8 @@ test.each([
   const log = written({ [`${name}.1`]: 'a\n', [other]: 'other\n', [name]: 'b\n' });
   expect(await readOn(log, BEHIND_A)).toMatchObject({ lines: ['b'], warnings: [] });
 });
+
+test('a log whose folder is gone, as that of a Zeek that has stopped, is waited for', async () => {
+  const run = await readOn(path.join(logFolder(), 'current', 'conn.log'), BEHIND_A);
+  expect(run).toMatchObject({ lines: [], place: BEHIND_A });
+});
