@@ -21,6 +21,8 @@ export type Order<T extends Timed = FlowRecord> = {
 /** So many in a row that lie so far back are another time: logs of several days put together, or a clock that was wrong. */
 const BACK_S = 3_600;
 const BACK_RUN = 64;
+/** A clock that was set back by less shows in flows that are all too late, while their time goes on for so many seconds. */
+const BACK_TICKS = 60;
 
 const secondOf = ({ lastUs }: Timed): number => Math.floor(lastUs / 1e6);
 
@@ -36,6 +38,14 @@ export const orderOf = <T extends Timed = FlowRecord>(
   /** The first second that has not left. */
   let next = 0;
   let backRun = 0;
+  /** Of the flows in a row that are too late: their newest second, and how often that has moved on. */
+  const tooLate = { second: 0, ticks: 0 };
+  const isSetBack = (second: number): boolean => {
+    backRun = second < newest - BACK_S ? backRun + 1 : 0;
+    if (delayOf(second, next) !== undefined) tooLate.second = tooLate.ticks = 0;
+    else if (second > tooLate.second) [tooLate.second, tooLate.ticks] = [second, tooLate.ticks + 1];
+    return backRun >= BACK_RUN || tooLate.ticks > BACK_TICKS;
+  };
   /** What was left of the time before another one began. */
   let leaving: T[] = [];
   const beginAt = (second: number): void => {
@@ -49,8 +59,7 @@ export const orderOf = <T extends Timed = FlowRecord>(
   return {
     put: (record) => {
       const second = secondOf(record);
-      backRun = second < newest - BACK_S ? backRun + 1 : 0;
-      if (backRun >= BACK_RUN) beginAt(second);
+      if (isSetBack(second)) beginAt(second);
       const delayS = second < next && record.isLogged !== true ? undefined : delayOf(second, next);
       if (delayS === undefined) return 'late';
       newest = Math.max(newest, second);

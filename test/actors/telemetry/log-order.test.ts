@@ -47,3 +47,27 @@ test('what a log tells minutes late takes a later turn, at the pace at which it 
   expect(secondsOf(order.take(100))).toEqual([300, 1, 301, 2, 302]);
   expect(order.put(logged(-700))).toBe('late');
 });
+
+test.each([
+  ['half an hour', 1_800],
+  ['the hour of summer time', 3_600],
+])('a clock that is set back by %s costs a minute of flows at most', (_, backS) => {
+  const order = orderOf(10, 1_000);
+  const late: number[] = [];
+  for (let second = 0; second < 400; second++) {
+    const at = T + second - (second < 100 ? 0 : backS);
+    for (let k = 0; k < 2; k++) {
+      if (order.put({ ...flow(at), isLogged: true }) === 'late') late.push(second);
+    }
+    order.take(1_000);
+  }
+  expect(late.at(-1)).toBeLessThanOrEqual(160);
+});
+
+test('idle connections that are told together, far too late, leave the clock where it is', () => {
+  const order = orderOf(10, 1_000);
+  for (const second of [1_989, 2_000]) order.put(flow(T + second));
+  order.take(1_000);
+  for (let k = 0; k < 200; k++) expect(order.put(flow(T + (k % 10)))).toBe('late');
+  expect(order.newestUs()).toBe((T + 2_000) * 1e6);
+});
