@@ -36,6 +36,28 @@ export const topicPlaceOf = (
 export const startsOf = ({ next, left }: TopicPlace): readonly number[] =>
   next.map((end, part) => left[part]?.[0]?.[0] ?? end);
 
+/**
+ * `place` with what an earlier run had read behind it, which this one has not come to yet. `anew`: partitions of which that says
+ * nothing any more.
+ */
+export const withEarlier = (
+  { next, left }: TopicPlace,
+  earlier: TopicPlace,
+  anew: ReadonlySet<number>,
+): TopicPlace => {
+  const place = { next: [...next], left: [...left] };
+  for (const [part, start] of startsOf(earlier).entries()) {
+    const [at = -1, end = -1] = [next[part], earlier.next[part]];
+    if (anew.has(part) || at < start || at >= end) continue;
+    const unread = (earlier.left[part] ?? [])
+      .filter(([, last]) => last >= at)
+      .map(([first, last]): [number, number] => [Math.max(first, at), last]);
+    place.next[part] = end;
+    place.left[part] = [...(left[part] ?? []), ...unread];
+  }
+  return place;
+};
+
 /** A restart asks this of each record that it reads again, and a busy topic has tens of thousands of runs. */
 const isIn = (runs: TopicPlace['left'][number], at: number): boolean => {
   let [low, high] = [0, runs.length];

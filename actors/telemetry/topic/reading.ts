@@ -13,7 +13,14 @@ import { type Order, orderOf } from '../logs/order.ts';
 import { addTlsHandshakes, awaitConnection, type TlsHandshakes } from '../logs/tls.ts';
 import type { TableMark } from '../position.ts';
 import type { Reading, Reporter, Step } from '../step.ts';
-import { isDone, parseTopicPlace, startsOf, type TopicPlace, topicPlaceOf } from './place.ts';
+import {
+  isDone,
+  parseTopicPlace,
+  startsOf,
+  type TopicPlace,
+  topicPlaceOf,
+  withEarlier,
+} from './place.ts';
 import { recordReader, type TopicRow } from './records.ts';
 
 type Placed = TopicRow & { readonly partition: number; readonly offset: number };
@@ -208,7 +215,7 @@ export const topicReading = (
         }
       },
       mark: () => {
-        const place = topicPlaceOf(work.next, work.open);
+        const place = withEarlier(topicPlaceOf(work.next, work.open), from, work.anew);
         void driver?.commit(source.topic, source.group, startsOf(place));
         return { after: JSON.stringify(place), rows: work.rows };
       },

@@ -163,6 +163,43 @@ test('partitions are read in the order of time, and after a stop each record com
   );
 });
 
+/** Reads one partition, a few records at once, and has its flows judged; each is named by its second. */
+const runOf = (records: readonly object[], after: string | undefined, now: () => number) => {
+  const source = { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' };
+  const settings = config.parse({ source, batchMax: 10, batchDelayMs: 10 });
+  const report = { emit: () => undefined, log: () => undefined };
+  const open: Connect = async (ends) => {
+    ends([records.length]);
+    return topicOf([records], 10);
+  };
+  const topic = settings.source as TopicConfig;
+  const reading = topicReading(topic, { after, rows: 0 }, settings, report, now, open);
+  return async (count: number) => {
+    const seconds: number[] = [];
+    while (seconds.length < count) {
+      const { batch } = await reading.next();
+      if (batch.shape !== 'rows') throw new Error('packets');
+      const view = recordsOf(batch.columns);
+      for (let row = 0; row < batch.count; row++)
+        seconds.push(FLOW.get.firstUs(view, row) / 1e6 - T);
+      reading.stream!.judged();
+    }
+    const mark = reading.stream!.mark();
+    await reading.close();
+    return { seconds, after: mark.after };
+  };
+};
+
+test('a run that stops before it has read as far as the last one hands on what that one had judged', async () => {
+  const records = [0, 100, ...Array.from({ length: 28 }, (_, k) => 1 + k), 300].map((at) =>
+    zeekRecord(at),
+  );
+  const first = JSON.stringify(topicPlaceOf([30], [new Set([0, 1, 25])]));
+  const second = await runOf(records, first, () => (T + 300) * 1e3)(1);
+  const third = await runOf(records, second.after, () => (T + 300) * 1e3)(2);
+  expect([second.seconds, third.seconds]).toEqual([[0], [24, 100]]);
+});
+
 test('a handshake of TLS in one partition is added to its connection in another', async () => {
   const source = { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' };
   const settings = config.parse({ source, batchDelayMs: 10 });
