@@ -212,6 +212,8 @@ const readSets = (
     const id = view.getUint16(at, false);
     const end = at + view.getUint16(at + 2, false);
     const first = at + 4;
+    // Palo Alto fills its packets up with zeros.
+    if (end === at && packet.subarray(at).every((byte) => byte === 0)) break;
     if (end < first || end > packet.length) return false;
     at = end;
     if (kinds.includes(id)) {
