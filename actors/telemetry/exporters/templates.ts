@@ -10,7 +10,7 @@ export type Template = {
   readonly isOptions: boolean;
 };
 
-/** A length that each record says for itself (RFC 7011, 7). */
+/** A length that each record says for itself (RFC 7011, 7). H3C uses it in NetFlow v9 as well. */
 const VARIABLE = 0xffff;
 const ENTERPRISE_BIT = 0x8000;
 /** Routers have a few templates of a few dozen fields. Open vSwitch announces 89, of which 1,800 fields are kept. */
@@ -52,12 +52,11 @@ const fieldsAt = (view: DataView, at: number, end: number, count: number, isIpfi
     next += isForeign ? 8 : 4;
     if (next > end) return undefined;
     const enterprise = isForeign ? view.getUint32(next - 4, false) : 0;
-    const isVariable = isIpfix && length === VARIABLE;
     fields.push({
       put: elementOf(isForeign ? id & ~ENTERPRISE_BIT : id, enterprise),
-      length: isVariable ? VARIABLE : length,
+      length,
     });
-    bytesMin += isVariable ? 1 : length;
+    bytesMin += length === VARIABLE ? 1 : length;
   }
   return bytesMin === 0 ? undefined : { fields, bytesMin, next };
 };

@@ -53,3 +53,8 @@ test('zeros behind the last set, with which Palo Alto fills a packet, are no dam
   const damaged = joined(version9(FLOW), new Uint8Array(8), Uint8Array.of(1));
   expect(readOf(damaged).counters.exporter_packets_malformed).toBe(1);
 });
+
+test('NetFlow v9 may have fields of any length, as H3C names a VRF', () => {
+  const { flows } = readOf(version9([[236, 0xffff, Buffer.from('blue')], ...FLOW]));
+  expect(flows.map(ends)).toEqual(['198.51.100.7:50001 > 192.0.2.80:53']);
+});
