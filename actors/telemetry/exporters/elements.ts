@@ -41,6 +41,11 @@ export const N = {
   backPayloadBytes: 25,
   event: 26,
   eventUs: 27,
+  /** Addresses of IPv4; of those of IPv6, which stand in `addresses`, whether they are other than zero. */
+  source4: 28,
+  destination4: 29,
+  source6: 30,
+  destination6: 31,
 } as const;
 const NUMBERS = Object.keys(N).length;
 
@@ -57,6 +62,21 @@ export const clearCells = ({ numbers, addresses }: Cells): void => {
   for (let i = 0; i < addresses.length; i++) addresses[i] = 0;
 };
 
+const putAddress4 = (addresses: Uint8Array, from: number, address: number): void => {
+  if (Number.isNaN(address)) return;
+  for (let i = 0; i < 10; i++) addresses[from + i] = 0;
+  addresses[from + 10] = addresses[from + 11] = 0xff;
+  for (let i = 0; i < 4; i++) addresses[from + 15 - i] = address >>> (8 * i);
+};
+
+/** A template may have both families in any order, the one that does not count being 0. */
+export const chooseFamily = ({ numbers, addresses }: Cells): void => {
+  const [source, destination] = [numbers[N.source4]!, numbers[N.destination4]!];
+  if (!source && !destination && (numbers[N.source6] || numbers[N.destination6])) return;
+  putAddress4(addresses, 0, source);
+  putAddress4(addresses, 16, destination);
+};
+
 /**
  * A router that is the NAT names each packet as it came in, so answers go to its public address and belong to no question. The
  * source before the translation and the destination after it are the two real ends, in both directions.
@@ -64,7 +84,7 @@ export const clearCells = ({ numbers, addresses }: Cells): void => {
 export const translate = ({ numbers, addresses }: Cells): void => {
   const address = numbers[N.translatedAddress]!;
   if (!(address > 0 && address <= 0xffff_ffff) || !isV4(addresses)) return;
-  for (let i = 0; i < 4; i++) addresses[31 - i] = address >>> (8 * i);
+  putAddress4(addresses, 16, address);
   numbers[N.destinationPort] = numbers[N.translatedPort] || numbers[N.destinationPort]!;
 };
 
@@ -97,19 +117,28 @@ const ntp =
   };
 
 const address4 =
-  (from: number): Put =>
-  ({ addresses }, view, at, length) => {
-    if (length !== 4) return;
-    addresses[from + 10] = addresses[from + 11] = 0xff;
-    for (let i = 0; i < 4; i++) addresses[from + 12 + i] = view.getUint8(at + i);
+  (place: number): Put =>
+  ({ numbers }, view, at, length) => {
+    if (length === 4) numbers[place] = view.getUint32(at, false);
   };
 
-/** A template may have both families, the one that does not count being 0. */
 const address6 =
-  (from: number): Put =>
-  ({ addresses }, view, at, length) => {
-    if (length !== 16 || addresses[from + 10] === 0xff) return;
-    for (let i = 0; i < 16; i++) addresses[from + i] = view.getUint8(at + i);
+  (place: number, from: number): Put =>
+  ({ numbers, addresses }, view, at, length) => {
+    if (length !== 16) return;
+    let bits = 0;
+    for (let i = 0; i < 16; i++) {
+      addresses[from + i] = view.getUint8(at + i);
+      bits |= addresses[from + i]!;
+    }
+    numbers[place] = bits;
+  };
+
+/** One of several fields for the same thing, such as the ports of TCP and of UDP: those that do not apply are 0. */
+const alternative =
+  (place: number): Put =>
+  ({ numbers }, view, at, length) => {
+    if (length >= 1 && length <= 8) numbers[place] ||= unsigned(view, at, length);
   };
 
 /** Half of an ICMP type and code that come apart. */
@@ -117,7 +146,7 @@ const icmpPart =
   (scale: number): Put =>
   ({ numbers }, view, at, length) => {
     if (length !== 1) return;
-    numbers[N.icmp] = (numbers[N.icmp] || 0) + view.getUint8(at) * scale;
+    numbers[N.icmp] = numbers[N.icmp]! | (view.getUint8(at) * scale);
   };
 
 const ELEMENTS: ReadonlyMap<number, Put> = new Map([
@@ -125,23 +154,23 @@ const ELEMENTS: ReadonlyMap<number, Put> = new Map([
   [2, number(N.packets)],
   [4, number(N.protocol)],
   [6, number(N.flags)],
-  [7, number(N.sourcePort)],
-  [8, address4(0)],
-  [11, number(N.destinationPort)],
-  [12, address4(16)],
+  [7, alternative(N.sourcePort)],
+  [8, address4(N.source4)],
+  [11, alternative(N.destinationPort)],
+  [12, address4(N.destination4)],
   [21, number(N.lastUptime)],
   [22, number(N.firstUptime)],
   [23, number(N.otherBytes)],
   [24, number(N.otherPackets)],
-  [27, address6(0)],
-  [28, address6(16)],
-  [32, number(N.icmp)],
+  [27, address6(N.source6, 0)],
+  [28, address6(N.destination6, 16)],
+  [32, alternative(N.icmp)],
   [34, number(N.samplingInterval)],
   [48, number(N.sampler)],
   [50, number(N.samplingInterval)],
   [85, number(N.otherBytes)],
   [86, number(N.otherPackets)],
-  [139, number(N.icmp)],
+  [139, alternative(N.icmp)],
   [150, number(N.firstUs, 1e6)],
   [151, number(N.lastUs, 1e6)],
   [152, number(N.firstUs, 1e3)],
@@ -157,10 +186,10 @@ const ELEMENTS: ReadonlyMap<number, Put> = new Map([
   [177, icmpPart(1)],
   [178, icmpPart(256)],
   [179, icmpPart(1)],
-  [180, number(N.sourcePort)],
-  [181, number(N.destinationPort)],
-  [182, number(N.sourcePort)],
-  [183, number(N.destinationPort)],
+  [180, alternative(N.sourcePort)],
+  [181, alternative(N.destinationPort)],
+  [182, alternative(N.sourcePort)],
+  [183, alternative(N.destinationPort)],
   [226, number(N.translatedAddress)],
   [228, number(N.translatedPort)],
   [231, number(N.payloadBytes)],

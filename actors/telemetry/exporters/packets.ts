@@ -15,7 +15,7 @@ import {
   setSampling,
   takeUnread,
 } from './domain.ts';
-import { type Cells, N, newCells, translate } from './elements.ts';
+import { type Cells, chooseFamily, N, newCells, translate } from './elements.ts';
 import { completeEvent } from './firewall-events.ts';
 import { CUT_OFF, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
 import { clockOf, timesOf, untilOf } from './moments.ts';
@@ -104,6 +104,7 @@ const turned = (addresses: Uint8Array): Uint8Array =>
  */
 const flowFrom = ({ domain, clock, cells, told }: Message): void => {
   const { numbers, addresses } = cells;
+  chooseFamily(cells);
   completeEvent(cells);
   const there = wayOf(
     either(numbers[N.packets]!, numbers[N.otherPackets]!),

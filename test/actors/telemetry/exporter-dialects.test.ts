@@ -58,3 +58,64 @@ test('NetFlow v9 may have fields of any length, as H3C names a VRF', () => {
   const { flows } = readOf(version9([[236, 0xffff, Buffer.from('blue')], ...FLOW]));
   expect(flows.map(ends)).toEqual(['198.51.100.7:50001 > 192.0.2.80:53']);
 });
+
+const six = (last: number): Uint8Array =>
+  Uint8Array.from([0x20, 1, 0x0d, 0xb8, ...Array(6).fill(0), 0xff, 0, 0, 0, 0, last]);
+
+test.each([
+  ['IPv4', false],
+  ['IPv6', true],
+])(
+  'of a template with both families and %s first, the one that is not zero counts',
+  (_, isTurned) => {
+    const told = (four: readonly Value[], sixes: readonly Value[]) => {
+      const both: readonly Cell[] = [
+        [8, 4, four[0]!],
+        [12, 4, four[1]!],
+        [27, 16, sixes[0]!],
+        [28, 16, sixes[1]!],
+      ];
+      return readOf(
+        version9([...(isTurned ? both.toReversed() : both), ...FLOW.slice(2)]),
+      ).flows.map(ends);
+    };
+    expect([
+      ...told([0, 0], [six(1), six(2)]),
+      ...told(['198.51.100.7', '192.0.2.80'], [0, 0]),
+      ...told([0, '255.255.255.255'], [0, 0]),
+      ...told([0, 0], [0, six(2)]),
+    ]).toEqual([
+      '2001:db8::ff00:0:1:50001 > 2001:db8::ff00:0:2:53',
+      '198.51.100.7:50001 > 192.0.2.80:53',
+      '0.0.0.0:50001 > 255.255.255.255:53',
+      ':::50001 > 2001:db8::ff00:0:2:53',
+    ]);
+  },
+);
+
+test('ports and types of ICMP that a record has in several fields are neither erased nor added up', () => {
+  const ports: readonly Cell[] = [
+    [180, 2, 50_001],
+    [181, 2, 53],
+    [182, 2, 0],
+    [183, 2, 0],
+  ];
+  expect(readOf(version9([...FLOW, ...ports])).flows.map(ends)).toEqual([
+    '198.51.100.7:50001 > 192.0.2.80:53',
+  ]);
+  const types: readonly (readonly Cell[])[] = [
+    [
+      [32, 2, 0x0301],
+      [139, 2, 0],
+    ],
+    [
+      [32, 2, 0x0301],
+      [176, 1, 3],
+      [177, 1, 1],
+    ],
+  ];
+  for (const cells of types) {
+    const { flows } = readOf(version9([...ADDRESSES, ...COUNTS, [4, 1, 1], ...cells]));
+    expect(flows).toMatchObject([{ icmpType: 3, icmpCode: 1 }]);
+  }
+});
