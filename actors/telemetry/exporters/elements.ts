@@ -77,6 +77,11 @@ export const chooseFamily = ({ numbers, addresses }: Cells): void => {
   putAddress4(addresses, 16, destination);
 };
 
+/** Records of switches may have the addresses of Ethernet alone, and aggregated ones a single end. */
+export const hasBothEnds = ({ numbers }: Cells): boolean =>
+  (numbers[N.source4]! >= 0 || numbers[N.source6]! >= 0) &&
+  (numbers[N.destination4]! >= 0 || numbers[N.destination6]! >= 0);
+
 /**
  * A router that is the NAT names each packet as it came in, so answers go to its public address and belong to no question. The
  * source before the translation and the destination after it are the two real ends, in both directions.

@@ -12,6 +12,8 @@ const IMPOSSIBLE =
 
 export const UNCOUNTED =
   'records are left out that count no packets or no bytes: have the exporter tell both (packetDeltaCount, octetDeltaCount)';
+export const NO_ADDRESS =
+  'records are left out that name no source or no destination: have the exporter tell both addresses (sourceIPv4Address, destinationIPv4Address)';
 export const CUT_OFF =
   'records are left out that are longer than their set: have the exporter send its templates again';
 export const NO_TEMPLATE =

@@ -15,9 +15,9 @@ import {
   setSampling,
   takeUnread,
 } from './domain.ts';
-import { type Cells, chooseFamily, N, newCells, translate } from './elements.ts';
+import { type Cells, chooseFamily, hasBothEnds, N, newCells, translate } from './elements.ts';
 import { completeEvent } from './firewall-events.ts';
-import { CUT_OFF, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
+import { CUT_OFF, NO_ADDRESS, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
 import { clockOf, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Said, type Way } from './record.ts';
 import { unscaled } from './scaled-counts.ts';
@@ -117,6 +117,7 @@ const flowFrom = ({ domain, clock, cells, told }: Message): void => {
   // Events of firewalls need not count anything.
   if (forward === undefined && Number.isNaN(numbers[N.event])) leaveOut(UNCOUNTED, domain, told);
   if (forward === undefined || forward.packets === 0) return;
+  if (!hasBothEnds(cells)) return leaveOut(NO_ADDRESS, domain, told);
   translate(cells);
   const own = numbers[N.samplingInterval]!;
   const times = timesOf(numbers, clock, domain.bootUs);

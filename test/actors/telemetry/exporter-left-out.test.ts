@@ -18,6 +18,8 @@ const HEAD = { seconds: SECONDS, uptimeMs: 100_000 };
 test.each([
   [4, 'name no protocol'],
   [2, 'count no packets'],
+  [8, 'name no source or no destination'],
+  [12, 'name no source or no destination'],
 ])('records without element %i are left out, and the log says what to export', (id, cause) => {
   const { read, said, counters } = reader();
   const at = FIELDS.findIndex(([one]) => one === id);
