@@ -5,10 +5,16 @@ import { ipHeaderBytes, TCP_HEADER_BYTES, UDP_HEADER_BYTES } from './headers.ts'
 
 const TCP = 6;
 /** Of `firewallEvent` at IANA. */
-const DENIED = 3;
+const [DELETED, DENIED, UPDATED] = [2, 3, 5];
 
 const orElse = (numbers: Float64Array, place: number, value: number): void => {
   if (Number.isNaN(numbers[place])) numbers[place] = value;
+};
+
+/** An event that tells of no traffic, such as the beginning of a connection, need not count anything. */
+export const isMereEvent = ({ numbers }: Cells): boolean => {
+  const event = numbers[N.event]!;
+  return !Number.isNaN(event) && event !== DELETED && event !== UPDATED;
 };
 
 /** Fills in what a flow has and an event leaves out. Headers are taken to be without options. */

@@ -11,7 +11,7 @@ const IMPOSSIBLE =
   'records are left out with numbers of packets, bytes or ports that no flow can have: check the template of the exporter';
 
 export const UNCOUNTED =
-  'records are left out that count no packets or no bytes: have the exporter tell both (packetDeltaCount, octetDeltaCount)';
+  'records are left out that count no packets or no bytes: have the exporter tell both (packetDeltaCount and octetDeltaCount, or initiatorPackets and initiatorOctets)';
 export const NO_ADDRESS =
   'records are left out that name no source or no destination: have the exporter tell both addresses (sourceIPv4Address, destinationIPv4Address)';
 export const CUT_OFF =

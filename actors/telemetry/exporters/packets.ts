@@ -16,7 +16,7 @@ import {
   takeUnread,
 } from './domain.ts';
 import { type Cells, chooseFamily, hasBothEnds, N, newCells, translate } from './elements.ts';
-import { completeEvent } from './firewall-events.ts';
+import { completeEvent, isMereEvent } from './firewall-events.ts';
 import { CUT_OFF, NO_ADDRESS, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
 import { clockOf, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Said, type Way } from './record.ts';
@@ -114,8 +114,7 @@ const flowFrom = ({ domain, clock, cells, told }: Message): void => {
   const back = wayOf(numbers[N.backPackets]!, numbers[N.backBytes]!, numbers[N.backFlags]!);
   const isTurned = there?.packets === 0 && back !== undefined && back.packets > 0;
   const forward = isTurned ? back : there;
-  // Events of firewalls need not count anything.
-  if (forward === undefined && Number.isNaN(numbers[N.event])) leaveOut(UNCOUNTED, domain, told);
+  if (forward === undefined && !isMereEvent(cells)) leaveOut(UNCOUNTED, domain, told);
   if (forward === undefined || forward.packets === 0) return;
   if (!hasBothEnds(cells)) return leaveOut(NO_ADDRESS, domain, told);
   translate(cells);

@@ -47,3 +47,12 @@ test('what was denied is one packet without an answer, and what has just begun i
   ]);
   expect(told(ENDS, CREATED)).toEqual([]);
 });
+
+test('connections with bytes and without packets, as older releases of the ASA tell them, are not left out in silence', () => {
+  const { read, flows, counters, said } = reader();
+  const fields = COUNTED.slice(0, -2);
+  const row = ['198.51.100.7', 50_001, '192.0.2.80', 443, 6, DELETED, MS, MS, 69, 14_178];
+  read(packet9({ seconds: SECONDS }, set(0, template(256, fields)), data(256, fields, row)));
+  expect([flows, counters.exporter_records_malformed]).toEqual([[], 1]);
+  expect(said).toEqual([expect.stringContaining('initiatorPackets')]);
+});
