@@ -46,6 +46,10 @@ export const N = {
   destination4: 29,
   source6: 30,
   destination6: 31,
+  /** So many packets are chosen of so many, or each with this chance. */
+  samplingSize: 32,
+  samplingPopulation: 33,
+  samplingProbability: 34,
 } as const;
 const NUMBERS = Object.keys(N).length;
 
@@ -108,6 +112,13 @@ const number =
   (place: number, scale = 1): Put =>
   ({ numbers }, view, at, length) => {
     if (length >= 1 && length <= 8) numbers[place] = unsigned(view, at, length) * scale;
+  };
+
+const float =
+  (place: number): Put =>
+  ({ numbers }, view, at, length) => {
+    if (length === 8) numbers[place] = view.getFloat64(at, false);
+    if (length === 4) numbers[place] = view.getFloat32(at, false);
   };
 
 const NTP_EPOCH_S = 2_208_988_800;
@@ -205,6 +216,9 @@ const ELEMENTS: ReadonlyMap<number, Put> = new Map([
   [302, number(N.sampler)],
   [305, number(N.samplingInterval)],
   [306, number(N.samplingSpace)],
+  [309, number(N.samplingSize)],
+  [310, number(N.samplingPopulation)],
+  [311, float(N.samplingProbability)],
   [323, number(N.eventUs, 1e3)],
 ]);
 

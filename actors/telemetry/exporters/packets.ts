@@ -20,6 +20,7 @@ import { completeEvent, isMereEvent } from './firewall-events.ts';
 import { CUT_OFF, NO_ADDRESS, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
 import { clockOf, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Said, type Way } from './record.ts';
+import { samplingIn } from './sampling.ts';
 import { unscaled } from './scaled-counts.ts';
 import { follow } from './sequence.ts';
 import { datagramOf, type SampleReader, sampleReader } from './sflow.ts';
@@ -66,11 +67,8 @@ const wayOf = (packets: number, bytes: number, flags: number): Way | undefined =
 };
 
 const optionsFrom = ({ domain, cells: { numbers } }: Message): void => {
-  const interval = said(numbers[N.samplingInterval]) ?? 0;
-  const space = said(numbers[N.samplingSpace]);
-  const every = space === undefined ? interval : (interval + space) / interval;
-  if (every >= 1 && Number.isFinite(every))
-    setSampling(domain, said(numbers[N.sampler]) ?? 0, every);
+  const every = samplingIn(numbers);
+  if (every !== undefined) setSampling(domain, said(numbers[N.sampler]) ?? 0, every);
   domain.bootUs = said(numbers[N.bootUs]) ?? domain.bootUs;
 };
 
@@ -118,7 +116,6 @@ const flowFrom = ({ domain, clock, cells, told }: Message): void => {
   if (forward === undefined || forward.packets === 0) return;
   if (!hasBothEnds(cells)) return leaveOut(NO_ADDRESS, domain, told);
   translate(cells);
-  const own = numbers[N.samplingInterval]!;
   const times = timesOf(numbers, clock, domain.bootUs);
   const record = checked(
     {
@@ -130,7 +127,7 @@ const flowFrom = ({ domain, clock, cells, told }: Message): void => {
       firstUs: times.firstUs,
       lastUs: times.lastUs,
       isTimeUnknown: times.isTimeUnknown,
-      sampling: own >= 1 ? own : samplingOf(domain, said(numbers[N.sampler])),
+      sampling: samplingIn(numbers) ?? samplingOf(domain, said(numbers[N.sampler])),
       forward,
       backward: isTurned ? there : back,
     },

@@ -4,6 +4,7 @@ import {
   data,
   type Field,
   joined,
+  optionsIpfix,
   packet9,
   packetIpfix,
   set,
@@ -119,3 +120,42 @@ test('ports and types of ICMP that a record has in several fields are neither er
     expect(flows).toMatchObject([{ icmpType: 3, icmpCode: 1 }]);
   }
 });
+
+const SAMPLERS: readonly (readonly [string, readonly Cell[]])[] = [
+  [
+    'interval and space',
+    [
+      [305, 4, 1],
+      [306, 4, 99],
+    ],
+  ],
+  [
+    'size and population',
+    [
+      [309, 4, 2],
+      [310, 4, 200],
+    ],
+  ],
+  ['probability', [[311, 8, Uint8Array.from(Buffer.from('3f847ae147ae147b', 'hex'))]]],
+];
+const SAMPLER: Cell = [302, 4, 7];
+
+const optionOf = (cells: readonly Cell[], domain: number): Uint8Array =>
+  packetIpfix(
+    { ...HEAD, domain },
+    optionsIpfix(300, fieldsOf([SAMPLER]), fieldsOf(cells)),
+    dataOf(300, [SAMPLER, ...cells]),
+  );
+
+const ipfix = (cells: readonly Cell[], domain = 0): Uint8Array =>
+  packetIpfix({ ...HEAD, domain }, set(2, template(256, fieldsOf(cells))), dataOf(256, cells));
+
+test.each(SAMPLERS)(
+  'sampling by %s (RFC 5477) is known, in an option or in the record',
+  (_, cells) => {
+    const { read, flows } = readOf(ipfix([...FLOW, ...cells]));
+    read(optionOf(cells, 0));
+    read(ipfix([...FLOW, SAMPLER]));
+    expect(flows.map(({ sampling }) => sampling)).toEqual([100, 100]);
+  },
+);

@@ -1,0 +1,16 @@
+/** The ways in which an option or a record says that its exporter looks at one packet of so many (RFC 3954, RFC 5477). */
+import { N } from './elements.ts';
+
+const ifPossible = (every: number): number | undefined =>
+  every >= 1 && Number.isFinite(every) ? every : undefined;
+
+/** Undefined where it does not say. A template may have the fields of several ways, those that are not used being 0. */
+export const samplingIn = (numbers: Float64Array): number | undefined => {
+  const interval = numbers[N.samplingInterval]!;
+  return (
+    ifPossible(numbers[N.samplingPopulation]! / numbers[N.samplingSize]!) ??
+    ifPossible(1 / numbers[N.samplingProbability]!) ??
+    ifPossible((interval + numbers[N.samplingSpace]!) / interval) ??
+    ifPossible(interval)
+  );
+};
