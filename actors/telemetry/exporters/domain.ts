@@ -17,6 +17,12 @@ export type Sight = {
 
 export type Exporter = { readonly name: string; readonly sight: Sight };
 
+/** An exporter with what its domains have in common. */
+type Device = Exporter & {
+  /** By the numbers of samplers. Line cards name those that the processor of their router announces, in a domain of its own. */
+  readonly samplings: Map<number, number>;
+};
+
 /** Records that came before their template, as they were in their packet. */
 export type Unread = { readonly id: number; readonly bytes: Uint8Array; readonly clock: Clock };
 
@@ -28,7 +34,7 @@ export type Clock = {
 };
 
 export type Domain = {
-  readonly exporter: Exporter;
+  readonly exporter: Device;
   readonly name: string;
   readonly sender: Sender;
   readonly protocol: string;
@@ -56,7 +62,7 @@ const UNREAD_MAX = 64;
 const UNREAD_BYTES_MAX = 4 << 20;
 
 export type Domains = {
-  readonly exporters: Map<string, Exporter>;
+  readonly exporters: Map<string, Device>;
   readonly byName: Map<string, Domain>;
   /** Of the packet before: mostly the next one is of the same. */
   newest: Domain | undefined;
@@ -109,6 +115,7 @@ export const domainOf = (
   const { entry: exporter } = renewed(domains.exporters, address, EXPORTERS_MAX, () => ({
     name: address,
     sight: { both: 0, one: 0 },
+    samplings: new Map<number, number>(),
   }));
   const name = `${address} port ${port} ${protocol} domain ${id}`;
   const { entry, gone } = renewed(domains.byName, name, DOMAINS_MAX, () => ({
@@ -140,12 +147,21 @@ export const takeUnread = (domains: Domains, domain: Domain, id: number): readon
   return taken;
 };
 
-export const setSampling = ({ samplings }: Domain, sampler: number, every: number): void => {
-  if (samplings.size < SAMPLERS_MAX || samplings.has(sampler)) samplings.set(sampler, every);
+export const setSampling = (domain: Domain, sampler: number, every: number): void => {
+  for (const { samplings } of sampler === 0 ? [domain] : [domain, domain.exporter]) {
+    if (samplings.size < SAMPLERS_MAX || samplings.has(sampler)) samplings.set(sampler, every);
+  }
 };
 
 /** Of a record that does not name its sampler: that of the domain, or the only one there is. */
-export const samplingOf = ({ samplings }: Domain, sampler: number | undefined): number => {
+export const samplingOf = (
+  { samplings, exporter }: Domain,
+  sampler: number | undefined,
+): number => {
   const [only] = samplings.size === 1 ? samplings.values() : [];
-  return samplings.get(sampler ?? 0) ?? (sampler === undefined ? only : undefined) ?? 1;
+  return (
+    samplings.get(sampler ?? 0) ??
+    (sampler === undefined ? only : exporter.samplings.get(sampler)) ??
+    1
+  );
 };

@@ -159,3 +159,13 @@ test.each(SAMPLERS)(
     expect(flows.map(({ sampling }) => sampling)).toEqual([100, 100]);
   },
 );
+
+test("a sampler that a domain does not know is one that its exporter has announced in another, and no other exporter's", () => {
+  const { read, flows } = readOf(optionOf([[34, 4, 100]], 0));
+  read(ipfix([...FLOW, SAMPLER], 256));
+  read(ipfix(FLOW, 256));
+  read(ipfix([...FLOW, SAMPLER], 256), { address: '192.0.2.2', port: 1 });
+  read(optionOf([[34, 4, 50]], 512));
+  read(ipfix([...FLOW, SAMPLER], 0));
+  expect(flows.map(({ sampling }) => sampling)).toEqual([100, 1, 1, 100]);
+});
