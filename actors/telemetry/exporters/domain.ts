@@ -21,6 +21,7 @@ export type Exporter = { readonly name: string; readonly sight: Sight };
 type Device = Exporter & {
   /** By the numbers of samplers. Line cards name those that the processor of their router announces, in a domain of its own. */
   readonly samplings: Map<number, number>;
+  readonly domains: Map<string, Domain>;
 };
 
 /** Records that came before their template, as they were in their packet. */
@@ -55,8 +56,9 @@ export type Domain = {
   flagless: number;
 };
 
-const EXPORTERS_MAX = 256;
-const DOMAINS_MAX = 256;
+/** Of all exporters, and of one: a router that sends from ever new ports displaces only its own. */
+const DOMAINS_MAX = 1_024;
+const OWN_DOMAINS_MAX = 256;
 const SAMPLERS_MAX = 64;
 const UNREAD_MAX = 64;
 const UNREAD_BYTES_MAX = 4 << 20;
@@ -67,8 +69,11 @@ export type Domains = {
   /** Of the packet before: mostly the next one is of the same. */
   newest: Domain | undefined;
   unreadBytes: number;
+  /** Hears of so many sets whose template will not come any more. */
+  readonly giveUp: (sets: number, domain: Domain) => void;
 };
-export const newDomains = (): Domains => ({
+export const newDomains = (giveUp: Domains['giveUp']): Domains => ({
+  giveUp,
   exporters: new Map(),
   byName: new Map(),
   newest: undefined,
@@ -91,11 +96,17 @@ const renewed = <T>(
   return { entry, gone };
 };
 
-export const forgetUnread = (domains: Domains, domain: Domain): number => {
-  const sets = domain.unread.length;
+export const forgetUnread = (domains: Domains, domain: Domain): void => {
+  if (domain.unread.length > 0) domains.giveUp(domain.unread.length, domain);
   for (const { bytes } of domain.unread) domains.unreadBytes -= bytes.length;
   domain.unread = [];
-  return sets;
+};
+
+const forgetDomain = (domains: Domains, domain: Domain | undefined): void => {
+  if (domain === undefined) return;
+  domains.byName.delete(domain.name);
+  domain.exporter.domains.delete(domain.name);
+  forgetUnread(domains, domain);
 };
 
 export type Sender = { readonly address: string; readonly port: number };
@@ -112,30 +123,32 @@ export const domainOf = (
   if (newest?.id === id && newest.protocol === protocol) {
     if (newest.sender.port === port && newest.sender.address === address) return newest;
   }
-  const { entry: exporter } = renewed(domains.exporters, address, EXPORTERS_MAX, () => ({
+  const { entry: exporter } = renewed(domains.exporters, address, DOMAINS_MAX, () => ({
     name: address,
     sight: { both: 0, one: 0 },
     samplings: new Map<number, number>(),
+    domains: new Map<string, Domain>(),
   }));
   const name = `${address} port ${port} ${protocol} domain ${id}`;
-  const { entry, gone } = renewed(domains.byName, name, DOMAINS_MAX, () => ({
+  const { entry, gone } = renewed(exporter.domains, name, OWN_DOMAINS_MAX, () => ({
     ...{ exporter, name, sender, protocol, id, templates: newTemplates(), sequence: newSequence() },
     ...{ samplings: new Map<number, number>(), scale: newScale(), unread: [], uptimeMs: undefined },
     ...{ bootUs: undefined, isClockTold: false, isSamplingTold: false, flagless: 0 },
   }));
-  if (gone !== undefined) forgetUnread(domains, gone);
+  forgetDomain(domains, gone);
+  forgetDomain(domains, renewed(domains.byName, name, DOMAINS_MAX, () => entry).gone);
   domains.newest = entry;
   return entry;
 };
 
-/** Keeps a set until its template comes; how many sets had to be given up for it. */
-export const keepUnread = (domains: Domains, domain: Domain, set: Unread): number => {
-  if (domains.unreadBytes + set.bytes.length > UNREAD_BYTES_MAX) return 1;
+/** Keeps a set until its template comes. */
+export const keepUnread = (domains: Domains, domain: Domain, set: Unread): void => {
+  if (domains.unreadBytes + set.bytes.length > UNREAD_BYTES_MAX) return domains.giveUp(1, domain);
   domain.unread.push(set);
   domains.unreadBytes += set.bytes.length;
-  if (domain.unread.length <= UNREAD_MAX) return 0;
+  if (domain.unread.length <= UNREAD_MAX) return;
   domains.unreadBytes -= domain.unread.shift()!.bytes.length;
-  return 1;
+  domains.giveUp(1, domain);
 };
 
 /** The sets that waited for template `id`. */

@@ -84,12 +84,6 @@ const checked = (flow: Said, clock: Clock, domain: Domain, told: Told): FlowReco
   return record;
 };
 
-const giveUp = (sets: number, domain: Domain, told: Told): void => {
-  if (sets === 0) return;
-  told.count('exporter_sets_unread', sets);
-  told.say(NO_TEMPLATE, domain.name);
-};
-
 /** The first of two numbers that was said. */
 const either = (one: number, other: number): number => (Number.isNaN(one) ? other : one);
 
@@ -202,7 +196,7 @@ const readSets = (
   packet: Uint8Array,
   from: number,
 ): number | false | undefined => {
-  const { domains, domain, clock, told, isIpfix } = message;
+  const { domains, domain, clock, isIpfix } = message;
   const view = viewOf(packet);
   const kinds = isIpfix ? [2, 3] : [0, 1];
   let records: number | undefined = 0;
@@ -228,8 +222,7 @@ const readSets = (
       continue;
     }
     records = undefined;
-    const given = keepUnread(domains, domain, { id, bytes: packet.slice(first, end), clock });
-    giveUp(given, domain, told);
+    keepUnread(domains, domain, { id, bytes: packet.slice(first, end), clock });
   }
   return records;
 };
@@ -244,7 +237,7 @@ const noteStart = (domains: Domains, domain: Domain, uptimeMs: number, told: Tol
   domain.sequence.last = undefined;
   domain.templates = newTemplates();
   domain.samplings.clear();
-  giveUp(forgetUnread(domains, domain), domain, told);
+  forgetUnread(domains, domain);
   told.say('an exporter started anew', domain.name);
 };
 
@@ -346,7 +339,11 @@ const readPacket = (reading: Reading, packet: Uint8Array, sender: Sender, nowUs:
 };
 
 export const decoder = (told: Told): Decoder => {
-  const reading = { domains: newDomains(), cells: newCells(), samples: sampleReader(), told };
+  const domains = newDomains((sets, { name }) => {
+    told.count('exporter_sets_unread', sets);
+    told.say(NO_TEMPLATE, name);
+  });
+  const reading = { domains, cells: newCells(), samples: sampleReader(), told };
   return (packet, sender, nowUs) => {
     told.count('exporter_packets', 1);
     const fault = readPacket(reading, packet, sender, nowUs);

@@ -49,3 +49,22 @@ test.each([
   read(packetIpfix(HEAD, set(2, template(256, fields)), data(256, fields, flow)));
   expect(flows.map(({ lastUs }) => lastUs)).toEqual([(SECONDS - agoS) * 1e6]);
 });
+
+test('an exporter that sends from ever new ports takes no templates from others, and what it loses is counted', () => {
+  const { read, flows, counters } = reader();
+  const records = packet9(HEAD, data(256, FIELDS, FLOW));
+  read(packet9(HEAD, set(0, template(256, FIELDS))));
+  for (let port = 1; port <= 2_000; port++) read(records, { address: '192.0.2.9', port });
+  read(records);
+  expect([flows.length, counters.exporter_sets_unread]).toEqual([1, 2_000 - 256]);
+});
+
+test('the templates of a hundred routers with eight line cards each are all kept', () => {
+  const { read, flows } = reader();
+  for (const content of [set(0, template(256, FIELDS)), data(256, FIELDS, FLOW)]) {
+    for (let k = 0; k < 800; k++) {
+      read(packet9({ ...HEAD, domain: k % 8 }, content), { address: `10.0.0.${k >> 3}`, port: 1 });
+    }
+  }
+  expect(flows).toHaveLength(800);
+});
