@@ -47,7 +47,8 @@ export type Domain = {
   readonly samplings: Map<number, number>;
   readonly scale: Scale;
   unread: Unread[];
-  uptimeMs: number | undefined;
+  /** Of its last packet. */
+  clock: Clock | undefined;
   /** When the exporter started, where it says so by an option. */
   bootUs: number | undefined;
   isClockTold: boolean;
@@ -132,7 +133,7 @@ export const domainOf = (
   const name = `${address} port ${port} ${protocol} domain ${id}`;
   const { entry, gone } = renewed(exporter.domains, name, OWN_DOMAINS_MAX, () => ({
     ...{ exporter, name, sender, protocol, id, templates: newTemplates(), sequence: newSequence() },
-    ...{ samplings: new Map<number, number>(), scale: newScale(), unread: [], uptimeMs: undefined },
+    ...{ samplings: new Map<number, number>(), scale: newScale(), unread: [], clock: undefined },
     ...{ bootUs: undefined, isClockTold: false, isSamplingTold: false, flagless: 0 },
   }));
   forgetDomain(domains, gone);

@@ -5,16 +5,30 @@ import { N } from './elements.ts';
 /** Version 9 and IPFIX say whole seconds; beyond this a clock is wrong, and ours counts. */
 const OFF_MAX_US = 5e6;
 
-/** The clock of a packet that came at `nowUs`; its head is complete. */
-export const clockOf = (view: DataView, version: 5 | 9 | 10, nowUs: number): Clock => {
-  const seconds = view.getUint32(version === 10 ? 4 : 8, false);
-  const sentUs = seconds * 1e6 + (version === 5 ? Math.floor(view.getUint32(12, false) / 1e3) : 0);
-  const off = Math.round(nowUs - sentUs);
-  return {
-    sentUs,
-    uptimeMs: version === 10 ? undefined : view.getUint32(4, false),
-    offUs: Math.abs(off) > OFF_MAX_US ? off : 0,
-  };
+/** The difference of two clocks seems to vary by a second that is cut off, and by the time that a packet takes. */
+const OFF_JITTER_US = 2e6;
+
+/** `known` as long as what is measured anew agrees with it so well. */
+const steady = (known: number | undefined, measured: number, jitter: number): number =>
+  known !== undefined && Math.abs(measured - known) < jitter ? known : measured;
+
+/**
+ * The clock of a packet that came at `nowUs`; its head is complete. It goes on from that of the packet `before`: by whole seconds
+ * alone, the flows of two packets would move against each other, and an answer could come before its question.
+ */
+export const clockOf = (
+  view: DataView,
+  version: 5 | 9 | 10,
+  nowUs: number,
+  before: Clock | undefined,
+): Clock => {
+  const secondUs = view.getUint32(version === 10 ? 4 : 8, false) * 1e6;
+  const fractionUs = version === 5 ? Math.floor(view.getUint32(12, false) / 1e3) : 0;
+  const uptimeMs = version === 10 ? undefined : view.getUint32(4, false);
+  const byUptimeUs = uptimeMs === undefined ? undefined : before && sinceStart(before, uptimeMs);
+  const sentUs = fractionUs > 0 ? secondUs + fractionUs : steady(byUptimeUs, secondUs, 1e6);
+  const off = steady(before?.offUs || undefined, Math.round(nowUs - sentUs), OFF_JITTER_US);
+  return { sentUs, uptimeMs, offUs: Math.abs(off) > OFF_MAX_US ? off : 0 };
 };
 
 /** By our clock, until when a flow can have been that is told with this one. */

@@ -231,8 +231,7 @@ const readSets = (
 const BACK_MS = 10_000;
 
 const noteStart = (domains: Domains, domain: Domain, uptimeMs: number, told: Told): void => {
-  const before = domain.uptimeMs;
-  domain.uptimeMs = uptimeMs;
+  const before = domain.clock?.uptimeMs;
   if (before === undefined || ((uptimeMs - before) | 0) >= -BACK_MS) return;
   domain.sequence.last = undefined;
   domain.templates = newTemplates();
@@ -286,12 +285,13 @@ const readFlows = (
   const { name, headBytes } = PROTOCOLS[version];
   const id = version === 5 ? view.getUint16(20, false) : view.getUint32(headBytes - 4, false);
   const domain = domainOf(domains, sender, name, id);
-  const clock = clockOf(view, version, nowUs);
+  const clock = clockOf(view, version, nowUs, domain.clock);
   if (clock.offUs !== 0 && !domain.isClockTold) {
     domain.isClockTold = true;
     told.say(`the clock of an exporter is off by ${-clock.offUs / 1e6} s`, domain.name);
   }
   if (clock.uptimeMs !== undefined) noteStart(domains, domain, clock.uptimeMs, told);
+  domain.clock = clock;
   if (version === 5) {
     const count = version5(view, clock, (flow) => {
       const record = checked(flow, clock, domain, told);

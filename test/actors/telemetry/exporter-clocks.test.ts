@@ -1,0 +1,76 @@
+/** Heads of NetFlow v9 and IPFIX have whole seconds. That must not move the flows of two packets against each other. */
+import { expect, test } from 'vitest';
+import { together } from '#actors/telemetry/exporters/joining.ts';
+import {
+  data,
+  type Field,
+  packet9,
+  packetIpfix,
+  set,
+  template,
+} from '#test/kit/traffic/exporter-packets.ts';
+import { ends, reader, SECONDS } from '#test/kit/traffic/exporter-reader.ts';
+
+const ENDS: readonly Field[] = [
+  [8, 4],
+  [12, 4],
+  [7, 2],
+  [11, 2],
+  [4, 1],
+  [2, 4],
+  [1, 4],
+];
+const QUESTION = ['198.51.100.7', '192.0.2.53', 50_001, 53, 17, 1, 60] as const;
+const ANSWER = ['192.0.2.53', '198.51.100.7', 53, 50_001, 17, 1, 200] as const;
+
+/** Of an exporter that started at `startS` by its own clock; both times are its uptimes, ms. */
+type Packet = (
+  flow: readonly (string | number)[],
+  startS: number,
+  atMs: number,
+  sentMs: number,
+) => Uint8Array;
+
+const version9: Packet = (flow, startS, atMs, sentMs) => {
+  const fields: readonly Field[] = [...ENDS, [22, 4], [21, 4]];
+  const head = { seconds: startS + Math.floor(sentMs / 1e3), uptimeMs: sentMs };
+  return packet9(head, set(0, template(256, fields)), data(256, fields, [...flow, atMs, atMs]));
+};
+
+const ipfix: Packet = (flow, startS, atMs, sentMs) => {
+  const fields: readonly Field[] = [...ENDS, [152, 8], [153, 8]];
+  const [head, ms] = [{ seconds: startS + Math.floor(sentMs / 1e3) }, startS * 1e3 + atMs];
+  return packetIpfix(head, set(2, template(256, fields)), data(256, fields, [...flow, ms, ms]));
+};
+
+test.each([
+  ['NetFlow v9', version9, 0, [20_100, 20_900]],
+  ['NetFlow v9 with a wrong clock', version9, -86_400, [20_100, 20_900]],
+  ['IPFIX with a wrong clock', ipfix, -86_400, [20_900, 21_100]],
+] as const)(
+  'an answer in a later packet of %s stays behind its question',
+  (_, packet, offS, sent) => {
+    const { read, flows } = reader();
+    read(
+      packet(QUESTION, SECONDS + offS, 5_000, sent[0]),
+      undefined,
+      SECONDS + sent[0] / 1e3 + 0.03,
+    );
+    read(packet(ANSWER, SECONDS + offS, 5_010, sent[1]), undefined, SECONDS + sent[1] / 1e3);
+    const [question, answer] = flows;
+    expect(answer!.firstUs - question!.firstUs).toBe(10_000);
+    expect(ends(together(question!, answer!)!)).toBe('198.51.100.7:50001 > 192.0.2.53:53');
+  },
+);
+
+test.each([version9, ipfix])(
+  'an exporter whose clock is set tells times by ours before and after',
+  (packet) => {
+    const { read, flows } = reader();
+    for (const [k, offS] of [-86_400, 3_600, 0].entries()) {
+      const sentMs = 20_000 + 1_000 * k;
+      read(packet(QUESTION, SECONDS + offS, 5_000, sentMs), undefined, SECONDS + sentMs / 1e3);
+    }
+    expect(flows.map(({ lastUs }) => lastUs)).toEqual(Array(3).fill((SECONDS + 5) * 1e6));
+  },
+);
