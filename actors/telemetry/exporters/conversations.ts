@@ -243,7 +243,12 @@ export const conversations = (waitS: number, waitingMax: number): Conversations 
     take: (nowUs, countMax, see) => {
       const nowS = Math.floor(nowUs / 1e6);
       all.waitS = told.waitAt(nowS);
-      return take(all, nowS - all.waitS, countMax, see);
+      const due = nowS - all.waitS;
+      if (delayOf(due, all.next) !== undefined) return take(all, due, countMax, see);
+      // Our clock was set back so far that every new flow would be too late: those of the old time leave, and it begins anew.
+      const taken = take(all, Number.POSITIVE_INFINITY, countMax, see);
+      if (taken < countMax) all.next = due;
+      return taken;
     },
     waiting: () => all.count,
     waitS: () => all.waitS,

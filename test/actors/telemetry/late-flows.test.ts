@@ -59,6 +59,20 @@ test('after a quarter of an hour it is left out', () => {
   expect(told([0, datagram(1_000)])).toEqual({ fates: ['late'], left: [] });
 });
 
+test("when this machine's clock is set back by an hour, the flows before and after that leave", () => {
+  const waiting = conversations(20, 100);
+  const exporter = { name: 'router', sight: { both: 0, one: 0 } };
+  const left: number[] = [];
+  const takeAt = (agoS: number): number =>
+    waiting.take((NOW_S - agoS) * 1e6, 10, ({ lastUs }) => void left.push(NOW_S - lastUs / 1e6));
+  for (const agoS of [0, 3_600]) {
+    takeAt(agoS);
+    expect(waiting.put(datagram(agoS), exporter)).toBe('taken');
+  }
+  takeAt(3_600 - 21);
+  expect(left).toEqual([0, 3_600]);
+});
+
 describe('how long flows wait', () => {
   /** After so many seconds, in each of which flows of these ages were told. */
   const waitAfter = (
