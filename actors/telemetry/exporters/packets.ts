@@ -200,6 +200,7 @@ const readSets = (
   const view = viewOf(packet);
   const kinds = isIpfix ? [2, 3] : [0, 1];
   let records: number | undefined = 0;
+  let isSound = true;
   for (let at = from; packet.length - at >= 4; ) {
     const id = view.getUint16(at, false);
     const end = at + view.getUint16(at + 2, false);
@@ -211,7 +212,7 @@ const readSets = (
     if (kinds.includes(id)) {
       const kind = { isOptions: id === kinds[1], isIpfix };
       const learned = (template: number): void => readWaiting(message, template);
-      if (!learnTemplates(domain.templates, view, first, end, kind, learned)) return false;
+      if (!learnTemplates(domain.templates, view, first, end, kind, learned)) isSound = false;
       continue;
     }
     if (id < 256) continue;
@@ -224,7 +225,7 @@ const readSets = (
     records = undefined;
     keepUnread(domains, domain, { id, bytes: packet.slice(first, end), clock });
   }
-  return records;
+  return isSound && records;
 };
 
 /** Uptime that goes back by more than packets overtake each other is a new start: its templates are others. */

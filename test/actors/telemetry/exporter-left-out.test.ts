@@ -68,3 +68,10 @@ test('the templates of a hundred routers with eight line cards each are all kept
   }
   expect(flows).toHaveLength(800);
 });
+
+test('a template that cannot be used is counted, and the sets behind it are read', () => {
+  const { read, flows, counters } = reader();
+  const sets = [set(0, template(256, FIELDS)), set(0, template(257, [])), data(256, FIELDS, FLOW)];
+  read(packet9(HEAD, ...sets));
+  expect([flows.length, counters.exporter_packets_malformed]).toEqual([1, 1]);
+});
