@@ -42,6 +42,8 @@ export type Counter =
   | 'exporter_records_lost'
   /** No flow can be like that. */
   | 'exporter_records_malformed'
+  /** Samples of sFlow without a packet of IP that can be read. */
+  | 'exporter_samples_skipped'
   /** Sets of records whose template never came. */
   | 'exporter_sets_unread';
 
@@ -321,7 +323,10 @@ const readSamples = (
   if (datagram === undefined) return 'a packet of sFlow is cut off';
   const domain = domainOf(domains, sender, 'sFlow', datagram.agent);
   lostIn(domain, datagram.sequence, 1, 'packets', told);
-  const isWhole = samples(view, datagram.at, nowUs, (record) => tell(record, domain, told));
+  const isWhole = samples(view, datagram.at, nowUs, (record) => {
+    if (record === undefined) told.count('exporter_samples_skipped', 1);
+    else tell(record, domain, told);
+  });
   return isWhole ? undefined : 'a sample of sFlow has another length than it says';
 };
 

@@ -124,7 +124,8 @@ export type SampleReader = (
   view: DataView,
   from: number,
   nowUs: number,
-  tell: (record: FlowRecord) => void,
+  /** Undefined for a sample that shows no packet of IP, or too little of it. */
+  tell: (record: FlowRecord | undefined) => void,
 ) => boolean;
 
 /** Tells the packets of a datagram; false where it is malformed, those before the fault being told. Counters are passed over. */
@@ -167,7 +168,7 @@ export const sampleReader = (): SampleReader => {
         else if (kind === RECORD.ip6 && bytes >= 56) found ??= fromFields(view, begin, false, way);
         return true;
       });
-      if (found !== undefined) tell(found);
+      tell(found);
       return isWhole;
     });
 };

@@ -3,12 +3,15 @@ import { expect, test } from 'vitest';
 import {
   data,
   type Field,
+  frameSample,
   packet9,
   packetIpfix,
+  packetSflow,
   set,
   template,
 } from '#test/kit/traffic/exporter-packets.ts';
 import { reader, SECONDS } from '#test/kit/traffic/exporter-reader.ts';
+import { ethernet, ip4, tcp } from '#test/kit/traffic/packets.ts';
 
 /** Addresses, packets, bytes, protocol, and the uptimes of the first and the last packet. */
 const FIELDS: readonly Field[] = [8, 12, 2, 1, 4, 22, 21].map((id) => [id, id === 4 ? 1 : 4]);
@@ -74,4 +77,13 @@ test('a template that cannot be used is counted, and the sets behind it are read
   const sets = [set(0, template(256, FIELDS)), set(0, template(257, [])), data(256, FIELDS, FLOW)];
   read(packet9(HEAD, ...sets));
   expect([flows.length, counters.exporter_packets_malformed]).toEqual([1, 1]);
+});
+
+test('samples of sFlow that show no packet of IP are counted', () => {
+  const { read, flows, counters } = reader();
+  const segment = tcp({ from: 50_001, to: 443, flags: 'S' });
+  const frame = Uint8Array.from(ethernet(ip4('198.18.1.12', '10.5.12.254', 6, segment)));
+  const [other, cutOff] = [frameSample(9, new Uint8Array(60)), frameSample(9, frame, { kept: 20 })];
+  read(packetSflow(1, other, cutOff, frameSample(9, frame)));
+  expect([flows.length, counters.exporter_samples_skipped]).toEqual([1, 2]);
 });
