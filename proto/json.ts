@@ -35,6 +35,14 @@ export const canonicalJsonBytes = (value: unknown): Uint8Array => utf8(canonical
 export const isJsonObject = (value: unknown): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
+/** Whether both have the same canonical form. It also takes what has none: JSON.parse reads `1e999` as Infinity. */
+export const isSameJson = (a: Json | undefined, b: Json | undefined): boolean => {
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b;
+  if (Array.isArray(a) !== Array.isArray(b)) return false;
+  const [ofA, ofB] = [Object.entries(a), new Map(Object.entries(b))];
+  return ofA.length === ofB.size && ofA.every(([key, field]) => isSameJson(field, ofB.get(key)));
+};
+
 /** Bytes of a stranger to data: UTF-8, JSON, not nested deeper than JSON_DEPTH_MAX, no key twice
  * in one object (readers differ on which one counts, so a check could see another value than the
  * one that is obeyed). The error is a sentence for people. */

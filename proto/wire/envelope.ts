@@ -1,5 +1,5 @@
 import { evidenceHeading } from '../evidence-blob.ts';
-import { canonicalJson, type JsonObject } from '../json.ts';
+import { isSameJson, type JsonObject } from '../json.ts';
 import { unreachable } from '../result.ts';
 import type { AiSubject } from './ai-message.ts';
 import type { Problem } from './structure.ts';
@@ -29,7 +29,7 @@ const difference = (expected: JsonObject, content: JsonObject): Problem => {
   for (const [field, value] of Object.entries(expected)) {
     const inside = Object.hasOwn(content, field) ? content[field] : undefined;
     if (inside === undefined) return `the content has no ${field}`;
-    if (canonicalJson(inside) !== canonicalJson(value)) return `${field} differs from the content`;
+    if (!isSameJson(inside, value)) return `${field} differs from the content`;
   }
   return undefined;
 };

@@ -13,13 +13,13 @@ import { ingestHost, letters } from '#test/kit/chain/ingest-host.ts';
 import { anomalyOf, anomalyTx, policyOf, ruleOf } from '#test/kit/chain/messages.ts';
 import { appendTo, recordsIn } from '#test/kit/chain/test-bus.ts';
 
-test('content on which a check throws becomes a dead letter, and the next message is admitted', () => {
+test('content with a number that overflows becomes a dead letter, and the next message is admitted', () => {
   const host = ingestHost();
   const payload = utf8('{"type":1e999}');
   const event = signAnomaly({ ...anomalyOf({}, { counter: 2 }), payload }, keys.detector, crypto);
   host.append(TOPICS.anomalies, encodeAnomaly(event));
   host.message(anomalyTx());
-  expect(letters(host)).toEqual([expect.stringMatching(/^(bad-payload|envelope-mismatch)@0$/)]);
+  expect(letters(host)).toEqual(['envelope-mismatch@0']);
   expect(host.take()).toEqual([anomalyTx()]);
 });
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { crypto, verifyBatch } from '#native/crypto.ts';
+import { utf8 } from '#proto/bytes.ts';
 import { encodeAnomaly } from '#proto/wire/anomaly.ts';
 import { encodeEvidence } from '#proto/wire/evidence.ts';
 import { encodePolicyEvent } from '#proto/wire/policy-event.ts';
@@ -126,4 +127,15 @@ test('answers of a batch stand for verification one by one', () => {
   expect(asked).toBe(0);
   expect(verify(TOPICS.anomalies, encodeAnomaly(anomaly()), context).ok).toBe(true);
   expect(asked).toBe(1);
+});
+
+test('a number that overflows, in any field of the content, makes no check throw', () => {
+  for (const field of Object.keys(payload)) {
+    for (const value of ['1e999', '[-1e999]', '{"a":1e999}']) {
+      const text = JSON.stringify({ ...payload, [field]: '?' }).replace('"?"', value);
+      const bytes = encodeAnomaly(anomaly({ payload: utf8(text) }));
+      const verified = verify(TOPICS.anomalies, bytes, contextOf());
+      if (field === 'severity') expect(verified).toMatchObject({ ok: false });
+    }
+  }
 });
