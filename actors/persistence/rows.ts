@@ -7,6 +7,7 @@ import type { Crypto } from '#proto/crypto.ts';
 import { sourceIn } from '#proto/evidence-blob.ts';
 import type { JsonObject } from '#proto/json.ts';
 import { decodeState, policyKey } from '#proto/state.ts';
+import { textOfValue } from '#proto/text.ts';
 import { uuidOf } from '#proto/wire/ai-signature.ts';
 import { decodeAnomaly } from '#proto/wire/anomaly.ts';
 import { decodeEvidence } from '#proto/wire/evidence.ts';
@@ -33,6 +34,8 @@ export type ProjectedBlock = {
 
 const PPM = 1_000_000;
 const MS_PER_S = 1000;
+/** Validators commit any value as an address, and an index refuses a long one. `payload` has all of it. */
+const ADDRESS_MAX = 256;
 /** The last moment of year 9999: what JavaScript and SQL both hold, whatever a message claims. */
 const TIME_MAX_MS = 253_402_300_799_999;
 export const dateOf = (ms: number): Date => new Date(Math.min(ms, TIME_MAX_MS));
@@ -122,7 +125,7 @@ const anomalyRows = (committed: CommittedBlock, txs: readonly Transaction[], c: 
     if (!decoded.ok) return;
     const event = decoded.value;
     const body = JSON.parse(new TextDecoder().decode(event.payload)) as JsonObject;
-    const text = (field: string): string => String(body[field] ?? '');
+    const text = (field: string): string => textOfValue(body[field] ?? '').slice(0, ADDRESS_MAX);
     rows.push([
       receipt.id,
       txIdBytes(tx, c.crypto),

@@ -120,6 +120,13 @@ test('what SQL cannot hold is replaced in columns and kept in the signed bytes',
   expect(sqlText(hidden)).toBe('a\ufffdb\ufffd');
 });
 
+test('what a committed detection has in the place of an address stops no projection', () => {
+  // An index takes 2704 bytes at most, and `String` throws at such an object.
+  const odd = { src_ip: 'x'.repeat(3000), dst_ip: JSON.parse('{"toString":0}') };
+  chain.grow([anomalyTx(odd, { counter: 9 })]);
+  expect(rowsOf(4, 'anomalies')).toMatchObject([{ src_ip: 'x'.repeat(256), dst_ip: '[object]' }]);
+});
+
 test('a policy is one row, a version of the state, and an entry of the audit log', () => {
   const written = committedAt(1).policies.map(
     ({ key, value }) => decodeState(policyKey(''), value) && key,
