@@ -134,12 +134,13 @@ const attempt = async (session: Session, work: () => Promise<Self>): Promise<voi
 /** Takes the lease if it can be had. Resolves to what the holder has to know of SQL. */
 const claim = async (session: Session) => {
   const { config, holder, port } = session;
-  const claimed = await claimLease(opened(session), holder, config.leaseMs);
+  const database = opened(session);
+  const claimed = await claimLease(database, holder, config.leaseMs);
+  const standing = { height: await newestHeight(database), hasAcks: await hasAcks(database) };
+  // Only when nothing can fail any more: a lease that the core never hears of would be renewed for ever, with nobody writing.
   session.lease = claimed.held ? claimed.lease : undefined;
   if (claimed.held) port.log('info', 'this projector writes', { fence: claimed.lease.fence });
-  const database = opened(session);
-  const height = await newestHeight(database);
-  return { holds: claimed.held, height, hasAcks: await hasAcks(database) };
+  return { holds: claimed.held, ...standing };
 };
 
 const openSession = async (session: Session): Promise<Self> => {

@@ -1,0 +1,42 @@
+/** A database that fails between two statements, or comes back with less than it had. */
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { type Database, openDatabase } from '#actors/persistence/database.ts';
+import { claimLease, releaseLease } from '#actors/persistence/lease.ts';
+import type { CommittedChain } from '#test/kit/chain/committed-chain.ts';
+import { sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
+import { type SqlServer, sqlServer } from '#test/kit/servers/sql-server.ts';
+
+let server: SqlServer;
+let chain: CommittedChain;
+let database: Database;
+
+beforeAll(async () => {
+  server = await sqlServer();
+  chain = await sqlChain();
+});
+afterAll(async () => {
+  chain.host.close();
+  await server.close();
+});
+beforeEach(async () => {
+  await server.wipe();
+  database = await openDatabase(server.settings);
+});
+afterEach(() => database.close());
+
+test('a projector whose database fails just after it took the lease still learns that it writes', async () => {
+  const other = await claimLease(database, 'another node', 60_000);
+  const { commands, close, mailbox } = await sqlAdapter(server.settings.url);
+  await commands.open(null);
+  if (other.held) await releaseLease(database, other.lease);
+  await database.query('ALTER TABLE acks RENAME TO away');
+  await commands.lease(null);
+  await database.query('ALTER TABLE away RENAME TO acks');
+  await commands.lease(null);
+  await close?.();
+  expect(mailbox).toMatchObject([
+    { kind: 'opened', holds: false },
+    { kind: 'leaseKept' },
+    { kind: 'lease', holds: true },
+  ]);
+});
