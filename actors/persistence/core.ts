@@ -112,10 +112,9 @@ const stand = (state: State, standing: Standing, fx: Fx): void => {
   fx.signal({ kind: 'fact', name: 'projector', value: standing.holds ? 'writes' : 'compares' });
   if (!standing.holds || held || isDrained(state)) return;
   followValidators(state, fx);
+  state.lacksAcks ||= !standing.hasAcks;
   if (state.unsavedAcks.length > 0) return fx.io('acks', state.unsavedAcks);
-  if (state.acks.polling) return;
-  if (standing.hasAcks) poll(state.acks, fx, { kind: 'acks' });
-  else askAckEnds(state, fx);
+  pollAcks(state, fx);
 };
 
 const fencedOut = (state: State, fx: Fx): void => {
@@ -152,8 +151,16 @@ const askAckEnds = (state: State, fx: Fx): void => {
   fx.ask(bus, { kind: 'ends', topic, group }, { kind: 'ackEnds' }, STATE_DEADLINE_MS);
 };
 
+const pollAcks = (state: State, fx: Fx): void => {
+  if (state.acks.polling) return;
+  if (state.lacksAcks) askAckEnds(state, fx);
+  else poll(state.acks, fx, { kind: 'acks' });
+};
+
 const onAckEnds = (state: State, result: Answered<typeof bus, 'ends'>, fx: Fx): void => {
+  if (!state.lacksAcks) return;
   if (!result.ok) return fx.after(ACKS_RETRY_MS, { kind: 'askAckEnds' }, 'acks');
+  state.lacksAcks = false;
   state.acks.positions = result.value.ends.map(() => 0);
   poll(state.acks, fx, { kind: 'acks' });
 };
@@ -190,6 +197,17 @@ const projected = (state: State, message: Extract<Self, { kind: 'projected' }>, 
   readNext(state, fx);
 };
 
+const setBack = (state: State, height: number, fx: Fx): void => {
+  const text = 'SQL has lost blocks: they are written again from the chain';
+  fx.log('warn', text, { height, before: state.height });
+  state.height = height;
+  state.checked = height === 0;
+  state.connected = true;
+  state.lacksAcks = true;
+  showLevels(state, fx);
+  readNext(state, fx);
+};
+
 const onAcks = (state: State, result: Answered<typeof bus, 'fetch'>, fx: Fx): void => {
   const { records, retryMs } = onFetched(state.acks, result);
   if (retryMs > 0) return fx.after(retryMs, { kind: 'pollAcks' }, 'acks');
@@ -197,7 +215,7 @@ const onAcks = (state: State, result: Answered<typeof bus, 'fetch'>, fx: Fx): vo
   // One that does not write any more keeps them until it does.
   if (!state.holds) return;
   if (records.length > 0) follow(records, fx, () => fx.io('acks', records));
-  else poll(state.acks, fx, { kind: 'acks' });
+  else pollAcks(state, fx);
 };
 
 const acksSaved = (
@@ -271,6 +289,8 @@ const step = (state: State, message: Self, fx: Fx): void => {
       return read(state, message.result, fx);
     case 'projected':
       return projected(state, message, fx);
+    case 'setBack':
+      return setBack(state, message.height, fx);
     case 'diverged':
       return diverged(message, fx);
     case 'validator': {
@@ -284,7 +304,7 @@ const step = (state: State, message: Self, fx: Fx): void => {
     case 'acks':
       return onAcks(state, message.result, fx);
     case 'pollAcks':
-      return poll(state.acks, fx, { kind: 'acks' });
+      return pollAcks(state, fx);
     case 'askAckEnds':
       return askAckEnds(state, fx);
     case 'ackEnds':
@@ -314,6 +334,7 @@ export const core: Core<PersistenceConfig, State, Self, Commands> = {
     acks: subscription({ topic: TOPICS.policyAcks, group: 'persistence' }),
     validators: [],
     unsavedAcks: [],
+    lacksAcks: false,
     height: -1,
     head: 0,
     checked: false,

@@ -147,7 +147,7 @@ const MIGRATION_TRIES = 8;
  * Several may migrate at once. Whoever loses a race repeats the one statement, which then finds the winner's work done:
  * a race costs one repetition, however many statements there are.
  */
-const migrate = async (query: Database['query']): Promise<void> => {
+export const migrate = async (query: Database['query']): Promise<void> => {
   const settle: Database['query'] = async (text, values) => {
     for (let attempt = 1; ; attempt++) {
       try {

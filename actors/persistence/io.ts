@@ -3,12 +3,12 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DiskFullError, DiskReadOnlyError, hasRoom, isDiskReadOnly } from '#native/disk.ts';
 import { readGenesis } from '#native/genesis-file.ts';
-import { explainFault } from '#native/postgres.ts';
+import { explainFault, faultCode } from '#native/postgres.ts';
 import type { Genesis } from '#proto/genesis.ts';
 import { type RoleBook, roleBook } from '#proto/roles.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
 import type { PersistenceConfig } from './config.ts';
-import { type Database, EMBEDDED_FOLDER, openDatabase } from './database.ts';
+import { type Database, EMBEDDED_FOLDER, migrate, openDatabase } from './database.ts';
 import { holderOf } from './holder.ts';
 import { claimLease, FencedError, fenced, type Lease, releaseLease, renewLease } from './lease.ts';
 import {
@@ -21,12 +21,14 @@ import {
   recordAcks,
   recordGenesis,
   recordValidators,
+  SetBackError,
   type ValidatorRow,
   validatorIds,
 } from './projection.ts';
 import type { Commands, Self } from './state.ts';
 
 const MS_PER_S = 1000;
+const UNDEFINED_TABLE = '42P01';
 /** What PostgreSQL asks for at once: a segment of its write-ahead log. */
 const EMBEDDED_ROOM_BYTES = 16 << 20;
 /** Opens the database. An embedded one that a crash has damaged is made anew: the chain fills it again. */
@@ -66,6 +68,8 @@ type Session = {
   lease: Lease | undefined;
   /** The row of the genesis is there. */
   hasGenesis: boolean;
+  /** A statement has missed a table: the server may have come back with an empty database. */
+  lacksTables: boolean;
   /** Of each validator the newest row that is not in SQL yet. */
   readonly validators: Map<string, ValidatorRow>;
   /** Commands go one after the other: they would meet each other in the row of the lease. */
@@ -109,7 +113,7 @@ const writable = (session: Session): Database => {
 const reasonOf = ({ port }: Session, error: unknown): string =>
   explainFault(error, port.node.database.url);
 
-/** A failure as a message: fenced out, another block in SQL, or a database to be tried again. */
+/** A failure as a message: fenced out, another block or fewer blocks in SQL, or a database to be tried again. */
 const failure = (session: Session, error: unknown): Self => {
   if (error instanceof FencedError) {
     session.lease = undefined;
@@ -118,12 +122,20 @@ const failure = (session: Session, error: unknown): Self => {
   if (error instanceof DivergedError) {
     return { kind: 'diverged', height: error.height, reason: error.message };
   }
+  if (error instanceof SetBackError) {
+    session.hasGenesis = false;
+    return { kind: 'setBack', height: error.height };
+  }
+  session.lacksTables ||= faultCode(error) === UNDEFINED_TABLE;
   return { kind: 'unavailable', reason: reasonOf(session, error) };
 };
 
 const attempt = async (session: Session, work: () => Promise<Self>): Promise<void> => {
   let message: Self;
   try {
+    if (session.lacksTables && session.database !== undefined)
+      await migrate(session.database.query);
+    session.lacksTables = false;
     message = await work();
   } catch (error) {
     message = failure(session, error);
@@ -224,6 +236,7 @@ export const io: Io<PersistenceConfig, Self, Commands> = (config, port) => {
     database: undefined,
     lease: undefined,
     hasGenesis: false,
+    lacksTables: false,
     validators: new Map(),
     turn: Promise.resolve(),
     closing: new AbortController(),

@@ -31,6 +31,16 @@ export class DivergedError extends Error {
   }
 }
 
+/** SQL ends below the blocks in hand, as after a backup was restored: to write them would leave a gap. */
+export class SetBackError extends Error {
+  readonly height: number;
+  constructor(height: number) {
+    super(`SQL has lost its blocks above height ${height}`);
+    this.name = 'SetBackError';
+    this.height = height;
+  }
+}
+
 const insert = async (client: Client, rows: Rows): Promise<void> => {
   for (const { text, values } of insertsOf(rows)) {
     // node-postgres takes bytes as Buffers only.
@@ -39,7 +49,7 @@ const insert = async (client: Client, rows: Rows): Promise<void> => {
   }
 };
 
-/** Rejects with DivergedError where SQL has another block at one of their heights, or below the first. */
+/** Rejects with DivergedError where SQL has another block at one of their heights, or below the first, and with SetBackError. */
 const checkHashes = async (client: Client, blocks: readonly ProjectedBlock[]): Promise<void> => {
   const [first, last] = [blocks[0]!, blocks.at(-1)!];
   const { rows } = await client.query(
@@ -47,6 +57,10 @@ const checkHashes = async (client: Client, blocks: readonly ProjectedBlock[]): P
     [first.height - 1, last.height],
   );
   const known = new Map(rows.map((row) => [Number(row.height), hex(row.block_hash as Buffer)]));
+  if (first.height > 1 && known.size === 0) {
+    const newest = await newestHeight(client);
+    if (newest < first.height) throw new SetBackError(newest);
+  }
   for (const { height, hash, parentHash } of blocks) {
     const ours = [
       [height, hex(hash)],
@@ -63,7 +77,7 @@ const checkHashes = async (client: Client, blocks: readonly ProjectedBlock[]): P
 
 /**
  * Blocks that follow each other, oldest first, in one SERIALIZABLE transaction with one statement for each table; resolves to
- * the newest height. Rejects with DivergedError.
+ * the newest height. Rejects with DivergedError or SetBackError.
  */
 export const projectCommitted = async (
   database: Database,
@@ -150,8 +164,8 @@ export function* runsOf(blocks: Iterable<CommittedBlock>): Generator<readonly Co
 const hashOf = (committed: CommittedBlock): Uint8Array =>
   fromHex(blockHash(blockOf(committed).header, crypto));
 
-export const newestHeight = async (database: Database): Promise<number> => {
-  const { rows } = await database.query('SELECT max(height) AS height FROM blocks');
+export const newestHeight = async (asked: Asked): Promise<number> => {
+  const { rows } = await asked.query('SELECT max(height) AS height FROM blocks');
   return Number(rows[0]?.height ?? 0);
 };
 

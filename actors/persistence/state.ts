@@ -32,6 +32,8 @@ export type Self =
   | { readonly kind: 'retry' }
   | { readonly kind: 'read'; readonly result: Answered<typeof executor, 'read'> }
   | { readonly kind: 'projected'; readonly height: number; readonly seconds: number }
+  /** Nothing was written: SQL has lost blocks, and ends at `height`. */
+  | { readonly kind: 'setBack'; readonly height: number }
   | { readonly kind: 'diverged'; readonly height: number; readonly reason: string }
   | {
       readonly kind: 'validator';
@@ -71,6 +73,8 @@ export type State = {
   validators: readonly string[];
   /** Acknowledgements that SQL has not taken yet. */
   unsavedAcks: readonly BusRecord[];
+  /** SQL lacks acknowledgements below the mark of the bus: the next fetch begins at the start of the topic. */
+  lacksAcks: boolean;
   /** Newest projected block; -1 before the database has opened. */
   height: number;
   head: number;

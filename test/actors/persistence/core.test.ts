@@ -315,3 +315,16 @@ test('whether a database is of this chain is looked at without waiting for more 
   one.start();
   expect(readsIn(one.tell(opened(7)))[0]?.message).toMatchObject({ fromHeight: 7, gatherMs: 0 });
 });
+
+test('a database that was set back is filled from its newest block, and acknowledgements are read again', () => {
+  const one = projector();
+  one.tell(opened(7));
+  one.tell(read(9));
+  const [next] = readsIn(one.tell({ kind: 'setBack', height: 3 }));
+  expect(next?.message).toMatchObject({ fromHeight: 3 });
+  expect(statusOf(one)).toEqual({ height: 3, lag: 6, connected: true });
+  expect(kindsTo(one.tell(fetched()), 'bus')).toEqual(['ends']);
+  const [fetch] = one.tell({ kind: 'ackEnds', result: ok({ ends: [9], committed: [9] }) });
+  expect(fetch?.message).toMatchObject({ kind: 'fetch', positions: [0] });
+  expect(kindsTo(one.tell(fetched()), 'bus')).toEqual(['fetch']);
+});

@@ -40,3 +40,29 @@ test('a projector whose database fails just after it took the lease still learns
     { kind: 'lease', holds: true },
   ]);
 });
+
+test('a database that was set back to a backup gets no gap: the projector hears where it ends', async () => {
+  const { commands, close, mailbox } = await sqlAdapter(server.settings.url);
+  await commands.open(null);
+  await commands.project(chain.read(1, 1));
+  await commands.project(chain.read(4));
+  await close?.();
+  expect(mailbox.at(-1)).toEqual({ kind: 'setBack', height: 1 });
+  expect((await database.query('SELECT height FROM blocks')).rows).toEqual([{ height: '1' }]);
+});
+
+test('a database that comes back empty gets its tables and all of its rows again', async () => {
+  const { commands, close, mailbox } = await sqlAdapter(server.settings.url);
+  await commands.open(null);
+  await commands.project(chain.read(1, 3));
+  await server.wipe();
+  await commands.project(chain.read(4));
+  await commands.project(chain.read(4));
+  await commands.lease(null);
+  await commands.project(chain.read(4));
+  await commands.project(chain.read(1));
+  await close?.();
+  const kinds = mailbox.slice(2).map(({ kind }) => kind);
+  expect(kinds).toEqual(['unavailable', 'fenced', 'lease', 'setBack', 'projected']);
+  expect((await database.query('SELECT chain_id FROM genesis')).rows).toHaveLength(1);
+});
