@@ -80,7 +80,7 @@ export const MIGRATIONS: readonly Migration[] = [
 ];
 
 /**
- * Tables that hold what the chain can rebuild, children first: what `rebuild-sql` empties. Acknowledgements come from
+ * Tables that hold what the chain can rebuild: what `rebuild-sql` empties. Acknowledgements come from
  * the bus and stay.
  */
 export const PROJECTED_TABLES = [

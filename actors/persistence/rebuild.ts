@@ -29,9 +29,8 @@ export type Rebuilt = {
  */
 const empty = async (database: Database, otherChain: boolean): Promise<void> => {
   const tables = [...PROJECTED_TABLES, 'genesis', ...(otherChain ? ['acks'] : [])];
-  await database.transaction(async (client) => {
-    for (const table of tables) await client.query(`DELETE FROM ${table}`);
-  });
+  // A DELETE would search the tables that refer to `blocks` once for each block, and miss its deadline.
+  await database.transaction((client) => client.query(`TRUNCATE ${tables.join(', ')}`));
 };
 
 /** The chain whose genesis SQL holds; undefined in a new database. */

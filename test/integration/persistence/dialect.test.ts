@@ -59,7 +59,7 @@ afterAll(async () => {
 
 test("CockroachDB's own parser takes every statement that persistence sends", async () => {
   const statements = [...(await sentDuring(everything))];
-  for (const word of ['CREATE TABLE', 'CREATE INDEX', 'INSERT', 'UPDATE', 'DELETE', 'SELECT']) {
+  for (const word of ['CREATE TABLE', 'CREATE INDEX', 'INSERT', 'UPDATE', 'TRUNCATE', 'SELECT']) {
     expect(statements.filter((one) => one.startsWith(word)).length).toBeGreaterThan(0);
   }
   expect(statements.length).toBeGreaterThan(50);

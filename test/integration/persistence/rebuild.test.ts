@@ -26,6 +26,7 @@ import { controlMessage } from '#test/kit/chain/control-messages.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
 import { anomalyTx } from '#test/kit/chain/messages.ts';
 import { ackRecord, dumpOf, genesis, sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
+import { hasPostgres, NEEDS_POSTGRES, postgresServer } from '#test/kit/servers/postgres.ts';
 import { type SqlServer, sqlServer } from '#test/kit/servers/sql-server.ts';
 
 const LEASE = { holder: 'this node', leaseMs: 60_000 };
@@ -84,6 +85,29 @@ test('a rebuilt projection is the same as the first', async () => {
   await rebuild({ database: server.settings, chainFile, genesis, force: false, ...LEASE });
   expect(await dump()).toBe(before);
 });
+
+test.skipIf(!hasPostgres)(
+  `a server with 30,000 blocks is emptied within the deadline of a statement ${NEEDS_POSTGRES}`,
+  async ({ onTestFinished }) => {
+    const real = await postgresServer();
+    onTestFinished(() => real.close());
+    await (await openDatabase(real.settings)).close();
+    await real.execute(`INSERT INTO blocks SELECT n, int8send(n), '', 0, 0, '', '', '', 0, 0, '', now()
+      FROM generate_series(1, 30000) n`);
+    await real.execute(`INSERT INTO evidence SELECT md5(height::TEXT)::UUID, '', height, '', '', '', '', now()
+      FROM blocks`);
+    const settings = { ...real.settings, statementTimeoutMs: 20_000 };
+    const chainFile = join(chainFolder, CHAIN_FILE);
+    const rebuilt = await rebuild({
+      database: settings,
+      chainFile,
+      genesis,
+      force: true,
+      ...LEASE,
+    });
+    expect(rebuilt.tables).toMatchObject({ blocks: 4, evidence: 0 });
+  },
+);
 
 /** A stopped node with a chain: its topology file and data folder. */
 const stoppedNode = async () => {
