@@ -27,8 +27,11 @@ const control = <K extends ControlKind>(
   return verified.ok ? verified.value : refused(fx, topic, verified.error.code);
 };
 
-/** What else a validator checks, such as its age or its fit to the envelope, is told by the committee's verdict. */
-const LEFT_TO_VALIDATORS = ['custody', 'content', 'envelope', 'timestamp'];
+/**
+ * The committee's verdict tells whether a detection came in time. It says nothing of this copy's envelope, whose type and
+ * severity are not signed: the validators may have committed another copy with the same id.
+ */
+const LEFT_TO_VALIDATORS = ['custody', 'timestamp'];
 const verifyDetection = verifier(
   DETERMINISTIC_CHECKS.filter(({ name }) => !LEFT_TO_VALIDATORS.includes(name)),
 );

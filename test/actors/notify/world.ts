@@ -29,8 +29,9 @@ type Seen = { readonly source?: string; readonly packets?: number; readonly prev
 
 export const detection = (severity: number, seen: Seen = {}, type = 'port_scan') => {
   const { source = '203.0.113.9', packets = 100, previous = '' } = seen;
+  const heading = { type, source: 'detector', severity, confidence: 0.9, model_version: 'm1' };
   const payload = utf8(
-    JSON.stringify({ src_ip: source, dst_ip: '10.0.0.1', packets, previous, severity }),
+    JSON.stringify({ ...heading, src_ip: source, dst_ip: '10.0.0.1', packets, previous }),
   );
   const { publicKey, sign } = keys.detector;
   const contentHash = crypto.sha256(payload);

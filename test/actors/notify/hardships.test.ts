@@ -1,0 +1,17 @@
+/** What people are told in spite of lies, floods, restarts and clocks that are set. */
+import { expect, test } from 'vitest';
+import { decodeAnomaly, encodeAnomaly } from '#proto/wire/anomaly.ts';
+import { detection, notifier } from './world.ts';
+
+const MINUTE_MS = 60_000;
+
+test('a copy of a detection with another severity and type outside its signature changes no message', () => {
+  const { hear, commit, pass, sent } = notifier();
+  const scan = detection(9);
+  const read = decodeAnomaly(scan.value);
+  if (!read.ok) throw new Error(read.error.detail);
+  hear('anomalies', encodeAnomaly({ ...read.value, severity: 1, type: 'dos' }));
+  commit(scan);
+  pass(MINUTE_MS);
+  expect(sent).toMatchObject([{ severity: 9, facts: { type: 'port scan' } }]);
+});
