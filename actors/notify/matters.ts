@@ -27,7 +27,7 @@ const dueOf = (matter: Matter, state: State, atMs: number): number => {
   if (matter.toldMs === 0) return matter.dueMs || atMs + gatherMs;
   const soonMs = atMs + gatherMs;
   if (matter.severity > matter.toldSeverity) return Math.min(matter.dueMs || soonMs, soonMs);
-  return Math.max(matter.toldMs + repeatMs, soonMs);
+  return matter.dueMs || Math.max(matter.toldMs + repeatMs, soonMs);
 };
 
 /** Something has happened. `sign` says what people would notice: while it stays the same, nothing is repeated. */

@@ -1,7 +1,7 @@
 /** What people are told in spite of lies, floods, restarts and clocks that are set. */
 import { expect, test } from 'vitest';
 import { decodeAnomaly, encodeAnomaly } from '#proto/wire/anomaly.ts';
-import { detection, notifier } from './world.ts';
+import { answerOf, detection, notifier } from './world.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -14,4 +14,13 @@ test('a copy of a detection with another severity and type outside its signature
   commit(scan);
   pass(MINUTE_MS);
   expect(sent).toMatchObject([{ severity: 9, facts: { type: 'port scan' } }]);
+});
+
+test('a matter that changes all the time is told again after the pause all the same', () => {
+  const { hear, pass, sent } = notifier({ repeatMs: MINUTE_MS });
+  for (let k = 0; k < 40; k++) {
+    hear('policyAcks', answerOf('edge-1', `p${k}`, 'missing-program', 'no nft'));
+    pass(4000);
+  }
+  expect(sent.map(({ change }) => change)).toEqual(['new', 'changed', 'changed']);
 });
