@@ -20,6 +20,7 @@ import {
   type Fx,
   HEARD,
   type HeardTopic,
+  keep,
   newKept,
   type Opened,
   type Self,
@@ -42,6 +43,7 @@ const opened = (state: State, { genesis, positions, kept }: Opened, fx: Fx, atMs
   state.openedMs = atMs;
   state.roles = roleBook(genesis);
   state.kept = kept;
+  Object.assign(state, kept.times.get('last'));
   forgetClosed(state, fx);
   state.seq = Math.max(0, ...[...kept.queue.keys()].map(Number));
   state.durableSeq = state.seq;
@@ -96,6 +98,8 @@ const fetched = (
 const save = (state: State, fx: Fx): void => {
   const { reading, changes: changed, seq } = state;
   if (reading.saving || changed.size + reading.unsaved.length === 0) return;
+  const { committedMs, validatorMs } = state;
+  keep(state, 'times', 'last', { committedMs, validatorMs });
   state.changes = new Map();
   fx.io('save', { changes: [...changed.values()], records: saveNow(reading), seq });
 };

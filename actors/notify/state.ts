@@ -66,6 +66,8 @@ export type Minute = {
 
 export type Queued = { readonly channel: Channel; readonly notice: Notice; refusals: number };
 
+export type Times = Pick<State, 'committedMs' | 'validatorMs'>;
+
 /** What outlives the process, by shelf and key. All of it is bounded. */
 export type Shelves = {
   detections: Detection;
@@ -75,6 +77,7 @@ export type Shelves = {
   queue: Queued;
   /** By channel, what its queue had no room for since it was told last. */
   dropped: number;
+  times: Times;
 };
 export type Shelf = keyof Shelves;
 export type Kept = { readonly [S in Shelf]: Map<string, Shelves[S]> };
@@ -82,7 +85,7 @@ export type Kept = { readonly [S in Shelf]: Map<string, Shelves[S]> };
 /** Empty shelves. */
 export const newKept = (): Kept => ({
   ...{ detections: new Map(), agents: new Map(), matters: new Map() },
-  ...{ minute: new Map(), queue: new Map(), dropped: new Map() },
+  ...{ minute: new Map(), queue: new Map(), dropped: new Map(), times: new Map() },
 });
 
 export type Finished = RecordPosition<HeardTopic>;

@@ -1,7 +1,7 @@
 /** What people are told in spite of lies, floods, restarts and clocks that are set. */
 import { expect, test } from 'vitest';
 import { decodeAnomaly, encodeAnomaly } from '#proto/wire/anomaly.ts';
-import { answerOf, detection, notifier } from './world.ts';
+import { admittedBy, answerOf, detection, notifier } from './world.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -23,4 +23,17 @@ test('a matter that changes all the time is told again after the pause all the s
     pass(4000);
   }
   expect(sent.map(({ change }) => change)).toEqual(['new', 'changed', 'changed']);
+});
+
+test('a detection that was never committed, though later ones were, raises no alarm after a restart', () => {
+  const before = notifier();
+  const lost = detection(6);
+  before.hear('anomalies', lost.value);
+  before.hear('evidenceRequests', admittedBy(0, lost.id));
+  before.pass(1000);
+  before.commit(detection(6, { source: '203.0.113.10' }));
+  before.pass(5 * MINUTE_MS);
+  const after = notifier({}, before.disk);
+  after.pass(5 * MINUTE_MS);
+  expect([...before.sent, ...after.sent].map(({ kind }) => kind)).toEqual(['incident']);
 });
