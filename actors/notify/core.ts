@@ -39,11 +39,23 @@ const askEnd = (state: State, topic: HeardTopic, fx: Fx): void => {
   fx.ask(bus, question, { kind: 'ends', topic }, ENDS_DEADLINE_MS);
 };
 
-const opened = (state: State, { genesis, positions, kept }: Opened, fx: Fx, atMs: number): void => {
-  state.openedMs = atMs;
+/** The time, which never runs backwards: else messages and alarms would wait until the clock has caught up. */
+const steady = (state: State, clockMs: number): number => {
+  state.aheadMs = Math.max(state.aheadMs, state.latestMs - clockMs);
+  state.latestMs = clockMs + state.aheadMs;
+  return state.latestMs;
+};
+
+const opened = (
+  state: State,
+  { genesis, positions, kept }: Opened,
+  fx: Fx,
+  clockMs: number,
+): void => {
   state.roles = roleBook(genesis);
   state.kept = kept;
   Object.assign(state, kept.times.get('last'));
+  state.openedMs = steady(state, clockMs);
   forgetClosed(state, fx);
   state.seq = Math.max(0, ...[...kept.queue.keys()].map(Number));
   state.durableSeq = state.seq;
@@ -98,8 +110,8 @@ const fetched = (
 const save = (state: State, fx: Fx): void => {
   const { reading, changes: changed, seq } = state;
   if (reading.saving || changed.size + reading.unsaved.length === 0) return;
-  const { committedMs, validatorMs } = state;
-  keep(state, 'times', 'last', { committedMs, validatorMs });
+  const { committedMs, validatorMs, latestMs } = state;
+  keep(state, 'times', 'last', { committedMs, validatorMs, latestMs });
   state.changes = new Map();
   fx.io('save', { changes: [...changed.values()], records: saveNow(reading), seq });
 };
@@ -128,10 +140,11 @@ const sweep = (state: State, fx: Fx, atMs: number): void => {
   fx.after(SWEEP_MS, { kind: 'sweep' }, 'sweep');
 };
 
-const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
+const step = (state: State, message: Self, fx: Fx, clockMs: number): void => {
+  const atMs = steady(state, clockMs);
   switch (message.kind) {
     case 'opened':
-      return opened(state, message, fx, atMs);
+      return opened(state, message, fx, clockMs);
     case 'begin':
       return askEnd(state, message.topic, fx);
     case 'ends':
@@ -170,7 +183,7 @@ export const createCore = (crypto: Crypto): Core<NotifyConfig, State, Self, Comm
     ...{ seq: 0, durableSeq: 0 },
     awaited: new Map(),
     caughtUpMs: { anomalies: 0, evidenceRequests: 0, commits: 0, policyUpdates: 0, policyAcks: 0 },
-    ...{ openedMs: 0, committedMs: 0, validatorMs: 0 },
+    ...{ openedMs: 0, committedMs: 0, validatorMs: 0, latestMs: 0, aheadMs: 0 },
   }),
   start: (_state, fx) => fx.io('open', null),
   step,

@@ -99,7 +99,7 @@ const summaryOf = (state: State, { leftOut, worst }: Minute, atMs: number): Noti
 
 const NO_MINUTE: Minute = { beganMs: 0, told: 0, leftOut: {}, worst: { severity: 0, text: '' } };
 
-/** Also where a clock was set back. */
+/** A minute on the disk may have begun in the future of a clock that was set back. */
 const isPast = ({ beganMs }: Minute, atMs: number): boolean =>
   Math.abs(atMs - beganMs) >= MINUTE_MS;
 
@@ -128,7 +128,7 @@ const takeDue = (state: State, atMs: number): [string, Matter][] => {
     else if (isForgotten(matter, atMs)) drop(state, 'matters', key);
   }
   const { quiet } = state.config;
-  const loudest = due.length > 0 && isQuiet(quiet, atMs) ? quiet!.severityMin : 0;
+  const loudest = due.length > 0 && isQuiet(quiet, atMs - state.aheadMs) ? quiet!.severityMin : 0;
   return due
     .filter(([, { severity }]) => severity >= loudest)
     .sort(([, a], [, b]) => b.severity - a.severity);

@@ -49,7 +49,9 @@ export const forgetClosed = (state: State, fx: Fx): void => {
   }
 };
 
-const put = (state: State, channel: Channel, notice: Notice): void => {
+const put = (state: State, channel: Channel, said: Notice): void => {
+  // People read the time of the machine's clock.
+  const notice = { ...said, atMs: said.atMs - state.aheadMs };
   state.seq++;
   keep(state, 'queue', String(state.seq), { channel, notice, refusals: 0 });
 };

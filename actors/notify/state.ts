@@ -66,7 +66,7 @@ export type Minute = {
 
 export type Queued = { readonly channel: Channel; readonly notice: Notice; refusals: number };
 
-export type Times = Pick<State, 'committedMs' | 'validatorMs'>;
+export type Times = Pick<State, 'committedMs' | 'validatorMs' | 'latestMs'>;
 
 /** What outlives the process, by shelf and key. All of it is bounded. */
 export type Shelves = {
@@ -162,6 +162,9 @@ export type State = {
   openedMs: number;
   committedMs: number;
   validatorMs: number;
+  /** The time of the last step. All times here go on where the machine's clock is set back, and are then `aheadMs` ahead of it. */
+  latestMs: number;
+  aheadMs: number;
 };
 
 export type Fx = Effects<Self, Commands>;

@@ -1,7 +1,7 @@
 /** What people are told in spite of lies, floods, restarts and clocks that are set. */
 import { expect, test } from 'vitest';
 import { decodeAnomaly, encodeAnomaly } from '#proto/wire/anomaly.ts';
-import { admittedBy, answerOf, detection, notifier } from './world.ts';
+import { admittedBy, answerOf, detection, notifier, policy } from './world.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -36,4 +36,30 @@ test('a detection that was never committed, though later ones were, raises no al
   const after = notifier({}, before.disk);
   after.pass(5 * MINUTE_MS);
   expect([...before.sent, ...after.sent].map(({ kind }) => kind)).toEqual(['incident']);
+});
+
+test('a clock that is set back delays no message and no alarm, and messages have its time', () => {
+  const { hear, commit, pass, setClock, sent } = notifier();
+  commit(detection(5, { source: '203.0.113.10' }));
+  pass(MINUTE_MS);
+  hear('policyAcks', answerOf('edge-1', 'p1'));
+  commit(detection(6));
+  setClock(-60 * MINUTE_MS);
+  pass(1000);
+  hear('policyUpdates', policy('p2'));
+  hear('anomalies', detection(6, { source: '203.0.113.11' }).value);
+  pass(5 * MINUTE_MS);
+  const kinds = sent.map(({ kind }) => kind).toSorted();
+  expect(kinds).toEqual(['agent-silent', 'incident', 'incident', 'no-quorum']);
+  expect(sent.at(-1)!.atMs).toBeLessThan(sent[0]!.atMs);
+});
+
+test('nor does a clock that was set back while the node was down', () => {
+  const before = notifier();
+  before.setClock(60 * MINUTE_MS);
+  before.commit(detection(6));
+  before.pass(1000);
+  const after = notifier({}, before.disk);
+  after.pass(MINUTE_MS);
+  expect(after.sent).toHaveLength(1);
 });

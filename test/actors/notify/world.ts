@@ -116,7 +116,7 @@ export const notifier = (settings: object = {}, disk: Kept = newKept()) => {
   const answers: Outcome[] = [];
   const away = new Set<Channel>();
   /** `isWriting`: what is to be saved gets to the disk; else it waits for `write`. */
-  const world = { isUp: true, isWriting: true };
+  const world = { isUp: true, isWriting: true, clockOffMs: 0 };
   const unwritten: Commands['save'][] = [];
 
   const write = ({ changes, records, seq }: Commands['save']): void => {
@@ -149,7 +149,9 @@ export const notifier = (settings: object = {}, disk: Kept = newKept()) => {
   const ask = (message: Asked, resume: Asked): void => {
     if (message.kind === 'fetch') polls.set(String(resume.topic), resume);
   };
-  const driver = coreDriver(core, state, { ask, io }, START_MS);
+  const step: typeof core.step = (now, message, fx, atMs) =>
+    core.step(now, message, fx, atMs + world.clockOffMs);
+  const driver = coreDriver({ ...core, step }, state, { ask, io }, START_MS);
   driver.settle();
 
   const hear = (topic: HeardTopic, ...values: readonly Uint8Array[]): void => {
@@ -167,6 +169,10 @@ export const notifier = (settings: object = {}, disk: Kept = newKept()) => {
   };
   return {
     ...{ state, disk, sent, answers, away, sending, world, hear },
+    /** The clock of the machine is set; timers run on as they were. */
+    setClock: (byMs: number): void => {
+      world.clockOffMs += byMs;
+    },
     /** The disk takes again what it had not taken. */
     write: (): void => {
       world.isWriting = true;
