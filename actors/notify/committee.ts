@@ -119,8 +119,10 @@ export const committed = (
 ): void => {
   for (const id of ids) {
     const detection = detectionOf(state, id);
-    if (detection.isSettled) continue;
-    detection.committedBy = said(detection.committedBy, `${height}:${validator}`);
+    // An honest validator names one height; a faulty one must not make the list grow.
+    const hasSpoken = detection.committedBy.some((word) => word.endsWith(`:${validator}`));
+    if (detection.isSettled || hasSpoken) continue;
+    detection.committedBy = [...detection.committedBy, `${height}:${validator}`];
     judge(state, id, detection, atMs);
   }
 };

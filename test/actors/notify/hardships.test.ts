@@ -1,7 +1,7 @@
 /** What people are told in spite of lies, floods, restarts and clocks that are set. */
 import { expect, test } from 'vitest';
 import { decodeAnomaly, encodeAnomaly } from '#proto/wire/anomaly.ts';
-import { admittedBy, answerOf, detection, notifier, policy } from './world.ts';
+import { admittedBy, answerOf, commitBy, detection, notifier, policy } from './world.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -62,4 +62,14 @@ test('nor does a clock that was set back while the node was down', () => {
   const after = notifier({}, before.disk);
   after.pass(MINUTE_MS);
   expect(after.sent).toHaveLength(1);
+});
+
+test('a validator that claims a detection for many heights has one word, and the others are believed', () => {
+  const { hear, commit, pass, sent, state } = notifier();
+  const scan = detection(6);
+  hear('commits', ...[1, 2, 3].map((height) => commitBy(3, [scan.id], height)));
+  expect(state.kept.detections.get(scan.id)?.committedBy).toHaveLength(1);
+  commit(scan);
+  pass(MINUTE_MS);
+  expect(sent).toMatchObject([{ facts: { height: 7 } }]);
 });
