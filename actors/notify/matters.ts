@@ -7,7 +7,7 @@ import { uuidOf } from '#proto/wire/ai-signature.ts';
 import type { Notice } from './notice.ts';
 import { enqueue } from './outbox.ts';
 import { isQuiet } from './quiet.ts';
-import { bound, drop, type Fx, keep, type Matter, type Minute, type State } from './state.ts';
+import { drop, type Fx, keep, type Matter, type Minute, type State } from './state.ts';
 
 const MATTERS_MAX = 5000;
 const POLICIES_MAX = 64;
@@ -30,6 +30,24 @@ const dueOf = (matter: Matter, state: State, atMs: number): number => {
   return matter.dueMs || Math.max(matter.toldMs + repeatMs, soonMs);
 };
 
+/** People have been told, and wait for no word that it is over. */
+const isDone = ({ kind, dueMs }: Matter): boolean =>
+  dueMs === 0 && kind !== 'agent-silent' && kind !== 'no-quorum';
+
+/** At the bound the oldest goes that is done. Without one the least severe goes, and is counted if it was not told. */
+const makeRoom = (state: State): void => {
+  const { matters, minute } = state.kept;
+  if (matters.size <= MATTERS_MAX) return;
+  const [key, matter] =
+    matters.entries().find(([, one]) => isDone(one)) ??
+    matters.entries().reduce((least, one) => (one[1].severity < least[1].severity ? one : least));
+  drop(state, 'matters', key);
+  if (matter.dueMs === 0) return;
+  const now = minute.get('now') ?? { ...NO_MINUTE, leftOut: {} };
+  leaveOut(now, matter);
+  keep(state, 'minute', 'now', now);
+};
+
 /** Something has happened. `sign` says what people would notice: while it stays the same, nothing is repeated. */
 export const raise = (state: State, key: string, news: News, atMs: number): void => {
   const { policy, ...said } = news;
@@ -44,7 +62,7 @@ export const raise = (state: State, key: string, news: News, atMs: number): void
   }
   matter.dueMs = dueOf(matter, state, atMs);
   keep(state, 'matters', key, matter);
-  bound(state, 'matters', MATTERS_MAX);
+  makeRoom(state);
 };
 
 /** It is over. Whoever has not heard that it began need not hear that it has ended. */
@@ -92,7 +110,7 @@ const summaryOf = (state: State, { leftOut, worst }: Minute, atMs: number): Noti
     id: idOf(state, 'left-out', atMs),
     ...{ kind: 'left-out', matter: 'left-out', change: 'new' },
     ...{ severity: worst.severity, atMs },
-    text: `${total} more messages within a minute (${counts.join(', ')}); the most severe: ${worst.text}`,
+    text: `${total} more messages were left out (${counts.join(', ')}); the most severe: ${worst.text}`,
     facts: { ...leftOut, total },
   };
 };
@@ -103,10 +121,17 @@ const NO_MINUTE: Minute = { beganMs: 0, told: 0, leftOut: {}, worst: { severity:
 const isPast = ({ beganMs }: Minute, atMs: number): boolean =>
   Math.abs(atMs - beganMs) >= MINUTE_MS;
 
-/** The minute that counts now. One that is over says first what it has left out. */
+/** Whether what is so severe is told at this hour. */
+const isToldAt = ({ config: { quiet }, aheadMs }: State, atMs: number) => {
+  const loudest = isQuiet(quiet, atMs - aheadMs) ? quiet!.severityMin : 0;
+  return ({ severity }: Pick<Matter, 'severity'>): boolean => severity >= loudest;
+};
+
+/** The minute that counts now. One that is over says first what it has left out, or in quiet hours hands that on. */
 const minuteAt = (state: State, minute: Minute, fx: Fx, atMs: number): Minute => {
   if (!isPast(minute, atMs)) return minute;
   const isShort = Object.keys(minute.leftOut).length > 0;
+  if (isShort && !isToldAt(state, atMs)(minute.worst)) return { ...minute, beganMs: atMs, told: 0 };
   if (isShort) enqueue(state, summaryOf(state, minute, atMs), fx);
   return { ...NO_MINUTE, beganMs: atMs, told: isShort ? 1 : 0, leftOut: {} };
 };
@@ -127,11 +152,9 @@ const takeDue = (state: State, atMs: number): [string, Matter][] => {
     if (matter.dueMs > 0 && matter.dueMs <= atMs) due.push([key, matter]);
     else if (isForgotten(matter, atMs)) drop(state, 'matters', key);
   }
-  const { quiet } = state.config;
-  const loudest = due.length > 0 && isQuiet(quiet, atMs - state.aheadMs) ? quiet!.severityMin : 0;
-  return due
-    .filter(([, { severity }]) => severity >= loudest)
-    .sort(([, a], [, b]) => b.severity - a.severity);
+  if (due.length === 0) return due;
+  const isTold = isToldAt(state, atMs);
+  return due.filter(([, matter]) => isTold(matter)).sort(([, a], [, b]) => b.severity - a.severity);
 };
 
 /** Told, or counted among what was left out. */

@@ -1,5 +1,7 @@
 /** What people are told in spite of lies, floods, restarts and clocks that are set. */
 import { expect, test } from 'vitest';
+import { raise } from '#actors/notify/matters.ts';
+import type { State } from '#actors/notify/state.ts';
 import { decodeAnomaly, encodeAnomaly } from '#proto/wire/anomaly.ts';
 import { admittedBy, answerOf, commitBy, detection, notifier, policy } from './world.ts';
 
@@ -72,4 +74,34 @@ test('a validator that claims a detection for many heights has one word, and the
   commit(scan);
   pass(MINUTE_MS);
   expect(sent).toMatchObject([{ facts: { height: 7 } }]);
+});
+
+/** More incidents than are remembered, without the cost of their signatures. */
+const flood = (state: State): void => {
+  const news = { kind: 'incident', severity: 3, text: 'a scan', facts: {}, sign: 'scan' } as const;
+  for (let k = 0; k < 5010; k++) raise(state, `incident/${k}`, news, state.latestMs);
+};
+
+test('a flood of incidents does not make it forget a silent agent', () => {
+  const { hear, pass, sent, state } = notifier();
+  hear('policyAcks', answerOf('edge-1', 'p1'));
+  pass(1000);
+  hear('policyUpdates', policy('p2'));
+  pass(3 * MINUTE_MS);
+  flood(state);
+  pass(2 * MINUTE_MS);
+  hear('policyAcks', answerOf('edge-1', 'p2'));
+  pass(10_000);
+  expect(sent.at(-1)).toMatchObject({ kind: 'agent-silent', change: 'over' });
+});
+
+test('of a flood in quiet hours the most severe is told afterwards, and all others are counted', () => {
+  const { commit, pass, sent, state } = notifier({ quiet: { from: '12:00', to: '12:02' } });
+  commit(detection(8));
+  flood(state);
+  pass(110_000);
+  expect(sent).toEqual([]);
+  pass(2 * MINUTE_MS);
+  expect(sent.filter(({ severity }) => severity === 8)).toHaveLength(1);
+  expect(sent.reduce((sum, { facts }) => sum + Number(facts.total ?? 1), 0)).toBe(5011);
 });
