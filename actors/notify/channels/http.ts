@@ -26,6 +26,11 @@ const respond = ({ url, headers, body }: Post, signal: AbortSignal): Promise<Inc
     // Messages are few: a connection that is kept would only hold the process at its end.
     request(url, { method: 'POST', headers: all, agent: false, signal }, resolve)
       .on('error', reject)
+      // Without a listener such a request ends with neither an answer nor an error, whatever its signal does.
+      .on('upgrade', (answer, socket) => {
+        socket.destroy();
+        reject(new Error(`HTTP ${answer.statusCode}`));
+      })
       .end(bytes);
   });
 

@@ -82,6 +82,12 @@ test('a redirect is not followed, and told', async () => {
 test.for([
   ['answers 500', status(500, 'down\r\nnow'), 'failed', 'HTTP 500: down now'],
   ['refuses the content', status(400, 'no'), 'refused', 'HTTP 400: no'],
+  [
+    'switches protocols',
+    status(101, '', { connection: 'upgrade', upgrade: 'websocket' }),
+    'failed',
+    'HTTP 101',
+  ],
   ['never answers', silence, 'failed', 'no answer within 200 ms'],
   ['closes the connection', hangUp, 'failed', 'the connection was cut (ECONNRESET)'],
 ] as const)('a receiver that %s', async ([, behave, outcome, detail]) => {
