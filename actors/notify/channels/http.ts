@@ -2,6 +2,7 @@
 import { type IncomingMessage, request as requestPlain } from 'node:http';
 import { request as requestTls } from 'node:https';
 import { plain } from '#proto/text.ts';
+import { MASK } from '#runtime/topology/secrets.ts';
 import { type Attempt, failure } from './channel.ts';
 
 const ANSWER_MAX = 1024;
@@ -34,6 +35,16 @@ const respond = ({ url, headers, body }: Post, signal: AbortSignal): Promise<Inc
       .end(bytes);
   });
 
+/** The words of an address behind its host that are long enough to be a token. */
+const TOKEN = /[\w-]{12,}/g;
+
+/** What a receiver says, for the log. Redirects and pages of errors quote the address, which may be a secret. */
+const shown = (text: string, url: string): string => {
+  const { pathname, search } = new URL(url);
+  const tokens: readonly string[] = `${pathname}${search}`.match(TOKEN) ?? [];
+  return plain(tokens.reduce((rest, token) => rest.replaceAll(token, MASK), text));
+};
+
 /** The beginning of what the receiver says about a refusal. */
 const wordsOf = async (answer: IncomingMessage): Promise<string> => {
   let text = '';
@@ -45,7 +56,7 @@ const wordsOf = async (answer: IncomingMessage): Promise<string> => {
   } catch {
     // The status has come already; an explanation that breaks off is told as far as it came.
   }
-  return plain(text);
+  return text;
 };
 
 /** Read to its end, so that no receiver finds its caller gone. What it says there changes nothing. */
@@ -53,7 +64,7 @@ const finish = (answer: IncomingMessage): void => {
   answer.on('error', () => undefined).resume();
 };
 
-const judge = async (answer: IncomingMessage): Promise<Attempt> => {
+const judge = async (answer: IncomingMessage, url: string): Promise<Attempt> => {
   const { statusCode: status = 0, headers } = answer;
   if (status >= 200 && status < 300) {
     finish(answer);
@@ -61,13 +72,13 @@ const judge = async (answer: IncomingMessage): Promise<Attempt> => {
   }
   if (status >= 300 && status < 400) {
     finish(answer);
-    const to = plain(headers.location ?? 'another address');
+    const to = shown(headers.location ?? 'another address', url);
     return {
       outcome: 'failed',
       detail: `HTTP ${status} leads to ${to}: redirects are not followed`,
     };
   }
-  const words = await wordsOf(answer);
+  const words = shown(await wordsOf(answer), url);
   const detail = words === '' ? `HTTP ${status}` : `HTTP ${status}: ${words}`;
   return { outcome: REFUSALS.has(status) ? 'refused' : 'failed', detail };
 };
@@ -75,7 +86,7 @@ const judge = async (answer: IncomingMessage): Promise<Attempt> => {
 export const post = async (what: Post): Promise<Attempt> => {
   const signal = AbortSignal.any([what.signal, AbortSignal.timeout(what.timeoutMs)]);
   try {
-    return await judge(await respond(what, signal));
+    return await judge(await respond(what, signal), what.url);
   } catch (fault) {
     return failure(fault, what.timeoutMs);
   }

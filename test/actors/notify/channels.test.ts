@@ -119,6 +119,21 @@ test('a chat gets text that mentions nobody, links nowhere and formats nothing',
   expect(shown.replaceAll('\u2060', '')).toBe('@all [a](http://b) &lt;http://c|d&gt;');
 });
 
+test('what a chat answers does not bring its secret address into the log', async () => {
+  const token = 'xk3ba7qzt1fgjr8m5wdn9ce4ho';
+  const { url } = await httpReceiver(
+    status(301, '', { location: `https://chat.example/hooks/${token}` }),
+    status(404, `Cannot POST /hooks/${token}`),
+    status(404, `${'x'.repeat(240)} ${token}`),
+  );
+  const urlFile = path.join(folder.path, 'hook');
+  writeFileSync(urlFile, new URL(`/hooks/${token}`, url).href);
+  const detail = async () => (await sendBy('slack', { urlFile })).detail;
+  expect(await detail()).toContain('leads to https://chat.example/hooks/***:');
+  expect(await detail()).toBe('HTTP 404: Cannot POST /hooks/***');
+  expect(await detail()).not.toContain(token.slice(0, 8));
+});
+
 test('a file without a web address is a reason that does not show what stands in it', async () => {
   const attempt = await sendBy('slack', { urlFile: secretFile });
   expect(attempt.detail).toContain('is no web address');
