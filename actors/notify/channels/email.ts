@@ -1,6 +1,7 @@
 /** Messages by e-mail. nodemailer writes the headers and speaks SMTP; here is what they say. */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { Socket } from 'node:net';
 import { createTransport } from 'nodemailer';
 import { plain } from '#proto/text.ts';
 import type { EmailSettings } from '../config.ts';
@@ -104,15 +105,22 @@ export const email =
   async (notice, signal) => {
     const { timeoutMs } = settings;
     const ending = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+    // A slow server would still take a mail that is given up, and then each of its repeats.
+    const socket = new Socket();
+    const cut = (): void => {
+      if (ending.aborted) socket.destroy();
+    };
+    socket.on('connect', cut);
     try {
-      const transport = createTransport(serverOf(settings));
+      const transport = createTransport({ ...serverOf(settings), socket });
       const sending = transport.sendMail(mailOf(notice, settings, node));
-      sending.catch(() => undefined); // one that is given up ends by its own timeout
+      sending.catch(() => undefined); // one that is given up fails when its socket is cut
       const { rejected, response } = await Promise.race([sending, ended(ending)]);
       const without =
         rejected.length === 0 ? '' : `, but not to ${rejected.map(String).join(', ')}`;
       return { outcome: 'delivered', detail: plain(`${response}${without}`) };
     } catch (fault) {
+      cut();
       return failed(fault, timeoutMs);
     }
   };

@@ -1,6 +1,8 @@
 /** E-mail to a real SMTP server on loopback, which says what it was told. */
+
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import path from 'node:path';
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
@@ -10,6 +12,7 @@ import type { Notice } from '#actors/notify/notice.ts';
 import { plain } from '#proto/text.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Certificates, makeCertificates } from '#test/kit/servers/certificates.ts';
+import { closeReceivers, tcpReceiver } from './receivers.ts';
 
 const folder = temporaryFolder('cybermesh-mail-');
 const loginFile = path.join(folder.path, 'login');
@@ -22,6 +25,7 @@ beforeAll(async () => {
 afterEach(async () => {
   for (const one of servers.splice(0)) await new Promise<void>((done) => one.close(done));
 });
+afterEach(closeReceivers);
 afterAll(() => folder.remove());
 
 type Mail = { readonly to: readonly string[]; readonly text: string; readonly isSecure: boolean };
@@ -139,6 +143,29 @@ test('a wrong login fails and is tried again, a refused receiver is given up in 
     detail: expect.stringContaining('wrong login'),
   });
   expect(failed.detail).not.toContain('wrong one');
+});
+
+test('an attempt that is given up ends its connection, so the mail does not arrive beside its repeats', async () => {
+  const greeted = Promise.withResolvers<Socket>();
+  const { port } = await tcpReceiver((socket) => {
+    socket.once('data', () => greeted.resolve(socket)).write('220 slow\r\n');
+  });
+  const email = {
+    ...{ host: '127.0.0.1', port, security: 'none', timeoutMs: 60_000 },
+    ...{ from: 'mesh@example.org', to: ['ops@example.org'] },
+  };
+  const channels = await openChannels(config.parse({ email }), { node: 'n1', now: () => 0 });
+  const end = new AbortController();
+  const attempt = channels.get('email')!(notice, end.signal);
+  const socket = await greeted.promise;
+  end.abort();
+  expect(await attempt).toMatchObject({ outcome: 'failed' });
+  const next = Promise.race([
+    once(socket, 'data').then(String),
+    new Promise((resolve) => socket.once('close', resolve)).then(() => 'closed'),
+  ]);
+  socket.write('250 at last\r\n');
+  expect(await next.catch(() => 'closed')).toBe('closed');
 });
 
 test('an address that is none, and a login without encryption, are refused before the start', () => {
