@@ -124,6 +124,9 @@ export const sent = (
   line.sending = '';
   switch (outcome) {
     case 'delivered':
+    case 'partial':
+      if (outcome === 'partial')
+        fx.log('warn', 'a message has not reached all receivers', { channel, detail });
       fx.emit('delivered', 1);
       if (line.fault !== '') fx.log('info', 'messages are delivered again', { channel });
       line.failures = 0;

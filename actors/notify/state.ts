@@ -100,8 +100,11 @@ export type Opened = {
   readonly kept: Kept;
 };
 
-/** `refused`: the receiver has read it and does not want it; `failed`: it may work later. */
-export type Outcome = 'delivered' | 'refused' | 'failed';
+/**
+ * `partial`: some receivers have it, and a repeat would reach those again; `refused`: the receiver has read it and does not
+ * want it; `failed`: it may work later.
+ */
+export type Outcome = 'delivered' | 'partial' | 'refused' | 'failed';
 
 export type Self =
   | ({ readonly kind: 'opened' } & Opened)

@@ -116,9 +116,9 @@ export const email =
       const sending = transport.sendMail(mailOf(notice, settings, node));
       sending.catch(() => undefined); // one that is given up fails when its socket is cut
       const { rejected, response } = await Promise.race([sending, ended(ending)]);
-      const without =
-        rejected.length === 0 ? '' : `, but not to ${rejected.map(String).join(', ')}`;
-      return { outcome: 'delivered', detail: plain(`${response}${without}`) };
+      if (rejected.length === 0) return { outcome: 'delivered', detail: plain(response) };
+      const detail = plain(`${response}, but not to ${rejected.map(String).join(', ')}`);
+      return { outcome: 'partial', detail };
     } catch (fault) {
       cut();
       return failed(fault, timeoutMs);

@@ -168,6 +168,15 @@ test('an attempt that is given up ends its connection, so the mail does not arri
   expect(await next.catch(() => 'closed')).toBe('closed');
 });
 
+test('a mail that the server takes for some of its receivers only is told as such', async () => {
+  const { port } = await smtpServer({
+    onRcptTo: ({ address }, _session, done) =>
+      done(address.startsWith('ops') ? null : new Error('no such user here')),
+  });
+  const attempt = await send(port, { to: ['ops@example.org', 'gone@example.org'] });
+  expect(attempt).toMatchObject({ outcome: 'partial', detail: expect.stringContaining('gone@') });
+});
+
 test('an address that is none, and a login without encryption, are refused before the start', () => {
   const email = { host: 'h', from: 'a@b.example', to: ['c@d.example'] };
   for (const wrong of [

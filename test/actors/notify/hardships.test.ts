@@ -105,3 +105,11 @@ test('of a flood in quiet hours the most severe is told afterwards, and all othe
   expect(sent.filter(({ severity }) => severity === 8)).toHaveLength(1);
   expect(sent.reduce((sum, { facts }) => sum + Number(facts.total ?? 1), 0)).toBe(5011);
 });
+
+test('a message that some of its receivers have is not sent again', () => {
+  const { commit, pass, sent, answers, state } = notifier();
+  answers.push('partial');
+  commit(detection(6));
+  pass(MINUTE_MS);
+  expect([answers, sent, state.kept.queue.size]).toEqual([[], [], 0]);
+});
