@@ -33,8 +33,12 @@ export type Check = {
   readonly result: () => Checked;
 };
 
-/** `knows` tells whether a key may sign here. */
-export const checking = (crypto: Crypto, knows: (key: string) => boolean): Check => {
+/** `knows` tells whether a key may sign here; `fits` hears of each entry that does, with the hash of its line. */
+export const checking = (
+  crypto: Crypto,
+  knows: (key: string) => boolean,
+  fits: (seq: number, hash: string) => void,
+): Check => {
   const keys = new Set<string>();
   let [count, firstSeq, lastSeq, head, fault] = [0, 0, 0, BEGINNING, ''];
   let before = BEGINNING;
@@ -58,6 +62,7 @@ export const checking = (crypto: Crypto, knows: (key: string) => boolean): Check
     count++;
     lastSeq = entry.seq;
     head = hashOf(text, crypto);
+    fits(lastSeq, head);
     return '';
   };
   /** A log that does not begin with the first entry says itself that those before were deleted. */

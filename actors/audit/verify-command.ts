@@ -7,7 +7,6 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { roleBook } from '#proto/roles.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
-import { hashOf } from './entry.ts';
 import { fail, noLog, placeOf, SET_OPTION } from './folder.ts';
 import type { Head } from './heads.ts';
 import { heldIn } from './held.ts';
@@ -60,25 +59,26 @@ const check = async (
   keys: Keys | undefined,
   others: readonly Head[],
 ): Promise<Read> => {
-  const { line, result } = checking(crypto, (key) => keys?.has(key) ?? true);
   const wanted = new Set(others.map(({ seq }) => seq));
   const hashes = new Map<number, string>();
-  let [tornBytes, seq] = [0, 0];
-  for (const { file, firstSeq } of await segmentsIn(log)) {
+  const { line, result } = checking(
+    crypto,
+    (key) => keys?.has(key) ?? true,
+    (seq, hash) => {
+      if (wanted.has(seq)) hashes.set(seq, hash);
+    },
+  );
+  let tornBytes = 0;
+  for (const { file } of await segmentsIn(log)) {
     const read = await linesIn(file);
     tornBytes += read.tornBytes;
-    seq = firstSeq;
-    const isWhole = read.lines.every((text) => {
-      if (wanted.has(seq)) hashes.set(seq, hashOf(text, crypto));
-      seq++;
-      return line(text);
-    });
-    if (!isWhole) break;
+    if (!read.lines.every(line)) break;
   }
   const found = result();
   const heads = others.filter(({ key }) => found.keys.includes(key));
   const fault = found.fault || contradiction(heads, hashes, found.lastSeq);
-  return { ...found, fault, tornBytes, heads: heads.length };
+  const compared = heads.filter(({ seq }) => hashes.has(seq));
+  return { ...found, fault, tornBytes, heads: compared.length };
 };
 
 const tell = (io: CliIo, found: Read, keys: Keys | undefined): void => {
@@ -121,6 +121,13 @@ Names the first entry that does not fit; the exit code is 1 then.
     const found = await check(log, keys.value, others);
     if (found.count === 0 && found.fault === '') return noLog(io, log);
     if (found.fault !== '') return fail(io, `${log}: ${found.fault}`);
+    if (options.against !== undefined && found.heads === 0) {
+      const why = 'it has not reached them, or was made anew with another key or other numbers';
+      return fail(
+        io,
+        `${log}: the other logs hold no head of an entry that is in this one: ${why}`,
+      );
+    }
     if (io.json) io.out(JSON.stringify({ ok: true, ...found }));
     else tell(io, found, keys.value);
     return EXIT.ok;

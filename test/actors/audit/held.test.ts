@@ -1,10 +1,12 @@
 /** What other nodes hold of a log: who has the node's own key still cannot make it anew unseen. */
-import { rmSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { config } from '#actors/audit/config.ts';
 import { entryOf } from '#actors/audit/entry.ts';
 import { type HeadsCommands, type HeadsSelf, newHeads, stepHeads } from '#actors/audit/heads.ts';
 import { heldIn, hold } from '#actors/audit/held.ts';
+import { openLogFile } from '#actors/audit/log-file.ts';
 import { signedLine } from '#actors/audit/signed-line.ts';
 import { crypto } from '#native/crypto.ts';
 import { hex } from '#proto/bytes.ts';
@@ -38,6 +40,22 @@ test('a log that was made anew with its own key, or lacks its end, differs from 
   await short.append([entryOf(deed({ who: 'eve' }), 3, 'n1')]);
   await short.close();
   expect((await verify()).err).toContain('entry 3 is not the one that another node has seen');
+});
+
+test('a log that was made anew does not escape the comparison by the name of its file, or by another key', async () => {
+  const [log, holder] = [path.join(made.path, 'anew'), path.join(made.path, 'holder')];
+  const verified = () => commandLine('audit', 'verify', log, '--against', holder);
+  hold(holder, [headOf(2, 'ab'.repeat(32))], () => true, crypto);
+  const file = await openLog(log);
+  await writeEntries(file, 1, 3);
+  await file.close();
+  renameSync(path.join(log, '000000000001.jsonl'), path.join(log, '000000000100.jsonl'));
+  expect((await verified()).err).toContain('entry 2 is not the one that another node has seen');
+  rmSync(log, { recursive: true });
+  const foreign = await openLogFile(log, config.parse({}), keys.enforcer, crypto);
+  await writeEntries(foreign, 1, 3);
+  await foreign.close();
+  expect(await verified()).toMatchObject({ code: 1, err: expect.stringContaining('no head') });
 });
 
 test('only heads that are signed by another node of the genesis are held', () => {
