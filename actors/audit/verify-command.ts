@@ -68,15 +68,20 @@ const check = async (
       if (wanted.has(seq)) hashes.set(seq, hash);
     },
   );
-  let tornBytes = 0;
+  let [tornBytes, inserted] = [0, ''];
   for (const { file } of await segmentsIn(log)) {
     const read = await linesIn(file);
+    // A node removes what a crash has left before it writes on. Other readers take such a line for an entry.
+    if (tornBytes > 0 && read.lines.length > 0) {
+      inserted = `${tornBytes} bytes were inserted behind entry ${result().lastSeq}`;
+      break;
+    }
     tornBytes += read.tornBytes;
     if (!read.lines.every(line)) break;
   }
   const found = result();
   const heads = others.filter(({ key }) => found.keys.includes(key));
-  const fault = found.fault || contradiction(heads, hashes, found.lastSeq);
+  const fault = inserted || found.fault || contradiction(heads, hashes, found.lastSeq);
   const compared = heads.filter(({ seq }) => hashes.has(seq));
   return { ...found, fault, tornBytes, heads: compared.length };
 };

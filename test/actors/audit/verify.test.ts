@@ -89,6 +89,16 @@ test('a full file is followed by another, and the chain goes over both', async (
   expect((await verify()).err).toContain('entry 1 is missing: the log begins with entry');
 });
 
+test('an entry without its newline at the end of an older file is no trace of a crash', async () => {
+  const log = await openLog(folder, { fileBytesMax: 4096 });
+  await writeEntries(log, COUNT + 1, 6);
+  await log.close();
+  const count = lines().length;
+  appendFileSync(file, lines()[0]!.replace('ada', 'eve'));
+  const { code, err } = await verify();
+  expect([code, err]).toEqual([1, expect.stringContaining(`inserted behind entry ${count}`)]);
+});
+
 test('where there is no log verify says so', async () => {
   rmSync(folder, { recursive: true });
   expect((await verify()).err).toContain('there is no audit log in');
