@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { diskFault } from '#native/disk.ts';
 import type { Crypto, KeyPair } from '#proto/crypto.ts';
 import type { AuditConfig } from './config.ts';
-import { BEGINNING, type Entry, hashOf, type Sealed, sealed } from './entry.ts';
+import { BEGINNING, type Entry, hashOf, sealed } from './entry.ts';
 
 const NAME = /^(\d{12})\.jsonl$/;
 const PRIVATE = 0o600;
@@ -124,16 +124,21 @@ const write = async (lines: readonly string[], end: End, into: FileHandle): Prom
 const forget = async (upToSeq: number, end: End): Promise<void> => {
   const { segments } = end;
   const isOver = (k: number): boolean => (segments[k + 1]?.firstSeq ?? Infinity) <= upToSeq + 1;
-  for (const [k, { file }] of segments.entries()) if (isOver(k)) await rm(file, { force: true });
+  // At once: entries are written meanwhile, and may begin a file or look for a surplus.
   end.segments = segments.filter((_, k) => !isOver(k));
+  for (const [k, { file }] of segments.entries()) if (isOver(k)) await rm(file, { force: true });
 };
 
-const surplusIn = async ({ segments }: End, filesMax: number): Promise<Surplus | undefined> => {
-  const next = segments[segments.length - filesMax];
-  if (next === undefined || next === segments[0]) return undefined;
-  const { lines } = await linesIn(next.file);
-  const { previous } = JSON.parse(lines[0]!) as Sealed;
-  return { seq: next.firstSeq - 1, hash: previous };
+/** No line is parsed: a damaged one is for verifying to tell, and must not stop the writing. */
+const surplusIn = async (
+  { segments }: End,
+  filesMax: number,
+  crypto: Crypto,
+): Promise<Surplus | undefined> => {
+  if (segments.length <= filesMax) return undefined;
+  const [last, next] = segments.slice(-filesMax - 1);
+  const { lines } = await linesIn(last!.file);
+  return { seq: next!.firstSeq - 1, hash: hashOf(lines.at(-1) ?? '', crypto) };
 };
 
 export const openLogFile = async (
@@ -162,7 +167,7 @@ export const openLogFile = async (
       end.hash = hash;
     },
     hash: () => end.hash,
-    surplus: () => surplusIn(end, filesMax),
+    surplus: () => surplusIn(end, filesMax, crypto),
     forget: (upToSeq) => forget(upToSeq, end),
     close: async () => end.handle?.close(),
   };
