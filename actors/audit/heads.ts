@@ -27,6 +27,8 @@ export type Head = {
 
 type PartitionOffset = { readonly partition: number; readonly offset: number };
 
+type Batch = { readonly lines: readonly string[]; readonly places: readonly PartitionOffset[] };
+
 export type HeadsSelf =
   | { readonly kind: 'give' }
   | {
@@ -36,11 +38,13 @@ export type HeadsSelf =
     }
   | { readonly kind: 'listen' }
   | { readonly kind: 'heard'; readonly result: Answered<typeof bus, 'fetch'> }
+  | ({ readonly kind: 'hold' } & Batch)
+  | ({ readonly kind: 'unheld'; readonly detail: string } & Batch)
   | { readonly kind: 'held'; readonly places: readonly PartitionOffset[] };
 
 export type HeadsCommands = {
   /** Keeps those that are signed by another node of the genesis. */
-  hold: { readonly lines: readonly string[]; readonly places: readonly PartitionOffset[] };
+  hold: Batch;
 };
 
 export type Heads = {
@@ -54,6 +58,7 @@ export type Heads = {
 type Fx = Effects<HeadsSelf, HeadsCommands>;
 
 const PUBLISH_MS = 5000;
+const HOLD_AGAIN_MS = 60_000;
 /** Somebody may make the topic while the node runs. */
 const ALONE_MS = 10 * 60_000;
 
@@ -98,6 +103,13 @@ export const stepHeads = (heads: Heads, message: HeadsSelf, fx: Fx): void => {
       return given(heads, message, fx);
     case 'heard':
       return heard(heads, message.result, fx);
+    case 'unheld': {
+      const { lines, places, detail } = message;
+      fx.log('warn', 'the heads of other nodes cannot be written: they wait', { detail });
+      return fx.after(HOLD_AGAIN_MS, { kind: 'hold', lines, places }, 'hold');
+    }
+    case 'hold':
+      return fx.io('hold', { lines: message.lines, places: message.places });
     case 'held':
       for (const { partition, offset } of message.places) done(heads.sub, partition, offset);
       commitMark(heads.sub, fx);
@@ -107,6 +119,14 @@ export const stepHeads = (heads: Heads, message: HeadsSelf, fx: Fx): void => {
   }
 };
 
-const KINDS: ReadonlySet<string> = new Set(['give', 'given', 'heard', 'held', 'listen']);
+const KINDS: ReadonlySet<string> = new Set([
+  'give',
+  'given',
+  'heard',
+  'hold',
+  'held',
+  'unheld',
+  'listen',
+]);
 export const isOfHeads = (message: { readonly kind: string }): message is HeadsSelf =>
   KINDS.has(message.kind);

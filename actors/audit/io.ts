@@ -33,7 +33,12 @@ export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
   return {
     commands: {
       hold: ({ lines, places }) => {
-        port.emit('heads_held', hold(port.dataDir, lines, isOthers, crypto));
+        try {
+          port.emit('heads_held', hold(port.dataDir, lines, isOthers, crypto));
+        } catch (fault) {
+          // A crash would lose the entries that wait for the same disk.
+          return deliver({ kind: 'unheld', lines, places, detail: String(fault) });
+        }
         deliver({ kind: 'held', places });
       },
       look: async () => {

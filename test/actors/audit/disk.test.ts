@@ -1,10 +1,18 @@
 /** The audit log on a disk that is damaged or refuses, and with several things under way at once. */
-import { readFileSync, writeFileSync } from 'node:fs';
+
+import { generateKeyPairSync } from 'node:crypto';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeEach, expect, test } from 'vitest';
+import { config } from '#actors/audit/config.ts';
+import type { Self } from '#actors/audit/core.ts';
 import { hashOf } from '#actors/audit/entry.ts';
+import { io } from '#actors/audit/io.ts';
 import { linesIn, segmentsIn } from '#actors/audit/log-file.ts';
+import { signedLine } from '#actors/audit/signed-line.ts';
 import { crypto } from '#native/crypto.ts';
+import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
+import { portOf } from '#test/kit/chain/executor-host.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { openLog, writeEntries } from './deeds.ts';
 
@@ -27,4 +35,18 @@ test('a damaged line in an old file does not keep the log from rotating', async 
   writeFileSync(next!.file, readFileSync(next!.file).fill(0, 0, 16));
   const hash = hashOf((await linesIn(oldest!.file)).lines.at(-1)!, crypto);
   expect(await log.surplus()).toEqual({ seq: next!.firstSeq - 1, hash });
+});
+
+test('a head of another node that the disk refuses does not end the actor, whose entries wait in memory', async () => {
+  mkdirSync(folder);
+  const key = path.join(folder, 'key.pem');
+  const pem = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' });
+  writeFileSync(key, pem, { mode: 0o600 });
+  writeFileSync(path.join(folder, 'held'), 'a file in the place of the folder');
+  const mailbox: Self[] = [];
+  const adapter = await io(config.parse({ key }), portOf<Self>(folder, testGenesis(), mailbox));
+  const lines = [signedLine('audit.head.v1', { seq: 1 }, keys.detector)];
+  await adapter.commands.hold({ lines, places: [{ partition: 0, offset: 0 }] });
+  await adapter.close?.();
+  expect(mailbox).toMatchObject([{ kind: 'unheld', lines }]);
 });

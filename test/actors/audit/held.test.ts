@@ -99,3 +99,13 @@ test('a head is given out when it has changed, again when the bus did not take i
   expect(heads.isAlone).toBe(false);
   expect(given(ok({ outcome: 'ok', ...place }))).toBe(0);
 });
+
+test('heads that the disk has refused are offered to it again, and stay on the bus until then', () => {
+  const heads = newHeads('ab'.repeat(32));
+  const fx = recorder<HeadsSelf, HeadsCommands>();
+  const batch = { lines: ['a head'], places: [{ partition: 0, offset: 0 }] };
+  stepHeads(heads, { kind: 'unheld', ...batch, detail: 'the disk is full' }, fx);
+  expect(fx.take()).toMatchObject([{ effect: 'after', message: { kind: 'hold', ...batch } }]);
+  stepHeads(heads, { kind: 'hold', ...batch }, fx);
+  expect(fx.take()).toEqual([{ effect: 'io', command: 'hold', argument: batch }]);
+});
