@@ -101,7 +101,8 @@ const own = (action: string, atMs: number, about: Partial<Deed> = {}): Deed => (
 
 const write = (state: State, fx: Fx, atMs: number): void => {
   if (!state.isOpen || state.isPausing || state.writing.length > 0) return;
-  if (state.lostCount > 0) {
+  // Only once the disk takes entries again: one for each attempt would wait without a bound.
+  if (state.lostCount > 0 && state.fault === '') {
     const reason = `${state.lostCount} entries are missing here: the disk took none, and too many waited`;
     state.waiting.push({ deed: own('audit.lose', atMs, { outcome: 'failed', reason }) });
     state.lostCount = 0;

@@ -89,6 +89,19 @@ test('of what has no room while the disk is full an entry tells how many are mis
   expect(disk.entries.length - 2 + Number.parseInt(last.reason, 10)).toBe(20);
 });
 
+test('however long the disk is full, no more entries wait than may', () => {
+  const disk = begin({ waitingMax: 16 });
+  disk.isFull = true;
+  for (let n = 0; n < 100; n++) {
+    record(disk, `${n}`);
+    disk.driver.advance(1000);
+  }
+  expect(disk.state.waiting).toHaveLength(16);
+  disk.isFull = false;
+  disk.driver.advance(1000);
+  expect(disk.entries.at(-1)?.reason).toMatch(/^84 entries are missing/);
+});
+
 test('entries are deleted only after an entry that names the last of them is written', () => {
   const disk = begin();
   disk.surplus = { seq: 1, hash: 'ab'.repeat(32) };
