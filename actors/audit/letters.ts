@@ -33,6 +33,8 @@ export const openInbox = (folder: string, now: () => number): Inbox => {
       const { lettersIn } = await import('./inbox.ts');
       const letters = lettersIn(folder, (name) => taken.has(name), now());
       if (letters.length === 0) return [];
+      // Before the search, which in a long log takes until after the next look.
+      for (const { name } of letters) taken.add(name);
       written ??= new Set(
         (await newest(folder, { ...EVERYTHING, via: 'command', limit: RECENT_MAX })).map(
           ({ request }) => request,
@@ -40,9 +42,7 @@ export const openInbox = (folder: string, now: () => number): Inbox => {
       );
       const old = letters.filter(({ deed }) => written!.has(deed.request));
       await discard(old.map(({ name }) => name));
-      const fresh = letters.filter((letter) => !old.includes(letter));
-      for (const { name } of fresh) taken.add(name);
-      return fresh;
+      return letters.filter((letter) => !old.includes(letter));
     },
   };
 };

@@ -7,10 +7,13 @@ import { afterAll, beforeEach, expect, test } from 'vitest';
 import { config } from '#actors/audit/config.ts';
 import type { Self } from '#actors/audit/core.ts';
 import { hashOf } from '#actors/audit/entry.ts';
+import { post } from '#actors/audit/inbox.ts';
 import { io } from '#actors/audit/io.ts';
+import { openInbox } from '#actors/audit/letters.ts';
 import { linesIn, segmentsIn } from '#actors/audit/log-file.ts';
 import { signedLine } from '#actors/audit/signed-line.ts';
 import { crypto } from '#native/crypto.ts';
+import { newIntervention } from '#runtime/intervention.ts';
 import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { portOf } from '#test/kit/chain/executor-host.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -49,4 +52,12 @@ test('a head of another node that the disk refuses does not end the actor, whose
   await adapter.commands.hold({ lines, places: [{ partition: 0, offset: 0 }] });
   await adapter.close?.();
   expect(mailbox).toMatchObject([{ kind: 'unheld', lines }]);
+});
+
+const begun = () => newIntervention({ who: 'ada', action: 'panic', target: '' }, Date.now());
+
+test('a command is given once, though the next look comes while the log is still being searched', async () => {
+  post(made.path, folder, { ...begun(), outcome: 'done' });
+  const inbox = openInbox(folder, Date.now);
+  expect((await Promise.all([inbox.take(), inbox.take()])).flat()).toHaveLength(1);
 });
