@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path';
 import { z } from 'zod';
 import { writeWhole } from '#native/disk.ts';
-import { isRunning } from '#native/processes.ts';
+import { bornAt, isRunning } from '#native/processes.ts';
 import type { Intervention } from '#runtime/intervention.ts';
 import type { Deed } from './entry.ts';
 
@@ -39,14 +39,20 @@ export const post = (dataDir: string, folder: string, what: Intervention): void 
     for (const made of [folder, inbox]) giveTo(dataDir, made);
   }
   const file = join(inbox, `${String(what.atMs).padStart(15, '0')}-${what.id}.json`);
-  writeWhole(file, JSON.stringify({ ...what, pid: process.pid }), PRIVATE);
+  const { pid } = process;
+  writeWhole(file, JSON.stringify({ ...what, pid, born: bornAt(pid) }), PRIVATE);
   giveTo(dataDir, file);
 };
 
 const posted = z.object({
   ...{ id: z.string(), atMs: z.number(), who: z.string(), action: z.string(), target: z.string() },
   ...{ outcome: z.enum(['begun', 'done', 'failed']), reason: z.string(), pid: z.number() },
+  born: z.string().default(''),
 });
+
+/** An id is used again, in a container at each start. Where a time of birth is not known the id has to do. */
+const isAlive = (pid: number, born: string): boolean =>
+  isRunning(pid) && (born === '' || ['', born].includes(bornAt(pid)));
 
 const CUT_OFF = 'the command was ended before it was through; what it had begun may be done';
 
@@ -68,8 +74,8 @@ const letterIn = (inbox: string, name: string, nowMs: number): Letter | undefine
   const parsed = posted.safeParse(value);
   if (!parsed.success)
     return { name, deed: { ...UNREADABLE, atMs: nowMs, target: name, request: name } };
-  const { id, outcome, reason, pid, ...about } = parsed.data;
-  const isCutOff = outcome === 'begun' && !isRunning(pid);
+  const { id, outcome, reason, pid, born, ...about } = parsed.data;
+  const isCutOff = outcome === 'begun' && !isAlive(pid, born);
   if (outcome === 'begun' && !isCutOff) return undefined;
   const end = isCutOff
     ? ({ outcome: 'failed', reason: CUT_OFF } as const)

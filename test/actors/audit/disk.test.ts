@@ -1,13 +1,13 @@
 /** The audit log on a disk that is damaged or refuses, and with several things under way at once. */
 
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeEach, expect, test } from 'vitest';
 import { config } from '#actors/audit/config.ts';
 import type { Self } from '#actors/audit/core.ts';
 import { hashOf } from '#actors/audit/entry.ts';
-import { post } from '#actors/audit/inbox.ts';
+import { inboxOf, lettersIn, post } from '#actors/audit/inbox.ts';
 import { io } from '#actors/audit/io.ts';
 import { openInbox } from '#actors/audit/letters.ts';
 import { linesIn, segmentsIn } from '#actors/audit/log-file.ts';
@@ -60,4 +60,13 @@ test('a command is given once, though the next look comes while the log is still
   post(made.path, folder, { ...begun(), outcome: 'done' });
   const inbox = openInbox(folder, Date.now);
   expect((await Promise.all([inbox.take(), inbox.take()])).flat()).toHaveLength(1);
+});
+
+test('a command that was killed is recorded, though another process has its id by now', () => {
+  post(made.path, folder, begun());
+  const letters = () => lettersIn(folder, () => false, Date.now());
+  expect(letters()).toEqual([]);
+  const file = path.join(inboxOf(folder), readdirSync(inboxOf(folder))[0]!);
+  writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), pid: 1 }));
+  expect(letters()).toMatchObject([{ deed: { action: 'panic', outcome: 'failed' } }]);
 });
