@@ -48,7 +48,7 @@ export const newest = async (
   const found: Sealed[] = [];
   for (const { file, firstSeq } of (await segmentsIn(folder)).toReversed()) {
     if (wanted.before > 0 && firstSeq >= wanted.before) continue;
-    found.push(...(await fittingIn(file, wanted)).toReversed());
+    for (const entry of (await fittingIn(file, wanted)).toReversed()) found.push(entry);
     if (found.length >= limit) break;
   }
   return found.slice(0, limit);

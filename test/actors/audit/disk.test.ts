@@ -11,6 +11,7 @@ import { inboxOf, lettersIn, post } from '#actors/audit/inbox.ts';
 import { io } from '#actors/audit/io.ts';
 import { openInbox } from '#actors/audit/letters.ts';
 import { linesIn, segmentsIn } from '#actors/audit/log-file.ts';
+import { newest } from '#actors/audit/reading.ts';
 import { signedLine } from '#actors/audit/signed-line.ts';
 import { crypto } from '#native/crypto.ts';
 import { newIntervention } from '#runtime/intervention.ts';
@@ -69,4 +70,12 @@ test('a command that was killed is recorded, though another process has its id b
   const file = path.join(inboxOf(folder), readdirSync(inboxOf(folder))[0]!);
   writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), pid: 1 }));
   expect(letters()).toMatchObject([{ deed: { action: 'panic', outcome: 'failed' } }]);
+});
+
+test('the newest entries are found in a file with more of them than a call takes arguments', async () => {
+  mkdirSync(folder);
+  const all = { who: '', via: '', action: '', target: '', outcome: '' };
+  const line = JSON.stringify({ ...all, at: new Date().toISOString(), from: '', reason: '' });
+  writeFileSync(path.join(folder, '000000000001.jsonl'), `${line}\n`.repeat(150_000));
+  expect(await newest(folder, { ...all, before: 0, limit: 3 })).toHaveLength(3);
 });
