@@ -2,10 +2,10 @@
 
 import { HARMS_CLIENTS } from '#proto/ack-codes.ts';
 import { hex } from '#proto/bytes.ts';
-import { roleOf, rolesBy } from '#proto/roles.ts';
-import { messageId, signingBytes } from '#proto/wire/ai-signature.ts';
-import { decodeAnomaly } from '#proto/wire/anomaly.ts';
+import { rolesBy } from '#proto/roles.ts';
+import { messageId } from '#proto/wire/ai-signature.ts';
 import { decodeControl, verifyControl } from '#proto/wire/control.ts';
+import { verifyDetection } from '#proto/wire/detection-copy.ts';
 import type { ControlKind } from '#proto/wire/topics.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 import { disputes, sawAck, sawPolicy, say, sayHeight, touched } from './ledger.ts';
@@ -62,26 +62,17 @@ const tell = (state: State, id: string, word: Report, record: BusRecord, fx: Fx,
   }
 };
 
+/** Of a payload that has been verified, and so is an object. */
 const textOf = (payload: Uint8Array, field: string): string => {
-  try {
-    const value = JSON.parse(new TextDecoder().decode(payload))[field];
-    return typeof value === 'string' ? value : '';
-  } catch {
-    return ''; // a payload that is no JSON is the validators' business: they reject it with a code
-  }
+  const value = JSON.parse(new TextDecoder().decode(payload))[field];
+  return typeof value === 'string' ? value : '';
 };
 
 const published = (state: State, record: BusRecord, fx: Fx, atMs: number): void => {
-  const decoded = decodeAnomaly(record.value);
-  if (!decoded.ok) return refused(fx, 'anomalies', decoded.error.code);
-  const event = decoded.value;
-  if (roleOf(state.roles!, event.pubkey) !== 'detector') {
-    return refused(fx, 'anomalies', 'unknown-producer');
-  }
-  const signed = signingBytes('anomaly', event);
-  if (!state.crypto.verify(event.pubkey, signed, event.signature)) {
-    return refused(fx, 'anomalies', 'bad-signature');
-  }
+  const { crypto, roles } = state;
+  const verified = verifyDetection(record.value, { crypto, roleOf: rolesBy(roles!) });
+  if (!verified.ok) return refused(fx, 'anomalies', verified.error.code);
+  const event = verified.value;
   const id = messageId(event.producerId, event.contentHash, state.crypto);
   if (state.ledger.open.has(id) || state.ledger.finished.has(id)) return;
   const detectedAtMs = state.detected.get(hex(event.contentHash)) ?? record.timestampMs;

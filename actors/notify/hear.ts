@@ -2,8 +2,8 @@
 import { hex } from '#proto/bytes.ts';
 import { rolesBy } from '#proto/roles.ts';
 import { verifyControl } from '#proto/wire/control.ts';
-import { type ControlKind, TOPICS } from '#proto/wire/topics.ts';
-import { DETERMINISTIC_CHECKS, verifier } from '#proto/wire/verification.ts';
+import { verifyDetection } from '#proto/wire/detection-copy.ts';
+import type { ControlKind } from '#proto/wire/topics.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 import { acknowledged, expected } from './agents.ts';
 import { committed, detected, validated } from './committee.ts';
@@ -27,26 +27,11 @@ const control = <K extends ControlKind>(
   return verified.ok ? verified.value : refused(fx, topic, verified.error.code);
 };
 
-/**
- * The committee's verdict tells whether a detection came in time. It says nothing of this copy's envelope, whose type and
- * severity are not signed: the validators may have committed another copy with the same id.
- */
-const LEFT_TO_VALIDATORS = ['custody', 'timestamp'];
-const verifyDetection = verifier(
-  DETERMINISTIC_CHECKS.filter(({ name }) => !LEFT_TO_VALIDATORS.includes(name)),
-);
-
 const heardDetection = (state: State, record: BusRecord, fx: Fx, atMs: number): void => {
-  const verified = verifyDetection(TOPICS.anomalies, record.value, {
-    crypto: state.crypto,
-    roleOf: rolesBy(state.roles!),
-    nowMs: atMs,
-    detectorsMayPropose: false,
-    nonceSeen: () => undefined,
-    contentKnown: () => false,
-  });
+  const { crypto, roles } = state;
+  const verified = verifyDetection(record.value, { crypto, roleOf: rolesBy(roles!) });
   if (!verified.ok) return refused(fx, 'anomalies', verified.error.code);
-  if (verified.value.kind === 'anomaly') detected(state, verified.value.message, atMs);
+  detected(state, verified.value, atMs);
 };
 
 const heardVerdict = (state: State, record: BusRecord, fx: Fx, atMs: number): void => {
