@@ -188,6 +188,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     proxySecond: 0,
     busySecond: 0,
     unprovenSecond: 0,
+    checkerSecond: 0,
     hopTtl: 0,
     hopProbes: 0,
     reportsDue: 0,

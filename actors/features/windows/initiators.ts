@@ -31,6 +31,22 @@ export const describeInitiators = (
   }
 };
 
+const CHECKS_FOR_MS = 20_000;
+const CHECKER_FOR_S = 3_600;
+
+/** Connections that are reset without data, for longer than a scan of open ports takes, and that mostly succeed. */
+const showsHealthChecks = (view: DataView, row: number): boolean => {
+  const { probes, failedPairs, firstMs, lastMs } = WINDOW.get;
+  const isLasting = lastMs(view, row) - firstMs(view, row) >= CHECKS_FOR_MS;
+  return isLasting && probes(view, row) > Math.max(1, failedPairs(view, row));
+};
+
+/** Such connections prove a scanner's address. Those of a host that makes them all day say nothing about who sent the failed attempts. */
+const hasUnprovenFailures = (source: Host, second: number, view: DataView, row: number): boolean =>
+  source.checkerSecond > 0 &&
+  second - source.checkerSecond <= CHECKER_FOR_S &&
+  WINDOW.get.failedPairs(view, row) > 0;
+
 const describeSource = (source: Host, second: number, view: DataView, row: number): void => {
   if (isShared(source, second)) WINDOW.set.sharedSource(view, row, 1);
   const isForgeable = source.unprovenSecond * 1_000 >= WINDOW.get.startMs(view, row);
@@ -42,6 +58,8 @@ export const describeWindow = (known: Known, host: Host, view: DataView, row: nu
   const { sources, destinations, second } = known;
   if (host.side === 'source') {
     if (isServedByMany(view, row)) host.busySecond = second;
+    if (showsHealthChecks(view, row)) host.checkerSecond = second;
+    if (hasUnprovenFailures(host, second, view, row)) WINDOW.set.forgeableSource(view, row, 1);
     // A short window has too few of the hosts that a long one has shown.
     describeSource(host, second, view, row);
     if (isSpared(destinations, second, view, row)) WINDOW.address.topPeer(view, row).fill(0);

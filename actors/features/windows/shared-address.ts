@@ -24,11 +24,14 @@ export type Clients = {
   busySecond: number;
   /** When it last was charged with requests or logins that another machine could have forged; 0 = never. */
   unprovenSecond: number;
+  /** When one of its windows last showed health checks that reset their connections; 0 = never. */
+  checkerSecond: number;
 };
 
 export const forgetClients = (clients: Clients): void => {
   clients.systems = clients.systemsBefore = clients.sizes = clients.sizesBefore = 0;
   clients.periodSecond = clients.proxySecond = clients.busySecond = clients.unprovenSecond = 0;
+  clients.checkerSecond = 0;
 };
 
 const turnPeriod = (clients: Clients, second: number): void => {

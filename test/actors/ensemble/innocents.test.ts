@@ -243,3 +243,16 @@ test('an ICMP tunnel does not limit the TCP service at its other end', async () 
   const { told } = await judgeVariant(scenario, 'development', 1, false);
   expect(new Set(told.map(({ payload }) => payload.protocol))).toEqual(new Set(['icmp']));
 });
+
+test('a host whose health checks reset their connections is not dropped for a scan in its name', async () => {
+  const scanned = (checksFromS: number) => (scene: Scene) => {
+    for (let atS = checksFromS; atS <= 44; atS += 2) connect(scene, INNOCENT, atS).reset('client');
+    for (let toPort = 1_000; toPort < 1_400; toPort += 1) {
+      const timeUs = scene.beganUs + 40e6 + (toPort - 1_000) * 10_000;
+      const ends = { from: INNOCENT, to: SERVER, fromPort: 50_000, toPort };
+      scene.packets.push({ ...ends, timeUs, protocol: TCP, flags: TCP_FLAG.syn });
+    }
+  };
+  expect(await actionsOf(scanned(40))).toEqual(['port_scan drop']);
+  expect(await actionsOf(scanned(0))).toEqual(['port_scan rate_limit']);
+});
