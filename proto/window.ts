@@ -144,6 +144,8 @@ export const WINDOW = layoutOf({
   sharedSource: 'u8',
   /** 1 where that source has requests or logins outside a completed connection, which another machine can make up. */
   forgeableSource: 'u8',
+  /** Of a destination: the part of synOnly that came within about the last round trip, in percent. */
+  freshSynPercent: 'u8',
   /** Of a destination: requests of clients that ask for hardly anything but pages. A few of each client count in a second. */
   botPages: 'u16',
   /** The same of connections, from clients that send nothing in theirs. */

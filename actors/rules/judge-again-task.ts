@@ -28,6 +28,7 @@ const UNRECORDED = {
   variedAnswers: 0,
   sharedSource: 0,
   forgeableSource: 0,
+  freshSynPercent: 0,
   botPages: 0,
   botConnections: 0,
 };

@@ -31,6 +31,18 @@ const asked: WindowStatistic = (view, row) => get.synOnly(view, row) - retries(v
 const completed: WindowStatistic = (view, row) =>
   Math.max(get.handshakes(view, row), get.synAck(view, row) === 0 ? get.engaged(view, row) : 0);
 
+/** For each handshake that is completed, so many may be on their way. A flood completes none. */
+const UNDER_WAY_PER_HANDSHAKE_MAX = 10;
+/** Real clients lose packets, and give up one of two attempts when the other is faster (RFC 8305). */
+const LOST_PER_HANDSHAKE = 0.05;
+
+/** SYN without a handshake that the visitors of a busy server account for. */
+const ofVisitors = (view: DataView, row: number, made: number): number => {
+  const fresh = (get.freshSynPercent(view, row) / 100) * get.synOnly(view, row);
+  const underWay = Math.min(fresh, UNDER_WAY_PER_HANDSHAKE_MAX * made);
+  return Math.round(underWay + LOST_PER_HANDSHAKE * made);
+};
+
 /**
  * Connections that were begun and not completed; SYN sent again count again, as they do in a backlog. While a service starts, it refuses clients who get in a second
  * later: as many as it lets in are none that flood it.
@@ -38,7 +50,7 @@ const completed: WindowStatistic = (view, row) =>
 const halfOpen: WindowStatistic = (view, row) => {
   const made = completed(view, row);
   const refused = Math.min(get.rst(view, row), made);
-  return Math.max(0, asked(view, row) - refused - made);
+  return Math.max(0, asked(view, row) - refused - made - ofVisitors(view, row, made));
 };
 
 /** Packets that the address has no use for, whatever their protocol. */

@@ -9,6 +9,7 @@ import type { WindowSide } from '#proto/flow-batch.ts';
 import { type AnswerSizes, forgetAnswerSizes } from './answer-sizes.ts';
 import { BUCKET, type Counted, clearCounters, RING_NUMBERS } from './counters.ts';
 import { forgetRepeats, newRepeats, type Repeats } from './repeats.ts';
+import type { RoundTrips } from './round-trips.ts';
 import { type Clients, forgetClients } from './shared-address.ts';
 import type { Signs } from './signs.ts';
 import {
@@ -114,7 +115,8 @@ const newBlock = (side: WindowSide): Block => ({
 /** Its numbers are a part of those of all hosts of its side. */
 export type Host = Counted &
   Clients &
-  AnswerSizes & {
+  AnswerSizes &
+  RoundTrips & {
     readonly side: WindowSide;
     /** Those of its block; its own begin at `wordsAt`. */
     readonly words: Uint32Array;
@@ -198,6 +200,8 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     answerClasses: 0,
     answerSecond: 0,
     variedSecond: 0,
+    freshSyn: 0,
+    freshSynUs: 0,
     botSecond: 0,
     botPagesLeft: 0,
     botConnectionsLeft: 0,
@@ -225,7 +229,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.agedSecond = host.lastSecond = host.slowSecond = 0;
   forgetClients(host);
   forgetAnswerSizes(host);
-  host.datagramLoginSecond = host.botSecond = 0;
+  host.datagramLoginSecond = host.botSecond = host.freshSyn = host.freshSynUs = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = 0;
   host.refused.fill(0);
   host.refusedNext = 0;

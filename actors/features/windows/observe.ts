@@ -37,6 +37,7 @@ import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteRepeat } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
+import { noteSyn } from './round-trips.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
 import { noteClient, noteUnproven } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
@@ -176,7 +177,7 @@ const countParties = (
   // Most packets are of a conversation that goes on, and have no part in either.
   const cutOff = (turn.attempt || turn.answered) && isCutOff(windows.uplink, p, turn, view);
   if ((p.tcpFlags & TCP_FLAG.syn) !== 0) {
-    countRetry(windows, beginner, target, turn, peerHash, port);
+    countSyn(windows, beginner, target, turn, peerHash, port);
   }
   noteService(windows, view, turn, peerHash, port);
   if (turn.unheard < 0) {
@@ -213,7 +214,7 @@ const countParties = (
  * A service is started anew, and its clients try until it is there: it refuses their SYN, or is silent. A server that is
  * flooded answers, so whatever gets its SYN-ACK is not excused.
  */
-const countRetry = (
+const countSyn = (
   windows: Windows,
   beginner: Host | undefined,
   target: Host | undefined,
@@ -226,6 +227,7 @@ const countRetry = (
   if (protocol !== TCP) return;
   const isSyn = turn.fromInitiator && (tcpFlags & (syn | ack)) === syn;
   const isAnswer = turn.answered && (tcpFlags & syn) !== 0;
+  if (isSyn && target !== undefined) noteSyn(target, windows.moment.timeUs);
   if (!(isSyn || isAnswer) || !isServed(windows, turn, peerHash, port)) return;
   const weight = (1 - RETRY_WEIGHT) * (isSyn ? 1 : -1);
   if (beginner !== undefined) plus(beginner, C.retries, weight);

@@ -20,6 +20,7 @@ import {
   writePeer,
 } from './host.ts';
 import { repeatsAmong } from './repeats.ts';
+import { freshSynAt } from './round-trips.ts';
 import { clientKindsOf } from './shared-address.ts';
 import { signsSince } from './signs.ts';
 import { distinct, entropyBits, heaviest, keyAt, shareAt, weightAt } from './sketch.ts';
@@ -153,6 +154,8 @@ export const writeWindow = (
   } else {
     set.botPages(view, row, Math.min(U16_MAX, sums[C.botPages]!));
     set.botConnections(view, row, Math.min(U16_MAX, sums[C.botConnections]!));
+    const share = freshSynAt(host, lastUsOf(sums)) / Math.max(1, sums[C.synOnly]!);
+    set.freshSynPercent(view, row, Math.round(100 * Math.min(1, share)));
   }
   set.authPort(view, row, host.authPort);
   set.datagramLogins(view, row, host.datagramLoginSecond >= fromSecond ? 1 : 0);

@@ -11,11 +11,12 @@ const judged = (make: (scene: Scene) => void) =>
   judgeVariant({ ...scenarioNamed('coffee-break'), make }, 'development', 1, false);
 
 test.each([
+  ['syn-flood', 1, undefined],
   ['home-pages', 1, undefined],
   ['home-pages', 3, 'zeek'],
   ['silent-connections', 3, undefined],
   ['silent-connections', 4, 'router'],
-] as const)('%s of many bots is found among visitors: variant %i, %s', async (name, k, toldBy) => {
+] as const)('%s of many hosts is found among visitors: variant %i, %s', async (name, k, toldBy) => {
   const busy = { ...atBusyServer(scenarioNamed(name), 12), toldBy };
   const { incidents } = await judgeVariant(busy, 'development', k, false);
   expect(incidents.map(({ threat, source, action }) => [threat, source, action])).toEqual([
@@ -40,6 +41,31 @@ test('screens that poll a page are not reported when a crowd of visitors comes',
     visitors(scene, site, 150, beganUs + 60e6, beganUs + 64e6);
   });
   expect(incidents).toEqual([]);
+});
+
+/** Clients from far away, of which one in thirty never completes its handshake. */
+const crowd = (scene: Scene, perSecond: number, fromS: number, untilS: number): void => {
+  const { rng, beganUs, packets } = scene;
+  const site = { server: scene.inside(3), port: 443 };
+  for (let atS = fromS; atS < untilS; atS += rng.gapUs(perSecond) / 1e6) {
+    const [atUs, tripUs] = [beganUs + atS * 1e6, rng.around(60_000, 0.7)];
+    const line = talk(scene, { ...site, client: scene.outside(), atUs, tripUs });
+    line.open();
+    if (rng.unit() < 1 / 30) packets.pop();
+    else line.say('client', 517, '\x16\x03\x01');
+  }
+};
+
+test('a crowd that arrives within a second is no SYN flood', async () => {
+  const { incidents } = await judged((scene) => {
+    crowd(scene, 20, 0, 60);
+    crowd(scene, 1_500, 60, 66);
+  });
+  expect(incidents).toEqual([]);
+});
+
+test('a node that starts beside a busy server reports no SYN flood', async () => {
+  expect((await judged((scene) => crowd(scene, 2_500, 0, 2))).incidents).toEqual([]);
 });
 
 /** A name server with 30 queries a second, which also gets 25 reflected responses a second from `fromS` to `untilS`. */
