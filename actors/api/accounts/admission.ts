@@ -1,9 +1,9 @@
 /** Who calls, and whether they may: known before anything of a request's body is read. */
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { ProblemError, sendProblem } from '../http/conventions.ts';
+import { ProblemError } from '../http/conventions.ts';
 import { READING } from '../http/methods.ts';
-import { type Problem, problem } from '../http/problem.ts';
+import { codeOfStatus, type Problem, problem } from '../http/problem.ts';
 import type { Access, Identity, Role } from './identity.ts';
 import type { Authority } from './operator-token.ts';
 
@@ -121,9 +121,11 @@ export const admitBy = (
     if (access === 'impossible') return;
     const found = await admission(request, access, true);
     if (found.kind === 'refused') {
-      const { status } = found.problem;
+      const { status, detail } = found.problem;
       if (status === 401) reply.header('www-authenticate', 'Bearer realm="cybermesh"');
-      return sendProblem(request, reply, found.problem);
+      // Only a throw ends the request for certain. A hook that awaits its own reply also resolves
+      // when the client hangs up, and Fastify then goes on to the handler.
+      throw new ProblemError(codeOfStatus(status), detail);
     }
     if (found.kind === 'identity') request.identity = found.identity;
     if (isStream && access !== 'open') askAgain(admission, request, reply, access, everyMs);

@@ -39,16 +39,17 @@ export const rememberChanges = (app: FastifyInstance, now: () => number): void =
       kept.delete(id);
     }
   };
-  app.addHook('preHandler', async (request, reply) => {
+  // The handler runs only after `done`. An async hook would also go on to it when the client hangs up.
+  app.addHook('preHandler', (request, reply, done) => {
     const id = READING.has(request.method) ? undefined : idOf(request);
-    if (id === undefined) return;
+    if (id === undefined) return done();
     dropOld();
     const asked = askedBy(request);
     const first = kept.get(id);
     if (first === undefined) {
       kept.set(id, { asked, atMs: now() });
       own.set(request, id);
-      return;
+      return done();
     }
     if (first.asked !== asked) {
       throw new ProblemError('conflict', 'this Idempotency-Key was used for another request');
@@ -57,7 +58,7 @@ export const rememberChanges = (app: FastifyInstance, now: () => number): void =
       throw new ProblemError('conflict', 'the first request with this Idempotency-Key is in hand');
     }
     const { status, type, text } = first.answer;
-    return reply.code(status).header('content-type', type).send(text);
+    reply.code(status).header('content-type', type).send(text);
   });
   app.addHook('onSend', async (request, reply, payload) => {
     const id = own.get(request);

@@ -67,6 +67,8 @@ export type Given = {
   readonly now?: () => number;
   /** Whether the mailbox takes a message. */
   readonly takes?: (message: Self) => boolean;
+  /** Whether the audit log confirms a call; until it does, the answer to that call waits. */
+  readonly records?: () => boolean;
 };
 
 export const openHttp = async (given: Given = {}) => {
@@ -83,7 +85,8 @@ export const openHttp = async (given: Given = {}) => {
     if (message.kind === 'listening') base = message.url;
     if (message.kind === 'called') {
       calls.push(message.call);
-      setImmediate(() => adapter?.commands.recorded({ id: message.id }));
+      const isRecorded = given.records?.() ?? true;
+      if (isRecorded) setImmediate(() => adapter?.commands.recorded({ id: message.id }));
     }
     if (message.kind !== 'request') return true;
     requests.push(message);

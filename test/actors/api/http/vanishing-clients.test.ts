@@ -1,0 +1,68 @@
+/** Clients that hang up before they have their answer, or never read it. */
+import { connect, type Socket } from 'node:net';
+import { afterEach, expect, test } from 'vitest';
+import { type AccountsHost, openAccounts } from '../accounts/host.ts';
+import type { Given } from '../http-host.ts';
+
+const DONE = { kind: 'view', view: { ready: true } as never } as const;
+
+let host: AccountsHost | undefined;
+afterEach(() => host?.close());
+const open = async (given: Given): Promise<AccountsHost> => {
+  host = await openAccounts({ respond: () => DONE, ...given });
+  return host;
+};
+
+const head = (method: string, route: string, ...headers: string[]): string =>
+  [`${method} /api/v1${route} HTTP/1.1`, 'Host: localhost', ...headers, '\r\n'].join('\r\n');
+
+const write = ({ port }: AccountsHost, bytes: string): Socket => {
+  const socket = connect(port, '127.0.0.1');
+  socket.write(bytes);
+  return socket;
+};
+
+/** Resolves when the server has noticed, which it shows by logging the request. */
+const hangUp = async ({ log }: AccountsHost, socket: Socket): Promise<void> => {
+  const lines = (): number => log.filter(({ text }) => text === 'request').length;
+  const before = lines();
+  socket.destroy();
+  await expect.poll(lines).toBeGreaterThan(before);
+};
+
+/** An audit log that takes its time, as a disk does: answers wait for it. */
+const slowLog = () => {
+  const log = {
+    isSlow: false,
+    waiting: 0,
+    records: (): boolean => {
+      if (log.isSlow) log.waiting += 1;
+      return !log.isSlow;
+    },
+  };
+  return log;
+};
+
+test('a refused request is not carried out when its client hangs up before the refusal', async () => {
+  const log = slowLog();
+  const one = await open({ records: log.records });
+  log.isSlow = true;
+  const socket = write(one, head('GET', '/blocks'));
+  await expect.poll(() => log.waiting).toBe(1);
+  await hangUp(one, socket);
+  expect(one.requests).toEqual([]);
+});
+
+test('a repeated change is not made again when its client hangs up once more', async () => {
+  const log = slowLog();
+  const one = await open({ records: log.records });
+  const cookie = await one.as('admin');
+  const headers = { 'idempotency-key': 'a' };
+  await one.send('/control/kill-switch', { method: 'DELETE', cookie, headers });
+  log.isSlow = true;
+  const again = head('DELETE', '/control/kill-switch', `Cookie: ${cookie}`, 'Idempotency-Key: a');
+  const socket = write(one, again);
+  await expect.poll(() => log.waiting).toBe(1);
+  await hangUp(one, socket);
+  expect(one.requests).toHaveLength(1);
+});
