@@ -157,7 +157,7 @@ export const config = z.strictObject({
     .max(10_000)
     .default(64)
     .describe(
-      'Requests in hand at once; further reads get 503 with Retry-After, and changes do after 8 more',
+      'Requests in progress at once; further reads get 503 with Retry-After. Changes have 8 more places, of which logins can take 4',
     ),
   processorPercentMax: z
     .int()
@@ -180,7 +180,9 @@ export const config = z.strictObject({
     .min(100)
     .max(120_000)
     .default(10_000)
-    .describe('How long a client may take to send a request, and the node to answer it, ms'),
+    .describe(
+      'How long a client may take to send a request or pause in reading the response, and the node to answer, ms',
+    ),
   bodyBytesMax: z
     .int()
     .min(1)

@@ -10,6 +10,7 @@ import { newBudget } from './budget.ts';
 import { isLoopback, namesThisMachine } from './loopback.ts';
 import { READING } from './methods.ts';
 import { anyOf } from './networks.ts';
+import { limitPlaces } from './places.ts';
 import { codeOfStatus, PROBLEM_TYPE, type Problem, type ProblemCode, problem } from './problem.ts';
 import { newRush } from './shared-answers.ts';
 
@@ -143,17 +144,6 @@ const requestLog = (port: IoPort<Self>) => {
   };
 };
 
-/** Places beyond `requestsMax` that readers cannot take: the emergency brake is needed most when everybody is looking. */
-const ORDERS_RESERVED = 8;
-/** Whoever wants to give an order may have to log in first. Anybody can begin a login, so logins get only some of those places. */
-const LOGINS_RESERVED = 4;
-
-const reservedFor = ({ method, routeOptions }: FastifyRequest): number => {
-  const { access = 'impossible' } = routeOptions.config;
-  if (READING.has(method) || access === 'impossible') return 0;
-  return access === 'open' ? LOGINS_RESERVED : ORDERS_RESERVED;
-};
-
 const URGENT = /\/(?:health|ready|session)$/;
 const isUrgent = ({ method, routeOptions: { url = '' } }: FastifyRequest): boolean =>
   !READING.has(method) || URGENT.test(url);
@@ -185,7 +175,7 @@ export const guard = (
   port: IoPort<Self>,
   stream: string,
 ): void => {
-  let inHand = 0;
+  const takePlace = limitPlaces(app, config, (count) => port.gauge('requests', count));
   const isAllowed = anyOf(config.allowFrom);
   const hasTime = budgetOf(config.processorPercentMax);
   const logRequest = requestLog(port);
@@ -210,16 +200,10 @@ export const guard = (
       throw new ProblemError('unavailable', detail);
     }
     if (request.routeOptions.url?.endsWith(stream)) return;
-    if (inHand >= config.requestsMax + reservedFor(request)) {
+    if (!takePlace(request, reply)) {
       port.emit('refused', 1);
       const detail = `${config.requestsMax} requests are in hand already; try again`;
       throw new ProblemError('unavailable', detail);
     }
-    inHand += 1;
-    port.gauge('requests', inHand);
-    reply.raw.once('close', () => {
-      inHand -= 1;
-      port.gauge('requests', inHand);
-    });
   });
 };

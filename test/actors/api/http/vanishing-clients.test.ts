@@ -1,4 +1,5 @@
 /** Clients that hang up before they have their answer, or never read it. */
+import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { type AccountsHost, openAccounts } from '../accounts/host.ts';
@@ -65,4 +66,27 @@ test('a repeated change is not made again when its client hangs up once more', a
   await expect.poll(() => log.waiting).toBe(1);
   await hangUp(one, socket);
   expect(one.requests).toHaveLength(1);
+});
+
+test('a request keeps its place for as long as an actor works on it, even without its client', async () => {
+  const one = await open({ respond: () => undefined, settings: { requestsMax: 1 } });
+  const cookie = await one.as('viewer');
+  const socket = write(one, head('GET', '/ready', `Cookie: ${cookie}`));
+  await one.arrived(1);
+  await hangUp(one, socket);
+  expect((await one.send('/health', { cookie })).status).toBe(503);
+  one.answer(one.requests[0]!.id, DONE);
+  expect((await one.send('/health', { cookie })).status).toBe(200);
+});
+
+test('a client that does not read its answer loses its place', async () => {
+  // More than the buffers of the kernel hold.
+  const metrics = async (): Promise<string> => 'x'.repeat(16 << 20);
+  const one = await open({ system: { metrics }, settings: { requestsMax: 1, requestMs: 1000 } });
+  const cookie = await one.as('viewer');
+  const socket = write(one, head('GET', '/metrics', `Cookie: ${cookie}`));
+  await once(socket, 'readable');
+  const status = async (): Promise<number> => (await one.send('/health', { cookie })).status;
+  await expect.poll(status, { timeout: 15_000 }).toBe(200);
+  socket.destroy();
 });

@@ -1,0 +1,45 @@
+/** Bounds the requests that are in progress. Each holds a place until its work is done and its response has left. */
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { ApiConfig } from '../config.ts';
+import { READING } from './methods.ts';
+
+/** Places beyond `requestsMax` that readers cannot take: the emergency brake is needed most when everybody is looking. */
+const ORDERS_RESERVED = 8;
+/** Whoever wants to give an order may have to log in first. Anybody can begin a login, so logins get only some of those places. */
+const LOGINS_RESERVED = 4;
+
+const reservedFor = ({ method, routeOptions }: FastifyRequest): number => {
+  const { access = 'impossible' } = routeOptions.config;
+  if (READING.has(method) || access === 'impossible') return 0;
+  return access === 'open' ? LOGINS_RESERVED : ORDERS_RESERVED;
+};
+
+/** Returns a function that takes a place for a request, or returns false if none is free. */
+export const limitPlaces = (
+  app: FastifyInstance,
+  { requestsMax, requestMs }: ApiConfig,
+  report: (taken: number) => void,
+): ((request: FastifyRequest, reply: FastifyReply) => boolean) => {
+  let taken = 0;
+  /** Requests whose client has hung up while other actors still work on them. */
+  const abandoned = new Map<FastifyRequest, NodeJS.Timeout>();
+  const release = (request: FastifyRequest): void => {
+    clearTimeout(abandoned.get(request));
+    abandoned.delete(request);
+    report(--taken);
+  };
+  app.addHook('onSend', async (request, reply) => {
+    if (abandoned.has(request)) return release(request);
+    // A client that stops reading would otherwise keep its place for as long as it stays connected.
+    reply.raw.setTimeout(requestMs, () => reply.raw.destroy());
+  });
+  return (request, reply) => {
+    if (taken >= requestsMax + reservedFor(request)) return false;
+    report(++taken);
+    reply.raw.once('close', () => {
+      if (reply.sent) release(request);
+      else abandoned.set(request, setTimeout(release, requestMs, request).unref());
+    });
+    return true;
+  };
+};
