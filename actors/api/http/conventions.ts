@@ -119,6 +119,8 @@ export const clientError = (error: Error & { readonly code?: string }, socket: S
     `HTTP/1.1 ${what.status} ${STATUS_CODES[what.status]}\r\ncontent-type: ${PROBLEM_TYPE}\r\n` +
       `content-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
   );
+  // No timeout applies to it any more, and the client may never close its side.
+  socket.destroySoon();
 };
 
 /** A line for each request, when it has ended; where there are very many, the next line says how many had none. */

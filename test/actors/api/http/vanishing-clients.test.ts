@@ -90,3 +90,17 @@ test('a client that does not read its answer loses its place', async () => {
   await expect.poll(status, { timeout: 15_000 }).toBe(200);
   socket.destroy();
 });
+
+test('a client whose bytes were refused loses its connection, even if it never closes its side', async () => {
+  const one = await open({ settings: { connectionsMax: 1 } });
+  const socket = connect({ port: one.port, host: '127.0.0.1', allowHalfOpen: true });
+  socket.write('GET /api/v1/health HTTP/1.1\r\nHost: localhost\r\nno header\r\n');
+  await once(socket.resume(), 'end');
+  const isServed = (): Promise<boolean> =>
+    one.send('/session').then(
+      ({ ok }) => ok,
+      () => false,
+    );
+  await expect.poll(isServed, { timeout: 5000 }).toBe(true);
+  socket.destroy();
+});
