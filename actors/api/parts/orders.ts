@@ -4,7 +4,7 @@
  */
 import type { FastifyInstance } from 'fastify';
 import { utf8 } from '#proto/bytes.ts';
-import { parsePolicyRule } from '#proto/policy.ts';
+import { type PolicyRule, parsePolicyRule, RATE_LIMIT_PACKETS } from '#proto/policy.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
@@ -133,10 +133,34 @@ const operands = (file: string, words: readonly string[]): readonly string[] => 
 const networks = (targets: readonly string[]): readonly string[] =>
   targets.flatMap((one) => option(one.includes('/') ? 'cidr' : 'block', one));
 
+/** A field that confines a rule and that no order can express: without it the policy would block more. */
+const inexpressible = ({
+  action,
+  target,
+  criteria,
+  guardrails,
+}: PolicyRule): string | undefined => {
+  const { attempts_per_window: packets = RATE_LIMIT_PACKETS, window_s: windowS = 1 } =
+    criteria ?? {};
+  if (target.namespace !== undefined) return 'target.namespace';
+  if (Object.keys(target.selectors ?? {}).length > 0) return 'target.selectors';
+  if (action === 'rate_limit' && packets !== RATE_LIMIT_PACKETS * windowS) return 'criteria';
+  if (guardrails.approval_required === true) return 'guardrails.approval_required';
+  return guardrails.canary_scope === true ? 'guardrails.canary_scope' : undefined;
+};
+
 /** The words that order the same as a policy: its rule says what no list shows. */
-const sameAs = ({ action, targets, rule }: PolicyDetail): readonly string[] => {
+export const sameAs = ({
+  action,
+  targets,
+  rule,
+}: Pick<PolicyDetail, 'action' | 'targets' | 'rule'>): readonly string[] => {
   const parsed = parsePolicyRule(utf8(rule));
   if (!parsed.ok) throw new ProblemError('conflict', 'the rule of that policy cannot be repeated');
+  const field = inexpressible(parsed.value);
+  if (field !== undefined) {
+    throw new ProblemError('conflict', `that policy cannot be extended: no order can set ${field}`);
+  }
   const { ports, protocols, direction } = parsed.value.target;
   const ranges = ports?.map((one) => (typeof one === 'number' ? one : `${one.from}-${one.to}`));
   return [
@@ -145,6 +169,7 @@ const sameAs = ({ action, targets, rule }: PolicyDetail): readonly string[] => {
     ...option('ports', ranges?.join(',')),
     ...option('protocol', protocols?.join(',')),
     ...option('direction', direction),
+    ...(parsed.value.guardrails.dry_run === true ? ['--observe'] : []),
   ];
 };
 

@@ -1,0 +1,52 @@
+/** What the API hands to the commands that carry out an operator's order. */
+import { expect, test } from 'vitest';
+import { sameAs } from '#actors/api/parts/orders.ts';
+import { requestOf } from '#actors/enforcer/decisions/add.ts';
+import type { PolicyRule } from '#proto/policy.ts';
+
+const ips = ['198.51.100.7'];
+
+/** The rule that is ordered when a policy with these fields is extended. */
+const extended = (fields: Partial<PolicyRule>): PolicyRule => {
+  const rule: PolicyRule = {
+    ...{ policy_id: 'p', rule_type: 'block', action: 'drop', target: { ips } },
+    ...{ guardrails: { ttl_seconds: 60 }, ...fields },
+  };
+  const words = sameAs({ action: rule.action, targets: ips, rule: JSON.stringify(rule) });
+  const request = requestOf([...words, 'topology']);
+  if (!request.ok) throw new Error(request.error);
+  return request.value.rule;
+};
+
+test('a policy that only observes still only observes when it is extended', () => {
+  const guardrails = { ttl_seconds: 60, dry_run: true };
+  expect(extended({ guardrails }).guardrails.dry_run).toBe(true);
+  expect(extended({}).guardrails.dry_run).toBeUndefined();
+});
+
+test('a rate limit that the validators derived is extended as it is', () => {
+  const target: PolicyRule['target'] = {
+    ips,
+    direction: 'ingress',
+    ports: [80],
+    protocols: ['tcp'],
+  };
+  const criteria = { attempts_per_window: 100, window_s: 1 };
+  const guardrails = { ttl_seconds: 60, dry_run: false, max_targets: 1 };
+  expect(extended({ action: 'rate_limit', target, criteria, guardrails })).toMatchObject({
+    ...{ action: 'rate_limit', target },
+  });
+});
+
+test.for<[string, Partial<PolicyRule>]>([
+  ['target.namespace', { target: { ips, namespace: 'shop' } }],
+  ['target.selectors', { target: { ips, selectors: { app: 'web' } } }],
+  ['criteria', { action: 'rate_limit', criteria: { attempts_per_window: 5000 } }],
+  ['guardrails.approval_required', { guardrails: { ttl_seconds: 60, approval_required: true } }],
+  [
+    'guardrails.canary_scope',
+    { target: { ips, scope: 'node' }, guardrails: { ttl_seconds: 60, canary_scope: true } },
+  ],
+])('a policy is not extended where the order would lose its %s', ([field, fields]) => {
+  expect(() => extended(fields)).toThrow(field);
+});
