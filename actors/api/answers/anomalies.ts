@@ -1,5 +1,6 @@
 /** Anomalies and their lives, as the feedback actor keeps them. */
 import { anomalyKey, decodeState } from '#proto/state.ts';
+import { SKIPPED_MAX } from '../requests/parameters.ts';
 import type { RequestOf } from '../requests/request.ts';
 import type { AnomalyOnChain, AnomalyView } from '../views.ts';
 import { onChain } from './anomaly-on-chain.ts';
@@ -15,14 +16,19 @@ import {
   want,
 } from './composer.ts';
 
-/** The next page begins below the oldest of this one. */
-const nextPage = (request: RequestOf<'anomalies'>, oldest: AnomalyView): string => {
+/**
+ * Detections of one batch share a millisecond, and a page may end among them. The next page therefore begins with that
+ * millisecond again and skips what was shown of it. `listed` includes what this page has skipped.
+ */
+const nextPage = (request: RequestOf<'anomalies'>, listed: readonly AnomalyView[]): string => {
   const { state, severityMin, limit } = request;
+  const oldestMs = listed.at(-1)!.detectedAtMs;
+  const shown = listed.filter(({ detectedAtMs }) => detectedAtMs === oldestMs).length;
   const words = [
     ...(state === '' ? [] : [`state=${state}`]),
     ...(severityMin === 0 ? [] : [`severity=${severityMin}`]),
     `limit=${limit}`,
-    `before=${oldest.detectedAtMs}`,
+    shown > SKIPPED_MAX ? `before=${oldestMs}` : `before=${oldestMs + 1}&skip=${shown}`,
   ];
   return `/api/v1/anomalies?${words.join('&')}`;
 };
@@ -32,16 +38,16 @@ export const composeAnomalies = (
   { anomalies: list }: Answers,
   c: Context,
 ): Outcome => {
-  const { kind: _, ...filter } = request;
-  if (list === undefined) return want({ part: 'anomalies', ...filter });
+  const { kind: _, skip = 0, ...filter } = request;
+  if (list === undefined) return want({ part: 'anomalies', ...filter, limit: skip + filter.limit });
   if (!list.ok) return silent('feedback', list.error, c);
-  const anomalies = jsonOf<AnomalyView[]>(list.value.anomalies);
-  const oldest = anomalies.at(-1);
-  const isFull = anomalies.length >= request.limit && oldest !== undefined;
+  const listed = jsonOf<AnomalyView[]>(list.value.anomalies);
+  const anomalies = listed.slice(skip);
+  const { total } = list.value;
   return give({
     anomalies,
-    total: list.value.total,
-    next: isFull ? nextPage(request, oldest) : null,
+    total: Math.max(0, total - skip),
+    next: anomalies.length > 0 && listed.length < total ? nextPage(request, listed) : null,
   });
 };
 

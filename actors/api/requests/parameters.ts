@@ -5,6 +5,8 @@ import { STATES, WORDS } from '../../feedback/protocol.ts';
 
 export const BLOCKS_MAX = 100;
 export const ANOMALIES_MAX = 500;
+/** Feedback lists 1,000 anomalies at most: the skipped ones and a whole page fit into that. */
+export const SKIPPED_MAX = 500;
 export const POLICIES_MAX = 200;
 const EVIDENCE_MAX = 500;
 const TRACES_MAX = 200;
@@ -85,6 +87,9 @@ export const PARAMETERS = {
     before: integer(1, Number.MAX_SAFE_INTEGER)
       .optional()
       .describe('detected before, Unix milliseconds'),
+    skip: integer(0, SKIPPED_MAX)
+      .optional()
+      .describe('leaves out so many of the newest; `next` sets it for those of the page before'),
     format,
   }),
   '/anomalies/:id': byId,

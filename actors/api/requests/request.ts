@@ -35,6 +35,8 @@ export type Request =
       readonly limit: number;
       /** Detected before, Unix milliseconds; 0 is now. */
       readonly before: number;
+      /** How many of the newest are left out, because the page before has shown them. */
+      readonly skip?: number;
     }
   | { readonly kind: 'anomaly'; readonly id: string }
   | ({ readonly kind: 'judge'; readonly id: string } & Omit<Judgement, 'atMs'>)
