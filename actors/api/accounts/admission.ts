@@ -11,7 +11,12 @@ export type Admitted =
   | { readonly kind: 'identity'; readonly identity: Identity }
   /** Of an open route. */
   | { readonly kind: 'nobody' }
-  | { readonly kind: 'refused'; readonly problem: Problem };
+  /** With `identity` where it is known who was refused, for the audit log. */
+  | {
+      readonly kind: 'refused';
+      readonly problem: Problem;
+      readonly identity?: Identity | undefined;
+    };
 
 /**
  * Finds out who it is, and refuses whoever has not the role; an open route needs none, and refuses nobody. `isUse` is false for
@@ -32,7 +37,8 @@ export type Door = {
   readonly logins: readonly Login[];
   /** Sets the identity of the request, and gives the end of the session. */
   readonly logIn: (request: FastifyRequest, reply: FastifyReply) => Promise<number>;
-  readonly logOut: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
+  /** Gives who the caller is without the session. The request keeps its identity, for the audit log. */
+  readonly logOut: (request: FastifyRequest, reply: FastifyReply) => Promise<Identity | undefined>;
   /** Where the browser goes to log in at a provider, and, come back, with `isBack`, from there. */
   readonly logInElsewhere: (
     request: FastifyRequest,
@@ -120,6 +126,7 @@ export const admitBy = (
     const { access = 'impossible', isStream = false } = request.routeOptions.config;
     if (access === 'impossible') return;
     const found = await admission(request, access, true);
+    if (found.kind !== 'nobody') request.identity = found.identity;
     if (found.kind === 'refused') {
       const { status, detail } = found.problem;
       if (status === 401) reply.header('www-authenticate', 'Bearer realm="cybermesh"');
@@ -127,7 +134,6 @@ export const admitBy = (
       // when the client hangs up, and Fastify then goes on to the handler.
       throw new ProblemError(codeOfStatus(status), detail);
     }
-    if (found.kind === 'identity') request.identity = found.identity;
     if (isStream && access !== 'open') askAgain(admission, request, reply, access, everyMs);
   });
   return routes;

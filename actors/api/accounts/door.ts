@@ -84,12 +84,12 @@ const admissionOf =
       return identity === undefined ? { kind: 'nobody' } : { kind: 'identity', identity };
     }
     if (identity === undefined || !hasRole(identity, needed)) {
-      return { kind: 'refused', problem: refusalFor(identity, needed) };
+      return { kind: 'refused', problem: refusalFor(identity, needed), identity };
     }
     const route = request.routeOptions.url?.slice(PREFIX.length) ?? '';
     if (found?.token !== undefined && !isWithin(found.token, route)) {
       const detail = `the token ${identity.name} may only call ${found.token.only.join(', ')}`;
-      return { kind: 'refused', problem: problem('forbidden', detail) };
+      return { kind: 'refused', problem: problem('forbidden', detail), identity };
     }
     return { kind: 'identity', identity };
   };
@@ -194,7 +194,7 @@ export const openDoor = async (
     logOut: async (request, reply) => {
       sessions.end(cookieOf(request, 'session') ?? '');
       takeCookie(request, reply, 'session');
-      request.identity = isLocal(request) ? LOCAL : undefined;
+      return isLocal(request) ? LOCAL : undefined;
     },
     untilMs: (request) => sessions.find(cookieOf(request, 'session') ?? '', false)?.untilMs ?? null,
   };

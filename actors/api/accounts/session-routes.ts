@@ -7,7 +7,10 @@ import type { Door } from './admission.ts';
 export type SessionView = AnswerOf<'GET /session'>;
 
 export const addSessionRoutes = (app: FastifyInstance, door: Door): void => {
-  const view = ({ identity }: FastifyRequest, untilMs: number | null): SessionView => {
+  const view = (
+    { identity }: Pick<FastifyRequest, 'identity'>,
+    untilMs: number | null,
+  ): SessionView => {
     const { name = null, role = null, by = null } = identity ?? {};
     return { name, role, by, untilMs, logins: [...door.logins] };
   };
@@ -27,9 +30,6 @@ export const addSessionRoutes = (app: FastifyInstance, door: Door): void => {
     });
   }
   addOpenRoute(app, '/logout', {
-    POST: async (request, reply) => {
-      await door.logOut(request, reply);
-      return view(request, null);
-    },
+    POST: async (request, reply) => view({ identity: await door.logOut(request, reply) }, null),
   });
 };

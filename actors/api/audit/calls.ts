@@ -6,6 +6,8 @@ import type { Identity } from '../accounts/identity.ts';
 import { READING } from '../http/methods.ts';
 
 const PATH_CHARACTERS_MAX = 256;
+/** Begins a session, although its method is GET. */
+const PROVIDER_LOGIN = '/login/oidc/callback';
 /** Who asks is not known, may not do it, or asks too often. */
 const REFUSALS: ReadonlySet<number> = new Set([401, 403, 429]);
 
@@ -69,7 +71,8 @@ export const followCalls = (
 ): void => {
   app.addHook('onSend', async (request, reply, answer) => {
     const isRefused = REFUSALS.has(reply.statusCode);
-    if (READING.has(request.method) && !isRefused) return;
+    const isLogin = request.routeOptions.url?.endsWith(PROVIDER_LOGIN) === true;
+    if (READING.has(request.method) && !isRefused && !isLogin) return;
     await tell(callOf(request, reply, now(), answer));
   });
 };

@@ -15,6 +15,7 @@ const DEEDS = lookupTable<string>({
   'POST /runtime/actors/:path/restart': 'Restart an actor',
   'PUT /runtime/recording': 'Record messages',
   'POST /login': 'Log in',
+  'GET /login/oidc/callback': 'Log in',
   'POST /logout': 'Log out',
   'audit.open': 'Begin to write this log',
   'audit.close': 'Stop writing this log',

@@ -50,6 +50,15 @@ test('whoever the provider confirms has the role of their group', async () => {
   });
 });
 
+test('a login at the provider is in the audit log, as one with a password is', async () => {
+  claims = { preferred_username: 'carol', groups: ['staff'] };
+  const before = host.calls.length;
+  await logIn();
+  expect(host.calls.slice(before)).toMatchObject([
+    { path: '/api/v1/login/oidc/callback', outcome: 'done', identity: { name: 'carol' } },
+  ]);
+});
+
 test('without a group that has a role, nobody gets in', async () => {
   for (const groups of [undefined, [], ['other'], ['constructor'], { staff: true }]) {
     claims = { preferred_username: 'bob', groups };

@@ -13,6 +13,7 @@ import { audit } from '#actors/audit/protocol.ts';
 import { err, ok } from '#proto/result.ts';
 import { recorder } from '#runtime/recorder.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { openAccounts } from '../accounts/host.ts';
 import { openHttp } from '../http-host.ts';
 
 const TOKEN = 'a-token-of-more-than-32-characters-for-this';
@@ -51,6 +52,19 @@ test('a refusal is told with what the client was told', async () => {
   await host.get('/control/kill-switch', write('Bearer wrong'));
   expect(host.calls).toMatchObject([{ outcome: 'refused', status: 401, identity: undefined }]);
   expect(host.calls[0]!.reason).not.toBe('');
+});
+
+test('somebody who lacks the role, or logs out, is named', async () => {
+  const one = await openAccounts();
+  host = one;
+  const cookie = await one.as('viewer');
+  await one.send('/control/kill-switch', { method: 'DELETE', cookie });
+  const left = await one.send('/logout', { method: 'POST', cookie });
+  expect(await left.json()).toMatchObject({ name: null, role: null });
+  expect(one.calls.slice(1).map(({ status, identity }) => [status, identity?.name])).toEqual([
+    [403, 'viewer'],
+    [200, 'viewer'],
+  ]);
 });
 
 const call: ApiCall = {
