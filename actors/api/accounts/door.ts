@@ -9,7 +9,7 @@ import { ProblemError } from '../http/conventions.ts';
 import { isFromHere, isLoopback } from '../http/loopback.ts';
 import { READING } from '../http/methods.ts';
 import { anyOf, plainAddress } from '../http/networks.ts';
-import { problem } from '../http/problem.ts';
+import { type Problem, problem } from '../http/problem.ts';
 import { PREFIX } from '../http/routes.ts';
 import { bodyOf } from '../http/serving.ts';
 import { type Admission, type Door, LOCAL, OPERATOR, refusalFor } from './admission.ts';
@@ -29,7 +29,12 @@ const BEARER = /^Bearer +([\x21-\x7e]{1,1024})$/i;
 /** One alone cannot take all connections. */
 const CLIENTS_MIN = 4;
 
-type Found = { readonly identity: Identity; readonly token?: Token };
+type Found = {
+  readonly identity?: Identity | undefined;
+  readonly token?: Token;
+  /** The limits of the operator's token are used up. They are shared by all, so they stop only who has no other way in. */
+  readonly tooMany?: Problem;
+};
 
 type Known = {
   readonly accounts: () => Accounts;
@@ -50,45 +55,43 @@ const standing = (session: Session | undefined, accounts: Accounts): Identity | 
   return user?.password === password ? { ...identity, role: user.role } : undefined;
 };
 
-const byBearer = (request: FastifyRequest, shown: string, known: Known): Found | undefined => {
+const byBearer = (request: FastifyRequest, shown: string, known: Known): Found => {
   const token = tokenOf(known.accounts(), shown, known.now());
   if (token !== undefined) {
     return { identity: { name: token.name, role: token.role, by: 'token' }, token };
   }
-  const { authorization } = request.headers;
-  const refusal = known.authority?.(authorization, !READING.has(request.method));
-  if (refusal?.status === 429) throw new ProblemError('too-many-requests', refusal.detail);
-  return known.authority !== undefined && refusal === undefined
-    ? { identity: OPERATOR }
-    : undefined;
+  if (known.authority === undefined) return {};
+  const refusal = known.authority(request.headers.authorization, !READING.has(request.method));
+  if (refusal === undefined) return { identity: OPERATOR };
+  return refusal.status === 429 ? { tooMany: refusal } : {};
 };
 
-const whoIs = (request: FastifyRequest, known: Known, isUse: boolean): Found | undefined => {
+const whoIs = (request: FastifyRequest, known: Known, isUse: boolean): Found => {
   const shown = BEARER.exec(request.headers.authorization ?? '')?.[1];
-  const found = shown === undefined ? undefined : byBearer(request, shown, known);
-  if (found !== undefined) return found;
+  const found = shown === undefined ? {} : byBearer(request, shown, known);
+  if (found.identity !== undefined) return found;
   const secret = cookieOf(request, 'session');
   const session = secret === undefined ? undefined : known.sessions.find(secret, isUse);
-  const identity = standing(session, known.accounts());
-  const shows = identity ?? byCertificate(request, known.certificates);
-  if (shows !== undefined) return { identity: shows };
-  return known.isLocal(request) ? { identity: LOCAL } : undefined;
+  const identity =
+    standing(session, known.accounts()) ??
+    byCertificate(request, known.certificates) ??
+    (known.isLocal(request) ? LOCAL : undefined);
+  return { ...found, identity };
 };
 
 const admissionOf =
   (known: Known): Admission =>
   (request, needed, isUse) => {
-    const found = whoIs(request, known, isUse);
-    const identity = found?.identity;
+    const { identity, token, tooMany } = whoIs(request, known, isUse);
     if (needed === 'open') {
       return identity === undefined ? { kind: 'nobody' } : { kind: 'identity', identity };
     }
     if (identity === undefined || !hasRole(identity, needed)) {
-      return { kind: 'refused', problem: refusalFor(identity, needed), identity };
+      return { kind: 'refused', problem: tooMany ?? refusalFor(identity, needed), identity };
     }
     const route = request.routeOptions.url?.slice(PREFIX.length) ?? '';
-    if (found?.token !== undefined && !isWithin(found.token, route)) {
-      const detail = `the token ${identity.name} may only call ${found.token.only.join(', ')}`;
+    if (token !== undefined && !isWithin(token, route)) {
+      const detail = `the token ${identity.name} may only call ${token.only.join(', ')}`;
       return { kind: 'refused', problem: problem('forbidden', detail), identity };
     }
     return { kind: 'identity', identity };

@@ -1,0 +1,31 @@
+/** Whoever has the right to get in does get in, whatever else has happened. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterAll, afterEach, expect, test } from 'vitest';
+import { FAILURES_MAX } from '#actors/api/accounts/operator-token.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { type AccountsHost, openAccounts, PASSWORD } from './host.ts';
+
+const folder = temporaryFolder();
+let host: AccountsHost | undefined;
+afterEach(() => host?.close());
+afterAll(() => folder.remove());
+
+test('wrong tokens of others lock out neither a session nor a login that carries an outdated token', async () => {
+  const operatorTokenFile = path.join(folder.path, 'operator.token');
+  writeFileSync(operatorTokenFile, 'a-token-of-more-than-32-characters-01234', { mode: 0o600 });
+  const one = await openAccounts({ settings: { operatorTokenFile } });
+  host = one;
+  const cookie = await one.as('viewer');
+  // A tab of the dashboard sends the token that it was given until it is closed.
+  const headers = { authorization: 'Bearer the-token-of-yesterday' };
+  const stranger = () => one.send('/health', { headers, from: '198.51.100.9' });
+  for (let k = 0; k < FAILURES_MAX; k++) await stranger();
+  const answers = [
+    await stranger(),
+    await one.send('/health', { headers, cookie }),
+    await one.send('/session', { headers }),
+    await one.logIn('admin', PASSWORD, { headers }),
+  ];
+  expect(answers.map(({ status }) => status)).toEqual([429, 200, 200, 200]);
+});
