@@ -9,7 +9,7 @@ import type { Self } from '../core.ts';
 import { newBudget } from './budget.ts';
 import { isLoopback, namesThisMachine } from './loopback.ts';
 import { READING } from './methods.ts';
-import { anyOf } from './networks.ts';
+import { anyOf, plainAddress } from './networks.ts';
 import { limitPlaces } from './places.ts';
 import { codeOfStatus, PROBLEM_TYPE, type Problem, type ProblemCode, problem } from './problem.ts';
 import { newRush } from './shared-answers.ts';
@@ -193,7 +193,11 @@ export const guard = (
       const detail = 'the Host header names another machine: use localhost or 127.0.0.1';
       throw new ProblemError('forbidden', detail);
     }
-    if (config.allowFrom.length > 0 && !isLoopback(request.ip) && !isAllowed(request.ip)) {
+    if (
+      config.allowFrom.length > 0 &&
+      !isLoopback(plainAddress(request.ip)) &&
+      !isAllowed(request.ip)
+    ) {
       throw new ProblemError('forbidden', `${request.ip} is not in api.allowFrom`);
     }
     if (!hasTime(request)) {

@@ -29,3 +29,8 @@ test('wrong tokens of others lock out neither a session nor a login that carries
   ];
   expect(answers.map(({ status }) => status)).toEqual([429, 200, 200, 200]);
 });
+
+test('the machine itself passes allowFrom when a socket for IPv6 reports it as a mapped address', async () => {
+  host = await openAccounts({ settings: { allowFrom: ['198.51.100.0/24'] } });
+  expect((await host.send('/session', { from: '::ffff:127.0.0.1' })).status).toBe(200);
+});
