@@ -1,5 +1,15 @@
 /** The file of accounts: who may log in, and which programs have a token. Passwords and tokens are in it as hashes only. */
-import { closeSync, fstatSync, mkdirSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
+import {
+  closeSync,
+  fstatSync,
+  lchownSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
 import { writeWhole } from '#native/disk.ts';
@@ -79,6 +89,15 @@ export const readAccounts = (file: string): Accounts => {
   throw fault(`are damaged at ${at.join('.') || 'the start'}: ${message}`);
 };
 
+/** Only its owner can read the file, so root must not take it from the user who runs the node. A new one goes to the owner of its folder. */
+const replace = (file: string, text: string): void => {
+  const { uid, gid } = statSync(file, { throwIfNoEntry: false }) ?? statSync(path.dirname(file));
+  const next = `${file}.next`;
+  writeWhole(next, text, OWNER_ONLY);
+  if (process.getuid?.() === 0 && uid !== 0) lchownSync(next, uid, gid);
+  renameSync(next, file);
+};
+
 /**
  * Replaces the file by what `change` makes of it; a crash leaves the old one or the new one. Two at a time are refused, or one
  * would undo what the other did.
@@ -97,7 +116,7 @@ export const changeAccounts = (file: string, change: (now: Accounts) => Accounts
   try {
     const { users, tokens } = change(readAccounts(file));
     const text = JSON.stringify({ version: VERSION, users, tokens }, null, 2);
-    writeWhole(file, `${text}\n`, OWNER_ONLY);
+    replace(file, `${text}\n`);
   } finally {
     rmSync(lock, { force: true });
   }

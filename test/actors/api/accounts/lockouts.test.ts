@@ -1,8 +1,10 @@
 /** Whoever has the right to get in does get in, whatever else has happened. */
-import { writeFileSync } from 'node:fs';
+import { chownSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, expect, test } from 'vitest';
+import { changeAccounts } from '#actors/api/accounts/file.ts';
 import { FAILURES_MAX } from '#actors/api/accounts/operator-token.ts';
+import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type AccountsHost, openAccounts, PASSWORD } from './host.ts';
 
@@ -34,3 +36,18 @@ test('the machine itself passes allowFrom when a socket for IPv6 reports it as a
   host = await openAccounts({ settings: { allowFrom: ['198.51.100.0/24'] } });
   expect((await host.send('/session', { from: '::ffff:127.0.0.1' })).status).toBe(200);
 });
+
+test.skipIf(!isRoot)(
+  'accounts that root changes stay readable for the user of the node (needs root)',
+  () => {
+    const [ofFolder, ofFile] = [61_001, 61_002];
+    const file = path.join(folder.path, 'data', 'accounts.json');
+    mkdirSync(path.dirname(file));
+    chownSync(path.dirname(file), ofFolder, ofFolder);
+    changeAccounts(file, (now) => now);
+    expect(statSync(file).uid).toBe(ofFolder);
+    chownSync(file, ofFile, ofFile);
+    changeAccounts(file, (now) => now);
+    expect(statSync(file).uid).toBe(ofFile);
+  },
+);
