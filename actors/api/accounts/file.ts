@@ -115,8 +115,15 @@ export const changeAccounts = (file: string, change: (now: Accounts) => Accounts
   }
   try {
     const { users, tokens } = change(readAccounts(file));
-    const text = JSON.stringify({ version: VERSION, users, tokens }, null, 2);
-    replace(file, `${text}\n`);
+    const changed = { version: VERSION, users, tokens };
+    // A file that the node cannot read would log everybody out, and no command could repair it.
+    const [issue] = accounts.safeParse(changed).error?.issues ?? [];
+    if (issue !== undefined) {
+      throw new Error(
+        `the accounts are left as they are: ${issue.path.join('.')}: ${issue.message}`,
+      );
+    }
+    replace(file, `${JSON.stringify(changed, null, 2)}\n`);
   } finally {
     rmSync(lock, { force: true });
   }

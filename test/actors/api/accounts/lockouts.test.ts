@@ -4,6 +4,7 @@ import path from 'node:path';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { changeAccounts } from '#actors/api/accounts/file.ts';
 import { FAILURES_MAX } from '#actors/api/accounts/operator-token.ts';
+import { hashOf } from '#actors/api/accounts/tokens.ts';
 import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type AccountsHost, openAccounts, PASSWORD } from './host.ts';
@@ -51,3 +52,15 @@ test.skipIf(!isRoot)(
     expect(statSync(file).uid).toBe(ofFile);
   },
 );
+
+test('a change that would make the accounts unreadable is refused, and everybody stays logged in', async () => {
+  const one = await openAccounts();
+  host = one;
+  const cookie = await one.as('viewer');
+  const only = Array.from({ length: 101 }, (_, k) => `/blocks/${k}`);
+  const token = { name: 'x', role: 'viewer', madeAtMs: 0, untilMs: 1, hash: hashOf('x') } as const;
+  const change = () =>
+    changeAccounts(one.file, (now) => ({ ...now, tokens: [{ ...token, only }] }));
+  expect(change).toThrow(/tokens.0.only/);
+  expect((await one.send('/health', { cookie })).status).toBe(200);
+});
