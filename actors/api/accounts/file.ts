@@ -13,6 +13,7 @@ import {
 import path from 'node:path';
 import { z } from 'zod';
 import { writeWhole } from '#native/disk.ts';
+import { fileStamp } from '../file-stamp.ts';
 import { ROLES } from './identity.ts';
 import { KEPT_PASSWORD } from './passwords.ts';
 
@@ -129,21 +130,11 @@ export const changeAccounts = (file: string, change: (now: Accounts) => Accounts
   }
 };
 
-/** Another one whenever the file has been replaced or changed. */
-const stampOf = (file: string): string => {
-  try {
-    const { ino, ctimeNs, size } = statSync(file, { bigint: true });
-    return `${ino} ${ctimeNs} ${size}`;
-  } catch (fault) {
-    return String((fault as NodeJS.ErrnoException).code);
-  }
-};
-
 /** What stands in the file now; read again only when it has changed. While it cannot be used, nobody has an account. */
 export const standingAccounts = (file: string, say: (fault: string) => void): (() => Accounts) => {
   let known = { stamp: '', accounts: NONE };
   return () => {
-    const stamp = stampOf(file);
+    const stamp = fileStamp(file);
     if (stamp === known.stamp) return known.accounts;
     known = { stamp, accounts: NONE };
     try {

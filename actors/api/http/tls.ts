@@ -1,8 +1,9 @@
 /** The certificate of the API, read again when its files have changed. */
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import type { Server } from 'node:https';
 import { createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
 import type { TlsSettings } from '../config.ts';
+import { fileStamp } from '../file-stamp.ts';
 
 /** What is older is broken, and no browser of today speaks it. */
 const VERSION_MIN = 'TLSv1.2';
@@ -28,12 +29,7 @@ export const secured = (files: TlsSettings): TlsOptions => ({
 });
 
 const stampOf = ({ cert, key, ca = key }: TlsSettings): string =>
-  [cert, key, ca]
-    .map((file) => {
-      const found = statSync(file, { bigint: true, throwIfNoEntry: false });
-      return `${found?.ino} ${found?.ctimeNs}`;
-    })
-    .join();
+  [cert, key, ca].map(fileStamp).join();
 
 /**
  * Looks at the files whenever somebody connects, which costs nothing beside a handshake. While new ones cannot be used, the old

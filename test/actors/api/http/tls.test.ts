@@ -1,5 +1,5 @@
 /** HTTPS: who is served, and which certificate they see. */
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import path from 'node:path';
 import type { TLSSocket } from 'node:tls';
@@ -69,6 +69,14 @@ test('a changed certificate counts from the next connection on, and a broken one
   expect(await ask('other.pem')).toMatchObject({ name: 'other' });
 });
 
+test('a certificate that cannot even be looked at leaves the old one in use', async () => {
+  // Root may look into any folder, so a loop of links stands in for one that is closed.
+  rmSync(tls.cert);
+  symlinkSync(tls.cert, tls.cert);
+  expect(await ask('other.pem')).toMatchObject({ status: 200, name: 'other' });
+  expect(JSON.stringify(host.log)).toContain('ELOOP');
+});
+
 test('who speaks plain HTTP to it is hung up on, and others are served', async () => {
   const answer = host.raw('GET /api/v1/health HTTP/1.1\r\nHost: localhost\r\n\r\n');
   await answer.catch(() => undefined);
@@ -76,7 +84,7 @@ test('who speaks plain HTTP to it is hung up on, and others are served', async (
 });
 
 test('files that are no certificate end the start by name', async () => {
-  const settings = { tls: { ...tls, key: at('absent.key') } };
+  const settings = { tls: { ...tls, cert: at('server.crt'), key: at('absent.key') } };
   await expect(openHttp({ settings })).rejects.toThrow(
     /api.tls \(.*\) one cannot be used: ENOENT.*absent.key/,
   );
