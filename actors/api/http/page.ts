@@ -80,6 +80,7 @@ const send = async (
     reply.callNotFound();
     return reply;
   }
+  if (name.startsWith('assets/')) reply.header('cache-control', FOR_GOOD);
   reply.type(TYPES[path.extname(name)]!).header('vary', 'accept-encoding');
   if (!takesGzip(request)) return reply.send(gunzipSync(packed));
   return reply.header('content-encoding', 'gzip').send(packed);
@@ -106,7 +107,6 @@ export const addPage = (
   app.get<{ Params: { file: string } }>('/assets/:file', { config }, async (request, reply) => {
     const { file } = request.params;
     if (!/^[\w-]+\.(?:js|css)$/.test(file)) return reply.callNotFound();
-    reply.header('cache-control', FOR_GOOD);
     return send(request, reply, await folder(), `assets/${file}`);
   });
   app.get('/licences.txt', { config }, async (request, reply) =>

@@ -109,6 +109,10 @@ test.each([
   expect((await get(url)).statusCode).toBe(404);
 });
 
+test('a browser does not remember that a part of the page was missing', async () => {
+  expect((await get('/assets/none.js')).headers['cache-control']).toBeUndefined();
+});
+
 test('all that the page may ever load has 300 KB', () => {
   const assets = path.join(folder, 'assets');
   const sizes = readdirSync(assets).map((name) => statSync(path.join(assets, name)).size);
