@@ -150,7 +150,9 @@ export const PARAMETERS = {
   }),
   '/dashboard/hour': none,
   '/audit': query({
-    before: height.default(0).describe('the entry with this number; 0: from the newest on'),
+    before: integer(0, Number.MAX_SAFE_INTEGER)
+      .default(0)
+      .describe('the entry with this number; 0: from the newest on'),
     limit: limit(500, 100),
   }),
 } as const;

@@ -1,0 +1,13 @@
+/** What openapi.json tells generated clients has to be accepted from them. */
+import { expect, test } from 'vitest';
+import { PARAMETERS } from '#actors/api/requests/parameters.ts';
+
+test('a client may spell out the default of every parameter', () => {
+  const refused = Object.entries(PARAMETERS).filter(([, { query }]) => {
+    const { data: defaults } = query.safeParse({});
+    if (defaults === undefined) return false;
+    const words = Object.entries(defaults).map(([name, value]) => [name, String(value)]);
+    return !query.safeParse(Object.fromEntries(words)).success;
+  });
+  expect(refused.map(([path]) => path)).toEqual([]);
+});
