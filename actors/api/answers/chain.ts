@@ -21,6 +21,7 @@ export const replicaOf = ({ config }: Context): string => `the replica of ${conf
 /** A node without a chain is ready when what it has instead answers. Never a question of the quorum. */
 const composeReadyWithout = ({ feedback, enforcement }: Answers, c: Context): Outcome => {
   const part = c.config.shows.includes('feedback') ? 'feedback' : 'enforcement';
+  if (!c.config.shows.includes(part)) return give({ ready: true, height: null });
   const answer = part === 'feedback' ? feedback : enforcement;
   if (answer === undefined) return want({ part });
   return answer.ok ? give({ ready: true, height: null }) : silent(part, answer.error, c);
