@@ -2,23 +2,27 @@
 import type { Bus, FetchOutcome, PublishOutcome } from '#runtime/bus/driver.ts';
 import { decodeRecords } from '#runtime/bus/record.ts';
 import type { Answer } from '../core.ts';
-import type { BusAnswer, BusCall } from '../requests/bus-calls.ts';
+import type { BusCall } from '../requests/bus-calls.ts';
 import type { Request } from '../requests/request.ts';
+import type { View } from '../views.ts';
+
+const mismatch = (kind: BusCall['kind']): Error =>
+  new Error(`the answer to ${kind} is that of another question`);
 
 export const nodeBus = (ask: (request: Request) => Promise<Answer>): Bus => {
-  const call = async <K extends BusCall['kind']>(
-    question: Extract<BusCall, { readonly kind: K }>,
-  ): Promise<BusAnswer<K>> => {
+  const call = async (question: BusCall): Promise<View> => {
     const answer = await ask({ kind: 'bus', call: question });
     if (answer.kind === 'problem') throw new Error(answer.problem.detail);
-    return answer.view as unknown as BusAnswer<K>;
+    return answer.view;
   };
   return {
     publish: async (batch) => {
       const outcomes: PublishOutcome[] = [];
       for (const { headers, ...one } of batch) {
         const record = { ...one, headers: JSON.stringify(headers) };
-        const { outcome, ...place } = await call({ kind: 'publish', ...record });
+        const view = await call({ kind: 'publish', ...record });
+        if (!('offset' in view)) throw mismatch('publish');
+        const { outcome, ...place } = view;
         outcomes.push(outcome === 'ok' ? { outcome, ...place } : { outcome });
       }
       return outcomes;
@@ -26,10 +30,15 @@ export const nodeBus = (ask: (request: Request) => Promise<Answer>): Bus => {
     fetch: async (topic, group, positions, maxRecords): Promise<FetchOutcome> => {
       const question = { topic, group, positions, maxRecords, waitMs: 0 } as const;
       const page = await call({ kind: 'fetch', ...question });
+      if (!('records' in page)) throw mismatch('fetch');
       if (page.outcome !== 'ok') return { outcome: page.outcome };
       return { outcome: 'ok', records: decodeRecords(page.records), positions: page.positions };
     },
-    ends: (topic, group) => call({ kind: 'ends', topic, group }),
+    ends: async (topic, group) => {
+      const view = await call({ kind: 'ends', topic, group });
+      if (!('ends' in view)) throw mismatch('ends');
+      return view;
+    },
     commit: () => Promise.reject(new Error('the API moves no mark of a group')),
     close: async () => {},
   };

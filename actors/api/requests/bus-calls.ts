@@ -22,6 +22,4 @@ type Fields = {
 };
 
 export type BusCall = { [K in keyof Fields]: { readonly kind: K } & Fields[K] }[keyof Fields];
-export type BusAnswer<K extends keyof Fields = keyof Fields> = {
-  [N in K]: AnswerTo<Questions, N>;
-}[K];
+export type BusAnswer = { [K in keyof Fields]: AnswerTo<Questions, K> }[keyof Fields];
