@@ -41,7 +41,9 @@ export const rememberChanges = (app: FastifyInstance, now: () => number): void =
   };
   // The handler runs only after `done`. An async hook would also go on to it when the client hangs up.
   app.addHook('preHandler', (request, reply, done) => {
-    const id = READING.has(request.method) ? undefined : idOf(request);
+    // A login needs its cookie, which is not kept, and whoever has no role must not push out the keys of others.
+    const isOpen = request.routeOptions.config.access === 'open';
+    const id = READING.has(request.method) || isOpen ? undefined : idOf(request);
     if (id === undefined) return done();
     dropOld();
     const asked = askedBy(request);

@@ -3,7 +3,7 @@
 import fastify from 'fastify';
 import { afterEach, expect, test } from 'vitest';
 import { KEPT_MAX, rememberChanges } from '#actors/api/http/idempotency.ts';
-import { type AccountsHost, openAccounts } from '../accounts/host.ts';
+import { type AccountsHost, cookiesOf, openAccounts, PASSWORD } from '../accounts/host.ts';
 
 let host: AccountsHost | undefined;
 afterEach(() => host?.close());
@@ -69,4 +69,13 @@ test('while it is in hand a second one is refused, what failed may be tried agai
   nowMs += 86_400_001;
   expect(await send('a')).toEqual([200, String(KEPT_MAX + 5)]);
   await app.close();
+});
+
+test('a login that is repeated with its key gets a session, which no stored answer has', async () => {
+  const one = await openAccounts({ settings: { trustedProxies: [] } });
+  host = one;
+  const logIn = () =>
+    one.logIn('admin', PASSWORD, { from: '', headers: { 'idempotency-key': 'a' } });
+  await logIn();
+  expect(cookiesOf(await logIn())).toContain('session');
 });
