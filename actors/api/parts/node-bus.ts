@@ -9,33 +9,39 @@ import type { View } from '../views.ts';
 const mismatch = (kind: BusCall['kind']): Error =>
   new Error(`the answer to ${kind} is that of another question`);
 
+const viewOf = (answer: Answer): View => {
+  if (answer.kind === 'problem') throw new Error(answer.problem.detail);
+  return answer.view;
+};
+
+/** For one order. */
 export const nodeBus = (ask: (request: Request) => Promise<Answer>): Bus => {
-  const call = async (question: BusCall): Promise<View> => {
-    const answer = await ask({ kind: 'bus', call: question });
-    if (answer.kind === 'problem') throw new Error(answer.problem.detail);
-    return answer.view;
-  };
+  let isPublished = false;
   return {
     publish: async (batch) => {
       const outcomes: PublishOutcome[] = [];
       for (const { headers, ...one } of batch) {
         const record = { ...one, headers: JSON.stringify(headers) };
-        const view = await call({ kind: 'publish', ...record });
+        const view = viewOf(await ask({ kind: 'bus', call: { kind: 'publish', ...record } }));
         if (!('offset' in view)) throw mismatch('publish');
         const { outcome, ...place } = view;
         outcomes.push(outcome === 'ok' ? { outcome, ...place } : { outcome });
       }
+      isPublished = true;
       return outcomes;
     },
     fetch: async (topic, group, positions, maxRecords): Promise<FetchOutcome> => {
       const question = { topic, group, positions, maxRecords, waitMs: 0 } as const;
-      const page = await call({ kind: 'fetch', ...question });
+      const answer = await ask({ kind: 'bus', call: { kind: 'fetch', ...question } });
+      // The order is on its way. An error would make its client send it a second time.
+      if (answer.kind === 'problem' && isPublished) return { outcome: 'unavailable' };
+      const page = viewOf(answer);
       if (!('records' in page)) throw mismatch('fetch');
       if (page.outcome !== 'ok') return { outcome: page.outcome };
       return { outcome: 'ok', records: decodeRecords(page.records), positions: page.positions };
     },
     ends: async (topic, group) => {
-      const view = await call({ kind: 'ends', topic, group });
+      const view = viewOf(await ask({ kind: 'bus', call: { kind: 'ends', topic, group } }));
       if (!('ends' in view)) throw mismatch('ends');
       return view;
     },

@@ -107,17 +107,16 @@ const topologyOf = async (port: IoPort<Self>, { call }: Control): Promise<Topolo
 
 type Order = (words: readonly string[], otherwise: ProblemCode) => Promise<Carried['said']>;
 
-const ordering = (port: IoPort<Self>, control: Control, ask: Ask): Order => {
-  const bus = nodeBus(ask);
-  return async (words, otherwise) => {
+const ordering =
+  (port: IoPort<Self>, control: Control, ask: Ask): Order =>
+  async (words, otherwise) => {
     const { carryOut } = (await import(DECISIONS_MODULE)) as Decisions;
     const topology = await topologyOf(port, control);
-    const { code, said, notes } = await carryOut(words, topology, bus);
+    const { code, said, notes } = await carryOut(words, topology, nodeBus(ask));
     if (code === WRONG_WORDS) throw new ProblemError('bad-parameter', notes.join('; '));
     if (isRefused(said)) throw problemOf(said, otherwise);
     return said;
   };
-};
 
 /** A word that begins with a dash is no option in `--name=word`. */
 const option = (name: string, value: string | undefined): readonly string[] =>

@@ -1,5 +1,7 @@
 /** What the API hands to the commands that carry out an operator's order. */
 import { expect, test } from 'vitest';
+import { problem } from '#actors/api/http/problem.ts';
+import { nodeBus } from '#actors/api/parts/node-bus.ts';
 import { sameAs } from '#actors/api/parts/orders.ts';
 import { requestOf } from '#actors/enforcer/decisions/add.ts';
 import type { PolicyRule } from '#proto/policy.ts';
@@ -49,4 +51,17 @@ test.for<[string, Partial<PolicyRule>]>([
   ],
 ])('a policy is not extended where the order would lose its %s', ([field, fields]) => {
   expect(() => extended(fields)).toThrow(field);
+});
+
+test('an order that is published is followed further when the bus misses one question', async () => {
+  const late = problem('unavailable', 'the bus does not answer within 2000 ms');
+  const bus = nodeBus(async (request) =>
+    request.kind === 'bus' && request.call.kind === 'publish'
+      ? { kind: 'view', view: { outcome: 'ok', partition: 0, offset: 7 } }
+      : { kind: 'problem', problem: late },
+  );
+  const look = () => bus.fetch('topic', 'group', [], 1);
+  await expect(look()).rejects.toThrow(late.detail);
+  await bus.publish([{ topic: 'topic', key: 'p', value: new Uint8Array(1), headers: {} }]);
+  expect(await look()).toEqual({ outcome: 'unavailable' });
 });
