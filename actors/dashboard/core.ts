@@ -57,13 +57,19 @@ const keep = (state: State, counts: Counts, atMs: number): void => {
   if (last === undefined || atMs <= last.atMs) return;
   const seconds = (atMs - last.atMs) / 1000;
   const rate = (all: number | null): number | null => all && Math.round((all / seconds) * 10) / 10;
+  const stepsMax = Math.floor(HOUR_MS / stepMs);
+  // The place of a step says when it was, so those that were missed need theirs.
+  const missed = Math.min(Math.round((atMs - last.atMs) / stepMs) - 1, stepsMax);
+  for (let k = missed; k > 0; k--) {
+    steps.push({ atMs: atMs - k * stepMs, packets: null, stopped: null, detections: null });
+  }
   steps.push({
     atMs,
     packets: rate(grown(counts.packets, last.packets)),
     stopped: rate(grown(counts.stopped, last.stopped)),
     detections: grown(counts.detections, last.detections),
   });
-  if (steps.length > HOUR_MS / stepMs) steps.shift();
+  steps.splice(0, steps.length - stepsMax);
 };
 
 const hourOf = ({ stepMs, steps }: State, atMs: number): Hour => ({

@@ -11,8 +11,8 @@ const driver = () => {
   const state = core.init({ stepMs: STEP_MS });
   let atMs = 0;
   return {
-    count: (counts: Counts): void => {
-      atMs += STEP_MS;
+    count: (counts: Counts, afterMs = STEP_MS): void => {
+      atMs += afterMs;
       core.step(state, { kind: 'counted', counts }, fx, atMs);
     },
     hour: (): Hour => {
@@ -39,6 +39,17 @@ test('an actor that has started again counts from zero: that step is unknown, no
   const { count, hour } = driver();
   for (const packets of [1000, 100, 600]) count({ packets, stopped: 0, detections: 0 });
   expect(hour().packets).toEqual([null, 50]);
+});
+
+test('steps without figures are unknown, and those before them keep their time', () => {
+  const { count, hour } = driver();
+  const counts = (packets: number): Counts => ({ packets, stopped: 0, detections: 0 });
+  count(counts(0));
+  count(counts(1000));
+  count(counts(1600), 3 * STEP_MS);
+  expect(hour()).toMatchObject({ fromMs: STEP_MS, packets: [100, null, null, 20] });
+  count(counts(1600), 1e12);
+  expect(hour().packets).toEqual([...Array(359).fill(null), 0]);
 });
 
 test('it keeps an hour and no more', () => {
