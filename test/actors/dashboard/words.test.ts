@@ -57,6 +57,11 @@ test('an attack is told with what was done about it, and nobody calls watching b
   expect(said({ attacks, enforcement: null })).toMatch(/not known/);
 });
 
+test('a policy that only observes answers no attack, even in a real firewall', () => {
+  const attacks = attacksOf([report()], [answer('dry_run')]);
+  expect(said({ attacks })).toBe('One attack is under way. It is not answered yet.');
+});
+
 test('of several attacks it says how many are answered', () => {
   const other = report({ id: 'b', srcIp: '203.0.113.10' });
   const attacks = attacksOf([report(), other], [answer()]);

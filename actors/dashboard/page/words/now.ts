@@ -69,8 +69,6 @@ const committeeSays = (consensus: Committee | null): readonly Part[] => {
   ];
 };
 
-const ANSWERED = ['enforced', 'watched'];
-
 const allOf = (n: number): string => (n === 1 ? 'It' : n === 2 ? 'Both' : 'All');
 
 /** Of those that are under way, the ones that wait for the reader. */
@@ -86,7 +84,7 @@ const heldOf = (current: readonly Attack[]): readonly Part[] => {
 const answersTo = (current: readonly Attack[], agent: Enforcement | null): readonly Part[] => {
   const to = '/enforcement';
   const isOne = current.length === 1;
-  const answered = current.filter(({ state }) => ANSWERED.includes(state)).length;
+  const answered = current.filter(({ state }) => state === 'enforced').length;
   const isUnknown = agent === null || current.some(({ state }) => state === 'unknown');
   if (isUnknown) return [{ text: 'Whether it is blocked is not known to this node.', to }];
   if (agent.brake !== null)
