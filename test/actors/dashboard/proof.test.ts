@@ -14,11 +14,11 @@ const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base6
 
 const proven = verifyCommitProof(honest.bytes, trust, honest.claim);
 if (!proven.ok) throw new Error(proven.error);
-const { rule, action, targets, status, anomaly, committedMs, expiresMs } = provenPolicy(
+const { rule, action, targets, status, anomaly, committedMs, expiresMs, offence } = provenPolicy(
   proven.value,
 );
 const shown: ShownPolicy = {
-  ...{ id: 'policy-1', action, targets, status, anomaly, committedMs, expiresMs, rule },
+  ...{ id: 'policy-1', action, targets, status, anomaly, committedMs, expiresMs, rule, offence },
   proof: { commitProof: { base64: base64(honest.bytes) } },
 };
 const withProof = (bytes: Uint8Array): ShownPolicy => ({
@@ -58,6 +58,7 @@ test.each([
   ['action', { action: 'allow' }],
   ['targets', { targets: ['192.0.2.99'] }],
   ['expiresMs', { expiresMs: expiresMs + 1 }],
+  ['offence', { offence: offence + 1 }],
   ['rule', { rule: rule.replace('drop', 'allow') }],
 ])('a node that shows another %s than was agreed on is found out', (_, lie) => {
   expect(checkPolicy({ ...shown, ...lie }, genesis, crypto).kind).toBe('refuted');

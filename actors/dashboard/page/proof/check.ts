@@ -14,6 +14,7 @@ export type ShownPolicy = {
   readonly targets: readonly string[];
   readonly status: string;
   readonly anomaly: string;
+  readonly offence: number;
   readonly committedMs: number;
   readonly expiresMs: number;
   readonly rule: string;
@@ -57,7 +58,7 @@ const bytesOf = (base64: string): Uint8Array | undefined => {
   }
 };
 
-const FIELDS = ['action', 'status', 'anomaly', 'committedMs', 'expiresMs'] as const;
+const FIELDS = ['action', 'status', 'anomaly', 'offence', 'committedMs', 'expiresMs'] as const;
 
 export const hashOf = (genesis: Genesis, crypto: Crypto): string =>
   hex(configHash(genesis, crypto));
