@@ -185,3 +185,34 @@ test.skipIf(!hasBrowser)(
   },
   PATIENCE_MS,
 );
+
+test.skipIf(!hasBrowser)(
+  'whoever takes back a block is told that another policy still blocks the address (needs chromium)',
+  async () => {
+    const page = await browser.newPage();
+    page.setDefaultTimeout(PATIENCE_MS);
+    const operator = { name: 'ann', role: 'operator', by: 'password', untilMs: null, logins: [] };
+    const paths = { '/policies/{id}/remove': { post: {} } };
+    const [targets, nowMs] = [['198.51.100.7'], Date.now()];
+    const policy = {
+      ...{ id: 'p', action: 'drop', targets, anomaly: '', active: true, status: 'active' },
+      ...{ offence: 0, expiresMs: nowMs + 60_000, enforcement: null, acks: [], rule: '{}' },
+    };
+    const stillInForce = [{ policyId: 'longer', action: 'drop', networks: targets }];
+    await page.route('**/api/v1/session', (route) => route.fulfill({ json: operator }));
+    await page.route('**/api/v1/openapi.json', (route) => route.fulfill({ json: { paths } }));
+    await page.route('**/api/v1/policies/p', (route) => route.fulfill({ json: policy }));
+    await page.route('**/api/v1/policies/p/remove', (route) => {
+      Object.assign(policy, { active: false, status: 'removed' });
+      return route.fulfill({ json: { ok: true, decisions: [], stillInForce } });
+    });
+    await page.goto(`${host.url}/enforcement/p`);
+    await page.getByRole('button', { name: 'Take back the block' }).click();
+    await page.getByLabel('Reason, for the record').fill('a printer');
+    await page.getByRole('dialog').getByRole('button', { name: 'Take back the block' }).click();
+    await page.getByText('taken back', { exact: true }).waitFor();
+    expect(await page.getByRole('main').textContent()).toContain('still blocks 198.51.100.7');
+    await page.close();
+  },
+  PATIENCE_MS,
+);

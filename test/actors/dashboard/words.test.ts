@@ -11,6 +11,7 @@ import {
   pullerOf,
 } from '#actors/dashboard/page/words/now.ts';
 import { offers } from '#actors/dashboard/page/words/offers.ts';
+import { outcomeSays } from '#actors/dashboard/page/words/outcome.ts';
 import { flowOf, standsStill } from '#actors/dashboard/page/words/rates.ts';
 import { steady } from '#actors/dashboard/page/words/steady.ts';
 import { answerOf, reasonOf, thingsIn, waitingOf } from '#actors/dashboard/page/words/waiting.ts';
@@ -290,4 +291,16 @@ test('an order is offered where the node describes it, and nowhere else', () => 
   expect(offers(paths, 'POST', '/policies/a-b/remove')).toBe(true);
   expect(offers(paths, 'POST', '/policies/a-b')).toBe(false);
   expect(offers(paths, 'POST', '/policies/a-b/extend')).toBe(false);
+});
+
+test('an order that is not in force says at which agent and why, or that it may still come', () => {
+  const ack = { agent: 'edge', result: 'failed', code: 'backend', reason: 'nft is missing' };
+  const acks = [{ ...ack, heldBy: null, remedy: '' }];
+  const of = (fate: 'committed' | 'unanswered'): string =>
+    outcomeSays({ ok: false, decisions: [{ fate, code: '', acks }] });
+  expect(of('committed')).toBe(
+    'It is agreed on, but not in force at edge (failed: nft is missing).',
+  );
+  expect(of('unanswered')).toMatch(/may still be agreed on/);
+  expect(outcomeSays({})).toBe('Done.');
 });

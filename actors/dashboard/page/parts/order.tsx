@@ -3,6 +3,7 @@ import { type FormEvent, type ReactNode, useState } from 'react';
 import { ask } from '../node/api.ts';
 import { client } from '../node/queries.ts';
 import { type Role, useMayOrder } from '../node/session.ts';
+import { type Outcome, outcomeSays } from '../words/outcome.ts';
 import { Dialog, DialogEnd } from './dialog.tsx';
 
 type Props = {
@@ -21,18 +22,8 @@ type Props = {
   /** Whether a reason belongs to it. */
   readonly hasReason?: boolean;
   readonly isFirst?: boolean;
-};
-
-/** Of an order that validators and agents answer: what they have said. */
-type Outcome = {
-  readonly ok?: boolean;
-  readonly decisions?: readonly { readonly fate: string; readonly detail: string }[];
-};
-
-const wordsOf = ({ ok, decisions = [] }: Outcome): string => {
-  if (ok !== false) return 'Done.';
-  const [first] = decisions;
-  return first === undefined ? 'It was not done.' : `It was ${first.fate}. ${first.detail}`;
+  /** Hears what came of it, where the order itself makes its button go away. */
+  readonly onSaid?: (said: string) => void;
 };
 
 type Asking = Props & { readonly onEnd: (said?: string) => void };
@@ -50,7 +41,7 @@ const Question = ({ label, says, path, hasReason = true, onEnd, ...rest }: Askin
     setBusy(true);
     try {
       const outcome = await ask<Outcome>(path, { method, ...(!isEmpty && { body: whole }) });
-      onEnd(wordsOf(outcome ?? {}));
+      onEnd(outcomeSays(outcome ?? {}));
       await client.invalidateQueries();
     } catch (refusal) {
       setFault((refusal as Error).message);
@@ -75,7 +66,7 @@ const Question = ({ label, says, path, hasReason = true, onEnd, ...rest }: Askin
 };
 
 export const Order = (props: Props) => {
-  const { needs, label, method = 'POST', path, isFirst = false } = props;
+  const { needs, label, method = 'POST', path, isFirst = false, onSaid } = props;
   const may = useMayOrder(needs, method, path);
   const [isOpen, setOpen] = useState(false);
   const [said, setSaid] = useState('');
@@ -83,6 +74,7 @@ export const Order = (props: Props) => {
   const end = (outcome = ''): void => {
     setOpen(false);
     setSaid(outcome);
+    onSaid?.(outcome);
   };
   return (
     <>

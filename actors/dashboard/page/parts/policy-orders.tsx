@@ -1,4 +1,5 @@
 /** What a person can do about a policy. Nothing is offered that would change nothing. */
+import { useState } from 'react';
 import type { Policy } from '../node/answers.ts';
 import { Order } from './order.tsx';
 
@@ -33,7 +34,8 @@ export const HeldOrders = ({ policy }: { policy: Policy }) => (
 
 export const PolicyOrders = ({ policy }: { policy: Policy }) => {
   const { active, targets, enforcement } = policy;
-  if (!active) return null;
+  const [removal, setRemoval] = useState('');
+  if (!active) return removal !== '' && <p role="status">{removal}</p>;
   const names = targets.join(', ');
   return (
     <div className="row">
@@ -45,6 +47,7 @@ export const PolicyOrders = ({ policy }: { policy: Policy }) => {
           path={`${pathOf(policy)}/remove`}
           label={policy.action === 'allow' ? 'Let it be judged again' : 'Take back the block'}
           says="The committee takes the policy back, and every agent removes it from its firewall."
+          onSaid={setRemoval}
         />
       )}
       <Order
