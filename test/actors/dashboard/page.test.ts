@@ -216,3 +216,25 @@ test.skipIf(!hasBrowser)(
   },
   PATIENCE_MS,
 );
+
+test.skipIf(!hasBrowser)(
+  'a page without the live stream notices a node that stops answering (needs chromium)',
+  async () => {
+    const page = await browser.newPage();
+    await page.clock.install();
+    let isAway = false;
+    const unanswered = Promise.withResolvers<void>();
+    await page.route('**/api/v1/live', (route) => route.fulfill({ status: 503, json: {} }));
+    await page.route('**/api/v1/dashboard/overview', (route) =>
+      isAway ? unanswered.resolve() : route.fallback(),
+    );
+    await page.goto(`${host.url}/settings`);
+    await page.getByText(/^live, /).waitFor({ timeout: PATIENCE_MS });
+    isAway = true;
+    await unanswered.promise;
+    await page.clock.runFor(10_000);
+    await page.getByText(/has not answered since/).waitFor({ timeout: PATIENCE_MS });
+    await page.close();
+  },
+  PATIENCE_MS,
+);

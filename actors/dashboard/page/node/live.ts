@@ -61,9 +61,20 @@ const later = (ms: number, next: () => void): void => {
   if (isWanted) timer = setTimeout(next, ms);
 };
 
+/** A question to a node that has vanished is never refused, so it is given up as a silent stream is. */
+const askOverview = async (): Promise<Overview> => {
+  const patience = new AbortController();
+  const limit = setTimeout(() => patience.abort(), SILENT_MS);
+  try {
+    return await ask<Overview>(FIRST.overview, { signal: patience.signal });
+  } finally {
+    clearTimeout(limit);
+  }
+};
+
 const askOnce = async (): Promise<void> => {
   try {
-    heard(await ask<Overview>(FIRST.overview));
+    heard(await askOverview());
     later(ASKING_MS, () => void askOnce());
   } catch {
     change({ isConnected: false });
@@ -98,7 +109,7 @@ const follow = (): void => {
 /** Once for the whole page. Resolves in any case: the stream says more. */
 let first: Promise<void> | undefined;
 export const hearFirst = (): Promise<void> => {
-  first ??= ask<Overview>(FIRST.overview).then(heard, () => {});
+  first ??= askOverview().then(heard, () => {});
   return first;
 };
 
