@@ -1,8 +1,16 @@
 /** One answer for a dashboard: what is there is shown, what is missing is named. */
 import { hex } from '#proto/bytes.ts';
 import { decodeCommittedList } from '#proto/consensus/committed.ts';
+import type { Result } from '#proto/result.ts';
+import type { AskFailure } from '#runtime/actor.ts';
 import type { RequestOf } from '../requests/request.ts';
-import type { AgentPolicyView, EnforcementView, FeedbackView, HourView } from '../views.ts';
+import type {
+  AgentPolicyView,
+  EnforcementView,
+  FeedbackView,
+  HourView,
+  OverviewView,
+} from '../views.ts';
 import { blockSummary } from './chain-views.ts';
 import { consensusView, wantStatuses } from './committee.ts';
 import {
@@ -32,6 +40,18 @@ const firstWants = (c: Context): readonly Want[] => [
 export const composeHour = ({ hour }: Answers, c: Context): Outcome => {
   if (hour === undefined) return want({ part: 'hour' });
   return hour.ok ? give(jsonOf<HourView>(hour.value.json)) : silent('the dashboard', hour.error, c);
+};
+
+const isStalled = (answer: Result<unknown, AskFailure> | undefined): boolean =>
+  answer?.ok === false && answer.error !== 'no-such-actor';
+
+const stalledIn = ({ statuses, enforcement }: Answers): NonNullable<OverviewView['stalled']> => {
+  const replicas = [...statuses.values()];
+  const areStalled = replicas.some(isStalled) && !replicas.some(({ ok }) => ok);
+  return [
+    ...(areStalled ? (['replicas'] as const) : []),
+    ...(isStalled(enforcement) ? (['enforcement'] as const) : []),
+  ];
 };
 
 export const composeOverview = (
@@ -69,6 +89,7 @@ export const composeOverview = (
     feedback: feedback?.ok ? jsonOf<FeedbackView>(feedback.value.json) : null,
     projection: system.projection,
     notices: system.notices.slice(-NOTICES_SHOWN),
+    stalled: stalledIn(have),
     missing: [
       ...missing,
       ...(system.projection === null ? ['projection'] : []),

@@ -127,6 +127,10 @@ export const overview = z
     missing: z
       .array(z.string())
       .describe('The components that did not respond; their fields are null'),
+    stalled: z
+      .array(z.enum(['replicas', 'enforcement']))
+      .optional()
+      .describe('Those of `missing` that run on this node, so that their silence is a fault'),
   })
   .meta({ id: 'Overview' });
 

@@ -110,13 +110,31 @@ const ofCommittee = (consensus: Committee): readonly Waiting[] => {
   return [{ key: 'silent', title, text, to: '/committee', link: 'See the committee' }];
 };
 
+const STALLED = {
+  replicas: {
+    title: 'No validator of this node answers.',
+    text: 'Whether new policies can be agreed on is not known.',
+  },
+  enforcement: {
+    title: 'The firewall agent does not answer.',
+    text: 'What is agreed on may not come into force.',
+  },
+};
+
 export const waitingOf = (facts: {
   readonly consensus: Committee | null;
   readonly enforcement: Agent | null;
-}): readonly Waiting[] => [
-  ...(facts.consensus === null ? [] : ofCommittee(facts.consensus)),
-  ...(facts.enforcement === null ? [] : ofAgent(facts.enforcement)),
-];
+  /** Parts that run on this node and have not answered. */
+  readonly stalled?: readonly string[] | undefined;
+}): readonly Waiting[] => {
+  const { consensus, enforcement, stalled = [] } = facts;
+  const ofStalled = (key: keyof typeof STALLED): readonly Waiting[] =>
+    stalled.includes(key) ? [{ key, ...STALLED[key], to: '/actors', link: 'See the actors' }] : [];
+  return [
+    ...(consensus === null ? ofStalled('replicas') : ofCommittee(consensus)),
+    ...(enforcement === null ? ofStalled('enforcement') : ofAgent(enforcement)),
+  ];
+};
 
 /** Each policy that waits is one. */
 export const thingsIn = (waiting: readonly Waiting[]): number =>
