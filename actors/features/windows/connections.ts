@@ -49,19 +49,34 @@ const find = ({ prints, words }: Connections, set: number, print: number): numbe
   return -1;
 };
 
+/** What has been over for so long gets no more packets. */
+const SETTLED_S = 3;
+const RANK = { over: 2_000, unfinished: 1_000 } as const;
+
+/**
+ * Conversations that are over give way first: a full table must not lose the attempts whose answers are on their way. Then unfinished
+ * attempts do, because a flood must not wash the sessions out. Among equals it is the one that was idle longest.
+ */
+const dispensabilityOf = ({ words }: Connections, at: number, second: number): number => {
+  const state = words[at + E.state];
+  if (state === STATE.empty) return Number.MAX_SAFE_INTEGER;
+  const idle = second - words[at + E.lastSecond]!;
+  // Nothing marks the end of datagrams. A question and its answer are over within seconds, and a stream is not.
+  const isBrief = words[at + E.lastSecond]! - words[at + E.firstSecond]! < SETTLED_S;
+  const hasEnded = isOver(state) || (state === STATE.answered && isBrief);
+  if (idle > IDLE_MAX_S || (hasEnded && idle >= SETTLED_S)) return idle + RANK.over;
+  const isUnfinished =
+    state === STATE.begun || state === STATE.lone || state === STATE.unaskedAnswer;
+  return isUnfinished ? idle + RANK.unfinished : idle;
+};
+
 /** Where the conversation begins that gives way to a new one. */
 const victimIn = (table: Connections, set: number, second: number): number => {
   let victim = set * WAYS * ENTRY_WORDS;
   let victimAge = -1;
   for (let way = 0; way < WAYS; way += 1) {
     const at = (set * WAYS + way) * ENTRY_WORDS;
-    const state = table.words[at + E.state];
-    const idle =
-      state === STATE.empty ? Number.MAX_SAFE_INTEGER : second - table.words[at + E.lastSecond]!;
-    // Unfinished attempts give way before sessions: a flood must not wash the sessions out.
-    const isUnfinished =
-      state === STATE.begun || state === STATE.lone || state === STATE.unaskedAnswer;
-    const age = isUnfinished ? idle + 1_000 : idle;
+    const age = dispensabilityOf(table, at, second);
     if (age > victimAge) {
       victim = at;
       victimAge = age;

@@ -6,6 +6,7 @@ import { E, STATE } from './conversation.ts';
 import { type Host, markFailure, unmarkFailure } from './host.ts';
 import { isCalledByName } from './named-places.ts';
 import { isHalfOfOrdinary, isUnheard } from './one-way.ts';
+import { addFresh } from './round-trips.ts';
 import { hashOfPort } from './segment.ts';
 import { mix, pair } from './sketch.ts';
 import { isWeb, type Turn } from './turn.ts';
@@ -271,6 +272,8 @@ export const countFailure = (
       if (isAmongSharers(windows, view, turn, host.hash, port)) return;
     }
     markFailure(host, peerHash, hashOfPort(protocol, port), protocol === TCP, second);
+    // A flow is told when it is over.
+    if (!windows.isOfFlows) addFresh(host, windows.moment.timeUs, turn.refused ? -1 : 1);
   } else if (isSuccess(turn, protocol) || goesOnUnheard(windows, view, turn)) {
     unmarkFailure(host, peerHash, hashOfPort(protocol, port), protocol === TCP);
   }

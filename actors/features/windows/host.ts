@@ -9,7 +9,7 @@ import type { WindowSide } from '#proto/flow-batch.ts';
 import { type AnswerSizes, forgetAnswerSizes } from './answer-sizes.ts';
 import { BUCKET, type Counted, clearCounters, RING_NUMBERS } from './counters.ts';
 import { forgetRepeats, newRepeats, type Repeats } from './repeats.ts';
-import type { RoundTrips } from './round-trips.ts';
+import type { FreshAttempts } from './round-trips.ts';
 import { type Clients, forgetClients } from './shared-address.ts';
 import type { Signs } from './signs.ts';
 import {
@@ -116,7 +116,7 @@ const newBlock = (side: WindowSide): Block => ({
 export type Host = Counted &
   Clients &
   AnswerSizes &
-  RoundTrips & {
+  FreshAttempts & {
     readonly side: WindowSide;
     /** Those of its block; its own begin at `wordsAt`. */
     readonly words: Uint32Array;
@@ -200,8 +200,8 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     answerClasses: 0,
     answerSecond: 0,
     variedSecond: 0,
-    freshSyn: 0,
-    freshSynUs: 0,
+    fresh: 0,
+    freshUs: 0,
     botSecond: 0,
     botPagesLeft: 0,
     botConnectionsLeft: 0,
@@ -229,7 +229,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.agedSecond = host.lastSecond = host.slowSecond = 0;
   forgetClients(host);
   forgetAnswerSizes(host);
-  host.datagramLoginSecond = host.botSecond = host.freshSyn = host.freshSynUs = 0;
+  host.datagramLoginSecond = host.botSecond = host.fresh = host.freshUs = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = 0;
   host.refused.fill(0);
   host.refusedNext = 0;

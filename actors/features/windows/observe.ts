@@ -37,7 +37,7 @@ import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteRepeat } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
-import { noteSyn } from './round-trips.ts';
+import { addFresh } from './round-trips.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
 import { noteClient, noteUnproven } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
@@ -227,7 +227,7 @@ const countSyn = (
   if (protocol !== TCP) return;
   const isSyn = turn.fromInitiator && (tcpFlags & (syn | ack)) === syn;
   const isAnswer = turn.answered && (tcpFlags & syn) !== 0;
-  if (isSyn && target !== undefined) noteSyn(target, windows.moment.timeUs);
+  if (isSyn && target !== undefined) addFresh(target, windows.moment.timeUs, 1);
   if (!(isSyn || isAnswer) || !isServed(windows, turn, peerHash, port)) return;
   const weight = (1 - RETRY_WEIGHT) * (isSyn ? 1 : -1);
   if (beginner !== undefined) plus(beginner, C.retries, weight);

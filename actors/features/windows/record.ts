@@ -20,7 +20,7 @@ import {
   writePeer,
 } from './host.ts';
 import { repeatsAmong } from './repeats.ts';
-import { freshSynAt } from './round-trips.ts';
+import { freshAt } from './round-trips.ts';
 import { clientKindsOf } from './shared-address.ts';
 import { signsSince } from './signs.ts';
 import { distinct, entropyBits, heaviest, keyAt, shareAt, weightAt } from './sketch.ts';
@@ -121,6 +121,22 @@ export const entropiesOf = ({ numbers, at }: Host, into: Entropies): void => {
   into.length = entropyBits(numbers, at, LENGTH_CLASSES);
 };
 
+const FAILURES = [
+  ...(['failedPairs', 'failedPeers', 'failedPorts'] as const),
+  ...(['failedTcpPairs', 'failedTcpPorts'] as const),
+];
+
+/** Takes the attempts that may still be answered at `nowUs` out of the failures of a source's record. Returns how many those are. */
+export const withholdFresh = (view: DataView, row: number, host: Host, nowUs: number): number => {
+  const failed = WINDOW.get.failedPairs(view, row);
+  const fresh = Math.min(failed, Math.floor(freshAt(host, nowUs)));
+  if (fresh === 0) return 0;
+  for (const name of FAILURES) {
+    WINDOW.set[name](view, row, Math.min(WINDOW.get[name](view, row), failed - fresh));
+  }
+  return fresh;
+};
+
 /** `row` of `view` must be zeroed. Spans are in whole seconds, `fromSecond` the first of them. */
 export const writeWindow = (
   view: DataView,
@@ -154,7 +170,7 @@ export const writeWindow = (
   } else {
     set.botPages(view, row, Math.min(U16_MAX, sums[C.botPages]!));
     set.botConnections(view, row, Math.min(U16_MAX, sums[C.botConnections]!));
-    const share = freshSynAt(host, lastUsOf(sums)) / Math.max(1, sums[C.synOnly]!);
+    const share = freshAt(host, lastUsOf(sums)) / Math.max(1, sums[C.synOnly]!);
     set.freshSynPercent(view, row, Math.round(100 * Math.min(1, share)));
   }
   set.authPort(view, row, host.authPort);

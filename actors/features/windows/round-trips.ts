@@ -1,18 +1,19 @@
 /**
- * Handshakes that began a moment ago, and whose last packet may still be on its way. When a crowd arrives within a second, or the
- * node starts beside a busy server, hundreds of them are open at once without any flood.
+ * Attempts that began a moment ago, and whose answer may still be on its way. A crowd that arrives within a second has hundreds of
+ * handshakes open at a server, and a busy resolver has as many queries open, without any flood or scan.
  */
 
-/** Nearly all round trips on the Internet are shorter. A SYN fades with this time constant. */
+/** Nearly all round trips on the Internet are shorter. An attempt fades with this time constant. */
 const ROUND_TRIP_US = 250_000;
 
-/** The faded count of the SYNs that a server got, as it was at `freshSynUs`. */
-export type RoundTrips = { freshSyn: number; freshSynUs: number };
+/** The faded count, as it was at `freshUs`: of the SYNs that a destination got, or of the attempts that a source made. */
+export type FreshAttempts = { fresh: number; freshUs: number };
 
-export const freshSynAt = ({ freshSyn, freshSynUs }: RoundTrips, timeUs: number): number =>
-  freshSyn === 0 ? 0 : freshSyn * Math.exp(Math.min(0, freshSynUs - timeUs) / ROUND_TRIP_US);
+export const freshAt = ({ fresh, freshUs }: FreshAttempts, timeUs: number): number =>
+  fresh === 0 ? 0 : fresh * Math.exp(Math.min(0, freshUs - timeUs) / ROUND_TRIP_US);
 
-export const noteSyn = (server: RoundTrips, timeUs: number): void => {
-  server.freshSyn = freshSynAt(server, timeUs) + 1;
-  server.freshSynUs = Math.max(server.freshSynUs, timeUs);
+/** `count` is -1 for an attempt that was refused, which needs no more time. */
+export const addFresh = (host: FreshAttempts, timeUs: number, count: 1 | -1): void => {
+  host.fresh = Math.max(0, freshAt(host, timeUs) + count);
+  host.freshUs = Math.max(host.freshUs, timeUs);
 };

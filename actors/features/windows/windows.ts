@@ -32,7 +32,7 @@ import { fade, gainWeight, type Host } from './host.ts';
 import { clearHostTable, find, forget, type HostTable, newHostTable, touch } from './host-table.ts';
 import { describeWindow } from './initiators.ts';
 import { type Border, newBorder } from './one-way.ts';
-import { type Entropies, entropiesOf, newEntropies, writeWindow } from './record.ts';
+import { type Entropies, entropiesOf, newEntropies, withholdFresh, writeWindow } from './record.ts';
 import { newSegment, type Segment } from './segment.ts';
 import type { WindowSettings } from './settings.ts';
 import { signsSince } from './signs.ts';
@@ -40,6 +40,8 @@ import { hashAddress } from './sketch.ts';
 import { newUplink, type Uplink } from './uplink.ts';
 
 const BURST_FIRST = 32;
+/** Fewer attempts make no scan, so their fate is not worth more records. */
+const WITHHELD_MIN = 3;
 const FORGET_AFTER_S = 60;
 const FORGET_EVERY_S = 10;
 
@@ -67,6 +69,8 @@ export type Windows = {
   readonly history: History;
   /** Hosts touched in the current second, in the order of their first packet. */
   readonly dirty: Host[];
+  /** The host whose records are being made has attempts that are too fresh to count as failed. */
+  isWithheld: boolean;
   /** Records not yet taken. */
   readonly pending: Uint8Array<ArrayBuffer>;
   readonly pendingView: DataView;
@@ -111,6 +115,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     sums: newSums(),
     history: [],
     dirty: [],
+    isWithheld: false,
     pending,
     pendingView: new DataView(pending.buffer),
     pendingCount: 0,
@@ -157,6 +162,7 @@ const emitSpan = (
   ring: Ring,
   spanMs: number,
   fromSecond: number,
+  nowUs: number,
 ): void => {
   if (windows.isInMinutes && spanMs < 60_000) return;
   if (windows.pendingCount >= WINDOWS_MAX) {
@@ -171,6 +177,9 @@ const emitSpan = (
     windows.pendingView.setFloat64(at, 0);
   }
   writeWindow(windows.pendingView, row, host, sums, entropies, spanMs, fromSecond);
+  const withheld =
+    host.side === 'source' ? withholdFresh(windows.pendingView, row, host, nowUs) : 0;
+  if (withheld >= WITHHELD_MIN) windows.isWithheld = true;
   describeWindow(windows, host, windows.pendingView, row);
   const isPresumed = windows.isOfFlows && sums[C.authSessions]! > 0;
   if (isPresumed) WINDOW.set.presumedLogins(windows.pendingView, row, 1);
@@ -185,14 +194,14 @@ const isSlowlyAtWork = (host: Host, coarseFrom: number, coarse: number): boolean
   SLOW.some((counter) => sumOf(host, COARSE, coarseFrom, coarse, counter) >= 2);
 
 /** Most hosts have too little to tell, so little is read before that is known. */
-const emit = (windows: Windows, host: Host, early: boolean): void => {
+const emit = (windows: Windows, host: Host, early: boolean, nowUs: number): void => {
   const { settings, second } = windows;
   settle(host);
   fade(host, second);
   windows.entropies.isKnown = false;
-  if (isWorthIt(windows, host, second)) emitSpan(windows, host, FINE, 1_000, second);
+  if (isWorthIt(windows, host, second)) emitSpan(windows, host, FINE, 1_000, second, nowUs);
   const tenFrom = second - FINE_BUCKETS + 1;
-  if (isWorthIt(windows, host, tenFrom)) emitSpan(windows, host, FINE, 10_000, tenFrom);
+  if (isWorthIt(windows, host, tenFrom)) emitSpan(windows, host, FINE, 10_000, tenFrom, nowUs);
   if (early) return;
   const coarse = Math.floor(second / COARSE_SECONDS);
   const coarseFrom = coarse - COARSE_BUCKETS + 1;
@@ -201,16 +210,23 @@ const emit = (windows: Windows, host: Host, early: boolean): void => {
     sumOf(host, COARSE, coarseFrom, coarse, C.flows) >= settings.floorFlows ||
     (host.slowSecond >= from && isSlowlyAtWork(host, coarseFrom, coarse)) ||
     signsSince(host.signs, from) > 0;
-  if (isDue) emitSpan(windows, host, COARSE, 60_000, from);
+  if (isDue) emitSpan(windows, host, COARSE, 60_000, from, nowUs);
 };
 
-/** Makes the records of every host that was active in the second that ends. */
-const closeSecond = (windows: Windows): void => {
-  for (const host of windows.dirty) {
-    host.dirty = false;
-    emit(windows, host, false);
+/**
+ * Makes the records of every host that was active in the second that ends. One whose attempts are too fresh at `nowUs` gets records
+ * in the next second too, even if it is silent then.
+ */
+const closeSecond = (windows: Windows, nowUs = Number.POSITIVE_INFINITY): void => {
+  const { dirty } = windows;
+  let kept = 0;
+  for (const host of dirty) {
+    windows.isWithheld = false;
+    emit(windows, host, false, nowUs);
+    host.dirty = windows.isWithheld;
+    if (host.dirty) dirty[kept++] = host;
   }
-  windows.dirty.length = 0;
+  dirty.length = kept;
 };
 
 const rememberStep = ({ history, sources, destinations, second }: Windows): void => {
@@ -235,7 +251,7 @@ export const advance = (windows: Windows, timeUs: number): boolean => {
   if (second >= windows.second - windows.settings.lateMaxS) {
     windows.lateRun = 0;
     if (second <= windows.second) return true;
-    closeSecond(windows);
+    closeSecond(windows, timeUs);
     if (Math.floor(second / COARSE_SECONDS) > Math.floor(windows.second / COARSE_SECONDS)) {
       rememberStep(windows);
     }
@@ -304,7 +320,7 @@ export const burst = (windows: Windows, host: Host): void => {
   gainWeight(host);
   if (host.burst < host.burstNext) return;
   host.burstNext *= 2;
-  emit(windows, host, true);
+  emit(windows, host, true, windows.moment.timeUs);
 };
 
 export const pendingWindows = (windows: Windows): number => windows.pendingCount;
