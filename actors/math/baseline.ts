@@ -25,6 +25,8 @@ export type Baseline = {
   readonly covariance: Float64Array;
   /** Page's cumulative sums, one a dimension, in deviations. */
   readonly sums: Float64Array;
+  /** Capture time of the first window that was judged; -1 = none yet. */
+  firstMs: number;
   lastMs: number;
   /** Capture time since which nothing is learnt; -1 = learning. */
   frozenSinceMs: number;
@@ -35,6 +37,7 @@ export const newBaseline = (): Baseline => ({
   mean: new Float64Array(D),
   covariance: new Float64Array(D * D),
   sums: new Float64Array(D),
+  firstMs: -1,
   lastMs: 0,
   frozenSinceMs: -1,
 });

@@ -280,7 +280,10 @@ const judgeWindow = (
   const shared = sharedOf(memory, place);
   const values = valuesOf(view, row, scratch.values);
   const atMs = get.lastMs(view, row);
-  const ripe = own.samples >= config.warmUpSamples;
+  if (own.firstMs < 0) own.firstMs = get.firstMs(view, row);
+  // The first windows of a host are not full yet. A busy one has enough of them for a baseline, which its full ones would exceed.
+  const isFull = Math.abs(atMs - own.firstMs) >= spanMs;
+  const ripe = isFull && own.samples >= config.warmUpSamples;
   const baseline = ripe ? own : shared.samples >= config.sharedWarmUpSamples ? shared : undefined;
   let far = false;
   if (baseline !== undefined) {

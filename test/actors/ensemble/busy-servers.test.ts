@@ -100,3 +100,8 @@ test('a flood is still reported when math has learned its level, so that its lim
 test('a level that was there when the node started is soon taken as normal', async () => {
   expect(await lastReportS(reflectedFrom(0, 650))).toBeLessThan(120);
 });
+
+test('the first full window of a very busy server is no anomaly', async () => {
+  const { incidents } = await judged((scene) => crowd(scene, 3_000, 0, 11));
+  expect(incidents).toEqual([]);
+});
