@@ -275,7 +275,7 @@ export class Line implements Way, Outbox {
         if (this.owed.get(from)! <= GRANTED_BYTES / 2) this.stage.listen(mailbox);
         return;
       case 'load':
-        return this.loads.heard(from, item.n);
+        return this.loads.heard(from, item);
       case 'records':
         return this.relay.in(mailbox, item, to);
       case 'tell':
@@ -348,6 +348,7 @@ export class Line implements Way, Outbox {
     // A node that stops may start again: what others deliver has to wait for that, as after a crash of it.
     const isForGood = isGone && !this.stage.isLeaving(actor);
     if (isForGood && this.stage.hasUnsent(actor, this.mailboxes)) return false;
+    this.loads.report(actor); // First, so that no watcher there still takes it for idle.
     this.send(plainItem('ended', actor, { kind, n: isForGood ? 1 : 0 }));
     const own = this.mailboxes.get(this.stage.programOf(this.name));
     if (!isGone) own?.watches.add([actor], { kind: '\0ended', actor } as Message);

@@ -1,28 +1,31 @@
 /**
  * Lets `least-loaded` see the members of a pool on another node. This node counts what it tells each of them, and theirs reports how
  * many of those it has passed on, less all that waits for the member or is in its hands. The difference is the member's load. It
- * rises with each message at once, so a report that is late cannot make a burst go to one member.
+ * rises with each message at once, so a report that is late cannot make a burst go to one member. A member that does
+ * not run has the greatest load.
  */
 import type { Stage } from './stage.ts';
 import { plainItem } from './stand-in.ts';
 import type { Item } from './wire.ts';
 
-/** How often a member is looked at, from a told message until it has nothing to do. */
+/** How often a member is looked at, from a told message or its end until it runs and has nothing to do. */
 const LOOK_MS = 5;
 const LOAD_MAX = 0x7fffffff;
+/** The `kind` of a report on a member that does not run. Earlier releases pass over it. */
+const DOWN = 1;
 
 /** Questions do not count: their askers know better which ones are open. */
 const toldIn = ({ what, n }: Item): number => (what === 'records' ? n : Number(what === 'tell'));
 
-type Theirs = { told: number; done: number };
-type Ours = { passed: number; reported: number };
+type Theirs = { told: number; done: number; isDown: boolean };
+type Ours = { passed: number; reported: number; isDown: boolean };
 
 export class Loads {
   private readonly stage: Stage;
   private readonly send: (item: Item) => void;
   private readonly theirs = new Map<number, Theirs>();
   private readonly ours = new Map<number, Ours>();
-  /** Our members that had work at the last look, or have got some since. */
+  /** Our members that had work or were down at the last look, or have got work since. */
   private readonly working = new Set<number>();
   private looking: NodeJS.Timeout | undefined;
 
@@ -34,9 +37,12 @@ export class Loads {
   /** A session begins. `reported` are the members that the other node reports on; undefined if its release knows no reports. */
   begin(reported: readonly number[] | undefined): void {
     if (reported === undefined) return;
-    for (const member of this.stage.balanced()) this.ours.set(member, { passed: 0, reported: 0 });
+    for (const member of this.stage.balanced()) {
+      this.ours.set(member, { passed: 0, reported: 0, isDown: false });
+      this.report(member);
+    }
     for (const member of reported) {
-      this.theirs.set(member, { told: 0, done: 0 });
+      this.theirs.set(member, { told: 0, done: 0, isDown: false });
       this.stage.setLoad(member, 0);
     }
   }
@@ -55,10 +61,11 @@ export class Loads {
   }
 
   /** The other node has reported on one of its members. */
-  heard(actor: number, done: number): void {
+  heard(actor: number, { n, kind }: Item): void {
     const member = this.theirs.get(actor);
     if (member === undefined) return;
-    member.done = done;
+    member.done = n;
+    member.isDown = kind === DOWN;
     this.show(actor, member);
   }
 
@@ -71,8 +78,25 @@ export class Loads {
     this.lookSoon();
   }
 
-  private show(actor: number, { told, done }: Theirs): void {
-    this.stage.setLoad(actor, Math.min(LOAD_MAX, Math.max(0, told - done)));
+  /** Tells the other node what has changed for an actor here, if that is a member, and looks again while more may change. */
+  report(actor: number): void {
+    const member = this.ours.get(actor);
+    if (member === undefined) return;
+    const work = this.stage.workOf(actor);
+    const done = member.passed - work;
+    const isDown = !this.stage.isUp(actor);
+    if (done !== member.reported || isDown !== member.isDown) {
+      this.send(plainItem('load', actor, { n: done, kind: isDown ? DOWN : 0 }));
+    }
+    member.reported = done;
+    member.isDown = isDown;
+    if (work === 0 && (!isDown || this.stage.isGone(actor))) return void this.working.delete(actor);
+    this.working.add(actor);
+    this.lookSoon();
+  }
+
+  private show(actor: number, { told, done, isDown }: Theirs): void {
+    this.stage.setLoad(actor, isDown ? LOAD_MAX : Math.min(LOAD_MAX, Math.max(0, told - done)));
   }
 
   private lookSoon(): void {
@@ -81,14 +105,6 @@ export class Loads {
 
   private look(): void {
     this.looking = undefined;
-    for (const actor of this.working) {
-      const member = this.ours.get(actor)!;
-      const work = this.stage.workOf(actor);
-      const done = member.passed - work;
-      if (done !== member.reported) this.send(plainItem('load', actor, { n: done }));
-      member.reported = done;
-      if (work === 0) this.working.delete(actor);
-    }
-    if (this.working.size > 0) this.lookSoon();
+    for (const actor of this.working) this.report(actor);
   }
 }

@@ -120,6 +120,10 @@ export class Stage {
     return this.ground.loaded.get(actor)!.actor;
   }
 
+  isUp(actor: number): boolean {
+    return this.ground.machine.register.life(actor) === 'up';
+  }
+
   isGone(actor: number): boolean {
     return this.ground.machine.register.life(actor) === 'gone';
   }

@@ -32,6 +32,8 @@ const line = (name: string, at: string, more = {}) =>
 
 beforeAll(async () => {
   const nodes = { home: await nodeOf('home'), away: await nodeOf('away') };
+  // The first restart is immediate, and the second does not come in this test.
+  const backoff = { firstMs: 60_000, mostMs: 60_000, resetMs: 600_000 };
   const begin = (name: string, unreachableMs: number, own: readonly ReturnType<typeof line>[]) => {
     const children = [
       ...['sender', 'watcher'].map((one) => line(one, 'home')),
@@ -41,7 +43,7 @@ beforeAll(async () => {
       line('heir', 'away'),
       ...['early', 'late'].map((one) => line(one, 'away', { mailbox: { depth: 16 } })),
       line('strict', 'away', { mailbox: { depth: 16, onFull: 'fail' } }),
-      line('crew', 'away', { pool: { size: 2, threads: 1, route: 'least-loaded' } }),
+      line('crew', 'away', { pool: { size: 2, threads: 1, route: 'least-loaded', backoff } }),
       ...own,
     ];
     const limits = { unreachableMs, spares: 0, intensity: { restarts: 100 } };
@@ -183,6 +185,26 @@ test('least-loaded avoids a member on another node for which told messages wait,
   await counted(away, 'crew.crew-2', 'note', 6);
   await away.inside.resume('crew.crew-1');
   await until(async () => (await who(home, 'crew')) === 'crew.crew-1');
+});
+
+test('least-loaded skips a member on another node while that waits for its restart', async () => {
+  const fall = async (): Promise<void> => {
+    await run(home, 'watcher', ({ fx, to }) => fx.watch(to('crew.crew-1'), { kind: 'fallen' }));
+    await who(home, 'watcher');
+    await run(away, 'crew.crew-1', () => JSON.parse(''));
+  };
+  await fall();
+  await counted(home, 'watcher', 'fallen_crash', 1);
+  await until(async () => (await who(home, 'crew')) === 'crew.crew-1');
+  await fall();
+  await counted(home, 'watcher', 'fallen_crash', 2);
+  for (let k = 1; k <= 4; k++) {
+    await run(home, 'sender', ({ fx, to }) => {
+      fx.ask(to('crew'), { kind: 'who', key: '' }, { kind: 'served' }, 600_000);
+    });
+    await counted(home, 'sender', 'served', k);
+    expect(await who(home, 'crew')).toBe('crew.crew-2');
+  }
 });
 
 test('a question for which the mailbox there has no room fails at once', async () => {
