@@ -16,25 +16,16 @@ import { Leftovers } from './leftovers.ts';
 import { Loads } from './loads.ts';
 import { LAYOUT, RECORDS_BYTES_MAX } from './records.ts';
 import { Relay } from './relay.ts';
+import { Roster } from './roster.ts';
 import { NOW, type Stage } from './stage.ts';
 import { plainItem, type StandIn, standInOf, type Way } from './stand-in.ts';
-import {
-  costOf,
-  fingerprintOf,
-  ITEMS_MAX,
-  type Item,
-  itemsFrom,
-  itemsTo,
-  misfit,
-  PROGRAM,
-} from './wire.ts';
+import { costOf, ITEMS_MAX, type Item, itemsFrom, itemsTo } from './wire.ts';
 
 /** A frame has no more than this, unless one item does. */
 const FRAME_BYTES = 1 << 18;
 const [HELLO, ITEMS] = [0, 1];
 /** Before the items: what the frame is, the session, and its number in that. */
 const HEADER_BYTES = 9;
-const IN_ANY_NAME: ReadonlySet<Item['what']> = new Set(['tell', 'records', 'ask', 'give-up']);
 const REASONS: readonly EndReason[] = ['shutdown', 'normal', 'halt', 'crash', 'unreachable'];
 
 export class Line implements Way, Outbox {
@@ -46,18 +37,11 @@ export class Line implements Way, Outbox {
   private theirs = 0;
   isUp = false;
   wasUp = false;
-  private actors: Hello['actors'] = [];
+  private roster: Roster;
   /** Of records there. */
   private layout = 0;
   private hearsNoRoom = false;
   private reported: Hello['loads'];
-  /** By their place there: the layouts that are not as here. */
-  private readonly layouts = new Map<number, Declaration>();
-  /** By their place there, the actors as they are numbered here; and the other way round. */
-  private numbers: readonly number[] = [];
-  private readonly places = new Map<number, number>();
-  /** Senders there of which the log has said that they are not known here. */
-  private readonly strangers = new Set<string>();
   private readonly mailboxes = new Map<number, Mailbox>();
   private readonly standIns = new Map<number, StandIn>();
   /** Bytes under way to each of their actors. */
@@ -84,6 +68,7 @@ export class Line implements Way, Outbox {
     this.name = name;
     this.stage = stage;
     this.write = write;
+    this.roster = new Roster(name, stage, []);
     this.leftovers = new Leftovers(stage);
     this.loads = new Loads(stage, (item) => this.send(item));
     this.relay = new Relay(stage, this, FRAME_BYTES + RECORDS_BYTES_MAX);
@@ -131,36 +116,24 @@ export class Line implements Way, Outbox {
   /** `wanted`: the places of our actors whose layouts the other side has asked for. */
   private greet(wanted: readonly number[] = []): void {
     const { stage, session, theirs: known } = this;
-    const hello = helloOf(stage, { session, known, wants: this.wants() }, wanted);
+    const hello = helloOf(stage, { session, known, wants: this.roster.wants() }, wanted);
     this.write(Buffer.concat([Buffer.from([HELLO]), Buffer.from(JSON.stringify(hello))]));
-  }
-
-  private wants(): readonly number[] {
-    return this.actors.flatMap(({ fingerprint }, place) => {
-      const index = this.numbers[place]!;
-      if (fingerprint === undefined || index < 0 || this.layouts.has(place)) return [];
-      if (this.stage.residents().includes(index)) return []; // it runs here, whatever they say
-      return fingerprint === fingerprintOf(this.stage.declarationOf(index)) ? [] : [place];
-    });
   }
 
   private met({ session, known, layout, hearsNoRoom, loads, actors, wants, layouts }: Hello): void {
     if (session !== this.theirs) {
       this.lose();
-      this.learn(actors);
+      this.roster = new Roster(this.name, this.stage, actors);
       this.theirs = session;
       this.layout = layout;
       this.hearsNoRoom = hearsNoRoom === true;
       this.reported = loads;
     }
-    const wanted = this.wants();
-    for (const [place, declaration] of layouts) {
-      if (wanted.includes(place)) this.layouts.set(place, declaration);
-    }
+    this.roster.learn(layouts);
     if (known === this.session && this.isUp && wants.length === 0) return;
     this.greet(wants);
     // Whoever is up has told the other side all that it wanted: so nothing is sent to one that is not.
-    if (known !== this.session || this.isUp || this.wants().length > 0) return;
+    if (known !== this.session || this.isUp || this.roster.wants().length > 0) return;
     this.isUp = true;
     this.wasUp = true;
     this.written = 0;
@@ -168,24 +141,15 @@ export class Line implements Way, Outbox {
     this.begin();
   }
 
-  private learn(actors: Hello['actors']): void {
-    this.numbers = actors.map(({ path }) => this.stage.indexOf(path, this.name));
-    this.actors = actors;
-    this.layouts.clear();
-    this.strangers.clear();
-    this.places.clear();
-    this.numbers.forEach((index, place) => void this.places.set(index, place));
-  }
-
   private begin(): void {
     const { stage } = this;
     this.leftovers.end();
     this.credit = new Credit();
     const standIns = stage.standInsOf(this.name);
-    const reported = this.reported?.map((place) => this.numbers[place] ?? -1);
+    const reported = this.reported?.map((place) => this.roster.numbers[place] ?? -1);
     this.loads.begin(reported?.filter((index) => standIns.includes(index)));
     for (const index of standIns) {
-      const fault = this.faultOf(index);
+      const fault = this.roster.faultOf(index);
       if (fault === undefined) this.rise(index);
       else stage.log('error', fault);
     }
@@ -193,16 +157,6 @@ export class Line implements Way, Outbox {
     for (const actor of stage.residents())
       own?.watches.add([actor], { kind: '\0ended', actor } as Message);
     stage.log('info', `${this.name} is reached`);
-  }
-
-  private faultOf(index: number): string | undefined {
-    if (index === this.stage.programOf(this.name)) return undefined;
-    const path = this.stage.pathOf(index);
-    const place = this.places.get(index) ?? -1;
-    if (this.actors[place]?.fingerprint === undefined) return `${this.name} runs no ${path}`;
-    const theirs = this.layouts.get(place);
-    const fault = theirs && misfit(this.stage.declarationOf(index), theirs);
-    return fault && `${path} on ${this.name} is of a release that does not fit: ${fault}`;
   }
 
   private lose(): void {
@@ -227,7 +181,7 @@ export class Line implements Way, Outbox {
     this.standIns.set(index, standIn);
     const mailbox = this.stage.rise(index, standIn.actor);
     standIn.bind(mailbox);
-    const isAlike = this.layout === LAYOUT && !this.layouts.has(this.places.get(index) ?? -1);
+    const isAlike = this.layout === LAYOUT && this.roster.layoutOf(index) === undefined;
     if (isAlike) mailbox.relay = this.relay.out(index);
     this.mailboxes.set(index, mailbox);
     this.owed.set(index, 0);
@@ -257,8 +211,8 @@ export class Line implements Way, Outbox {
   }
 
   private take(item: Item): void {
-    const from = this.senderOf(item);
-    const to = this.numbers[item.to] ?? -1;
+    const from = this.roster.senderOf(item);
+    const to = this.roster.numbers[item.to] ?? -1;
     const isSaid = ['tell', 'records', 'ask', 'deliver'].includes(item.what);
     if (isSaid && to < 0) return; // nobody here has that name
     if (isSaid) this.credit.admit(to, costOf(item));
@@ -288,25 +242,6 @@ export class Line implements Way, Outbox {
           message: { kind: '\0heard', item: { ...item, to } } as Message,
         });
     }
-  }
-
-  /**
-   * Who was started there at run time, or is new in their release, has no stand-in here, and speaks in the name of their program.
-   * Deliveries cannot: they are counted by their sender. They stay unconfirmed, and come again in the next session.
-   */
-  private senderOf({ what, from }: Item): number {
-    const known = this.numbers[from] ?? -1;
-    if (known >= 0) return known;
-    if (from === PROGRAM || IN_ANY_NAME.has(what)) return this.stage.programOf(this.name);
-    const path = this.actors[from]?.path;
-    if (what === 'deliver' && path !== undefined && !this.strangers.has(path)) {
-      this.strangers.add(path);
-      this.stage.log(
-        'error',
-        `deliveries of ${path} on ${this.name} wait until the tree here has it, too`,
-      );
-    }
-    return -1;
   }
 
   // ---- what stand-ins need
@@ -361,7 +296,7 @@ export class Line implements Way, Outbox {
 
   /** Theirs for an actor that runs there. */
   declarationOf(actor: number): Declaration {
-    return this.layouts.get(this.places.get(actor) ?? -1) ?? this.stage.declarationOf(actor);
+    return this.roster.layoutOf(actor) ?? this.stage.declarationOf(actor);
   }
 
   number(): number {

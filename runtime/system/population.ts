@@ -3,7 +3,6 @@
  * Decides nothing.
  */
 import { availableParallelism } from 'node:os';
-import { giveUpMemory } from '#native/lanes/ballast.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { Hand } from '#native/lanes/hand.ts';
 import { laneView } from '#native/lanes/lane.ts';
@@ -64,7 +63,7 @@ export class Population {
   readonly register: Register;
   private readonly byThread = new Map<number, Thread>();
   private readonly spares: Spares;
-  private readonly links: Links;
+  readonly links: Links;
   private readonly protocols = new Map<number, Declaration>();
   private isClosed = false;
 
@@ -224,21 +223,6 @@ export class Population {
 
   toldUpTo(member: Member): number {
     return new Hand(this.memory.hands, member.place.index).toldUpTo;
-  }
-
-  /**
-   * They have ended for good. Frees their places and returns true when everybody has read their last messages and confirmed
-   * their deliveries.
-   */
-  async part(members: readonly Member[]): Promise<boolean> {
-    const actors = new Set(members.map((m) => m.place.index));
-    if (!this.links.isReadOf(actors)) return false;
-    const answers = await tellAll(this.threads(), (control) => control.part([...actors]));
-    if (answers.includes(false)) return false;
-    this.links.drop(actors);
-    for (const { metrics } of members) giveUpMemory(metrics);
-    this.census.release(members, new Set(this.byThread.keys()));
-    return true;
   }
 
   /** An actor has laid a lane to one whom it did not know at the start. */

@@ -1,6 +1,8 @@
 /** Places in shared memory whose actors have ended for good. Each is free as soon as nobody has anything to do with it any more. */
+import { giveUpMemory } from '#native/lanes/ballast.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
+import { tellAll } from './threads.ts';
 
 /** How often it is tried again to free places whose last messages nobody has read yet. */
 const RELEASE_MS = 1000;
@@ -30,7 +32,7 @@ export class Vacancies {
   private async release(): Promise<void> {
     const left: (readonly Member[])[] = [];
     for (const members of this.waiting.splice(0)) {
-      const isFree = await this.population.part(members).catch((error: Error) => {
+      const isFree = await this.part(members).catch((error: Error) => {
         this.warn(error.message);
         return false;
       });
@@ -40,5 +42,19 @@ export class Vacancies {
     clearTimeout(this.timer);
     if (this.waiting.length === 0) return;
     this.timer = setTimeout(() => void this.release(), RELEASE_MS).unref();
+  }
+
+  /** Frees their places and returns true when everybody has read their last messages and confirmed their deliveries. */
+  private async part(members: readonly Member[]): Promise<boolean> {
+    const { population } = this;
+    const { links, census } = population;
+    const actors = new Set(members.map((m) => m.place.index));
+    if (!links.isReadOf(actors)) return false;
+    const answers = await tellAll(population.threads(), (control) => control.part([...actors]));
+    if (answers.includes(false)) return false;
+    links.drop(actors);
+    for (const { metrics } of members) giveUpMemory(metrics);
+    census.release(members, new Set(population.threads().map(({ index }) => index)));
+    return true;
   }
 }

@@ -1,0 +1,81 @@
+/** The actors that another node has listed in its greeting: how they are numbered here, and whether their messages fit. */
+import type { Declaration } from '../actor.ts';
+import type { Hello } from './hello.ts';
+import type { Stage } from './stage.ts';
+import { fingerprintOf, type Item, misfit, PROGRAM } from './wire.ts';
+
+const IN_ANY_NAME: ReadonlySet<Item['what']> = new Set(['tell', 'records', 'ask', 'give-up']);
+
+export class Roster {
+  /** By their place there, the actors as they are numbered here; and the other way round. */
+  readonly numbers: readonly number[];
+  private readonly places: ReadonlyMap<number, number>;
+  private readonly name: string;
+  private readonly stage: Stage;
+  private readonly actors: Hello['actors'];
+  /** By their place there: the layouts that are not as here. */
+  private readonly layouts = new Map<number, Declaration>();
+  /** Senders there of which the log has said that they are not known here. */
+  private readonly strangers = new Set<string>();
+
+  /** `name` is that of the other node. */
+  constructor(name: string, stage: Stage, actors: Hello['actors']) {
+    this.name = name;
+    this.stage = stage;
+    this.actors = actors;
+    this.numbers = actors.map(({ path }) => stage.indexOf(path, name));
+    this.places = new Map(this.numbers.map((index, place) => [index, place]));
+  }
+
+  /** The places of the actors whose layouts differ from those here, and have not come yet. */
+  wants(): readonly number[] {
+    return this.actors.flatMap(({ fingerprint }, place) => {
+      const index = this.numbers[place]!;
+      if (fingerprint === undefined || index < 0 || this.layouts.has(place)) return [];
+      if (this.stage.residents().includes(index)) return []; // it runs here, whatever they say
+      return fingerprint === fingerprintOf(this.stage.declarationOf(index)) ? [] : [place];
+    });
+  }
+
+  learn(layouts: Hello['layouts']): void {
+    const wanted = this.wants();
+    for (const [place, declaration] of layouts) {
+      if (wanted.includes(place)) this.layouts.set(place, declaration);
+    }
+  }
+
+  /** Undefined for an actor that runs here, or has the same layout there. */
+  layoutOf(index: number): Declaration | undefined {
+    return this.layouts.get(this.places.get(index) ?? -1);
+  }
+
+  /** Why an actor that is to run there cannot be reached. */
+  faultOf(index: number): string | undefined {
+    if (index === this.stage.programOf(this.name)) return undefined;
+    const path = this.stage.pathOf(index);
+    const place = this.places.get(index) ?? -1;
+    if (this.actors[place]?.fingerprint === undefined) return `${this.name} runs no ${path}`;
+    const theirs = this.layouts.get(place);
+    const fault = theirs && misfit(this.stage.declarationOf(index), theirs);
+    return fault && `${path} on ${this.name} is of a release that does not fit: ${fault}`;
+  }
+
+  /**
+   * Who was started there at run time, or is new in their release, has no stand-in here, and speaks in the name of their program.
+   * Deliveries cannot: they are counted by their sender. They stay unconfirmed, and come again in the next session.
+   */
+  senderOf({ what, from }: Item): number {
+    const known = this.numbers[from] ?? -1;
+    if (known >= 0) return known;
+    if (from === PROGRAM || IN_ANY_NAME.has(what)) return this.stage.programOf(this.name);
+    const path = this.actors[from]?.path;
+    if (what === 'deliver' && path !== undefined && !this.strangers.has(path)) {
+      this.strangers.add(path);
+      this.stage.log(
+        'error',
+        `deliveries of ${path} on ${this.name} wait until the tree here has it, too`,
+      );
+    }
+    return -1;
+  }
+}
