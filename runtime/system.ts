@@ -24,6 +24,7 @@ import { Children } from './system/children.ts';
 import { DeadLetterBook } from './system/dead-letters.ts';
 import { deathOf } from './system/death.ts';
 import { Deciders } from './system/deciders.ts';
+import { GuestPlaces } from './system/guests.ts';
 import type { Member } from './system/member.ts';
 import { Population } from './system/population.ts';
 import { type ProgramCalls, programCalls } from './system/program-calls.ts';
@@ -80,6 +81,7 @@ class Running {
   private readonly calls: ProgramCalls;
   private readonly supervision: Supervision;
   private readonly children: Children;
+  private readonly guests: GuestPlaces;
   private readonly watchdog: Watchdog;
   private readonly witness: Witness;
   private readonly inside: Inside;
@@ -104,6 +106,8 @@ class Running {
         this.pool.run(module, task, argument),
       start: (path: string, of: string, child: StartedLine) => this.children.start(path, of, child),
       stop: (path: string) => this.children.stop(path),
+      seatGuest: (node: string, path: string) => this.guests.seat(node, path),
+      dismissGuest: (place: number) => this.guests.dismiss(place),
     };
     this.population = new Population(spec, main, {
       event: (event) => this.onThread(event),
@@ -133,6 +137,7 @@ class Running {
       removed: (members) => this.letters.keep(members),
       warn: (text) => this.log('warn', text),
     });
+    this.guests = new GuestPlaces(this.population, (text) => this.log('warn', text));
     const limits = { silentMs: spec.silentMs ?? SILENT_MS, offHeapMb: spec.offHeapMb };
     this.watchdog = watchOver(this.population, limits, {
       faulty: (thread, text, stack) => void this.terminate(thread, 'faulty', text, stack),
@@ -299,6 +304,7 @@ class Running {
   private onExit(thread: Thread, exit: ThreadExit): void {
     const inHand = exit.why === 'asked' ? undefined : this.population.inHand(thread.index);
     this.population.bury(thread.index, exit.why);
+    this.guests.bury(thread.index);
     this.watchdog.sweep();
     const inside = this.population
       .residents(thread.index)
@@ -376,6 +382,7 @@ class Running {
   private async release(): Promise<void> {
     this.watchdog.stop();
     this.children.close();
+    this.guests.close();
     await this.telemetry.close();
     this.population.sightings.close();
     await this.control?.then((server) => server.close()).catch(() => {}); // where it was not served the start has failed

@@ -136,12 +136,6 @@ export class Routes {
     return this.to({ name: KEEPER, branch: `.${path}`, declaration });
   }
 
-  /** Other nodes know only who was there at the start, and count deliveries by their sender. */
-  isUnknownTo({ target }: Route): boolean {
-    if (this.places[target]?.at === undefined) return false;
-    return this.places.some(({ path, origin }) => path === this.path && origin !== undefined);
-  }
-
   private find(address: Address): Route {
     const { name, branch } = address;
     if (branch === undefined) return this.byName.get(name) ?? this.add(address, this.byName, name);

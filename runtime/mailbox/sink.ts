@@ -116,11 +116,6 @@ export class Sink {
       );
     }
     const one = route.pool === undefined ? route : route.pool.receivers(message)[0];
-    if (one !== undefined && this.routes.isUnknownTo(one)) {
-      throw new TypeError(
-        `${to.name} runs on another node, which knows no actor that was started at run time and takes no deliveries of it`,
-      );
-    }
     this.mailbox.deliveries.deliver(one ?? route, to.name, message, n, resume);
   }
 

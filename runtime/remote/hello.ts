@@ -12,6 +12,8 @@ export type Hello = {
   readonly layout: number;
   /** It understands the item `no-room`, which would end the connection to an earlier release. */
   readonly hearsNoRoom?: true;
+  /** It understands the item `guest`. */
+  readonly takesGuests?: true;
   /** The places of the actors on which it reports by the item `load`. A release without this field does not understand that item. */
   readonly loads?: readonly number[];
   /** Those that run there have a fingerprint. */
@@ -27,7 +29,7 @@ export const helloOf = (
   given: Pick<Hello, 'session' | 'known' | 'wants'>,
   wanted: readonly number[],
 ): Hello => ({
-  ...{ ...given, layout: LAYOUT, hearsNoRoom: true, loads: stage.balanced() },
+  ...{ ...given, layout: LAYOUT, hearsNoRoom: true, takesGuests: true, loads: stage.balanced() },
   actors: stage
     .actors()
     .map(({ path, declaration }) =>

@@ -11,6 +11,7 @@ import { CAUSE } from '../trace/ring.ts';
 import type { Outbox } from './attention.ts';
 import { Credit, GRANTED_BYTES } from './credit.ts';
 import { KEPT_BYTES } from './frames.ts';
+import { Guests } from './guests.ts';
 import { type Hello, helloOf, newSession } from './hello.ts';
 import { Leftovers } from './leftovers.ts';
 import { Loads } from './loads.ts';
@@ -19,7 +20,8 @@ import { Relay } from './relay.ts';
 import { Roster } from './roster.ts';
 import { NOW, type Stage } from './stage.ts';
 import { plainItem, type StandIn, standInOf, type Way } from './stand-in.ts';
-import { costOf, ITEMS_MAX, type Item, itemsFrom, itemsTo } from './wire.ts';
+import { Travellers } from './travellers.ts';
+import { costOf, FIRST_GUEST, ITEMS_MAX, type Item, itemsFrom, itemsTo } from './wire.ts';
 
 /** A frame has no more than this, unless one item does. */
 const FRAME_BYTES = 1 << 18;
@@ -41,6 +43,7 @@ export class Line implements Way, Outbox {
   /** Of records there. */
   private layout = 0;
   private hearsNoRoom = false;
+  private takesGuests = false;
   private reported: Hello['loads'];
   private readonly mailboxes = new Map<number, Mailbox>();
   private readonly standIns = new Map<number, StandIn>();
@@ -54,6 +57,8 @@ export class Line implements Way, Outbox {
   private readonly relay: Relay;
   private readonly leftovers: Leftovers;
   private readonly loads: Loads;
+  private readonly guests: Guests;
+  readonly travellers: Travellers;
   private readonly leave = (): void => this.flush();
   private readonly frame = new Uint8Array(KEPT_BYTES);
   private readonly frameView = new DataView(this.frame.buffer);
@@ -71,6 +76,8 @@ export class Line implements Way, Outbox {
     this.roster = new Roster(name, stage, []);
     this.leftovers = new Leftovers(stage);
     this.loads = new Loads(stage, (item) => this.send(item));
+    this.guests = new Guests(name, stage, this);
+    this.travellers = new Travellers(stage, (item) => this.send(item));
     this.relay = new Relay(stage, this, FRAME_BYTES + RECORDS_BYTES_MAX);
   }
 
@@ -120,13 +127,15 @@ export class Line implements Way, Outbox {
     this.write(Buffer.concat([Buffer.from([HELLO]), Buffer.from(JSON.stringify(hello))]));
   }
 
-  private met({ session, known, layout, hearsNoRoom, loads, actors, wants, layouts }: Hello): void {
+  private met(hello: Hello): void {
+    const { session, known, layout, hearsNoRoom, loads, actors, wants, layouts } = hello;
     if (session !== this.theirs) {
       this.lose();
       this.roster = new Roster(this.name, this.stage, actors);
       this.theirs = session;
       this.layout = layout;
       this.hearsNoRoom = hearsNoRoom === true;
+      this.takesGuests = hello.takesGuests === true;
       this.reported = loads;
     }
     this.roster.learn(layouts);
@@ -145,6 +154,7 @@ export class Line implements Way, Outbox {
     const { stage } = this;
     this.leftovers.end();
     this.credit = new Credit();
+    this.travellers.begin(this.takesGuests);
     const standIns = stage.standInsOf(this.name);
     const reported = this.reported?.map((place) => this.roster.numbers[place] ?? -1);
     this.loads.begin(reported?.filter((index) => standIns.includes(index)));
@@ -165,6 +175,7 @@ export class Line implements Way, Outbox {
     this.session = newSession();
     this.empty();
     this.loads.end();
+    this.guests.lose();
     const program = this.isRefused ? -1 : this.stage.programOf(this.name);
     for (const [index, mailbox] of this.mailboxes) {
       if (index === program) this.leftovers.passOn(mailbox);
@@ -218,7 +229,7 @@ export class Line implements Way, Outbox {
     if (isSaid) this.credit.admit(to, costOf(item));
     const mailbox = this.mailboxes.get(from);
     if (mailbox === undefined) {
-      if (isSaid) this.taken(to, item);
+      if (!this.guests.take(item, to) && isSaid) this.taken(to, item);
       return;
     }
     const { trace } = item;
@@ -236,11 +247,13 @@ export class Line implements Way, Outbox {
       case 'ask':
       case 'deliver':
         return mailbox.own({ message: { kind: '\0say', item, to } as Message, trace, cause });
-      default:
+      default: {
+        const heard = item.to >= FIRST_GUEST ? item : { ...item, to };
         return mailbox.own({
           ...{ trace, cause: CAUSE.answer },
-          message: { kind: '\0heard', item: { ...item, to } } as Message,
+          message: { kind: '\0heard', item: heard } as Message,
         });
+      }
     }
   }
 
@@ -301,6 +314,10 @@ export class Line implements Way, Outbox {
 
   number(): number {
     return this.next++;
+  }
+
+  deliverer(actor: number): number | undefined {
+    return this.travellers.numberOf(actor);
   }
 
   get isEmpty(): boolean {

@@ -54,6 +54,9 @@ export const openLines = async (
     }
   };
   setTimeout(miss, unreachableMs).unref();
+  ground.wiring.parted = (actors) => {
+    for (const { travellers } of lines.values()) travellers.part(actors);
+  };
   stage.attend(outboxOf([...lines.values()]));
   const listen = all.find(({ name }) => name === me)!.address;
   const network = await open({

@@ -29,6 +29,11 @@ export class PassingOn {
     this.open--;
   }
 
+  /** Their sender has ended for good. Takes out those that still wait, whose room others need. */
+  abandon(): readonly Item[] {
+    return Array.from({ length: this.waiting.length }, () => this.waiting.shift().item);
+  }
+
   /** The next one that may be passed on now. */
   next(): Waiting | undefined {
     const first = this.waiting.peek();

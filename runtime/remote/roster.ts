@@ -61,8 +61,9 @@ export class Roster {
   }
 
   /**
-   * Who was started there at run time, or is new in their release, has no stand-in here, and speaks in the name of their program.
-   * Deliveries cannot: they are counted by their sender. They stay unconfirmed, and come again in the next session.
+   * Who was started there at run time, or is new in their release, has no stand-in in the tree, and speaks in the name of their
+   * program. Deliveries cannot: they are counted by their sender. The first kind delivers as a guest (guests.ts). Deliveries of the
+   * second stay unconfirmed, and come again in the next session.
    */
   senderOf({ what, from }: Item): number {
     const known = this.numbers[from] ?? -1;

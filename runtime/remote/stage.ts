@@ -3,10 +3,12 @@ import { unixMs } from '#native/clock.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { laneView } from '#native/lanes/lane.ts';
 import type { EndReason } from '#native/lanes/register.ts';
+import type { Result } from '#proto/result.ts';
 import type { Actor, Address, LogLevel } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { readAgain, stopReading } from '../mailbox/unheard.ts';
 import { type LoadOf, loadsIn } from '../mailbox/work.ts';
+import type { MainControl } from '../system/thread.ts';
 import { type Birthplace, mailboxOf } from '../thread/birth.ts';
 import type { Loaded } from '../thread/loading.ts';
 import type { Shell } from '../thread/shell.ts';
@@ -21,6 +23,7 @@ export type Ground = Birthplace & {
   readonly loaded: ReadonlyMap<number, Loaded>;
   readonly mailboxes: Map<number, Mailbox>;
   readonly telling: Telling;
+  readonly outside: { readonly main: Pick<MainControl, 'seatGuest' | 'dismissGuest'> };
 };
 
 /** What follows it runs before the next turn of the event loop, for less than `queueMicrotask` costs. */
@@ -56,7 +59,25 @@ export class Stage {
   }
 
   standInsOf(node: string): readonly number[] {
-    return this.ground.setup.places.flatMap(({ at, index }) => (at === node ? index : []));
+    const { places } = this.ground.setup;
+    return places.flatMap(({ at, origin, index }) =>
+      at === node && origin === undefined ? index : [],
+    );
+  }
+
+  /** It was started at run time. */
+  cameLater(actor: number): boolean {
+    return this.ground.setup.places[actor]!.origin !== undefined;
+  }
+
+  /** Asks for a place for an actor that another node has started at run time. */
+  seatGuest(node: string, path: string): Promise<Result<number, string>> {
+    return this.ground.outside.main.seatGuest(node, path);
+  }
+
+  dismissGuest(place: number): void {
+    this.fall(place, 'normal', true);
+    void this.ground.outside.main.dismissGuest(place);
   }
 
   programOf(node: string): number {
@@ -117,7 +138,16 @@ export class Stage {
 
   /** The actor that a stand-in stands for. */
   actorOf(actor: number): Actor {
-    return this.ground.loaded.get(actor)!.actor;
+    return this.entryOf(actor).actor;
+  }
+
+  /** A guest has the module and the metrics of the program of its node. */
+  private entryOf(actor: number): Loaded {
+    const { loaded, setup } = this.ground;
+    const known = loaded.get(actor);
+    if (known !== undefined) return known;
+    const program = loaded.get(this.programOf(setup.places[actor]!.at!))!;
+    return { ...program, resident: { ...program.resident, index: actor } };
   }
 
   isUp(actor: number): boolean {
@@ -163,8 +193,8 @@ export class Stage {
 
   /** Begins the next life of a stand-in. */
   rise(actor: number, standIn: Actor): Mailbox {
-    const { loaded, mailboxes, machine, shell } = this.ground;
-    const entry = loaded.get(actor)!;
+    const { mailboxes, machine, shell } = this.ground;
+    const entry = this.entryOf(actor);
     machine.register.open(actor);
     const mailbox = mailboxOf(this.ground, { ...entry, actor: standIn });
     mailbox.adapter = { commands: {} }; // its thread must not block: it reads from the network

@@ -26,6 +26,8 @@ export type Way = {
   declarationOf(actor: number): Address['declaration'];
   /** A number that no other open question has. */
   number(): number;
+  /** The number by which the other node knows an actor here that delivers. Undefined where it cannot know that actor. */
+  deliverer(actor: number): number | undefined;
   /**
    * An actor that runs here has ended. False when that cannot be said yet, because its last messages have not left: the other node
    * takes none of an actor that has ended for good.
@@ -132,9 +134,17 @@ const pass = (life: Life, message: Received, fx: Fx): void => {
     const leftMs = Math.max(0, (replyTo.dueMs ?? nowMs) - nowMs);
     return way.send(plainItem('ask', from, { to: me, kind: at, n, leftMs, trace, body }), costs);
   }
-  life.deliveries.set(`${delivery!.from} ${delivery!.n}`, delivery!);
+  const known = way.deliverer(from);
+  if (known === undefined) {
+    fx.log(
+      'error',
+      `${kind}: its node runs a release that takes no deliveries of actors started at run time`,
+    );
+    return life.mailbox!.fx.refuse(delivery!);
+  }
   const { n } = delivery!;
-  return way.send(plainItem('deliver', from, { to: me, kind: at, n, trace, body }), costs);
+  life.deliveries.set(`${known} ${n}`, delivery!);
+  return way.send(plainItem('deliver', known, { to: me, kind: at, n, trace, body }), costs);
 };
 
 const passOn = ({ way, said }: Life, to: number, fx: Fx): void => {
@@ -222,6 +232,8 @@ const hear = (life: Life, item: Item, fx: Fx): void => {
     case 'ended':
       // What follows is left to its next life: a message that found no room now would be lost with this one.
       if (item.n !== 1) life.mailbox!.suspended = true;
+      else
+        for (const [to, said] of life.said) for (const left of said.abandon()) way.taken(to, left);
       return way.left(me, item);
     default:
       throw new TypeError(`${item.what} is not for a stand-in`);

@@ -23,7 +23,7 @@ import { contextAt, putContext, type Trace } from '../trace/context.ts';
 /** By their byte in a frame. */
 const WHATS = [
   ...(['tell', 'ask', 'answer', 'give-up', 'deliver', 'confirm', 'poison'] as const),
-  ...(['taken', 'ended', 'records', 'no-room', 'load'] as const),
+  ...(['taken', 'ended', 'records', 'no-room', 'load', 'guest'] as const),
 ] as const;
 
 /** An actor in an item is its place in the list that its own node has sent. */
@@ -47,6 +47,10 @@ const ITEM_BYTES = 256;
 export const costOf = ({ body }: Pick<Item, 'body'>): number => ITEM_BYTES + body.length;
 /** Stands for the program of a node in the place of an actor. */
 export const PROGRAM = 0xffffffff;
+/** From here on, a number in the place of an actor stands for one that was started at run time (travellers.ts). */
+export const FIRST_GUEST = 1 << 24;
+/** The `kind` of an item `guest`: it gives the path of one, or says that all of earlier sessions that are left have been named. */
+export const GUEST = { named: 0, noMore: 1 } as const;
 
 /** What (2 bytes), kind (2), to, from, n (8), leftMs (8), trace (24), length of the body. */
 const HEAD_BYTES = 56;

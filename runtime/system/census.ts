@@ -13,6 +13,8 @@ import { groupAt, withChild, withoutChild } from './supervision-tree.ts';
 /** Actors that run at the same time and were started at run time, and threads of their own for them. */
 export const STARTED_MAX = 1024;
 export const STARTED_THREADS_MAX = 256;
+/** Actors that all other nodes together have started at run time, and that deliver to actors here. */
+export const GUESTS_MAX = 1024;
 
 /** Why a line cannot be added. */
 export class Refusal extends Error {
@@ -49,6 +51,9 @@ export class Census {
   private readonly byIndex: Member[];
   private readonly freePlaces: number[] = [];
   private readonly freeThreads: number[] = [];
+  /** Places that guests have, or have left and that are not free yet. */
+  private readonly lent = new Set<number>();
+  private readonly guestsMax: number;
   private threads: number;
 
   constructor(root: SupervisorSpec) {
@@ -58,7 +63,8 @@ export class Census {
     this.places = this.members.map((m) => m.place);
     this.byIndex = [...this.members];
     this.threads = 1 + Math.max(-1, ...this.places.map((p) => p.thread));
-    this.actorsMax = this.places.length + STARTED_MAX;
+    this.guestsMax = this.places.some(({ at }) => at !== undefined) ? GUESTS_MAX : 0;
+    this.actorsMax = this.places.length + STARTED_MAX + this.guestsMax;
     this.threadsMax = this.threads + STARTED_THREADS_MAX;
   }
 
@@ -88,8 +94,8 @@ export class Census {
     if (group.children.some(({ name }) => name === child.name)) {
       throw new Refusal('name-taken', `${origin} is there already`);
     }
-    const room = this.freePlaces.length + this.actorsMax - this.places.length;
-    if (entries.length > room) {
+    const free = this.freePlaces.length + this.actorsMax - this.places.length;
+    if (entries.length > free - (this.guestsMax - this.lent.size)) {
       throw new Refusal('too-many', `${STARTED_MAX} actors run that were started at run time`);
     }
     const before = this.members;
@@ -110,14 +116,35 @@ export class Census {
     const gone = this.members.filter((m) => m.place.origin === origin);
     this.members = this.members.filter((m) => m.place.origin !== origin);
     this.root = withoutChild(this.root, origin);
-    for (const { place } of gone) this.places[place.index] = { ...place, vacant: true };
+    this.vacate(gone);
     return gone;
+  }
+
+  /**
+   * Gives a place outside the tree to the actor at `there` on the node of this program. Its path begins with that of the program,
+   * since durable mailboxes tell senders apart by their paths. Undefined when there are too many.
+   */
+  lend(program: Member, there: string): Member | undefined {
+    if (this.lent.size === this.guestsMax) return undefined;
+    const index = this.freePlaces.shift() ?? this.places.length;
+    const path = joinPath(program.place.path, there);
+    const guest = { ...program, place: { ...program.place, index, path, origin: path } };
+    this.lent.add(index);
+    this.places[index] = guest.place;
+    this.byIndex[index] = guest;
+    return guest;
+  }
+
+  /** No address finds them any more. */
+  vacate(members: readonly Member[]): void {
+    for (const { place } of members) this.places[place.index] = { ...place, vacant: true };
   }
 
   /** Nobody in the system knows these places any more. `running` are the threads that have not ended. */
   release(members: readonly Member[], running: ReadonlySet<number> = new Set()): void {
     for (const { place } of members) {
       this.freePlaces.push(place.index);
+      this.lent.delete(place.index);
       const isUsed = running.has(place.thread) || this.residents(place.thread).length > 0;
       if (!isUsed && !this.freeThreads.includes(place.thread)) this.freeThreads.push(place.thread);
     }

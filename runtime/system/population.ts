@@ -174,13 +174,18 @@ export class Population {
     for (const [index, declaration] of protocols) this.protocols.set(index, declaration);
   }
 
-  /** Imports the modules of actors that came at run time; every thread learns where they stand. `check` throws when they are not wanted any more. */
-  async welcome(members: readonly Member[], check: () => void): Promise<void> {
+  /** Clears the places of those who came at run time; every thread learns where they stand. */
+  async seat(members: readonly Member[]): Promise<void> {
     for (const { place } of members) {
       new Hand(this.memory.hands, place.index).forget();
       this.register.end(place.index, 'down'); // Who had this place before is gone, but they are not.
     }
     await this.announce(members);
+  }
+
+  /** Seats them and imports their modules. `check` throws when they are not wanted any more. */
+  async welcome(members: readonly Member[], check: () => void): Promise<void> {
+    await this.seat(members);
     const offers: Sending[] = [];
     for (const index of new Set(members.map((m) => m.place.thread))) {
       check();

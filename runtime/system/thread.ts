@@ -1,7 +1,7 @@
 /** What the main thread and an actor thread say to each other beside the lanes. Types only. */
 import type { Declaration } from '#native/lanes/fields.ts';
 import type { SlabArena } from '#native/lanes/slab.ts';
-import type { Err, Ok } from '#proto/result.ts';
+import type { Err, Ok, Result } from '#proto/result.ts';
 import type { NodeSettings, SystemEvent, SystemView } from '../actor.ts';
 import type { ChildOptions } from '../child-options.ts';
 import type { Keeping } from '../durable/keeping.ts';
@@ -208,6 +208,9 @@ export type MainControl = SystemView & {
   start(path: string, of: string, child: StartedLine): Promise<StartedAt>;
   /** Stops the line at this path. */
   stop(path: string): Promise<void>;
+  /** A place for the actor that another node has started at this path, or why there is none (guests.ts). */
+  seatGuest(node: string, path: string): Promise<Result<number, string>>;
+  dismissGuest(place: number): Promise<void>;
   pool(module: string, task: string, argument: unknown): Promise<unknown>;
 };
 

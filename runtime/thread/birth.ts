@@ -22,6 +22,8 @@ import type { Machine } from './shell.ts';
 export type Lanes = {
   readonly links: readonly Link[];
   readonly directory: Directory | undefined;
+  /** Hears of actors whose places are about to be free, as far as this thread is concerned. */
+  parted?: (actors: readonly number[]) => void;
   /** A lane to an actor that has none from `from` yet. Without a declaration it is for answers alone. */
   lay(from: number, to: number, declaration: Declaration | undefined): Link;
 };

@@ -150,8 +150,8 @@ export class Residence implements ThreadControl {
   async spread(declarations: readonly (readonly [number, Declaration])[]): Promise<void> {
     const { openLines } = await import('../remote/lines.ts'); // libp2p comes with it
     await this.loading;
-    const { host, machine, setup, wiring, shell, loaded, mailboxes, telling } = this;
-    const ground = { host, machine, setup, wiring, shell, loaded, mailboxes, telling };
+    const { host, machine, setup, wiring, shell, loaded, mailboxes, telling, outside } = this;
+    const ground = { host, machine, setup, wiring, shell, loaded, mailboxes, telling, outside };
     await openLines(ground, setup.nodes!, new Map(declarations));
   }
 

@@ -40,6 +40,7 @@ const partFrom = (mailbox: Mailbox, actors: readonly number[]): boolean => {
 export class Wiring implements Lanes {
   links: readonly Link[] = [];
   directory: Directory | undefined;
+  parted?: (actors: readonly number[]) => void;
   private readonly setup: ThreadSetup;
   private readonly machine: Machine;
   private readonly tell: (link: Link) => void;
@@ -120,6 +121,7 @@ export class Wiring implements Lanes {
     const isOver = ({ from, to }: Link): boolean => actors.includes(from) || actors.includes(to);
     for (const link of this.links) if (isOver(link)) giveUpMemory(link.memory);
     this.links = this.links.filter((link) => !isOver(link));
+    this.parted?.(actors);
     return true;
   }
 

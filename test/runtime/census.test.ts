@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Census, type Refusal, STARTED_MAX } from '#runtime/system/census.ts';
+import { Census, GUESTS_MAX, type Refusal, STARTED_MAX } from '#runtime/system/census.ts';
 import { actor, supervisor } from '#test/kit/actors/system.ts';
 
 const here = new URL(import.meta.url);
@@ -45,4 +45,17 @@ test('a line that is refused leaves no trace, and a thread is free when its last
     return member!.place.thread;
   });
   expect(threads).toEqual([2, 2, 2]);
+});
+
+test('guests of other nodes have places of their own, and leave those of this node to its own actors', () => {
+  const all = new Census(supervisor('root', [actor('far', here, { at: 'away' })]));
+  const program = all.members[0]!;
+  const guests = Array.from({ length: GUESTS_MAX }, (_, n) => all.lend(program, `g${n}`)!);
+  expect(all.lend(program, 'late')).toBeUndefined();
+  const one = (n: number) => actor(`c${n}`, here, { thread: '.far' });
+  for (let n = 0; n < STARTED_MAX; n++) all.admit('', one(n));
+  all.release(guests.slice(0, 1));
+  expect(refusal(() => all.admit('', one(STARTED_MAX)))).toBe('too-many');
+  expect(all.lend(program, 'late')?.place).toMatchObject({ index: 1, path: 'far.late' });
+  expect(all.places).toHaveLength(all.actorsMax);
 });

@@ -31,3 +31,10 @@ export const who = async (system: System, path: string, key = ''): Promise<strin
   const answer = await system.ask(to(path), { kind: 'who', key }, Number.POSITIVE_INFINITY);
   return answer.ok ? answer.value.path : answer.error;
 };
+
+/** How many lanes lead to an actor. That of a sender is taken away when the sender's place is freed. */
+export const lanesTo = async (system: System, path: string): Promise<number | undefined> => {
+  await run(system, path, ({ fx }) => fx.gauge('lanes', fx.mailbox.inputs.length));
+  await who(system, path);
+  return numbersOf(system, path)?.gauges.lanes;
+};

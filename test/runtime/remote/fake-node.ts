@@ -1,6 +1,7 @@
 /** One node in this process: its one thread with the actor that runs here and the stand-ins of the others, without a main thread. */
 import type { Declaration } from '#native/lanes/fields.ts';
 import { openRegister } from '#native/lanes/register.ts';
+import { err, ok } from '#proto/result.ts';
 import type { Message } from '#runtime/mailbox/message.ts';
 import { metricsBytes } from '#runtime/metrics/metrics.ts';
 import type { openNetwork } from '#runtime/p2p/network.ts';
@@ -17,6 +18,7 @@ import { controlBytes } from '#runtime/trace/sight.ts';
 import { turns } from './fake-network.ts';
 
 const PROGRAM = new URL('../../../runtime/remote/program.ts', import.meta.url).href;
+const GUESTS = 4;
 const MAILBOX = { depth: 256, onFull: 'backpressure' } as const;
 
 export type Line = {
@@ -24,6 +26,8 @@ export type Line = {
   readonly at: string;
   readonly module: string;
   readonly config: unknown;
+  /** It was started at run time, so only its own node has it. */
+  readonly cameLater?: boolean;
 };
 
 const placesOf = (me: string, nodes: Nodes, lines: readonly Line[]): readonly ActorPlace[] =>
@@ -31,7 +35,11 @@ const placesOf = (me: string, nodes: Nodes, lines: readonly Line[]): readonly Ac
     ...nodes.all.flatMap(({ name }) =>
       name === me ? [] : { path: `nodes.${name}`, name, actor: 'program', at: name },
     ),
-    ...lines.map(({ name, at }) => ({ path: name, name, actor: 'peer', ...(at !== me && { at }) })),
+    ...lines.flatMap(({ name, at, cameLater }) => {
+      const place = { path: name, name, actor: 'peer' };
+      if (at === me) return { ...place, ...(cameLater && { origin: name }) };
+      return cameLater ? [] : { ...place, at };
+    }),
   ].map((place, index) => ({ ...place, index, thread: 0, mailbox: MAILBOX }));
 
 const memoryFor = (actors: number) => ({
@@ -43,6 +51,24 @@ const memoryFor = (actors: number) => ({
   },
 });
 
+/** Lends places to guests, as the main thread does. None is used twice. */
+const guestsIn = (places: ActorPlace[]) => {
+  const seated = new Map<number, string>();
+  const guests = { isFull: false, paths: (): readonly string[] => [...seated.values()] };
+  const main: Pick<MainControl, 'seatGuest' | 'dismissGuest'> = {
+    seatGuest: async (at, there) => {
+      await turns(3);
+      if (guests.isFull) return err('it is full');
+      const [index, path] = [places.length, `nodes.${at}.${there}`];
+      places.push({ index, path, name: at, actor: 'program', thread: 0, at, origin: path });
+      seated.set(index, path);
+      return ok(index);
+    },
+    dismissGuest: async (place) => void seated.delete(place),
+  };
+  return { guests, main };
+};
+
 /** `crashed` gets what no actor was told to do. */
 export const startNode = async (
   me: string,
@@ -52,10 +78,11 @@ export const startNode = async (
   crashed: (text: string) => void,
 ) => {
   const places = [...placesOf(me, nodes, lines)];
-  const memory = memoryFor(places.length);
+  const memory = memoryFor(places.length + GUESTS);
   const register = openRegister(memory.register);
   const own = places.filter(({ at }) => at === undefined).map(({ index }) => index);
   const module = (name: string) => lines.find((line) => line.name === name);
+  const { guests, main } = guestsIn(places);
   const post = (event: ThreadEvent): void => {
     if (event.kind === 'linked') thread.attach(event.link);
     if (event.kind === 'log' && event.level === 'error') crashed(`${me}: ${event.text}`);
@@ -84,7 +111,7 @@ export const startNode = async (
         ...{ closeMs: 1000, stashMax: 16, attempts: 1000, passivateMs: undefined },
       })),
     },
-    { main: {} as MainControl, post, exit: () => crashed(`${me}: the thread has ended`) },
+    { main: main as MainControl, post, exit: () => crashed(`${me}: the thread has ended`) },
   );
   /** As a supervisor that takes its time. */
   const again = async (actor: number): Promise<void> => {
@@ -106,10 +133,20 @@ export const startNode = async (
     await thread.open(actor);
     register.begin(actor);
   }
-  const declarations = new Map<number, Declaration>(thread.protocols(own));
+  const declarations = new Map<number, Declaration>(
+    thread.protocols(own.filter((index) => places[index]!.origin === undefined)),
+  );
   await openLines(thread as unknown as Ground, nodes, declarations, network);
   return {
     register,
+    guests,
+    /** Ends an actor that was started at run time, and frees its place. */
+    remove: async (path: string): Promise<void> => {
+      const actor = places.findIndex((place) => place.path === path);
+      await thread.close(actor);
+      register.end(actor, 'gone');
+      thread.part([actor]);
+    },
     indexOf: (path: string): number => places.findIndex((place) => place.path === path),
     tell: (path: string, message: Message): void =>
       void thread.tell(

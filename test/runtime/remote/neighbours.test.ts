@@ -8,8 +8,8 @@ import { until } from '#test/kit/actors/system.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { fixture } from '../driver.ts';
-import { scripted } from '../fixtures/scripted.ts';
-import { counted, note, numbersOf, run, scriptedLine, to, who } from '../scripts.ts';
+import { type Script, scripted } from '../fixtures/scripted.ts';
+import { counted, lanesTo, note, numbersOf, run, scriptedLine, to, who } from '../scripts.ts';
 
 const folder = temporaryFolder('neighbours-');
 const seen: RuntimeEvent[] = [];
@@ -41,6 +41,7 @@ beforeAll(async () => {
       line('mortal', 'away', { mailbox: { depth: 64 } }),
       line('quitter', 'home', { restart: 'transient' }),
       line('heir', 'away'),
+      line('ledger', 'away', { durable: true }),
       ...['early', 'late'].map((one) => line(one, 'away', { mailbox: { depth: 16 } })),
       line('strict', 'away', { mailbox: { depth: 16, onFull: 'fail' } }),
       line('crew', 'away', { pool: { size: 2, threads: 1, route: 'least-loaded', backoff } }),
@@ -234,7 +235,7 @@ test('what the release there does not know fails, and is not confirmed by what c
   }
 });
 
-test('senders that the other node does not know tell and ask, and their deliveries are refused by name', async () => {
+test('senders that the other node does not know tell and ask, and deliveries of one that is new in the tree wait', async () => {
   await home.start(scripted, scriptedLine('child', { thread: '.nodes' }));
   for (const [k, path] of ['child', 'newcomer'].entries()) {
     await run(home, path, ({ fx, to }) => {
@@ -250,9 +251,42 @@ test('senders that the other node does not know tell and ask, and their deliveri
   await until(() =>
     said().includes('deliveries of newcomer on home wait until the tree here has it, too'),
   );
-  await until(() =>
-    seen.some((event) => event.kind === 'crash' && /started at run time/.test(event.crash.error)),
-  );
+});
+
+test('actors that were started at run time deliver, each by its own numbers, and a namesake begins anew', async () => {
+  const deliver = async (name: string): Promise<void> => {
+    await home.start(scripted, scriptedLine(name, { thread: '.nodes' }));
+    await run(home, name, ({ fx, to }) => {
+      for (const n of [1, 2, 3]) {
+        fx.deliver(to('heir'), { kind: 'job', key: '', n }, n, { kind: 'done' });
+      }
+    });
+    await counted(home, name, 'done', 3);
+    await home.stop(to(name));
+  };
+  const before = await lanesTo(away, 'heir');
+  await Promise.all([deliver('ada'), deliver('bob')]);
+  await deliver('ada');
+  expect(await counted(away, 'heir', 'job', 9)).toBe(9);
+  await until(async () => (await lanesTo(away, 'heir')) === before);
+});
+
+test('a durable mailbox there recognises what the namesake of such an actor repeats', async () => {
+  const deliver = async (script: Script, count: number): Promise<void> => {
+    await home.start(scripted, scriptedLine('import', { thread: '.nodes' }));
+    await run(home, 'import', script);
+    await counted(home, 'import', 'done', count);
+    await home.stop(to('import'));
+  };
+  await deliver(({ fx, to }) => {
+    fx.deliver(to('ledger'), { kind: 'job', key: '', n: 1 }, 1, { kind: 'done' });
+  }, 1);
+  await deliver(({ fx, to }) => {
+    fx.deliver(to('ledger'), { kind: 'job', key: '', n: 1 }, 1, { kind: 'done' });
+    fx.deliver(to('ledger'), { kind: 'newJob', key: '' }, 2, { kind: 'done' });
+  }, 2);
+  await counted(away, 'ledger', 'newJob', 1);
+  expect(numbersOf(away, 'ledger')!.counters.job).toBe(1);
 });
 
 test('whoever watches an actor on a node that never comes hears of it', async () => {

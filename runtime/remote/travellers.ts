@@ -1,0 +1,59 @@
+/**
+ * Actors that were started here at run time and deliver to another node, whose tree does not have them. Each gets a number, under
+ * which that node takes it in as a guest (guests.ts). Its place here would not do: a late confirmation would count for its successor.
+ */
+import type { Stage } from './stage.ts';
+import { plainItem } from './stand-in.ts';
+import { FIRST_GUEST, GUEST, type Item, PROGRAM } from './wire.ts';
+
+export class Travellers {
+  private readonly stage: Stage;
+  private readonly send: (item: Item) => void;
+  /** By their places here. */
+  private readonly numbers = new Map<number, number>();
+  /** Tells these numbers from the same ones of an earlier process or thread. */
+  private readonly series = Math.random();
+  private last = FIRST_GUEST;
+  private isWelcome = false;
+
+  constructor(stage: Stage, send: (item: Item) => void) {
+    this.stage = stage;
+    this.send = send;
+  }
+
+  /** A session begins. The other node learns who is still there, if its release takes guests. */
+  begin(isWelcome: boolean): void {
+    this.isWelcome = isWelcome;
+    if (!isWelcome) return;
+    for (const [actor, number] of this.numbers) this.name(actor, number);
+    this.send(plainItem('guest', FIRST_GUEST, { kind: GUEST.noMore }));
+  }
+
+  /** The number under which an actor here delivers. Undefined where the other node would not know it. */
+  numberOf(actor: number): number | undefined {
+    if (!this.stage.cameLater(actor)) return actor;
+    if (!this.isWelcome) return undefined;
+    const known = this.numbers.get(actor);
+    if (known !== undefined) return known;
+    const taken = new Set(this.numbers.values());
+    do this.last = this.last + 1 === PROGRAM ? FIRST_GUEST : this.last + 1;
+    while (taken.has(this.last));
+    this.numbers.set(actor, this.last);
+    this.name(actor, this.last);
+    return this.last;
+  }
+
+  /** These have ended for good, and no stand-in here has a delivery of theirs any more. */
+  part(actors: readonly number[]): void {
+    for (const actor of actors) {
+      const number = this.numbers.get(actor);
+      this.numbers.delete(actor);
+      if (number !== undefined) this.send(plainItem('ended', number, { n: 1 }));
+    }
+  }
+
+  private name(actor: number, number: number): void {
+    const body = Buffer.from(this.stage.pathOf(actor));
+    this.send(plainItem('guest', number, { kind: GUEST.named, n: this.series, body }));
+  }
+}
