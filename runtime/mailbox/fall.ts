@@ -50,6 +50,7 @@ export const cutShort = (
     if (lane.dirty) lane.retract(span0, span1);
   }
   mailbox.held.drop();
+  mailbox.fx.starting.retract();
   mailbox.release();
   mailbox.close();
 };

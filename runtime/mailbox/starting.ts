@@ -20,6 +20,8 @@ const sendable = <C extends ChildOptions>(child: C): C =>
 export class Starting {
   /** Starts that have not come to an end. */
   pending = 0;
+  /** The span of the step that has crashed. */
+  private crashed: number | undefined;
   private readonly mailbox: ActorContext;
   private readonly host: Host;
 
@@ -56,9 +58,15 @@ export class Starting {
     );
   }
 
+  /** The step in hand has crashed. What earlier ones have asked for is still done. */
+  retract(): void {
+    this.crashed = this.mailbox.out.span1;
+  }
+
   private afterStep(change: () => Promise<void>): void {
+    const step = this.mailbox.out.span1;
     queueMicrotask(() => {
-      if (!this.mailbox.closed) void change();
+      if (step !== this.crashed) void change();
     });
   }
 }

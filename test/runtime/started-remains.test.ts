@@ -1,0 +1,53 @@
+/** What actors that were started at run time leave behind, and what their successors find. One system serves all tests. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type System, startSystem } from '#runtime/library.ts';
+import { until } from '#test/kit/actors/system.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { scripted } from './fixtures/scripted.ts';
+import { numbersOf, run, scriptedLine, to, who } from './scripts.ts';
+
+const folder = temporaryFolder('started-remains-');
+let system: System;
+
+beforeAll(async () => {
+  const limits = { intensity: { restarts: 1000 }, backoff: { firstMs: 0, mostMs: 0 } };
+  const children = [
+    scriptedLine('host'),
+    scriptedLine('other'),
+    scriptedLine('quitter', { thread: 'host', restart: 'temporary' } as const),
+  ];
+  system = await startSystem({ dataDir: folder.path, ...limits, spares: 0, children }, () => {});
+});
+afterAll(async () => {
+  await system.stop();
+  folder.remove();
+});
+
+const start = async (name: string, more = {}): Promise<void> => {
+  const started = await system.start(scripted, scriptedLine(name, { thread: '.host', ...more }));
+  if (!started.ok) throw new Error(started.reason);
+};
+
+test('an actor stops its child, also in the step in which it stops itself', async () => {
+  await Promise.all([start('parent', { restart: 'temporary' }), start('child')]);
+  await run(system, 'parent', ({ fx, to }) => {
+    fx.stop(to('child'));
+    fx.stop('normal');
+  });
+  await until(() => numbersOf(system, 'child') === undefined);
+});
+
+test('a crash takes back the stops of its own step, and not those of the step before', async () => {
+  await Promise.all(['parent', 'first', 'second'].map((name) => start(name)));
+  await system.inside.suspend('parent');
+  await run(system, 'parent', ({ fx, to }) => fx.stop(to('first')));
+  await run(system, 'parent', ({ fx, to }) => {
+    fx.stop(to('second'));
+    JSON.parse('');
+  });
+  await system.inside.resume('parent');
+  await until(() => numbersOf(system, 'first') === undefined);
+  await system.stop(to('parent'));
+  expect(await who(system, 'second')).toBe('second');
+  await system.stop(to('second'));
+});
