@@ -47,10 +47,10 @@ export class Links {
     this.renew();
   }
 
-  /** Everybody has read what these have written. */
+  /** Everybody has read what these have written, or has ended for good and never will. */
   isReadOf(actors: ReadonlySet<number>): boolean {
     return this.all.every(({ from, to, memory }) => {
-      if (!actors.has(from) || actors.has(to)) return true;
+      if (!actors.has(from) || this.register.life(to) === 'gone') return true;
       const lane = laneView(memory);
       return lane.tail() === lane.cursor();
     });

@@ -4,7 +4,7 @@ import { type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { scripted } from './fixtures/scripted.ts';
-import { numbersOf, run, scriptedLine, to, who } from './scripts.ts';
+import { lanesTo, note, numbersOf, run, scriptedLine, to, who } from './scripts.ts';
 
 const folder = temporaryFolder('started-remains-');
 let system: System;
@@ -26,6 +26,10 @@ afterAll(async () => {
 const start = async (name: string, more = {}): Promise<void> => {
   const started = await system.start(scripted, scriptedLine(name, { thread: '.host', ...more }));
   if (!started.ok) throw new Error(started.reason);
+};
+const tellNote = (from: string, receiver: string): Promise<boolean> => {
+  const code = `({ fx, to }) => fx.tell(to('${receiver}'), ${JSON.stringify(note(1))})`;
+  return system.tell(to(from), { kind: 'run', key: '', code });
 };
 
 test('an actor stops its child, also in the step in which it stops itself', async () => {
@@ -50,4 +54,23 @@ test('a crash takes back the stops of its own step, and not those of the step be
   await system.stop(to('parent'));
   expect(await who(system, 'second')).toBe('second');
   await system.stop(to('second'));
+});
+
+test('places are freed although messages of their actors wait for somebody who has ended', async () => {
+  const before = await lanesTo(system, 'other');
+  await Promise.all([start('ada'), start('bob', { restart: 'temporary' })]);
+  await system.inside.suspend('quitter');
+  await system.inside.suspend('bob');
+  for (const receiver of ['other', 'quitter', 'bob']) await tellNote('ada', receiver);
+  await who(system, 'ada');
+  await system.inside.suspend('ada');
+  await run(system, 'bob', ({ fx, to }) => {
+    fx.tell(to('ada'), { kind: 'note', key: '', n: 1, text: '' });
+    fx.stop('normal');
+  });
+  await run(system, 'quitter', ({ fx }) => fx.stop('normal'));
+  for (const path of ['quitter', 'bob']) await system.inside.resume(path);
+  await until(() => numbersOf(system, 'bob') === undefined);
+  await system.stop(to('ada'));
+  await until(async () => (await lanesTo(system, 'other')) === before);
 });
