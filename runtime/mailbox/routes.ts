@@ -158,6 +158,8 @@ export class Routes {
 
   /** Actors have come or gone for good at run time: what found nobody, or one who is gone, is looked up again. */
   renew(): void {
+    // A message that waits for room keeps its route, and no later refresh finds one that is taken out here.
+    this.refresh();
     this.lastAddress = undefined;
     this.olderAddress = undefined;
     const isOver = (route: Route): boolean => {

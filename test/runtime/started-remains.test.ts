@@ -74,3 +74,29 @@ test('places are freed although messages of their actors wait for somebody who h
   await system.stop(to('ada'));
   await until(async () => (await lanesTo(system, 'other')) === before);
 });
+
+test('a sender on a busy thread does not wait for room at a child that has been stopped', async () => {
+  await start('deaf', { thread: '.other', mailbox: { depth: 16 } });
+  await start('sender');
+  await system.inside.suspend('deaf');
+  await run(system, 'sender', ({ fx, to }) => {
+    for (let n = 0; n < 20; n++) fx.tell(to('deaf'), { kind: 'note', key: '', n, text: '' });
+  });
+  await until(async () => (await system.inside.inspect('sender')).held > 0);
+  // After two long steps the thread attends to its port. The second lasts until the child has ended and left the tree.
+  await system.inside.suspend('host');
+  await run(system, 'host', () => {
+    for (const endMs = performance.now() + 20; performance.now() < endMs; );
+  });
+  await run(system, 'host', ({ fx, to }) => {
+    const { target } = fx.routes.to(to('deaf'));
+    fx.gauge('busy', 1);
+    while (!fx.host.gone(target));
+    for (const endMs = performance.now() + 100; performance.now() < endMs; );
+  });
+  const resumed = system.inside.resume('host');
+  await until(() => numbersOf(system, 'host')!.gauges.busy);
+  await Promise.all([resumed, system.stop(to('deaf'))]);
+  expect(await who(system, 'sender')).toBe('sender');
+  await system.stop(to('sender'));
+});
