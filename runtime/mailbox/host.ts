@@ -40,6 +40,8 @@ export type Host = {
   soon(): void;
   random(): number;
   incarnation(actor: number): number;
+  /** The incarnation with which the actor began. */
+  first(actor: number): number;
   gone(actor: number): boolean;
   /** The actor has ended and is being restarted. */
   down(actor: number): boolean;

@@ -7,6 +7,8 @@ import type { Ticket } from './own-messages.ts';
 /** The part of the register that watches read: who is alive, and in which incarnation. */
 export type Lives = {
   incarnation(actor: number): number;
+  /** The incarnation with which the actor began. Earlier ones are those of others who had its place. */
+  first(actor: number): number;
   gone(actor: number): boolean;
   /** The actor has ended and is being restarted. */
   down(actor: number): boolean;
@@ -87,7 +89,8 @@ export class Watches {
       const last = next - 1;
       const ended = lives.gone(actor) || (lives.down(actor) && this.told.get(actor) !== last);
       // Where it has ended meanwhile, what was seen belongs to two lives.
-      if (lives.incarnation(actor) === next) return ended && last >= 0 ? last : next;
+      if (lives.incarnation(actor) === next)
+        return ended && last >= lives.first(actor) ? last : next;
     }
   }
 
@@ -107,7 +110,8 @@ export class Watches {
   private endOf({ targets, incarnation }: Watch): Terminated {
     if (targets.length !== 1) return { incarnation };
     const last = this.lives.incarnation(targets[0]!) - 1;
-    if (last < 0 || last > incarnation) return { incarnation }; // it has never run, or has ended again since
+    // It has never run, or has ended again since.
+    if (last < this.lives.first(targets[0]!) || last > incarnation) return { incarnation };
     return { incarnation: last, reason: this.lives.endedBy(targets[0]!) };
   }
 

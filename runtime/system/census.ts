@@ -137,7 +137,9 @@ export class Census {
 
   /** No address finds them any more. */
   vacate(members: readonly Member[]): void {
-    for (const { place } of members) this.places[place.index] = { ...place, vacant: true };
+    const { places } = this;
+    for (const { place } of members)
+      places[place.index] = { ...places[place.index]!, vacant: true };
   }
 
   /** Nobody in the system knows these places any more. `running` are the threads that have not ended. */

@@ -20,6 +20,8 @@ export type ActorPlace = {
   readonly mailbox?: Pick<ActorSpec['mailbox'], 'depth' | 'onFull'>;
   /** The path of the line with which it was started at run time. */
   readonly origin?: string;
+  /** Its first incarnation, where others have had this place before. */
+  readonly firstLife?: number;
   /** The other node on which it runs. */
   readonly at?: string;
   /** Path of the actor that keeps what is delivered to this one. */

@@ -179,6 +179,8 @@ export class Population {
     for (const { place } of members) {
       new Hand(this.memory.hands, place.index).forget();
       this.register.end(place.index, 'down'); // Who had this place before is gone, but they are not.
+      const firstLife = this.register.incarnation(place.index);
+      this.census.places[place.index] = { ...place, firstLife };
     }
     await this.announce(members);
   }

@@ -146,6 +146,7 @@ export const hostOf = (
     soon: () => shell().soon(),
     random: randomWords(seed),
     incarnation: (actor) => register.incarnation(actor),
+    first: (actor) => places[actor]?.firstLife ?? 0,
     gone: (actor) => register.life(actor) === 'gone',
     down: (actor) => register.life(actor) === 'down',
     endedBy: (actor) => register.endedBy(actor),

@@ -4,7 +4,7 @@ import { type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { scripted } from './fixtures/scripted.ts';
-import { lanesTo, note, numbersOf, run, scriptedLine, to, who } from './scripts.ts';
+import { counted, lanesTo, note, numbersOf, run, scriptedLine, to, who } from './scripts.ts';
 
 const folder = temporaryFolder('started-remains-');
 let system: System;
@@ -99,4 +99,19 @@ test('a sender on a busy thread does not wait for room at a child that has been 
   await Promise.all([resumed, system.stop(to('deaf'))]);
   expect(await who(system, 'sender')).toBe('sender');
   await system.stop(to('sender'));
+});
+
+test('whoever watches a child before it has begun does not hear of the end of its predecessor in that place', async () => {
+  await Promise.all([start('early'), start('late')]);
+  await Promise.all([system.stop(to('early')), system.stop(to('late'))]);
+  const starting = start('slow', { thread: 'own' });
+  await until(() => numbersOf(system, 'slow') !== undefined);
+  await run(system, 'other', ({ fx, to }) => fx.watch(to('slow'), { kind: 'over' }));
+  await starting;
+  await who(system, 'other');
+  const heard = () =>
+    Object.keys(numbersOf(system, 'other')!.counters).filter((name) => /^over/.test(name));
+  expect(heard()).toEqual([]);
+  await system.stop(to('slow'));
+  await counted(system, 'other', 'over_shutdown', 1);
 });

@@ -224,6 +224,7 @@ test('a decision that comes later is told with the life that ended', () => {
   const told: Terminated[] = [];
   const lives = {
     incarnation: register.incarnation,
+    first: () => 0,
     gone: (actor: number) => register.life(actor) === 'gone',
     down: (actor: number) => register.life(actor) === 'down',
     endedBy: register.endedBy,
@@ -244,9 +245,9 @@ test('a decision that comes later is told with the life that ended', () => {
 });
 
 test('an end that comes while a watch looks is told with the number of the life that ended', () => {
-  const looks = ['incarnation', 'gone', 'down', 'endedBy'] as const;
+  const looks = ['incarnation', 'first', 'gone', 'down', 'endedBy'] as const;
   // The last life ends before one of these looks at the register, one after the other.
-  for (let before = 0; before < 12; before++) {
+  for (let before = 0; before < 16; before++) {
     const register = openRegister(new SharedArrayBuffer(registerBytes(1)));
     let count = 0;
     const look = <T>(what: () => T): T => {
@@ -255,6 +256,7 @@ test('an end that comes while a watch looks is told with the number of the life 
     };
     const all = {
       incarnation: register.incarnation,
+      first: () => 0,
       gone: (actor: number) => register.life(actor) === 'gone',
       down: (actor: number) => register.life(actor) === 'down',
       endedBy: register.endedBy,
@@ -272,7 +274,7 @@ test('an end that comes while a watch looks is told with the number of the life 
       if (life === 0) register.end(0, 'down', 'crash');
     }
     watches.add([0], { kind: 'over' });
-    for (let k = 0; k < 12; k++) watches.check();
+    for (let k = 0; k < 16; k++) watches.check();
     expect(told).toEqual([{ incarnation: 1, reason: 'crash', forGood: true }]);
   }
 });
@@ -280,6 +282,7 @@ test('an end that comes while a watch looks is told with the number of the life 
 test('what has fired and is not handled yet is withdrawn by unwatch', () => {
   const lives: Lives = {
     incarnation: () => 0,
+    first: () => 0,
     gone: (actor) => actor === 7,
     down: () => false,
     endedBy: () => 'crash',
@@ -299,6 +302,7 @@ test('a watch on an actor that waits for its restart tells at once which life ha
   const told: number[] = [];
   const lives = {
     incarnation: register.incarnation,
+    first: () => 0,
     gone: (actor: number) => register.life(actor) === 'gone',
     down: (actor: number) => register.life(actor) === 'down',
     endedBy: register.endedBy,
