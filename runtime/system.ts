@@ -134,7 +134,11 @@ class Running {
     this.children = new Children(spec, this.population, this.supervision, {
       drained: (m) => this.drained(m),
       load: (line) => this.deciders.load(line),
-      removed: (members) => this.letters.keep(members),
+      removed: (members) => {
+        this.letters.keep(members);
+        for (const { place } of members) this.record.forget(place.path);
+        for (const { place } of members) this.witness.forget(place.path);
+      },
       warn: (text) => this.log('warn', text),
     });
     this.guests = new GuestPlaces(this.population, (text) => this.log('warn', text));

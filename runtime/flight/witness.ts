@@ -29,6 +29,8 @@ export type Said = LogEntry & { readonly path: string; readonly fields: LogField
 
 export type Witness = {
   readonly log: (said: Said) => void;
+  /** The actor at this path has left the tree. */
+  readonly forget: (path: string) => void;
   /** `dump` is missing when the thread ended without an exception. */
   readonly crashed: (crash: Crash, dump: Dump | undefined, atMs: number) => void;
   /** Reports written since the start. */
@@ -80,6 +82,7 @@ export const openWitness = (
       if (known.length > LINES_MAX) known.shift();
       lines.set(path, known);
     },
+    forget: (path) => void lines.delete(path),
     crashed: (crash, dump, atMs) => {
       const { path, kind, trace } = crash;
       void write({

@@ -8,6 +8,8 @@ export type Facts = { readonly [path: string]: { readonly [name: string]: string
 
 export type SystemRecord = {
   fact(path: string, name: string, value: string): void;
+  /** The actor at this path has left the tree. */
+  forget(path: string): void;
   notice(notice: Notice): void;
   /** Keeps it among the newest. */
   letter(letter: DeadLetter): void;
@@ -25,6 +27,7 @@ export const openRecord = (): SystemRecord => {
     fact: (path, name, value) => {
       facts[path] = { ...facts[path], [name]: value };
     },
+    forget: (path) => void delete facts[path],
     notice: (notice) => {
       notices.push(notice);
       if (notices.length > NOTICES_MAX) notices.shift();

@@ -115,3 +115,11 @@ test('whoever watches a child before it has begun does not hear of the end of it
   await system.stop(to('slow'));
   await counted(system, 'other', 'over_shutdown', 1);
 });
+
+test('the facts of a child end with it', async () => {
+  await start('teller');
+  await run(system, 'teller', ({ fx }) => fx.signal({ kind: 'fact', name: 'mood', value: 'good' }));
+  await until(() => system.facts().teller);
+  await system.stop(to('teller'));
+  expect(system.facts()).toEqual({});
+});
