@@ -30,6 +30,8 @@ export class Links {
   all: readonly Link[] = [];
   services: ServiceTable = { memory: new SharedArrayBuffer(4), offers: [] };
   readonly sweep: Sweep;
+  /** Lanes with unread messages have been dropped since the last sweep, and with them references to slabs. */
+  hasDropped = false;
   /** Of all lanes, for the sweep. */
   private readonly memories: SharedArrayBuffer[] = [];
 
@@ -91,6 +93,8 @@ export class Links {
     for (const link of this.all) {
       if (!isOver(link)) continue;
       if (!link.answersOnly) this.register.senders(link.to, -1);
+      const lane = laneView(link.memory);
+      if (lane.written() !== lane.cursor()) this.hasDropped = true;
       giveUpMemory(link.memory);
     }
     this.all = this.all.filter((link) => !isOver(link));

@@ -126,6 +126,7 @@ export class Population {
 
   /** Looks for slabs that the dead held; says how many are still in doubt. */
   sweepSlabs(): number {
+    this.links.hasDropped = false;
     return this.links.sweep.pass();
   }
 

@@ -273,7 +273,7 @@ export const watchOver = (
       on.starved(population.census.member(actor), forMs),
     );
     void relieve(population, pulse.beats, on.circle).catch(() => {}); // the thread ended meanwhile; the next beat tells
-    if (sweeping) sweeping = population.sweepSlabs() > 0;
+    if (sweeping || population.links.hasDropped) sweeping = population.sweepSlabs() > 0;
   };
   const timer = setInterval(tick, BEAT_MS);
   return {

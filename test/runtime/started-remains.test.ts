@@ -123,3 +123,15 @@ test('the facts of a child end with it', async () => {
   await system.stop(to('teller'));
   expect(system.facts()).toEqual({});
 });
+
+test('the slabs of messages that a child has not read are free again', async () => {
+  const { slabsFree } = system.metrics();
+  await start('deaf');
+  await system.inside.suspend('deaf');
+  await run(system, 'other', ({ fx, to }) => {
+    fx.tell(to('deaf'), { kind: 'load', key: '', bytes: new Uint8Array(100_000) });
+  });
+  await until(() => system.metrics().slabsFree < slabsFree);
+  await system.stop(to('deaf'));
+  await until(() => system.metrics().slabsFree === slabsFree);
+});

@@ -36,6 +36,7 @@ const watched = (silentMs = 10 * SECOND_MS) => {
   } as unknown as Thread;
   const population = {
     ...{ threads: () => [one], thread: () => one, sweepSlabs: () => 0 },
+    links: { hasDropped: false },
     census: { member: (actor: number) => ['zero', 'first'][actor] },
     residents: () => [{ state: 'running' }],
     worked: () => thread.worked,
