@@ -170,7 +170,11 @@ class Pulse {
 
   tick(): void {
     this.ticks++;
-    for (const known of this.watched.keys()) if (!known.alive()) this.watched.delete(known);
+    for (const known of this.watched.keys()) {
+      if (known.alive()) continue;
+      this.watched.delete(known);
+      this.beats.delete(known.index);
+    }
     for (const thread of this.population.threads()) {
       if (!thread.alive()) continue;
       const watched = this.watched.get(thread) ?? this.begin(thread);

@@ -20,6 +20,7 @@ afterEach(() => {
 const watched = (silentMs = 10 * SECOND_MS) => {
   const thread = {
     ...{ asked: 0, worked: 0, answers: true, beat: BEAT, native: false, returns: 0, waitedMs: 0 },
+    isAlive: true,
     ...{ faults: [] as string[], starved: [] as string[] },
   };
   const control = {
@@ -29,7 +30,7 @@ const watched = (silentMs = 10 * SECOND_MS) => {
     },
   };
   const one = {
-    ...{ index: 0, alive: () => true, whereabouts: async () => [] },
+    ...{ index: 0, alive: () => thread.isAlive, whereabouts: async () => [] },
     ...{ native: () => thread.native, nativeReturns: () => thread.returns },
     waitedMs: () => thread.waitedMs,
     control,
@@ -92,6 +93,15 @@ test('silence is told once, from rest at most five seconds later than from work'
   expect(resting.faults).toEqual([]);
   await seconds(7);
   expect(resting.faults).toHaveLength(1);
+});
+
+test('a thread that has ended is shown no more', async () => {
+  const thread = watched();
+  await seconds(1);
+  expect(dog!.beats().size).toBe(1);
+  thread.isAlive = false;
+  await seconds(1);
+  expect(dog!.beats().size).toBe(0);
 });
 
 test('a short lag is shown for a minute, unless a longer one follows', async () => {
