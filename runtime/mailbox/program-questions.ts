@@ -35,11 +35,11 @@ export class ProgramQuestions {
     this.queues = new ProgramQueues(dead);
   }
 
-  /** Resolves when its step has begun, in whatever incarnation. `n` grows, and tells the main thread how far that is. */
+  /** Resolves when its step has begun, in whatever incarnation, or never will. `n` grows, and tells the main thread how far that is. */
   tell(actor: number, message: Message, n: number): Promise<void> {
     return new Promise((done) => {
-      const begun = ({ hand }: ActorContext): void => {
-        hand.toldUpTo = n;
+      const begun = (reader?: ActorContext): void => {
+        if (reader !== undefined) reader.hand.toldUpTo = n;
         done();
       };
       this.queues.push(actor, { message, trace: undefined, cause: CAUSE.message, begun });

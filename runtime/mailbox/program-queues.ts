@@ -12,8 +12,8 @@ import type { Own, Ticket } from './own-messages.ts';
 import { Queue } from './queue.ts';
 
 export type Queued = Omit<Own, 'ticket'> & {
-  /** Called before its step. */
-  readonly begun?: (actor: ActorContext) => void;
+  /** Called before its step; without an actor when there will be none. */
+  readonly begun?: (actor?: ActorContext) => void;
 };
 
 export type Dead = (actor: ActorContext, reason: DeadReason, peer: string, kind: string) => void;
@@ -98,6 +98,8 @@ export class ProgramQueues {
 
   /** Somebody else may stand in this place from now on. */
   forget(actor: number): void {
+    const { items } = this.lineOf(actor);
+    while (items.length > 0) items.shift().begun?.();
     this.lines.delete(actor);
   }
 

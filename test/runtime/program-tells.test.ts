@@ -3,6 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type System, startSystem } from '#runtime/library.ts';
+import { ProgramQuestions } from '#runtime/mailbox/program-questions.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { fixture } from './driver.ts';
@@ -166,4 +167,11 @@ test('more deliveries may be stashed than other messages, and each is confirmed 
     fx.unstash();
   });
   expect(await counted(system, 'giver', 'done', 30)).toBe(30);
+});
+
+test('the calls for what a child has not read end when its place is freed: the main thread would keep them', async () => {
+  const program = new ProgramQuestions(() => {});
+  const calls = [1, 2].map((n) => program.tell(7, note(n), n));
+  program.queues.forget(7);
+  expect(await Promise.all(calls)).toHaveLength(2);
 });
