@@ -63,9 +63,13 @@ export const drainOne = async (
   const end = ended(member);
   const { index, path } = member.place;
   try {
-    const askMs = Math.min(ASK_DRAIN_MS, leftMs);
-    if (!(await withDeadline(thread.control.drain(index), askMs, `${path}: drain`))) return true;
-    await whileAlive(thread, end, `${path}: drain`, leftMs);
+    const [asked, what] = [thread.control.drain(index), `${path}: drain`];
+    // Where nobody waits for a turn behind it, a long step may take all its time.
+    const drains = Number.isFinite(mayMs)
+      ? withDeadline(asked, Math.min(ASK_DRAIN_MS, leftMs), what)
+      : whileAlive(thread, asked, what, leftMs);
+    if (!(await drains)) return true;
+    await whileAlive(thread, end, what, leftMs);
     member.state = 'stopped';
     return true;
   } catch {

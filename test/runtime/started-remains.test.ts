@@ -3,10 +3,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { fixture } from './driver.ts';
 import { scripted } from './fixtures/scripted.ts';
 import { counted, lanesTo, note, numbersOf, run, scriptedLine, to, who } from './scripts.ts';
 
 const folder = temporaryFolder('started-remains-');
+const said: string[] = [];
 let system: System;
 
 beforeAll(async () => {
@@ -16,7 +18,9 @@ beforeAll(async () => {
     scriptedLine('other'),
     scriptedLine('quitter', { thread: 'host', restart: 'temporary' } as const),
   ];
-  system = await startSystem({ dataDir: folder.path, ...limits, spares: 0, children }, () => {});
+  system = await startSystem({ dataDir: folder.path, ...limits, spares: 0, children }, (event) => {
+    if (event.kind === 'log') said.push(event.text);
+  });
 });
 afterAll(async () => {
   await system.stop();
@@ -134,4 +138,18 @@ test('the slabs of messages that a child has not read are free again', async () 
   await until(() => system.metrics().slabsFree < slabsFree);
   await system.stop(to('deaf'));
   await until(() => system.metrics().slabsFree === slabsFree);
+});
+
+test('a child that is stopped in a step of more than a second still drains', async () => {
+  await start('worker', { module: fixture('scripted-drain'), shutdownMs: 60_000 });
+  await run(system, 'worker', ({ fx }) => {
+    const emit = fx.emit.bind(fx);
+    // Its own counters leave with it, so what its drain counts goes into the log.
+    fx.emit = (kind: string) => fx.log('info', `worker: ${kind}`);
+    emit('busy', 1);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_300);
+  });
+  await counted(system, 'worker', 'busy', 1);
+  await system.stop(to('worker'));
+  await until(() => said.includes('worker: drain'));
 });
