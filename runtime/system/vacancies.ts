@@ -50,9 +50,11 @@ export class Vacancies {
     const { links, census } = population;
     const actors = new Set(members.map((m) => m.place.index));
     if (!links.isReadOf(actors)) return false;
+    // First, because a thread that begins meanwhile is given all lanes and is not asked.
+    links.drop(actors);
     const answers = await tellAll(population.threads(), (control) => control.part([...actors]));
     if (answers.includes(false)) return false;
-    links.drop(actors);
+    links.drop(actors); // Those of which the main thread has heard only now.
     for (const { metrics } of members) giveUpMemory(metrics);
     census.release(members, new Set(population.threads().map(({ index }) => index)));
     return true;

@@ -1,6 +1,7 @@
 /** What actors that were started at run time leave behind, and what their successors find. One system serves all tests. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type System, startSystem } from '#runtime/library.ts';
+import { Links } from '#runtime/system/links.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { fixture } from './driver.ts';
@@ -152,4 +153,25 @@ test('a child that is stopped in a step of more than a second still drains', asy
   await counted(system, 'worker', 'busy', 1);
   await system.stop(to('worker'));
   await until(() => said.includes('worker: drain'));
+});
+
+test('a thread that begins while a place is freed gets no lane to that place', async () => {
+  await start('brief');
+  await tellNote('other', 'brief');
+  await counted(system, 'brief', 'note', 1);
+  const { isReadOf } = Links.prototype;
+  let left: readonly unknown[] | undefined;
+  // A new thread is given all lanes, and hears nothing of what the others have just been told.
+  const spy = vi.spyOn(Links.prototype, 'isReadOf').mockImplementation(function (
+    this: Links,
+    actors,
+  ) {
+    queueMicrotask(() => {
+      left = this.all.filter(({ to }) => actors.has(to));
+    });
+    return isReadOf.call(this, actors);
+  });
+  onTestFinished(() => spy.mockRestore());
+  await system.stop(to('brief'));
+  expect(left).toEqual([]);
 });
