@@ -19,6 +19,8 @@ import type { ActorPlace } from './directory.ts';
 export type Link = {
   readonly from: number;
   readonly to: number;
+  /** Of one that an actor has laid. It tells the lane from those of others who have had the same places. */
+  readonly id?: number | undefined;
   readonly memory: SharedArrayBuffer;
   /** Only answers travel here: nothing else may be sent. */
   readonly answersOnly: boolean;

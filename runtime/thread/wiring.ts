@@ -93,6 +93,7 @@ export class Wiring implements Lanes {
     const share = declaration === undefined ? 1 : this.machine.register.senders(to, 1);
     const link: Link = {
       ...{ from, to, onFull, answersOnly: declaration === undefined },
+      id: known === undefined ? Math.random() : known.id,
       memory: known?.memory ?? new SharedArrayBuffer(laneBytes(this.setup.laneWords)),
       depthMax: Math.max(1, Math.floor(depth / share)),
       ...(confirmed && { confirmed }),
@@ -103,7 +104,8 @@ export class Wiring implements Lanes {
   }
 
   /** `mailbox` is the receiver, if it runs. */
-  attach(link: Link, mailbox: Mailbox | undefined): void {
+  attach(given: Link, mailbox: Mailbox | undefined): void {
+    const link = this.asKnown(given);
     this.replace(link);
     if (mailbox !== undefined) {
       const { machine, setup } = this;
@@ -123,6 +125,17 @@ export class Wiring implements Lanes {
     this.links = this.links.filter((link) => !isOver(link));
     this.parted?.(actors);
     return true;
+  }
+
+  /**
+   * Lanes are recognised by the object of their memory, and each message over a port makes a new object for the same memory. A lane
+   * comes again when more than answers are to travel in it, or because it was laid on this thread.
+   */
+  private asKnown(link: Link): Link {
+    const { from, to, id } = link;
+    const known = this.links.find((one) => one.from === from && one.to === to && one.id === id);
+    if (known === undefined) return link;
+    return link.answersOnly ? known : { ...link, memory: known.memory };
   }
 
   private replace(link: Link): void {

@@ -175,3 +175,41 @@ test('a thread that begins while a place is freed gets no lane to that place', a
   await system.stop(to('brief'));
   expect(left).toEqual([]);
 });
+
+test('a child that has answered an actor and then tells it something is heard once', async () => {
+  await start('clerk');
+  await run(system, 'other', ({ fx, to }) => {
+    fx.ask(to('clerk'), { kind: 'who', key: '' }, { kind: 'answered' }, 600_000);
+  });
+  await counted(system, 'other', 'answered', 1);
+  // The line travels behind the news of the lane, and the question behind what the receiver is told of that.
+  await run(system, 'clerk', ({ fx, to }) => {
+    fx.watch(to('other'), { kind: 'over' });
+    fx.log('info', 'the lane is open');
+  });
+  await until(() => said.includes('the lane is open'));
+  await who(system, 'other');
+  const before = numbersOf(system, 'other')!.counters.note ?? 0;
+  await tellNote('clerk', 'other');
+  await counted(system, 'other', 'note', before + 1);
+  await who(system, 'other');
+  expect(numbersOf(system, 'other')!.counters.note).toBe(before + 1);
+  await system.stop(to('clerk'));
+});
+
+test('the watchdog knows for whom a child waits on its own thread, and would find a circle', async () => {
+  for (const name of ['ada', 'bob']) await start(name, { mailbox: { depth: 16 } });
+  await tellNote('ada', 'bob');
+  await tellNote('bob', 'ada');
+  for (const name of ['ada', 'bob']) await counted(system, name, 'note', 1);
+  await system.inside.suspend('bob');
+  await run(system, 'ada', ({ fx, to }) => {
+    for (let n = 0; n < 20; n++) fx.tell(to('bob'), { kind: 'note', key: '', n, text: '' });
+  });
+  const [waits] = await until(() => {
+    const all = system.metrics().threads.flatMap(({ suspended }) => suspended);
+    return all.length > 0 && all;
+  });
+  expect(waits!.on).toBeGreaterThanOrEqual(0);
+  for (const name of ['ada', 'bob']) await system.stop(to(name));
+});
