@@ -102,7 +102,8 @@ export const layLanes = (
     const { depth, onFull } = specs[to]!.mailbox;
     const depthMax = Math.max(1, Math.floor(depth / (senders.get(to) ?? 1)));
     const memory = new SharedArrayBuffer(laneBytes(settings.words));
-    const confirmed = delivers ? { confirmed: new SharedArrayBuffer(confirmationsBytes) } : {};
+    const confirmed =
+      delivers || answersOnly ? { confirmed: new SharedArrayBuffer(confirmationsBytes) } : {};
     return { from, to, memory, answersOnly, depthMax, onFull, ...confirmed };
   });
   return { links, services, unresolved };

@@ -26,7 +26,10 @@ export type Link = {
   readonly answersOnly: boolean;
   readonly depthMax: number;
   readonly onFull: OnFull;
-  /** Where deliveries travel: which of them are confirmed (confirmations.ts). */
+  /**
+   * Where deliveries travel: which of them are confirmed (confirmations.ts). A lane for answers has it, too, because its receiver may
+   * read a first delivery before it hears that more than answers come.
+   */
   readonly confirmed?: SharedArrayBuffer;
 };
 

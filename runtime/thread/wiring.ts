@@ -86,7 +86,7 @@ export class Wiring implements Lanes {
   lay(from: number, to: number, declaration: Declaration | undefined): Link {
     const known = this.links.find((link) => link.from === from && link.to === to);
     const { depth, onFull } = this.setup.places[to]!.mailbox ?? MAILBOX;
-    const delivers = declaration !== undefined && Object.values(declaration).some(isDelivery);
+    const delivers = declaration === undefined || Object.values(declaration).some(isDelivery);
     const fresh = delivers ? new SharedArrayBuffer(confirmationsBytes) : undefined;
     const confirmed = known?.confirmed ?? fresh;
     // The room of a mailbox is shared among its senders: each further one gets what would be its part now.

@@ -213,3 +213,17 @@ test('the watchdog knows for whom a child waits on its own thread, and would fin
   expect(waits!.on).toBeGreaterThanOrEqual(0);
   for (const name of ['ada', 'bob']) await system.stop(to(name));
 });
+
+test('a child that has answered an actor can deliver to it', async () => {
+  // On one thread the delivery is read before the news of the changed lane can arrive.
+  await start('clerk', { thread: '.other' });
+  await run(system, 'other', ({ fx, to }) => {
+    fx.ask(to('clerk'), { kind: 'who', key: '' }, { kind: 'met' }, 600_000);
+  });
+  await counted(system, 'other', 'met', 1);
+  await run(system, 'clerk', ({ fx, to }) => {
+    fx.deliver(to('other'), { kind: 'job', key: '', n: 1 }, 1, { kind: 'done' });
+  });
+  await counted(system, 'clerk', 'done', 1);
+  await system.stop(to('clerk'));
+});
