@@ -52,7 +52,7 @@ export const cutShort = (
   mailbox.held.drop();
   mailbox.fx.starting.retract();
   mailbox.release();
-  mailbox.close();
+  mailbox.close(true);
 };
 
 /** A message that will not be handled again. */

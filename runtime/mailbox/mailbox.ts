@@ -310,9 +310,9 @@ export class Mailbox implements ActorContext {
     this.deliveries.lives();
   }
 
-  close(): void {
+  close(hasCrashed = false): void {
     this.closed = true;
-    this.host.program.ended(this);
+    this.host.program.ended(this, hasCrashed);
     this.timers.clear();
     this.watches.clear();
     this.cancellations.clear();

@@ -60,13 +60,14 @@ export class ProgramQuestions {
     return true;
   }
 
-  /** The incarnation has ended. An answer of its last step does not count, because that step may have crashed. */
-  ended(context: ActorContext): void {
+  /** The incarnation has ended. After a crash, an answer of its last step does not count. */
+  ended(context: ActorContext, hasCrashed: boolean): void {
     const { index, out } = context;
     this.queues.detach(context);
     this.queues.dropQuestions(index);
     for (const [ask, { actor, answer }] of this.open) {
-      if (actor !== index || (answer !== undefined && answer.step !== out.span1)) continue;
+      const counts = answer !== undefined && !(hasCrashed && answer.step === out.span1);
+      if (actor !== index || counts) continue;
       this.finish(ask, err('target-restarted'));
     }
   }

@@ -227,3 +227,21 @@ test('a child that has answered an actor can deliver to it', async () => {
   await counted(system, 'clerk', 'done', 1);
   await system.stop(to('clerk'));
 });
+
+const startOneShot = async (name: string, thread: string): Promise<void> => {
+  await start(name, { thread, restart: 'temporary' });
+  await run(system, name, ({ fx }) => {
+    const reply = fx.reply.bind(fx);
+    fx.reply = (asker: object, answer: object) => {
+      reply(asker, answer);
+      fx.stop('normal');
+    };
+    fx.emit('ready', 1);
+  });
+  await counted(system, name, 'ready', 1);
+};
+
+test('the program gets the answer of an actor that stops itself in the same step', async () => {
+  await startOneShot('once', '.host');
+  expect(await who(system, 'once')).toBe('once');
+});
