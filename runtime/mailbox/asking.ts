@@ -4,6 +4,7 @@
  * Questions for whose answers there is no room wait here until there is.
  */
 import { monotonicMs } from '#native/clock.ts';
+import type { Lane } from '#native/lanes/lane.ts';
 import type { AskFailure } from '../actor.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { ActorContext } from './actor-context.ts';
@@ -11,6 +12,7 @@ import { type AskGroup, Asks, type OpenAsk, slotOf } from './asks.ts';
 import type { Trace } from './envelope.ts';
 import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
+import { LastAnswers } from './last-answers.ts';
 import type { Message } from './message.ts';
 import type { Route } from './routes.ts';
 import { WaitingQuestions } from './waiting-questions.ts';
@@ -25,12 +27,17 @@ export type Asked = {
   readonly key: string | undefined;
 };
 
-type Asker = ActorContext & { readonly held: HeldMessages; readonly relieved: boolean };
+type Asker = ActorContext & {
+  readonly held: HeldMessages;
+  readonly relieved: boolean;
+  readonly inputs: Lane[];
+};
 
 export class Asking {
   declare private readonly mailbox: Asker;
   declare private readonly host: Host;
   declare private readonly asks: Asks;
+  declare private readonly last: LastAnswers;
   private readonly queue = new WaitingQuestions();
   /** Numbers of the open questions that were asked with a key. */
   private readonly keyed = new Map<string, number[]>();
@@ -39,6 +46,7 @@ export class Asking {
     this.mailbox = mailbox;
     this.host = host;
     this.asks = new Asks(shared);
+    this.last = new LastAnswers(mailbox.inputs, () => host.soon());
   }
 
   /** Questions without an answer, those that are not sent yet included. */
@@ -46,9 +54,9 @@ export class Asking {
     return this.asks.open + this.queue.length;
   }
 
-  /** Questions that are not sent yet. */
+  /** Above 0 while `pump` may get something to do: questions are not sent yet, or wait for the last answers of an actor. */
   get waiting(): number {
-    return this.queue.length;
+    return this.queue.length + this.last.length;
   }
 
   /** `name` is the receiver's name in log lines and dead letters. */
@@ -108,14 +116,25 @@ export class Asking {
   }
 
   /**
-   * Called when actors have started or ended: questions to an actor that has restarted since fail.
+   * Called when actors have started or ended: questions to an actor that has restarted since fail,
+   * unless it has answered them before.
    */
   lives(changed: (target: number, incarnation: number) => boolean): void {
-    this.takeAll((a) => changed(a.route.target, a.incarnation), 'target-restarted');
+    const isOver = (entry: OpenAsk): boolean => changed(entry.route.target, entry.incarnation);
+    for (const entry of this.queue.take(isOver)) this.failed(entry, 'target-restarted');
+    if (this.asks.open > 0) this.last.add(this.asks.filter(isOver));
+    this.failUnanswered();
   }
 
-  /** Sends the questions that waited, as far as there is room. */
+  private failUnanswered(): void {
+    if (!this.last.isDue) return;
+    const unanswered = this.last.take();
+    this.takeAll((entry) => unanswered.has(entry), 'target-restarted');
+  }
+
+  /** Sends the questions that waited, as far as there is room, and fails those that will get no answer. */
   pump(): void {
+    this.failUnanswered();
     const { out } = this.mailbox;
     const own = { trace: out.origin(), deadline: out.deadline, span1: out.span1 };
     this.queue.flush(({ entry, message }) => {
@@ -140,6 +159,7 @@ export class Asking {
    * as that changes.
    */
   wants(): boolean {
+    if (this.last.isDue) return true;
     for (const entry of this.queue.heads()) {
       if (!this.asks.hasRoom(entry)) continue; // an answer or a deadline makes room
       const lane = entry.route.lane!;

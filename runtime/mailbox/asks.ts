@@ -109,6 +109,10 @@ export class Asks {
     return entry;
   }
 
+  filter(which: (entry: OpenAsk) => boolean): readonly OpenAsk[] {
+    return this.slots.filter((entry): entry is OpenAsk => entry !== undefined && which(entry));
+  }
+
   /** Ends and returns all questions that match. */
   take(which: (entry: OpenAsk) => boolean): OpenAsk[] {
     const taken: OpenAsk[] = [];

@@ -228,8 +228,8 @@ test('a child that has answered an actor can deliver to it', async () => {
   await system.stop(to('clerk'));
 });
 
-const startOneShot = async (name: string, thread: string): Promise<void> => {
-  await start(name, { thread, restart: 'temporary' });
+/** From now on it stops itself with its next answer. */
+const makeOneShot = async (name: string): Promise<void> => {
   await run(system, name, ({ fx }) => {
     const reply = fx.reply.bind(fx);
     fx.reply = (asker: object, answer: object) => {
@@ -242,6 +242,53 @@ const startOneShot = async (name: string, thread: string): Promise<void> => {
 };
 
 test('the program gets the answer of an actor that stops itself in the same step', async () => {
-  await startOneShot('once', '.host');
+  await start('once', { restart: 'temporary' });
+  await makeOneShot('once');
   expect(await who(system, 'once')).toBe('once');
+});
+
+const askWorker = (): Promise<boolean> =>
+  run(system, 'asker', ({ fx, to }) => {
+    fx.ask(to('worker'), { kind: 'who', key: '' }, { kind: 'heard' }, 600_000);
+  });
+
+/** The worker answers and stops itself, once the asker reads nothing. Returns how many answers the asker has got in all. */
+const lastAnswer = async (
+  earlier: number,
+  deafen: () => Promise<unknown>,
+): Promise<number | undefined> => {
+  await start('asker', { thread: '.other' });
+  await start('worker', { restart: 'temporary' });
+  for (let k = 0; k < earlier; k++) await askWorker();
+  if (earlier > 0) await counted(system, 'asker', 'heard', earlier);
+  await makeOneShot('worker');
+  await system.inside.suspend('worker');
+  await askWorker();
+  await until(() => numbersOf(system, 'worker')!.depth > 0);
+  await deafen();
+  await system.inside.resume('worker');
+  await until(() => numbersOf(system, 'worker') === undefined);
+  await who(system, 'other'); // Its thread has seen the end.
+  await system.inside.resume('asker');
+  const counters = () => numbersOf(system, 'asker')!.counters;
+  await until(() => counters().heard_target_restarted ?? counters().heard === earlier + 1);
+  const { heard } = counters();
+  await system.stop(to('asker'));
+  return heard;
+};
+
+test('an actor gets the last answer of another, although it learns of the end first', async () => {
+  expect(await lastAnswer(1, () => system.inside.suspend('asker'))).toBe(2);
+});
+
+test('an actor gets the only answer of another, although it learns of the end before it learns of the lane', async () => {
+  const deafen = async (): Promise<void> => {
+    await run(system, 'asker', ({ fx, to }) => {
+      const { target } = fx.routes.to(to('worker'));
+      fx.emit('busy', 1);
+      while (!fx.host.gone(target));
+    });
+    await counted(system, 'asker', 'busy', 1);
+  };
+  expect(await lastAnswer(0, deafen)).toBe(1);
 });
