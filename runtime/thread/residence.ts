@@ -395,6 +395,6 @@ export class Residence implements ThreadControl {
     } catch (error) {
       this.host.log(mailbox, 'error', 'closing failed', thrown(error));
     }
-    this.telling.now({ kind: 'ended', actor: mailbox.index, reason, text });
+    this.telling.last({ kind: 'ended', actor: mailbox.index, reason, text });
   }
 }

@@ -24,6 +24,14 @@ export class Telling {
     });
   }
 
+  /**
+   * For news that may end the thread. Answers to calls of the main thread leave in microtasks, and these go first. The event loop
+   * gets no turn, in which the next incarnation could be opened.
+   */
+  last(event: ThreadEvent): void {
+    process.nextTick(() => this.now(event));
+  }
+
   private tell(): void {
     // A moment that is still to come would be the next event's, and come too early for that one.
     clearImmediate(this.waiting);

@@ -292,3 +292,18 @@ test('an actor gets the only answer of another, although it learns of the end be
   };
   expect(await lastAnswer(0, deafen)).toBe(1);
 });
+
+test('the last answer to the program leaves before the thread of its actor is ended', async () => {
+  await start('loner', { thread: 'own', restart: 'temporary' });
+  await run(system, 'loner', () => {
+    // The thread gets no processor any more after it has reported the end.
+    const port = process.getBuiltinModule('node:worker_threads').parentPort!;
+    const post = port.postMessage.bind(port);
+    port.postMessage = (event: { kind: string }) => {
+      post(event);
+      if (event.kind === 'ended') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+    };
+  });
+  await makeOneShot('loner');
+  expect(await who(system, 'loner')).toBe('loner');
+});
