@@ -126,6 +126,13 @@ export class Asking {
     this.failUnanswered();
   }
 
+  /** True while an incarnation of this actor that has ended may have left an answer that is still to be read. */
+  awaitsLastOf(actor: number): boolean {
+    const now = this.host.incarnation(actor);
+    const isOver = (a: OpenAsk): boolean => a.route.target === actor && a.incarnation !== now;
+    return this.asks.open > 0 && this.asks.filter(isOver).length > 0;
+  }
+
   private failUnanswered(): void {
     if (!this.last.isDue) return;
     const unanswered = this.last.take();

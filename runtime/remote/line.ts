@@ -296,6 +296,8 @@ export class Line implements Way, Outbox {
     // A node that stops may start again: what others deliver has to wait for that, as after a crash of it.
     const isForGood = isGone && !this.stage.isLeaving(actor);
     if (isForGood && this.stage.hasUnsent(actor, this.mailboxes)) return false;
+    // The end would fail the questions there before their answers arrive.
+    for (const { asking } of this.mailboxes.values()) if (asking.awaitsLastOf(actor)) return false;
     this.loads.report(actor); // First, so that no watcher there still takes it for idle.
     this.send(plainItem('ended', actor, { kind, n: isForGood ? 1 : 0 }));
     const own = this.mailboxes.get(this.stage.programOf(this.name));

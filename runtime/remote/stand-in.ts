@@ -29,8 +29,8 @@ export type Way = {
   /** The number by which the other node knows an actor here that delivers. Undefined where it cannot know that actor. */
   deliverer(actor: number): number | undefined;
   /**
-   * An actor that runs here has ended. False when that cannot be said yet, because its last messages have not left: the other node
-   * takes none of an actor that has ended for good.
+   * An actor that runs here has ended. False when that cannot be said yet, because its last answers or messages have not left: the
+   * other node takes no message of an actor that has ended for good.
    */
   ended(actor: number, reason: EndReason | undefined): boolean;
   /** The actor itself has ended, and all that it said before has been said here. */

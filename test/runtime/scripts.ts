@@ -38,3 +38,17 @@ export const lanesTo = async (system: System, path: string): Promise<number | un
   await who(system, path);
   return numbersOf(system, path)?.gauges.lanes;
 };
+
+/** This incarnation stops itself in the step of its next answer. */
+export const makeOneShot = async (system: System, path: string): Promise<void> => {
+  const before = numbersOf(system, path)?.counters.ready ?? 0;
+  await run(system, path, ({ fx }) => {
+    const reply = fx.reply.bind(fx);
+    fx.reply = (asker: object, answer: object) => {
+      reply(asker, answer);
+      fx.stop('normal');
+    };
+    fx.emit('ready', 1);
+  });
+  await counted(system, path, 'ready', before + 1);
+};

@@ -6,7 +6,17 @@ import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { fixture } from './driver.ts';
 import { scripted } from './fixtures/scripted.ts';
-import { counted, lanesTo, note, numbersOf, run, scriptedLine, to, who } from './scripts.ts';
+import {
+  counted,
+  lanesTo,
+  makeOneShot,
+  note,
+  numbersOf,
+  run,
+  scriptedLine,
+  to,
+  who,
+} from './scripts.ts';
 
 const folder = temporaryFolder('started-remains-');
 const said: string[] = [];
@@ -228,22 +238,9 @@ test('a child that has answered an actor can deliver to it', async () => {
   await system.stop(to('clerk'));
 });
 
-/** From now on it stops itself with its next answer. */
-const makeOneShot = async (name: string): Promise<void> => {
-  await run(system, name, ({ fx }) => {
-    const reply = fx.reply.bind(fx);
-    fx.reply = (asker: object, answer: object) => {
-      reply(asker, answer);
-      fx.stop('normal');
-    };
-    fx.emit('ready', 1);
-  });
-  await counted(system, name, 'ready', 1);
-};
-
 test('the program gets the answer of an actor that stops itself in the same step', async () => {
   await start('once', { restart: 'temporary' });
-  await makeOneShot('once');
+  await makeOneShot(system, 'once');
   expect(await who(system, 'once')).toBe('once');
 });
 
@@ -261,7 +258,7 @@ const lastAnswer = async (
   await start('worker', { restart: 'temporary' });
   for (let k = 0; k < earlier; k++) await askWorker();
   if (earlier > 0) await counted(system, 'asker', 'heard', earlier);
-  await makeOneShot('worker');
+  await makeOneShot(system, 'worker');
   await system.inside.suspend('worker');
   await askWorker();
   await until(() => numbersOf(system, 'worker')!.depth > 0);
@@ -304,6 +301,6 @@ test('the last answer to the program leaves before the thread of its actor is en
       if (event.kind === 'ended') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
     };
   });
-  await makeOneShot('loner');
+  await makeOneShot(system, 'loner');
   expect(await who(system, 'loner')).toBe('loner');
 });

@@ -9,7 +9,17 @@ import { freePort } from '#test/kit/machine/ports.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { fixture } from '../driver.ts';
 import { type Script, scripted } from '../fixtures/scripted.ts';
-import { counted, lanesTo, note, numbersOf, run, scriptedLine, to, who } from '../scripts.ts';
+import {
+  counted,
+  lanesTo,
+  makeOneShot,
+  note,
+  numbersOf,
+  run,
+  scriptedLine,
+  to,
+  who,
+} from '../scripts.ts';
 
 const folder = temporaryFolder('neighbours-');
 const seen: RuntimeEvent[] = [];
@@ -41,6 +51,7 @@ beforeAll(async () => {
       line('mortal', 'away', { mailbox: { depth: 64 } }),
       line('quitter', 'home', { restart: 'transient' }),
       line('heir', 'away'),
+      line('phoenix', 'away', { thread: 'own' }),
       line('ledger', 'away', { durable: true }),
       ...['early', 'late'].map((one) => line(one, 'away', { mailbox: { depth: 16 } })),
       line('strict', 'away', { mailbox: { depth: 16, onFull: 'fail' } }),
@@ -150,6 +161,22 @@ test('what an actor has told before it ended for good arrives, also where it had
   await until(() => waiting(away, 'heir') === 0);
   await who(away, 'heir');
   expect(numbersOf(away, 'heir')!.counters.bequest).toBe(1);
+});
+
+test('the answer with which an actor stops itself arrives before the news of its end', async () => {
+  await makeOneShot(away, 'phoenix');
+  // The thread of the stand-ins is busy until the actor has ended, and then finds the answer and the end at once.
+  await away.inside.suspend('phoenix');
+  const asked = who(home, 'phoenix');
+  await until(() => waiting(away, 'phoenix') > 0);
+  await run(away, 'slow', ({ fx, to }) => {
+    const { target } = fx.routes.to(to('phoenix'));
+    fx.emit('busy', 1);
+    while (fx.host.incarnation(target) === 0);
+  });
+  await counted(away, 'slow', 'busy', 1);
+  await away.inside.resume('phoenix');
+  expect(await asked).toBe('phoenix');
 });
 
 test('a sender that begins anew may deliver beside all that its last life has left open, from any number on', async () => {
