@@ -134,11 +134,7 @@ class Running {
     this.children = new Children(spec, this.population, this.supervision, {
       drained: (m) => this.drained(m),
       load: (line) => this.deciders.load(line),
-      removed: (members) => {
-        this.letters.keep(members);
-        for (const { place } of members) this.record.forget(place.path);
-        for (const { place } of members) this.witness.forget(place.path);
-      },
+      removed: (members) => this.forget(members),
       warn: (text) => this.log('warn', text),
     });
     this.guests = new GuestPlaces(this.population, (text) => this.log('warn', text));
@@ -231,6 +227,12 @@ class Running {
     const [tree, readings] = [this.tree(), readingsOf(this.population)];
     const [deadLetters, notices] = [this.letters.all(), this.record.notices()];
     return { atMs: unixMs(), tree, readings, deadLetters, notices };
+  }
+
+  private forget(members: readonly Member[]): void {
+    this.letters.keep(members);
+    for (const { place } of members) this.record.forget(place.path);
+    for (const { place } of members) this.witness.forget(place.path);
   }
 
   private report(event: RuntimeEvent): void {
