@@ -190,6 +190,10 @@ const headAndAll = async (stream: Readable) => {
 export const openBytes = (file: SourceFile): OpenFile => {
   const stream = streamOf(file);
   let fault: string | undefined;
+  // Opening may fail before anybody asks for chunks, and an error without a listener ends the thread.
+  stream.on('error', (error) => {
+    fault ??= `reading failed (${codeOf(error)})`;
+  });
   const chunks = async function* (): AsyncGenerator<Uint8Array, void, void> {
     let packing: ReturnType<typeof packingOf>;
     try {

@@ -1,12 +1,13 @@
 /** What people hand over as captures: cut into pieces by rotation, packed, or through a pipe. */
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterEach, expect, test } from 'vitest';
 import { config } from '#actors/features/config.ts';
 import { createMeter, type FlowBatch } from '#actors/features/meter/meter.ts';
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
+import { describeFile, openBytes } from '#actors/telemetry/files.ts';
 import { recordsOf } from '#proto/flow-batch.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -250,3 +251,14 @@ test.skipIf(!hasPrograms('mkfifo', 'cat'))(
     expect(reader.log.join('\n')).toMatch(/cannot be read: it is a capture, not a table of flows/);
   },
 );
+
+test('a file that a ring has dropped before its turn is a fault of that file alone', async () => {
+  const place = path.join(folder(), 'x.pcap1');
+  writeFileSync(place, packetsAt(0));
+  const file = describeFile(place, statSync(place));
+  rmSync(place);
+  const opened = openBytes(file);
+  // A reading is opened before it is asked for its first batch, and the failure comes in between.
+  await expect.poll(opened.fault).toBe('reading failed (ENOENT)');
+  expect(await Array.fromAsync(opened.chunks())).toEqual([]);
+});
