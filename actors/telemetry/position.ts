@@ -73,8 +73,9 @@ export const nextPosition = (
   }
   const unchanged = last.done.every((done, index) => isSameFile(done, files[index]));
   if (!unchanged) return fresh;
-  if (last.complete && isNewRun) return fresh;
-  const complete = last.complete && last.done.length === files.length;
+  // The files that were still to be read may have been removed.
+  const complete = files.length > 0 && last.done.length === files.length;
+  if ((last.complete || complete) && isNewRun) return fresh;
   return { ...fresh, done: last.done, complete };
 };
 

@@ -107,3 +107,9 @@ test('a table without a row has a position, too', () => {
   const empty = afterSegment(begun, { rows: 0 }, true);
   expect(nextPosition(kept(empty), TABLE, [], RUN_2)).toMatchObject({ table: { rows: 0 } });
 });
+
+test('a source whose unread files were removed has been read to its end', () => {
+  const left = FILES.slice(0, 1);
+  expect(nextPosition(second, SOURCE, left, RUN_1)).toMatchObject({ complete: true });
+  expect(nextPosition(second, SOURCE, left, RUN_2)).toMatchObject({ complete: false, done: [] });
+});
