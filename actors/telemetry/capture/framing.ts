@@ -118,7 +118,7 @@ const isJoined = (queue: ByteQueue): boolean | 'more' => {
 /** Begins with the first bytes of a file, which say what it is. */
 export const framing = (): Framing => {
   const queue = byteQueue();
-  let take: ((frame: Frame) => Taken) | undefined;
+  let take: ((frame: Frame) => Taken | 'nothing') | undefined;
   const begins = (): boolean => {
     if (unread(queue) < 4) return false;
     const magic = queue.view.getUint32(queue.start, true);
@@ -128,17 +128,20 @@ export const framing = (): Framing => {
     queue,
     begins,
     take: (frame) => {
-      const joined = take !== undefined && isJoined(queue);
-      if (joined === 'more') return joined;
-      if (take === undefined || joined) {
-        if (unread(queue) < 4) return 'more';
-        const magic = queue.view.getUint32(queue.start, true);
-        const classic = MAGICS.get(magic);
-        if (classic !== undefined) take = pcapFraming(queue, classic);
-        else if (magic === SECTION_MAGIC) take = pcapngFraming(queue);
-        else return 'not-a-capture';
+      for (;;) {
+        const joined = take !== undefined && isJoined(queue);
+        if (joined === 'more') return joined;
+        if (take === undefined || joined) {
+          if (unread(queue) < 4) return 'more';
+          const magic = queue.view.getUint32(queue.start, true);
+          const classic = MAGICS.get(magic);
+          if (classic !== undefined) take = pcapFraming(queue, classic);
+          else if (magic === SECTION_MAGIC) take = pcapngFraming(queue);
+          else return 'not-a-capture';
+        }
+        const taken = take(frame);
+        if (taken !== 'nothing') return taken;
       }
-      return take(frame);
     },
   };
 };

@@ -139,27 +139,25 @@ const takeBlock = (
   return taken;
 };
 
-export const pcapngFraming = (queue: ByteQueue): ((frame: Frame) => Taken) => {
+/** Takes one block at a time, because another capture may begin behind any of them. */
+export const pcapngFraming = (queue: ByteQueue): ((frame: Frame) => Taken | 'nothing') => {
   const section: Section = { little: true, interfaces: [], lastUs: 0 };
   return (frame) => {
-    for (;;) {
-      if (queue.skipBytes > 0 || unread(queue) < FRAMING_BYTES) return 'more';
-      if (queue.view.getUint32(queue.start, true) === BLOCK.section) {
-        const little = sectionOrder(queue);
-        if (little === undefined) return 'corrupt';
-        section.little = little;
-      }
-      const type = queue.view.getUint32(queue.start, section.little);
-      const bytes = queue.view.getUint32(queue.start + 4, section.little);
-      if (bytes < FRAMING_BYTES || bytes % 4 !== 0) return 'corrupt';
-      if (!isPacket(type) && type !== BLOCK.section && type !== BLOCK.interface) {
-        skip(queue, bytes);
-        continue;
-      }
-      if (bytes > FRAME_BYTES_MAX + HEADER_BYTES_MAX) return 'corrupt';
-      if (unread(queue) < bytes) return 'more';
-      const taken = takeBlock(queue, section, type, bytes, frame);
-      if (taken !== 'nothing') return taken;
+    if (queue.skipBytes > 0 || unread(queue) < FRAMING_BYTES) return 'more';
+    if (queue.view.getUint32(queue.start, true) === BLOCK.section) {
+      const little = sectionOrder(queue);
+      if (little === undefined) return 'corrupt';
+      section.little = little;
     }
+    const type = queue.view.getUint32(queue.start, section.little);
+    const bytes = queue.view.getUint32(queue.start + 4, section.little);
+    if (bytes < FRAMING_BYTES || bytes % 4 !== 0) return 'corrupt';
+    if (!isPacket(type) && type !== BLOCK.section && type !== BLOCK.interface) {
+      skip(queue, bytes);
+      return 'nothing';
+    }
+    if (bytes > FRAME_BYTES_MAX + HEADER_BYTES_MAX) return 'corrupt';
+    if (unread(queue) < bytes) return 'more';
+    return takeBlock(queue, section, type, bytes, frame);
   };
 };

@@ -327,3 +327,14 @@ test('no damage makes the reader throw or stand still, and every packet is accou
     { seed: SEED, numRuns: 500 },
   );
 });
+
+test('pcapng: a pcap that cat has put behind the closing statistics is read, too', () => {
+  const bytes = Uint8Array.from([
+    ...[...sectionHeader(), ...interfaceBlock(1), ...enhancedPacket(0, BigInt(T0), frame)],
+    ...[...block(5, Array(12).fill(0)), ...pcap(one(frame))],
+  ]);
+  for (const chunkBytes of [bytes.length, 5, 64]) {
+    const whole = { counts: { packets: 2, malformed: 0 }, state: 'reading', truncated: false };
+    expect(read(bytes, chunkBytes)).toMatchObject(whole);
+  }
+});
