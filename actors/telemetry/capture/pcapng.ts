@@ -18,6 +18,8 @@ const OPTION = { end: 0, timestampResolution: 9, timestampOffset: 14 } as const;
 /** Type, length, and the length again at the end. */
 const FRAMING_BYTES = 12;
 const HEADER_BYTES_MAX = 65_536;
+/** The longest packets of any link type are those of D-Bus, with 128 MiB. */
+const SKIPPED_BYTES_MAX = (128 << 20) + HEADER_BYTES_MAX;
 
 type Interface = {
   readonly link: number;
@@ -156,7 +158,11 @@ export const pcapngFraming = (queue: ByteQueue): ((frame: Frame) => Taken | 'not
       skip(queue, bytes);
       return 'nothing';
     }
-    if (bytes > FRAME_BYTES_MAX + HEADER_BYTES_MAX) return 'corrupt';
+    if (bytes > FRAME_BYTES_MAX + HEADER_BYTES_MAX) {
+      if (!isPacket(type) || bytes > SKIPPED_BYTES_MAX) return 'corrupt';
+      skip(queue, bytes);
+      return 'bad-record';
+    }
     if (unread(queue) < bytes) return 'more';
     return takeBlock(queue, section, type, bytes, frame);
   };

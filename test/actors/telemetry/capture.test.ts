@@ -338,3 +338,13 @@ test('pcapng: a pcap that cat has put behind the closing statistics is read, too
     expect(read(bytes, chunkBytes)).toMatchObject(whole);
   }
 });
+
+test('pcapng: a packet that is too large to be read costs only itself', () => {
+  const packet = enhancedPacket(0, BigInt(T0), frame);
+  // Captures of D-Bus and USB have such packets, and mergecap puts them among the others.
+  const large = enhancedPacket(1, BigInt(T0), Array(400_000).fill(0));
+  const head = [...sectionHeader(), ...interfaceBlock(1), ...interfaceBlock(231)];
+  const { packets, counts } = read(Uint8Array.from([head, packet, large, packet].flat()), 65_536);
+  expect(packets.map(({ number }) => number)).toEqual([1, 3]);
+  expect(counts).toMatchObject({ packets: 3, malformed: 1 });
+});
