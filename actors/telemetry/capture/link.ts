@@ -155,10 +155,9 @@ const NFLOG_PAYLOAD = 9;
 const nflog: Layer = (frame, at, end) => {
   let next = at + 4;
   while (next + 4 <= end) {
-    // Lengths are in the byte order of the machine that captured: no attribute is as long as its swapped length.
-    const little = frame.view.getUint16(next, true);
-    const isLittle = little >= 4 && next + little <= end;
-    const bytes = isLittle ? little : frame.view.getUint16(next, false);
+    // Attributes are in the byte order of the machine that captured. Their types are below 256, apart from two flags.
+    const isLittle = (frame.view.getUint8(next + 3) & 0x3f) === 0;
+    const bytes = frame.view.getUint16(next, isLittle);
     if (bytes < 4) return NONE.notIp;
     const type = frame.view.getUint16(next + 2, isLittle) & 0x7fff;
     if (type === NFLOG_PAYLOAD) return ip(frame, next + 4, end);

@@ -184,3 +184,15 @@ test('a frame of nothing but tags is read in bounds', () => {
     expect(read(frames(1, frame)).packets).toEqual([]);
   }
 });
+
+test.each(ALL.map((one) => [one.name, one] as const))(
+  'a snap length that cuts the payload loses no datagram in %s',
+  (_, { link, wrap }) => {
+    const cut = DATAGRAMS.map(wrap).map((frame, i) => ({
+      timeUs: T0 + i,
+      frame,
+      snap: frame.length - 20,
+    }));
+    expect(read(pcap(cut, { link })).packets).toEqual(INSIDE);
+  },
+);
