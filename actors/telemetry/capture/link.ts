@@ -174,7 +174,7 @@ const WIFI = { data: 2, qos: 0x08, noData: 0x04, bothWays: 0x03, protected: 0x40
 
 /** IEEE 802.11: data frames carry LLC behind a header whose length its first two bytes tell. */
 const wifi: Layer = (frame, at, end) => {
-  if (at + 24 > end) return NONE.cut;
+  if (at + 2 > end) return NONE.cut;
   const control = frame.view.getUint8(at);
   const flags = frame.view.getUint8(at + 1);
   const subtype = control >> 4;

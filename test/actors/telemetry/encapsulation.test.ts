@@ -196,3 +196,8 @@ test.each(ALL.map((one) => [one.name, one] as const))(
     expect(read(pcap(cut, { link })).packets).toEqual(INSIDE);
   },
 );
+
+test('the acknowledgements of a wireless network are short, and not malformed', () => {
+  const acknowledgement = [0xd4, 0, 0, 0, 2, 2, 2, 2, 2, 2];
+  expect(read(frames(105, acknowledgement)).counts).toMatchObject({ notIp: 1, malformed: 0 });
+});
