@@ -7,6 +7,7 @@ import type { SourceConfig } from './config.ts';
 import { codeOf, firstBytes, type SourceFile, sourceFiles } from './files.ts';
 import { headerFault } from './flows/header.ts';
 import { foreignFault, isText } from './foreign.ts';
+import { firstTimeOf } from './stray-times.ts';
 
 export type FileSource = Extract<SourceConfig, { kind: 'pcap' | 'flows' }>;
 type Kind = FileSource['kind'];
@@ -63,7 +64,10 @@ const firstPacketUs = (head: Uint8Array): number | undefined => {
   const frames = framing();
   const frame = newFrame();
   append(frames.queue, head);
-  return frames.take(frame) === 'frame' ? frame.timeUs : undefined;
+  const timesUs: number[] = [];
+  while (timesUs.length < 3 && frames.take(frame) === 'frame') timesUs.push(frame.timeUs);
+  const [us, nextUs = Number.NaN, thirdUs = Number.NaN] = timesUs;
+  return us === undefined ? undefined : firstTimeOf(us, nextUs, thirdUs);
 };
 
 /** The file, or why it cannot be read as that kind; the sentence goes on behind its path. */

@@ -5,6 +5,7 @@ import type { OpenFile, SourceFile } from '../files.ts';
 import { FOREIGN_BYTES } from '../foreign.ts';
 import { faultOf } from '../inspect.ts';
 import { isSampled, type Reporter, type Step } from '../step.ts';
+import { straysIn } from '../stray-times.ts';
 import { type Batch, type CaptureCounts, type CaptureReader, captureReader } from './reader.ts';
 
 const EMPTY: SourceBatch = { shape: 'packets', count: 0, packets: new Uint8Array(0) };
@@ -64,7 +65,7 @@ export const duplicatesIn = ({ duplicates, packets }: CaptureCounts): string =>
   'the mirror port or the capture hears them at more than one place';
 
 const sayCounts = (file: SourceFile, counts: CaptureCounts, account: Account, to: Reporter) => {
-  const { packets, notIp, malformed, duplicates, closedTunnels } = counts;
+  const { packets, notIp, malformed, duplicates, closedTunnels, strayTimes } = counts;
   to.emit('packets_read', packets);
   to.emit('packets_not_ip', notIp);
   to.emit('packets_duplicate', duplicates);
@@ -72,6 +73,7 @@ const sayCounts = (file: SourceFile, counts: CaptureCounts, account: Account, to
   else if (packets === 0) to.log('warn', `${file.path} holds no packet`);
   if (isWorthAWord(counts, account)) to.log('warn', `${file.path}: ${leftOutIn(account)}`);
   if (duplicates > 0) to.log('info', `${file.path}: ${duplicatesIn(counts)}`);
+  if (strayTimes > 0) to.log('warn', `${file.path}: ${straysIn(strayTimes, packets, 'packets')}`);
   if (closedTunnels > 0) {
     const text = `${closedTunnels} packets of tunnels from public addresses count as they are`;
     to.log(

@@ -3,6 +3,7 @@
  * there.
  */
 import { PACKET } from '#proto/flow-batch.ts';
+import { correctStrays, newTimeline, PACKET_TIMES, YEAR_US } from '../stray-times.ts';
 import { lastHeaders, newTunnels, readDatagram, type Tunnels } from './datagram.ts';
 import { isDuplicate, newRecent, type Recent } from './duplicates.ts';
 import { type Frame, framing, newFrame } from './framing.ts';
@@ -26,6 +27,8 @@ export type CaptureCounts = {
   duplicates: number;
   /** Tunnels that were not opened, since anybody may have written them (tunnel.ts); they count as they are. */
   closedTunnels: number;
+  /** Packets that got the time of their neighbours (stray-times.ts). */
+  strayTimes: number;
 };
 
 export type Batch = { readonly count: number; readonly bytes: Uint8Array };
@@ -44,7 +47,7 @@ export type CaptureReader = {
   /** The last, shorter batch, if any; and whether the file ended within a record. */
   end(): { readonly batch: Batch | undefined; readonly truncated: boolean };
   state(): ReaderState;
-  /** Time of the newest packet of the file, microseconds since 1970. */
+  /** Time of the last packet of the file once it has ended, microseconds since 1970. */
   lastUs(): number;
 };
 
@@ -52,12 +55,15 @@ const { offset: P } = PACKET;
 
 const noCounts = (): CaptureCounts => ({
   ...{ packets: 0, notIp: 0, unknown: 0, unknownLink: -1 },
-  ...{ encrypted: 0, malformed: 0, duplicates: 0, closedTunnels: 0 },
+  ...{ encrypted: 0, malformed: 0, duplicates: 0, closedTunnels: 0, strayTimes: 0 },
 });
 
-/** `why`: one of NONE. */
-const countNotIp = (counts: CaptureCounts, why: number, link: number): void => {
-  counts.notIp += 1;
+const DUPLICATE = 1;
+
+/** `why`: DUPLICATE, or one of NONE. */
+const countLeftOut = (counts: CaptureCounts, why: number, link: number): void => {
+  if (why === DUPLICATE) counts.duplicates += 1;
+  else counts.notIp += 1;
   if (why === NONE.encrypted) counts.encrypted += 1;
   if (why !== NONE.unknownLink) return;
   counts.unknown += 1;
@@ -70,8 +76,6 @@ type Memory = {
   readonly neighbours: Neighbours;
   readonly recent: Recent;
 };
-
-const DUPLICATE = 1;
 
 /** Writes record `row`; DUPLICATE or one of NONE where that record is not to be kept, and else 0. */
 const readFrame = (
@@ -99,32 +103,33 @@ export const captureReader = (
   const counts = noCounts();
   const tunnels = newTunnels(trustIn(tunnelsFrom));
   const memory: Memory = { tunnels, neighbours: newNeighbours(), recent: newRecent() };
+  const timeline = newTimeline(PACKET_TIMES);
   let state: ReaderState = 'reading';
   let bytes = new Uint8Array(PACKET.size * batchMax);
   let view = new DataView(bytes.buffer);
   let count = 0;
 
-  const cut = (): Batch => {
-    const batch = { count, bytes: bytes.subarray(0, count * PACKET.size) };
+  const cut = (mayWait: boolean): Batch => {
+    const judged = correctStrays(timeline, view, count, mayWait);
+    counts.strayTimes = timeline.strays;
+    const batch = { count: judged, bytes: bytes.subarray(0, judged * PACKET.size) };
+    const rest = bytes.subarray(judged * PACKET.size, count * PACKET.size);
     bytes = new Uint8Array(PACKET.size * batchMax);
+    bytes.set(rest);
     view = new DataView(bytes.buffer);
-    count = 0;
+    count -= judged;
     return batch;
   };
   const malformed = ({ timeUs }: Frame): void => {
     counts.malformed += 1;
     onMalformed({ number: counts.packets, timeUs });
   };
-  const leaveOut = (frame: Frame, why: number): void => {
-    if (why === DUPLICATE) counts.duplicates += 1;
-    else if (why === NONE.cut) malformed(frame);
-    else countNotIp(counts, why, frame.link);
-  };
   const take = (frame: Frame): void => {
     counts.packets += 1;
     const why = readFrame(frame, view, count, memory);
     counts.closedTunnels = tunnels.closed;
-    if (why !== 0) return leaveOut(frame, why);
+    if (why !== 0)
+      return why === NONE.cut ? malformed(frame) : countLeftOut(counts, why, frame.link);
     const base = count * PACKET.size;
     view.setFloat64(base + P.timeUs, frame.timeUs, true);
     view.setFloat64(base + P.number, counts.packets, true);
@@ -142,17 +147,19 @@ export const captureReader = (
         counts.packets += 1;
         malformed(frame);
       } else state = taken;
-      if (count === batchMax) batches.push(cut());
+      if (count === batchMax) batches.push(cut(true));
     }
     return batches;
   };
   const see = (one: Frame): Batch | undefined => {
     take(one);
-    return count === batchMax ? cut() : undefined;
+    return count === batchMax ? cut(true) : undefined;
   };
   const end = () => {
     const truncated = unread(frames.queue) > 0 || frames.queue.skipBytes > 0;
-    return { batch: count > 0 ? cut() : undefined, truncated };
+    return { batch: count > 0 ? cut(false) : undefined, truncated };
   };
-  return { counts, push, see, end, state: () => state, lastUs: () => frame.timeUs };
+  const lastUs = (): number =>
+    Math.abs(frame.timeUs - timeline.lastUs) > YEAR_US ? timeline.lastUs : frame.timeUs;
+  return { counts, push, see, end, state: () => state, lastUs };
 };

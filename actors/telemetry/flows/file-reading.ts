@@ -6,6 +6,7 @@ import type { OpenFile, SourceFile } from '../files.ts';
 import { FOREIGN_BYTES } from '../foreign.ts';
 import { mistakenFor } from '../inspect.ts';
 import { isSampled, type Reporter, type Step } from '../step.ts';
+import { straysIn } from '../stray-times.ts';
 import { lackOf } from './columns.ts';
 import { type FlowReader, flowReader } from './reader.ts';
 import type { LabelTable, RowBatch } from './rows.ts';
@@ -50,6 +51,8 @@ const sayEnd = (
     to.log('warn', `${place}: ${fault}${rows === 0 ? '' : '; what came before is kept'}`);
   } else if (rows === 0) to.log('warn', `${file.path} holds no row`);
   if (malformed > 0) to.log('warn', `${file.path}: ${leftOutIn(account)}`);
+  const strays = reader.strayTimes();
+  if (strays > 0) to.log('warn', `${file.path}: ${straysIn(strays, rows, 'rows')}`);
   to.log('info', 'table of flows read', { file: file.name, rows, malformed });
 };
 

@@ -1,4 +1,6 @@
 /** Chunks of one flow file in, batches of vectors and FLOW records out. Labels go aside, never into a vector. */
+import { recordsOf } from '#proto/flow-batch.ts';
+import { correctStrays, newTimeline, ROW_TIMES } from '../stray-times.ts';
 import { beginningOf, type Table } from './beginning.ts';
 import { LINE_BYTES_MAX } from './cells.ts';
 import { cellsIn, isNoRow, type Layout } from './layout.ts';
@@ -18,6 +20,8 @@ export type FlowReader = {
   fault(): string | undefined;
   /** Once the header has been read. */
   layout(): Layout | undefined;
+  /** Rows that got the time of their neighbours (stray-times.ts). */
+  strayTimes(): number;
 };
 
 type OnMalformed = (row: number, why: string) => void;
@@ -67,8 +71,14 @@ export const flowReader = (
   let table: ReturnType<typeof linesOf> | undefined;
   let endless: string | undefined;
 
+  const timeline = newTimeline(ROW_TIMES);
+  const cut = (): RowBatch => {
+    const batch = writer.take();
+    correctStrays(timeline, recordsOf(batch.columns), batch.count, false);
+    return batch;
+  };
   const cutFull = (batches: RowBatch[]): void => {
-    if (writer.isFull()) batches.push(writer.take());
+    if (writer.isFull()) batches.push(cut());
   };
   const take = (line: string, batches: RowBatch[]): void => {
     if (table === undefined && beginning.fault() === undefined) {
@@ -105,10 +115,11 @@ export const flowReader = (
         beginning.end();
         begin(batches);
       }
-      if (!writer.isEmpty()) batches.push(writer.take());
+      if (!writer.isEmpty()) batches.push(cut());
       return batches;
     },
     fault: () => beginning.fault() ?? (endless && `${endless}: this is no table`),
     layout: beginning.layout,
+    strayTimes: () => timeline.strays,
   };
 };

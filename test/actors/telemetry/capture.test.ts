@@ -250,13 +250,13 @@ test('pcapng: interfaces of different links and resolutions, unknown blocks betw
     ...enhancedPacket(0, ticks, frame),
     ...block(0x0bad, [1, 2, 3]),
     ...enhancedPacket(1, ticks * 1000n + 999n, cooked(synDatagram)),
-    ...enhancedPacket(2, 5n << 20n, frame),
+    ...enhancedPacket(2, 1_699_999_905n << 20n, frame),
     ...block(5, Array(12).fill(0)),
   ]);
   const { packets, counts, truncated } = read(bytes);
   expect(truncated).toBe(false);
   expect(counts).toMatchObject({ packets: 3, malformed: 0, notIp: 0 });
-  expect(packets.map(({ timeUs }) => timeUs)).toEqual([T0, T0, 105_000_000]);
+  expect(packets.map(({ timeUs }) => timeUs)).toEqual([T0, T0, 1_700_000_005e6]);
 });
 
 test('pcapng: a new section forgets the interfaces and may have another byte order', () => {

@@ -262,3 +262,13 @@ test('a file that a ring has dropped before its turn is a fault of that file alo
   await expect.poll(opened.fault).toBe('reading failed (ENOENT)');
   expect(await Array.fromAsync(opened.chunks())).toEqual([]);
 });
+
+test('a wild timestamp at the edge of a file neither reorders nor cuts a recording', async () => {
+  const place = folder();
+  const wildS = 90_000 * HOUR_S;
+  const files = [packetsAt(0, 1, wildS), packetsAt(wildS, 3, 4), packetsAt(5, 6)];
+  for (const [i, bytes] of files.entries()) writeFileSync(path.join(place, `x.pcap${i}`), bytes);
+  const { flows, epochs, log } = await flowsIn(place);
+  expect([flows.length, epochs]).toEqual([1, 1]);
+  expect(log.join('\n')).toMatch(/x.pcap0: 1 of 3 packets have a timestamp far from/);
+});
