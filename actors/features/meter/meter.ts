@@ -96,6 +96,8 @@ type State = {
   readonly out: Out;
   introductions: Introductions;
   clockUs: number;
+  /** The time to which the clock last went back. */
+  backUs: number;
 };
 
 const newOut = (): Out => {
@@ -143,14 +145,25 @@ const finish = (state: State, slot: number, otherwise: CloseReason): void => {
   remove(table, slot, queueOf(table, phase));
 };
 
-const sweep = (state: State): void => {
+/**
+ * Whether a flow has been silent for longer than `silenceUs`. One from before the clock was set back would never be, and would
+ * hold up all flows behind it. It leaves once the new time has lasted, which that of a few stray packets does not.
+ */
+const isDue = (state: State, slot: number, silenceUs: number): boolean => {
   const { table, limits, clockUs } = state;
+  const silentUs = clockUs - table.slab[slot * ROW + S.lastUs]!;
+  if (silentUs > silenceUs) return true;
+  return -silentUs > limits.timeoutUs && clockUs - state.backUs > limits.reorderUs;
+};
+
+const sweep = (state: State): void => {
+  const { table, limits } = state;
   for (let slot = table.ended.tail; slot !== -1; slot = table.ended.tail) {
-    if (clockUs - table.slab[slot * ROW + S.lastUs]! <= limits.lingerUs) break;
+    if (!isDue(state, slot, limits.lingerUs)) break;
     finish(state, slot, 'fin');
   }
   for (let slot = table.open.tail; slot !== -1; slot = table.open.tail) {
-    if (clockUs - table.slab[slot * ROW + S.lastUs]! <= limits.timeoutUs) break;
+    if (!isDue(state, slot, limits.timeoutUs)) break;
     finish(state, slot, 'idle');
   }
 };
@@ -158,6 +171,7 @@ const sweep = (state: State): void => {
 /** The clock of the capture: the newest time seen, unless time begins anew (joined captures). */
 const tick = (state: State, timeUs: number): void => {
   if (timeUs > state.clockUs || state.clockUs - timeUs > state.limits.reorderUs) {
+    if (timeUs < state.clockUs) state.backUs = timeUs;
     state.clockUs = timeUs;
     sweep(state);
   }
@@ -305,7 +319,7 @@ export const createMeter = (config: MeterConfig): Meter => {
     reorderUs: config.reorderMs * 1000,
   };
   const state: State = {
-    ...{ table: flowTable(config.flowsMax), limits, out, clockUs: 0 },
+    ...{ table: flowTable(config.flowsMax), limits, out, clockUs: 0, backUs: 0 },
     introductions: newIntroductions(),
   };
   return {

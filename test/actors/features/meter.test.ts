@@ -4,8 +4,11 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { CLOSE_REASONS, F, type FeatureName, HANDSHAKES } from '#proto/flow-batch.ts';
-import { type MeteredFlow, meterBytes } from '#test/kit/traffic/metering.ts';
+import { config } from '#actors/features/config.ts';
+import { createMeter } from '#actors/features/meter/meter.ts';
+import { captureReader } from '#actors/telemetry/capture/reader.ts';
+import { CLOSE_REASONS, F, type FeatureName, HANDSHAKES, recordsOf } from '#proto/flow-batch.ts';
+import { flowsOf, type MeteredFlow, meterBytes } from '#test/kit/traffic/metering.ts';
 import {
   type Captured,
   ethernet,
@@ -295,4 +298,22 @@ test('whatever comes, every vector is 79 finite numbers and every packet is in o
     ),
     { seed: SEED, numRuns: 300 },
   );
+});
+
+test('flows from before the clock was set back keep no later ones from leaving', () => {
+  const hourMs = 3_600_000;
+  const before = [fwd(hourMs, { flags: 'R', from: 1 }), fwd(hourMs, { flags: 'S', from: 2 })];
+  const after = [fwd(0, { flags: 'R', from: 3 }), fwd(1, { flags: 'S', from: 4 })];
+  const reader = captureReader(0, 64);
+  reader.push(pcap([...before, ...after, fwdUdp(130_000, 1)]));
+  const { bytes, count } = reader.end().batch!;
+  const running = createMeter(config.parse({}));
+  for (let row = 0; row < count; row++) running.packet(recordsOf(bytes), row);
+  const left = flowsOf(running.take(true)).map(({ sourcePort }) => sourcePort);
+  expect(left.sort()).toEqual([1, 2, 3, 4]);
+});
+
+test('a few packets from long ago end no flow', () => {
+  const old = [fwdUdp(-3_600_000, 1), fwdUdp(-3_599_999, 1)];
+  expect(meter([...HANDSHAKE, ...old, ...CLOSE])).toHaveLength(2);
 });
