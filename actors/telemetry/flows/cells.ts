@@ -42,6 +42,10 @@ export const cellsOf = (line: string, separator = ','): string[] => {
   return cells;
 };
 
+/** Some programs end each line with a separator. */
+export const hasAll = (cells: readonly string[], count: number): boolean =>
+  cells.length >= count && cells.slice(count).every((cell) => cell.trim() === '');
+
 /** Four numbers of one to three digits, up to 255 each. */
 const put4 = (text: string, out: Uint8Array, at: number): boolean => {
   let part = 0;

@@ -57,10 +57,17 @@ export const layoutOf = (
   const filled = lines.filter((line) => !isBlank(line));
   const first = filled[0]?.trimStart() ?? '';
   if (first.startsWith('[')) return err('it is one JSON array: write a line for each object');
-  if (first.startsWith('{')) return jsonLayout(first);
+  // The first object may be torn.
+  const objects = filled
+    .slice(0, LINES_ABOVE_MAX)
+    .filter((line) => line.trimStart().startsWith('{'));
+  const ofObject = objects.map(jsonLayout).find((layout) => layout.ok);
+  if (ofObject !== undefined) return ofObject;
+  const mayCome = !isAll && filled.length < LINES_ABOVE_MAX;
+  if (first.startsWith('{')) return mayCome ? undefined : jsonLayout(first);
   const candidates = filled.slice(0, LINES_ABOVE_MAX).map(best);
   const header = candidates.find(({ known }) => known >= HEADER_NAMES_MIN);
-  if (header === undefined && !isAll && filled.length < LINES_ABOVE_MAX) return undefined;
+  if (header === undefined && mayCome) return undefined;
   const found = header ?? candidates.reduce((a, b) => (b.known > a.known ? b : a), best(first));
   const columns = columnsOf(found.keys);
   return columns.ok ? ok({ ...found, columns: columns.value }) : columns;

@@ -34,8 +34,11 @@ export const seeNumber = (seen: NumberEvidence, text: string): void => {
 
 export const isDecided = ({ point, comma }: NumberEvidence): boolean => point + comma > 0;
 
-export const decimalOf = (seen: NumberEvidence): Result<Decimal, string> => {
+/** `damagedMax`: so many cells may contradict the others, and their rows are then left out. */
+export const decimalOf = (seen: NumberEvidence, damagedMax = 0): Result<Decimal, string> => {
   if (seen.point > 0 && seen.comma > 0) {
+    if (seen.point > damagedMax !== seen.comma > damagedMax)
+      return ok(seen.point > damagedMax ? '.' : ',');
     return err('its numbers have both decimal points and decimal commas: write them in one way');
   }
   if (seen.comma > 0) return ok(',');

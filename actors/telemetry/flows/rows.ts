@@ -9,7 +9,7 @@ import {
   HANDSHAKES,
   type Handshake,
 } from '#proto/flow-batch.ts';
-import { addressWriter } from './cells.ts';
+import { addressWriter, hasAll } from './cells.ts';
 import type { Columns } from './columns.ts';
 import { numberOf } from './numbers.ts';
 import type { PlainLines } from './plain.ts';
@@ -197,10 +197,6 @@ const labelIndex = (labels: LabelTable, label: string): number => {
   if (known !== -1) return known;
   return labels.length < LABELS_MAX ? labels.push(label) - 1 : 0;
 };
-
-/** Some programs end each line with a separator. */
-const hasAll = (cells: readonly string[], count: number): boolean =>
-  cells.length >= count && cells.slice(count).every((cell) => cell.trim() === '');
 
 type RowPosition = { readonly fileIndex: number; readonly number: number };
 

@@ -4,6 +4,7 @@
  */
 import { F } from '#proto/flow-batch.ts';
 import { ok, type Result } from '#proto/result.ts';
+import { hasAll } from './cells.ts';
 import type { Columns } from './columns.ts';
 import {
   type Decimal,
@@ -29,6 +30,8 @@ export const ITS_OWN_NOTATION: Notation = { decimal: '.', dates: 'day-first', un
 const UNIT_ROWS = 100;
 /** Nothing new is expected of the numbers after so many rows. */
 const ROWS_ENOUGH = 1_000;
+/** So many rows may have a number that is written in another way than all others. */
+const DAMAGED_SHARE = 0.1;
 
 export type Survey = {
   see(cells: readonly string[]): void;
@@ -52,13 +55,15 @@ export const surveyOf = (columns: Columns, given?: DateOrder): Survey => {
   };
   let rows = 0;
   const settle = (): Decimal | undefined => {
-    const decimal = decimalOf(numbers);
+    const decimal = decimalOf(numbers, rows * DAMAGED_SHARE);
     if (!decimal.ok) return undefined;
     for (const cells of early.splice(0)) weigh(cells, decimal.value);
     return decimal.value;
   };
   return {
     see: (cells) => {
+      // The cells of a torn row are not in their columns.
+      if (!hasAll(cells, columns.count)) return;
       rows += 1;
       if (!isDecided(numbers) || rows <= UNIT_ROWS) {
         for (const column of columns.features)
@@ -76,7 +81,7 @@ export const surveyOf = (columns: Columns, given?: DateOrder): Survey => {
       return rows >= ROWS_ENOUGH || (isDecided(numbers) && units.rows >= UNIT_ROWS);
     },
     notation: () => {
-      const decimal = decimalOf(numbers);
+      const decimal = decimalOf(numbers, rows * DAMAGED_SHARE);
       if (!decimal.ok) return decimal;
       settle();
       const order = dateOrderOf(dates, given);

@@ -166,10 +166,14 @@ export const noDateEvidence = (): DateEvidence => ({
 export const seeDate = (seen: DateEvidence, cell: string): void => {
   const text = cell.trim();
   const [, first = '', separator, second = ''] = DATE.exec(text) ?? [];
-  if (separator === undefined || separator === '.' || first.length > 2) seen.clear = true;
-  else if (Number(first) > 12) seen.dayFirst ||= text;
-  else if (Number(second) > 12) seen.monthFirst ||= text;
-  else if (Number(first) !== Number(second) && !ITS_OWN.test(text)) seen.open ||= text;
+  // A damaged cell says nothing about the others.
+  const sound = (order: DateOrder): string => (Number.isNaN(timeOf(text, order)) ? '' : text);
+  if (separator === undefined || separator === '.' || first.length > 2) {
+    seen.clear ||= sound('day-first') !== '';
+  } else if (Number(first) > 12) seen.dayFirst ||= sound('day-first');
+  else if (Number(second) > 12) seen.monthFirst ||= sound('month-first');
+  else if (Number(first) !== Number(second) && !ITS_OWN.test(text))
+    seen.open ||= sound('day-first');
 };
 
 export const isOrderKnown = (seen: DateEvidence): boolean =>

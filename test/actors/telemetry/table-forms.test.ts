@@ -275,3 +275,34 @@ test('however the bytes are cut, and whatever they are, rows come out whole or a
     { seed: SEED, numRuns: 200 },
   );
 });
+
+const withRow = (rows: readonly Row[], odd: Row): string => table(rows.toSpliced(3, 0, odd), ';');
+const MONTH_FIRST = ROWS.map((row) => ({ ...row, timestamp: '7/14/2017 15:05' }));
+const LINES = table(ROWS).split('\n');
+
+test.each([
+  [
+    'a torn row that runs into the next',
+    LINES.toSpliced(3, 0, LINES[1]!.slice(0, 60) + LINES[2]).join('\n'),
+  ],
+  ['an address in place of a number', withRow(ROWS, { ...ROWS[0], idle_max: '192.0.2.7' })],
+  ['a decimal comma in one cell', withRow(ROWS, { ...ROWS[0], idle_max: '1,5' })],
+  [
+    'a date that does not exist',
+    withRow(MONTH_FIRST, { ...ROWS[0], timestamp: '99/99/2017 15:05' }),
+  ],
+])('%s at the beginning of a table costs only that row', (_, text) => {
+  const { counts, fault } = read(text);
+  expect([fault, counts]).toEqual([undefined, { rows: 13, malformed: 1 }]);
+});
+
+test.each([
+  ['beginning', (line: string) => line.slice(30)],
+  ['end', (line: string) => line.slice(0, 30)],
+])('JSON lines whose first one has lost its %s are read', (_, tear) => {
+  const lines = ROWS.map((row) =>
+    JSON.stringify(Object.fromEntries(NAMES.map((name) => [name, row[name] ?? 0]))),
+  );
+  const { counts, fault } = read([tear(lines[0]!), ...lines].join('\n'));
+  expect([fault, counts]).toEqual([undefined, { rows: 13, malformed: 1 }]);
+});
