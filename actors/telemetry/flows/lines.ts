@@ -8,6 +8,8 @@ export type LineReader = {
   end(): string[];
   /** Characters of a line that has not ended yet. */
   open(): number;
+  /** Forgets all but the last so many of them. */
+  shorten(length: number): void;
   /**
    * The same line by line. Of UTF-8, `see` gets each whole line first, where it stands between two places; those that it does
    * not take become text.
@@ -57,5 +59,8 @@ export const lineReader = (): LineReader => {
       return lines.filter((line) => line !== '');
     },
     open: () => rest.length,
+    shorten: (length) => {
+      rest = rest.slice(-length);
+    },
   };
 };

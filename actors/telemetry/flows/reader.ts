@@ -104,8 +104,10 @@ export const flowReader = (
         return isPut;
       };
       lines.read(chunk, see, (line) => take(line, batches));
-      // A "line" without end is no text: it must not grow without bound.
-      if (lines.open() > LINE_BYTES_MAX * 16) endless = 'a line is longer than 1 MiB';
+      if (lines.open() <= LINE_BYTES_MAX * 16) return batches;
+      // A "line" without end must not grow without bound. Behind a header it is a row, and stays too long to be read.
+      if (beginning.layout() === undefined) endless = 'a line is longer than 1 MiB';
+      else lines.shorten(LINE_BYTES_MAX * 2);
       return batches;
     },
     end: () => {

@@ -306,3 +306,15 @@ test.each([
   const { counts, fault } = read([tear(lines[0]!), ...lines].join('\n'));
   expect([fault, counts]).toEqual([undefined, { rows: 13, malformed: 1 }]);
 });
+
+test.each([3, 1_500])(
+  'megabytes of zeros behind row %i, as a crash leaves them, cost one row',
+  (rows) => {
+    const reader = flowReader(0, 1_000, []);
+    reader.push(Buffer.from(`${table(Array(rows).fill(ROWS[0]))}\n`));
+    for (let k = 0; k < 8; k++) reader.push(Buffer.alloc(1 << 18));
+    reader.push(Buffer.from(LINES.slice(1).join('\n')));
+    reader.end();
+    expect([reader.fault(), reader.counts]).toEqual([undefined, { rows: rows + 12, malformed: 1 }]);
+  },
+);
