@@ -9,6 +9,7 @@ import {
   HANDSHAKES,
   type Handshake,
 } from '#proto/flow-batch.ts';
+import { YEAR_US } from '../stray-times.ts';
 import { addressWriter, hasAll } from './cells.ts';
 import type { Columns } from './columns.ts';
 import { numberOf } from './numbers.ts';
@@ -59,7 +60,9 @@ const implausible = (v: Float32Array): string | undefined => {
     if (!(value >= 0 && value <= max && Number.isInteger(value)))
       return `${name} cannot be ${value}`;
   }
-  return undefined;
+  // Its end would move the clock of the engines.
+  const durationUs = at(v, F.flow_duration);
+  return durationUs > YEAR_US ? `flow_duration cannot be ${durationUs}` : undefined;
 };
 
 type Writer = {

@@ -318,3 +318,8 @@ test.each([3, 1_500])(
     expect([reader.fault(), reader.counts]).toEqual([undefined, { rows: rows + 12, malformed: 1 }]);
   },
 );
+
+test('a row that claims to have lasted for centuries is left out', () => {
+  const { why } = read(withRow(ROWS, { ...BASE, flow_duration: 2 ** 63 }));
+  expect(why).toEqual([expect.stringContaining('flow_duration cannot be')]);
+});
