@@ -59,14 +59,14 @@ const pipeReading = (reading: Reading): (() => Reading) => {
 const fileOpener = (
   source: FileSource,
   files: readonly InputFile[],
-  batchMax: number,
+  { batchMax, batchDelayMs }: TelemetryConfig,
   port: IoPort<Self>,
 ): Opener => {
   const labels: LabelTable = [];
   const pipes = new Map<SourceFile, () => Reading>();
   const open = (file: InputFile, index: number): Reading => {
     port.log('info', 'reading', { file: file.path });
-    return fileReading(source, file, index, batchMax, labels, port);
+    return fileReading(source, file, index, batchMax, labels, port, batchDelayMs);
   };
   return ({ done }) => {
     const file = files[done.length];
@@ -121,7 +121,7 @@ export const openerOf = async (
     }
     case 'pcap':
     case 'flows':
-      return fileOpener(source, files, batchMax, port);
+      return fileOpener(source, files, config, port);
     default:
       return unreachable(source);
   }

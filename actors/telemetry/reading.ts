@@ -10,12 +10,13 @@ import { openBytes, type SourceFile } from './files.ts';
 import { tableSteps } from './flows/file-reading.ts';
 import type { LabelTable } from './flows/rows.ts';
 import type { FileSource } from './inspect.ts';
+import { withDelay } from './pipe-delay.ts';
 import type { Reading, Reporter } from './step.ts';
 import { generator } from './synthetic/generator.ts';
 
 const EMPTY: SourceBatch = { shape: 'packets', count: 0, packets: new Uint8Array(0) };
 
-/** Reads one file from its start. `labels` grows with the labels of its rows. */
+/** Reads one file from its start. `labels` grows with the labels of its rows. Of a pipe, no record waits longer than `delayMs`. */
 export const fileReading = (
   source: FileSource,
   file: SourceFile,
@@ -23,8 +24,11 @@ export const fileReading = (
   batchMax: number,
   labels: LabelTable,
   report: Reporter,
+  delayMs?: number,
 ): Reading => {
-  const opened = openBytes(file);
+  const bytes = openBytes(file);
+  const isDelayed = file.isPipe && delayMs !== undefined;
+  const opened = isDelayed ? { ...bytes, chunks: () => withDelay(bytes.chunks(), delayMs) } : bytes;
   const steps =
     source.kind === 'pcap'
       ? captureSteps(file, opened, fileIndex, batchMax, source.tunnelsFrom, report)

@@ -4,6 +4,7 @@ import type { SourceBatch } from '../core.ts';
 import type { OpenFile, SourceFile } from '../files.ts';
 import { FOREIGN_BYTES } from '../foreign.ts';
 import { faultOf } from '../inspect.ts';
+import { DUE } from '../pipe-delay.ts';
 import { isSampled, type Reporter, type Step } from '../step.ts';
 import { straysIn } from '../stray-times.ts';
 import { type Batch, type CaptureCounts, type CaptureReader, captureReader } from './reader.ts';
@@ -111,6 +112,8 @@ export async function* captureSteps(
     }
     for (const batch of reader.push(chunk)) yield { batch: batchOf(batch), fileEnd: false };
     if (reader.state() !== 'reading') break;
+    const begun = chunk === DUE ? reader.end().batch : undefined;
+    if (begun !== undefined) yield { batch: batchOf(begun), fileEnd: false };
   }
   const { batch, truncated } = reader.end();
   const damage = damageOf(reader, opened, truncated);

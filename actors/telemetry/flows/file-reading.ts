@@ -5,6 +5,7 @@ import type { SourceBatch } from '../core.ts';
 import type { OpenFile, SourceFile } from '../files.ts';
 import { FOREIGN_BYTES } from '../foreign.ts';
 import { mistakenFor } from '../inspect.ts';
+import { DUE } from '../pipe-delay.ts';
 import { isSampled, type Reporter, type Step } from '../step.ts';
 import { straysIn } from '../stray-times.ts';
 import { lackOf } from './columns.ts';
@@ -77,7 +78,8 @@ export async function* tableSteps(
   let head: Uint8Array | undefined;
   for await (const chunk of opened.chunks()) {
     head ??= chunk.slice(0, FOREIGN_BYTES);
-    for (const rows of reader.push(chunk)) yield { batch: batchOf(rows), fileEnd: false };
+    const batches = chunk === DUE ? reader.begun() : reader.push(chunk);
+    for (const rows of batches) yield { batch: batchOf(rows), fileEnd: false };
     if (reader.fault() !== undefined) break;
   }
   const rest = reader.end();

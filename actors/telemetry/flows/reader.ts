@@ -15,6 +15,8 @@ export type RowCounts = { rows: number; malformed: number };
 export type FlowReader = {
   readonly counts: RowCounts;
   push(chunk: Uint8Array): RowBatch[];
+  /** The batch that is not full yet, if there is one. */
+  begun(): RowBatch[];
   end(): RowBatch[];
   /** Why the file cannot be read, once that is known. */
   fault(): string | undefined;
@@ -77,6 +79,7 @@ export const flowReader = (
     correctStrays(timeline, recordsOf(batch.columns), batch.count, false);
     return batch;
   };
+  const begun = (): RowBatch[] => (writer.isEmpty() ? [] : [cut()]);
   const cutFull = (batches: RowBatch[]): void => {
     if (writer.isFull()) batches.push(cut());
   };
@@ -110,6 +113,7 @@ export const flowReader = (
       else lines.shorten(LINE_BYTES_MAX * 2);
       return batches;
     },
+    begun,
     end: () => {
       const batches: RowBatch[] = [];
       for (const line of lines.end()) take(line, batches);
@@ -117,8 +121,7 @@ export const flowReader = (
         beginning.end();
         begin(batches);
       }
-      if (!writer.isEmpty()) batches.push(cut());
-      return batches;
+      return [...batches, ...begun()];
     },
     fault: () => beginning.fault() ?? (endless && `${endless}: this is no table`),
     layout: beginning.layout,

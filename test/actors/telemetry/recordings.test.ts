@@ -1,14 +1,15 @@
 /** What people hand over as captures: cut into pieces by rotation, packed, or through a pipe. */
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import path from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { config } from '#actors/features/config.ts';
 import { createMeter, type FlowBatch } from '#actors/features/meter/meter.ts';
 import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { describeFile, openBytes } from '#actors/telemetry/files.ts';
-import { recordsOf } from '#proto/flow-batch.ts';
+import { FEATURE_NAMES, recordsOf } from '#proto/flow-batch.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { flowsOf } from '#test/kit/traffic/metering.ts';
@@ -272,3 +273,28 @@ test('a wild timestamp at the edge of a file neither reorders nor cuts a recordi
   expect([flows.length, epochs]).toEqual([1, 1]);
   expect(log.join('\n')).toMatch(/x.pcap0: 1 of 3 packets have a timestamp far from/);
 });
+
+const ROW = FEATURE_NAMES.map(() => 1).join();
+
+test.skipIf(!hasPrograms('mkfifo')).each([
+  ['pcap', pcap(PACKETS), PACKETS.length],
+  ['flows', Buffer.from(`${FEATURE_NAMES.join()}\n${`${ROW}\n`.repeat(1_200)}`), 1_200],
+])(
+  'what has come through a pipe of %s is handed on while its writer is silent (needs mkfifo)',
+  async (kind, bytes, count) => {
+    const pipe = path.join(folder(), 'pipe');
+    spawnSync('mkfifo', [pipe]);
+    const writer = await open(pipe, 'r+');
+    onTestFinished(() => writer.close());
+    const reader = await telemetryReader(folder(), { kind, path: pipe });
+    let seen = 0;
+    const reading = reader.read(({ batch }) => {
+      seen += batch.count;
+      return seen < count ? 'on' : 'stop';
+    });
+    await writer.writeFile(bytes);
+    await expect.poll(() => seen).toBe(count);
+    await reading;
+    await reader.adapter.close?.();
+  },
+);
