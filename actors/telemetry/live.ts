@@ -1,5 +1,5 @@
 /** Packets of a network interface as they come, read like those of a capture. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { FRAME_BYTES_MAX, openPacketSocket, type PacketSocket } from '#native/packet-socket.ts';
 import { leftOutIn } from './account.ts';
 import { accountOf, duplicatesIn } from './capture/file-reading.ts';
@@ -59,8 +59,8 @@ export const liveReading = (
   source: LiveConfig,
   config: TelemetryConfig,
   report: Reporter,
+  socket: PacketSocket = openPacketSocket(source.interface, source.bufferBytes),
 ): Reading => {
-  const socket = openPacketSocket(source.interface, source.bufferBytes);
   const malformed = (): void => report.emit('packets_malformed', 1);
   const reader = captureReader(0, config.batchMax, malformed, source.tunnelsFrom);
   const buffer = new Uint8Array(FRAME_BYTES_MAX);
@@ -69,18 +69,18 @@ export const liveReading = (
   const watch = watching(socket, reader, source, report);
   let isClosed = false;
   let counted = 0;
-  /** Reads what waits, up to a full batch. */
-  const drain = (): Step | undefined => {
+  /** Reads what waits, up to a full batch. `more`: frames were skipped, so the batch is not full although others wait. */
+  const drain = (): Step | 'more' | 'empty' => {
     for (let frames = 0; frames < config.batchMax; frames++) {
       const size = socket.read(buffer);
-      if (size === 0) return undefined;
+      if (size === 0) return 'empty';
       frame.captured = size;
       frame.originalBytes = size;
       frame.timeUs = socket.timeUs();
       const full = reader.see(frame);
       if (full !== undefined) return packets(full);
     }
-    return undefined;
+    return 'more';
   };
   const next = async (): Promise<Step> => {
     let firstMs = 0;
@@ -91,13 +91,13 @@ export const liveReading = (
       report.emit('packets_read', reader.counts.packets - counted);
       if (reader.counts.packets > counted && firstMs === 0) firstMs = nowMs;
       counted = reader.counts.packets;
-      if (step !== undefined) return step;
+      if (typeof step !== 'string') return step;
       if (firstMs > 0 && nowMs - firstMs >= config.batchDelayMs) {
         const { batch } = reader.end();
         if (batch !== undefined) return packets(batch);
         firstMs = 0;
       }
-      await sleep(POLL_MS);
+      await (step === 'more' ? turn() : sleep(POLL_MS));
     }
     return { batch: { shape: 'packets', count: 0, packets: new Uint8Array(0) }, fileEnd: false };
   };

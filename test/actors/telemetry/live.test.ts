@@ -1,0 +1,43 @@
+/** A live source whose socket has frames waiting. */
+import { setImmediate as turn } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { config, type LiveConfig } from '#actors/telemetry/config.ts';
+import { liveReading } from '#actors/telemetry/live.ts';
+import { ethernet, ip4, udp } from '#test/kit/traffic/packets.ts';
+
+const BATCH = 10;
+const LLDP = [...Array(12).fill(1), 0x88, 0xcc, ...Array(46).fill(0)];
+const datagram = (port: number): number[] => ip4('10.0.0.1', '10.0.0.2', 17, udp(port, 9, 1));
+const DATAGRAMS = Array.from({ length: BATCH }, (_, k) => ethernet(datagram(2_000 + k)));
+
+const listening = (frames: readonly (readonly number[])[]) => {
+  const waiting = [...frames];
+  const log: string[] = [];
+  const counters = new Map<string, number>();
+  const settings = config.parse({ source: { kind: 'live', interface: 'eth0' }, batchMax: BATCH });
+  const reading = liveReading(
+    settings.source as LiveConfig,
+    settings,
+    {
+      emit: (name, value) => void counters.set(name, (counters.get(name) ?? 0) + value),
+      log: (_, text) => void log.push(text),
+    },
+    {
+      link: 1,
+      read: (buffer) => {
+        const frame = waiting.shift() ?? [];
+        buffer.set(frame);
+        return frame.length;
+      },
+      ...{ timeUs: () => 1e15, dropped: () => 0, watch: () => undefined, close: () => undefined },
+    },
+  );
+  onTestFinished(() => reading.close());
+  return { reading, log, counters };
+};
+
+test('frames that are skipped cause no pause while others wait', async () => {
+  const { reading } = listening([LLDP, ...DATAGRAMS]);
+  const step = await Promise.race([reading.next(), turn().then(() => turn())]);
+  expect(step?.batch.count).toBe(BATCH);
+});
