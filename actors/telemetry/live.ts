@@ -2,7 +2,7 @@
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { FRAME_BYTES_MAX, openPacketSocket, type PacketSocket } from '#native/packet-socket.ts';
 import { leftOutIn } from './account.ts';
-import { accountOf, duplicatesIn } from './capture/file-reading.ts';
+import { accountOf, closedTunnelsIn, duplicatesIn } from './capture/file-reading.ts';
 import { newFrame } from './capture/framing.ts';
 import { type CaptureReader, captureReader } from './capture/reader.ts';
 import type { LiveConfig, TelemetryConfig } from './config.ts';
@@ -19,16 +19,18 @@ const packets = (batch: { readonly count: number; readonly bytes: Uint8Array }):
   fileEnd: false,
 });
 
-/** Says once a second what the kernel had to drop, how many copies came, and what became of the interface. */
+/** Says once a second what the kernel had to drop, what was skipped or not opened, and what became of the interface. */
 const watching = (
   socket: PacketSocket,
   reader: CaptureReader,
   { interface: name }: LiveConfig,
   report: Reporter,
 ) => {
-  let askedMs = 0;
+  let askedMs = Number.NEGATIVE_INFINITY;
   let isSaid = false;
   let duplicates = 0;
+  let notIp = 0;
+  let isTunnelSaid = false;
   return (nowMs: number): void => {
     if (nowMs - askedMs < WATCH_MS) return;
     askedMs = nowMs;
@@ -40,6 +42,12 @@ const watching = (
       isSaid = true;
       report.log('warn', `${name}: ${leftOutIn(account)}`);
     }
+    if (!isTunnelSaid && reader.counts.closedTunnels > 0) {
+      isTunnelSaid = true;
+      report.log('warn', `${name}: ${closedTunnelsIn(reader.counts)}`);
+    }
+    if (reader.counts.notIp > notIp) report.emit('packets_not_ip', reader.counts.notIp - notIp);
+    notIp = reader.counts.notIp;
     if (reader.counts.duplicates > duplicates) {
       if (duplicates === 0) report.log('info', `${name}: ${duplicatesIn(reader.counts)}`);
       report.emit('packets_duplicate', reader.counts.duplicates - duplicates);

@@ -65,6 +65,10 @@ export const duplicatesIn = ({ duplicates, packets }: CaptureCounts): string =>
   `${duplicates} of ${packets} packets are copies of others and do not count: ` +
   'the mirror port or the capture hears them at more than one place';
 
+export const closedTunnelsIn = ({ closedTunnels }: CaptureCounts): string =>
+  `${closedTunnels} packets of tunnels from public addresses count as they are; ` +
+  'name their senders in tunnelsFrom to see what is inside';
+
 const sayCounts = (file: SourceFile, counts: CaptureCounts, account: Account, to: Reporter) => {
   const { packets, notIp, malformed, duplicates, closedTunnels, strayTimes } = counts;
   to.emit('packets_read', packets);
@@ -75,13 +79,7 @@ const sayCounts = (file: SourceFile, counts: CaptureCounts, account: Account, to
   if (isWorthAWord(counts, account)) to.log('warn', `${file.path}: ${leftOutIn(account)}`);
   if (duplicates > 0) to.log('info', `${file.path}: ${duplicatesIn(counts)}`);
   if (strayTimes > 0) to.log('warn', `${file.path}: ${straysIn(strayTimes, packets, 'packets')}`);
-  if (closedTunnels > 0) {
-    const text = `${closedTunnels} packets of tunnels from public addresses count as they are`;
-    to.log(
-      'warn',
-      `${file.path}: ${text}; name their senders in tunnelsFrom to see what is inside`,
-    );
-  }
+  if (closedTunnels > 0) to.log('warn', `${file.path}: ${closedTunnelsIn(counts)}`);
   to.log('info', 'capture read', { file: file.name, packets, notIp, malformed });
 };
 

@@ -41,3 +41,11 @@ test('frames that are skipped cause no pause while others wait', async () => {
   const step = await Promise.race([reading.next(), turn().then(() => turn())]);
   expect(step?.batch.count).toBe(BATCH);
 });
+
+test('frames without IP are counted, and tunnels that stay closed are named', async () => {
+  const tunnel = ethernet(ip4('45.9.1.1', '10.0.0.2', 4, datagram(1)));
+  const { reading, log, counters } = listening([LLDP, tunnel, ...DATAGRAMS]);
+  await reading.next();
+  expect(counters.get('packets_not_ip')).toBe(1);
+  expect(log).toEqual([expect.stringContaining('name their senders in tunnelsFrom')]);
+});
