@@ -135,6 +135,7 @@ export const io: Io<TelemetryConfig, Self, Commands> = async (config, port) => {
     close: async () => {
       progress.save();
       await reading.close();
+      reading.abandon?.();
       store.close();
     },
   };

@@ -26,6 +26,8 @@ export type Step = {
 export type Reading = {
   next(): Promise<Step>;
   close(): void | Promise<void>;
+  /** After the last close: no reading follows, so what was kept for the next one is lost. */
+  abandon?(): void;
   /** Of a source without ends of files: how far it goes is known batch by batch. */
   readonly stream?: {
     /** The oldest batch that was not judged yet has been. */

@@ -8,6 +8,8 @@ export type Inbox<P> = {
   put(packet: P, bytes: number, atMs: number): void;
   /** When the oldest one came that has not been read, Unix ms; undefined where none waits. */
   oldestMs(): number | undefined;
+  /** Reads all that wait, at once. */
+  empty(): void;
 };
 
 /** While others come, so few are read in a turn of the event loop, which takes 32 from the kernel in the same time. */
@@ -51,5 +53,8 @@ export const inboxOf = <P>(read: (packet: P, atMs: number) => void, bytesMax: nu
       setImmediate(turn);
     },
     oldestMs: () => waiting[done]?.atMs,
+    empty: () => {
+      while (done < waiting.length) readNext();
+    },
   };
 };

@@ -208,5 +208,13 @@ export const exporterReading = (
       closed.abort();
       socket.close();
     },
+    // Their other directions may not have been exported yet, and without those they would look unanswered.
+    abandon: () => {
+      inbox.empty();
+      const flows = waiting.waiting();
+      if (flows === 0) return;
+      report.emit('exporter_flows_abandoned', flows);
+      report.log('info', 'flows that still waited at the stop are not analysed', { flows });
+    },
   };
 };

@@ -134,3 +134,22 @@ test('a port that somebody else has is named', async () => {
     `UDP port ${port} of 127.0.0.1 cannot be listened on (EADDRINUSE)`,
   );
 });
+
+test('flows that still wait when the source stops are counted, and the log says so', async () => {
+  const folder = mkdtempSync(path.join(tmpdir(), 'telemetry-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const reader = await telemetryReader(folder, { kind: 'netflow', port: 0 });
+  await reader.adapter.commands.begin({});
+  await expect.poll(() => reader.log).toHaveLength(1);
+  const socket = createSocket('udp4');
+  onTestFinished(() => void socket.close());
+  const packet = packet5({ seconds: Math.floor(Date.now() / 1e3), uptimeMs: 100_000 }, [FLOW5]);
+  socket.send(packet, Number(/"port":(\d+)/.exec(reader.log[0]!)?.[1]), '127.0.0.1');
+  await expect.poll(() => reader.counters.exporter_packets).toBe(1);
+  // A new epoch keeps them.
+  await reader.adapter.commands.begin({});
+  expect(reader.counters.exporter_flows_abandoned).toBeUndefined();
+  await reader.adapter.close?.();
+  expect(reader.counters.exporter_flows_abandoned).toBe(1);
+  expect(reader.log.join('\n')).toMatch(/are not analysed.*"flows":1/);
+});
