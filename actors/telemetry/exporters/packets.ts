@@ -22,7 +22,7 @@ import { clockOf, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Said, type Way } from './record.ts';
 import { samplingIn } from './sampling.ts';
 import { unscaled } from './scaled-counts.ts';
-import { follow } from './sequence.ts';
+import { noteNumber, takeLost } from './sequence.ts';
 import { datagramOf, type SampleReader, sampleReader } from './sflow.ts';
 import { learnTemplates, newTemplates, readRecord, type Template } from './templates.ts';
 import { version5 } from './version5.ts';
@@ -249,10 +249,12 @@ const lostIn = (
   count: number | undefined,
   unit: 'packets' | 'records',
   told: Told,
+  nowUs: number,
 ): void => {
-  const lost = follow(domain.sequence, number, count);
-  if (lost === 'restarted') told.say('an exporter numbers its packets anew', domain.name);
-  else if (lost > 0) {
+  const lost = takeLost(domain.sequence, nowUs);
+  const isRestarted = noteNumber(domain.sequence, number, count, nowUs) === 'restarted';
+  if (isRestarted) told.say('an exporter numbers its packets anew', domain.name);
+  if (lost > 0) {
     told.count(`exporter_${unit}_lost`, lost);
     told.say(`${unit} of an exporter were lost on their way`, domain.name);
   }
@@ -301,7 +303,7 @@ const readFlows = (
       if (record !== undefined) tell(record, domain, told);
     });
     if (count === undefined) return 'a packet of NetFlow v5 has another length than it says';
-    lostIn(domain, view.getUint32(16, false), count, 'records', told);
+    lostIn(domain, view.getUint32(16, false), count, 'records', told, nowUs);
     return undefined;
   }
   const isIpfix = version === 10;
@@ -309,7 +311,7 @@ const readFlows = (
   // Version 9 numbers packets, IPFIX numbers records.
   const number = view.getUint32(isIpfix ? 8 : 12, false);
   const count = isIpfix ? (records === false ? undefined : records) : 1;
-  lostIn(domain, number, count, isIpfix ? 'records' : 'packets', told);
+  lostIn(domain, number, count, isIpfix ? 'records' : 'packets', told, nowUs);
   return records === false ? 'a set of records has an impossible length or template' : undefined;
 };
 
@@ -322,7 +324,7 @@ const readSamples = (
   const datagram = datagramOf(view);
   if (datagram === undefined) return 'a packet of sFlow is cut off';
   const domain = domainOf(domains, sender, 'sFlow', datagram.agent);
-  lostIn(domain, datagram.sequence, 1, 'packets', told);
+  lostIn(domain, datagram.sequence, 1, 'packets', told, nowUs);
   const isWhole = samples(view, datagram.at, nowUs, (record) => {
     if (record === undefined) told.count('exporter_samples_skipped', 1);
     else tell(record, domain, told);

@@ -253,7 +253,8 @@ test('sFlow: packets by their first bytes, in both forms of samples, and counter
     [1, 1, 2],
   ]);
   read(packetSflow(5));
-  expect(counters).toEqual({ exporter_packets: 2, exporter_packets_lost: 3 });
+  read(packetSflow(6), undefined, SECONDS + 1);
+  expect(counters).toEqual({ exporter_packets: 3, exporter_packets_lost: 3 });
 });
 
 test('sFlow: packets whose addresses the switch has read itself', () => {
@@ -274,17 +275,19 @@ test('lost packets and records are counted by their sequence numbers, round thei
   for (const sequence of [0xffff_fffe, 0xffff_ffff, 2, 3]) {
     read(packet9({ ...HEAD, sequence }, templates));
   }
+  read(packet9({ ...HEAD, sequence: 4 }, templates), undefined, SECONDS + 1);
   expect(counters.exporter_packets_lost).toBe(2);
   // Version 5 numbers records: two came, and the next one should have been 12.
   read(packet5({ ...HEAD, sequence: 10 }, [FLOW5, FLOW5]));
   read(packet5({ ...HEAD, sequence: 17 }, [FLOW5]));
+  read(packet5({ ...HEAD, sequence: 18 }, [FLOW5]), undefined, SECONDS + 1);
   expect(counters.exporter_records_lost).toBe(5);
 });
 
 test('numbers that include the records of their own packet are no loss, and a gap in them is', () => {
   const { read, counters, said } = reader();
-  const send = (sequence: number, count: number): void =>
-    read(packet5({ ...HEAD, sequence }, Array(count).fill(FLOW5)));
+  const send = (sequence: number, count: number, laterS = 0): void =>
+    read(packet5({ ...HEAD, sequence }, Array(count).fill(FLOW5)), undefined, SECONDS + laterS);
   for (const [sequence, count] of [
     [5, 5],
     [8, 3],
@@ -294,8 +297,10 @@ test('numbers that include the records of their own packet are no loss, and a ga
     [22, 6],
   ] as const)
     send(sequence, count);
+  send(23, 1, 1);
   expect([counters.exporter_records_lost, said]).toEqual([undefined, []]);
-  send(30, 4);
+  send(31, 4, 1);
+  send(32, 1, 2);
   expect(counters.exporter_records_lost).toBe(4);
 });
 

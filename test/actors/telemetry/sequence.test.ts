@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { follow, newSequence } from '#actors/telemetry/exporters/sequence.ts';
+import { packet5 } from '#test/kit/traffic/exporter-packets.ts';
+import { reader, SECONDS } from '#test/kit/traffic/exporter-reader.ts';
 
 const SEED = 20_261_226;
 
@@ -27,4 +29,25 @@ test('records that are missing behind such a packet are counted', () => {
     ] as const
   ).map(([number, count]) => follow(sequence, number, count));
   expect(lost).toEqual([0, 0, 7]);
+});
+
+const FLOW5 = {
+  ...{ from: '198.51.100.7', to: '192.0.2.80', ports: [40_000, 443], packets: 6, bytes: 900 },
+  ...{ uptimes: [90_000, 95_000], flags: 0x1b },
+} as const;
+
+test.each([
+  ['two that change places', [0, 2, 1, 3], undefined],
+  ['one that several overtake', [0, 2, 3, 4, 5, 1, 6], undefined],
+  ['one of two missing ones that comes late', [0, 3, 1, 4], 30],
+])('of packets out of order only those that never come are lost: %s', (_, order, lost) => {
+  const { read, counters, said } = reader();
+  const send = (k: number, seconds: number): void => {
+    const head = { seconds, uptimeMs: 100_000, sequence: 30 * k };
+    read(packet5(head, Array(30).fill(FLOW5)), undefined, seconds);
+  };
+  for (const k of order) send(k, SECONDS);
+  send(Math.max(...order) + 1, SECONDS + 1);
+  expect(counters.exporter_records_lost).toBe(lost);
+  expect(said).toHaveLength(lost === undefined ? 0 : 1);
 });
