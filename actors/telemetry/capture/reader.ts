@@ -77,6 +77,12 @@ type Memory = {
   readonly recent: Recent;
 };
 
+const newMemory = (tunnelsFrom: readonly string[]): Memory => ({
+  tunnels: newTunnels(trustIn(tunnelsFrom)),
+  neighbours: newNeighbours(),
+  recent: newRecent(),
+});
+
 /** Writes record `row`; DUPLICATE or one of NONE where that record is not to be kept, and else 0. */
 const readFrame = (
   frame: Frame,
@@ -101,8 +107,7 @@ export const captureReader = (
   const frames = framing();
   const frame = newFrame();
   const counts = noCounts();
-  const tunnels = newTunnels(trustIn(tunnelsFrom));
-  const memory: Memory = { tunnels, neighbours: newNeighbours(), recent: newRecent() };
+  const memory = newMemory(tunnelsFrom);
   const timeline = newTimeline(PACKET_TIMES);
   let state: ReaderState = 'reading';
   let bytes = new Uint8Array(PACKET.size * batchMax);
@@ -127,7 +132,7 @@ export const captureReader = (
   const take = (frame: Frame): void => {
     counts.packets += 1;
     const why = readFrame(frame, view, count, memory);
-    counts.closedTunnels = tunnels.closed;
+    counts.closedTunnels = memory.tunnels.closed;
     if (why !== 0)
       return why === NONE.cut ? malformed(frame) : countLeftOut(counts, why, frame.link);
     const base = count * PACKET.size;
