@@ -78,7 +78,7 @@ export const openBlock = (state: State, committed: CommittedBlock, fx: Fx): read
     return true;
   };
   const notice: Job = {
-    id: `commit@${height}`,
+    id: `commit-${height}`,
     height,
     topic: 'commits',
     key: hex(state.publicKey ?? NOTHING),
@@ -138,4 +138,4 @@ const settle = (state: State, fx: Fx): void => {
   fx.gauge('cursor', state.cursor);
 };
 
-export const heightOf = (id: string): number => Number(id.slice(id.lastIndexOf('@') + 1));
+export const heightOf = (id: string): number => Number(/\d+$/.exec(id)?.[0]);

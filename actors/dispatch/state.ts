@@ -64,7 +64,7 @@ export type Fx = Effects<Self, Commands>;
 
 /** One message for the bus. */
 export type Job = {
-  /** `commit@<height>` or `<policy id>@<height>`. Consumers recognise repeated messages by it. */
+  /** `commit-<height>` or `<policy id>@<height>`, so that no policy has the id of a commit event. */
   readonly id: string;
   readonly height: number;
   readonly topic: 'commits' | 'policyUpdates';

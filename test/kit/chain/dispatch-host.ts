@@ -1,5 +1,5 @@
 /** Dispatch of one validator on a real chain store and a bus that a test holds in its hands. */
-import { config } from '#actors/dispatch/config.ts';
+import { config, type DispatchConfig } from '#actors/dispatch/config.ts';
 import { dispatchCore } from '#actors/dispatch/core.ts';
 import { io } from '#actors/dispatch/io.ts';
 import type { Commands, Self, State } from '#actors/dispatch/state.ts';
@@ -60,9 +60,10 @@ export const dispatchHost = async (
   bus: TestBus,
   startMs: number,
   signatures: Crypto = crypto,
+  over: Partial<DispatchConfig> = {},
 ): Promise<DispatchHost> => {
   const inbox: Self[] = [];
-  const settings = config.parse({ name, key: keyFile });
+  const settings = config.parse({ name, key: keyFile, ...over });
   const adapter = await io(settings, portOf(dataDir, testGenesis(), inbox));
   const core = dispatchCore(signatures);
   const state = core.init(settings);

@@ -6,6 +6,8 @@ export type TestBus = {
   readonly topics: Map<string, BusRecord[]>;
   /** What publishers are told from now on. */
   outcome: 'ok' | 'unavailable' | 'too-large';
+  /** A topic that is unavailable whatever `outcome` says. */
+  away?: string | undefined;
 };
 
 export const testBus = (): TestBus => ({ topics: new Map(), outcome: 'ok' });
@@ -56,7 +58,7 @@ export const deskAt = (
     }
   };
   const publish = (message: Asked, resume: Asked): void => {
-    const { outcome } = bus;
+    const outcome = message.topic === bus.away ? 'unavailable' : bus.outcome;
     const offset =
       outcome === 'ok'
         ? appendTo(bus, String(message.topic), {

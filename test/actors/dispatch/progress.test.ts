@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { crypto } from '#native/crypto.ts';
+import type { Transaction } from '#proto/consensus/transaction.ts';
+import { decodeControl } from '#proto/wire/control.ts';
+import { TOPICS } from '#proto/wire/topics.ts';
+import { build, commit, genesisParent, parentIn } from '#test/kit/chain/chain-driver.ts';
+import { GENESIS_TIME_MS, testGenesis } from '#test/kit/chain/chain-genesis.ts';
+import { dispatchHost } from '#test/kit/chain/dispatch-host.ts';
+import { executorHost, freshFolder } from '#test/kit/chain/executor-host.ts';
+import { writeKeyFile } from '#test/kit/chain/key-files.ts';
+import { policyTx } from '#test/kit/chain/messages.ts';
+import { recordsIn, type TestBus, testBus } from '#test/kit/chain/test-bus.ts';
+
+/** A chain with one block for each transaction, and a way to start dispatch on it again and again. */
+const worldWith = async (txs: readonly Transaction[]) => {
+  const chain = await executorHost(freshFolder(), testGenesis());
+  let parent = genesisParent(chain);
+  for (const tx of txs) {
+    const block = build(chain, parent, [tx]);
+    parent = parentIn(block);
+    commit(chain, block, build(chain, parent, []));
+  }
+  const [bus, folder] = [testBus(), freshFolder()];
+  const key = writeKeyFile(folder, 'key', 1);
+  const settings = { blocksOpenMax: 2, othersAfterMs: 0 };
+  const start = () =>
+    dispatchHost('v1', key, folder, chain, bus, GENESIS_TIME_MS, crypto, settings);
+  return { bus, start };
+};
+
+const policiesOn = (bus: TestBus): readonly string[] =>
+  recordsIn(bus, TOPICS.policyUpdates).map(({ value }) => {
+    const event = decodeControl('policy-update', value);
+    return event.ok ? event.value.policyId : event.error.code;
+  });
+
+const heightsOn = (bus: TestBus): readonly number[] =>
+  recordsIn(bus, TOPICS.commits)
+    .map(({ value }) => decodeControl('commit', value))
+    .flatMap((event) => (event.ok ? [event.value.height] : []))
+    .sort((a, b) => a - b);
+
+test('a policy may be named `commit`', async () => {
+  const { bus, start } = await worldWith([policyTx({ policy_id: 'commit' })]);
+  (await start()).advance(1000);
+  expect([policiesOn(bus), heightsOn(bus)]).toEqual([['commit'], [1]]);
+});
