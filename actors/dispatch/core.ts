@@ -111,11 +111,15 @@ const again = (state: State, message: Extract<Self, { kind: 'publishAgain' }>, f
   else withdraw(from, message, fx);
 };
 
-const save = (state: State, fx: Fx): void => {
-  fx.after(state.config.saveMs, { kind: 'save' }, 'save');
+const saveChanges = (state: State, fx: Fx): void => {
   if (!state.dirty) return;
   state.dirty = false;
   fx.io('save', { height: state.cursor, done: [...state.done] });
+};
+
+const save = (state: State, fx: Fx): void => {
+  fx.after(state.config.saveMs, { kind: 'save' }, 'save');
+  saveChanges(state, fx);
 };
 
 const handle = (state: State, message: Self, fx: Fx): void => {
@@ -184,7 +188,7 @@ export const dispatchCore = (crypto: Crypto): Core<DispatchConfig, State, Self, 
   step: handle,
   /** Saves the progress, because everything after it would be published again. */
   drain(state, fx) {
-    fx.io('save', { height: state.cursor, done: [...state.done] });
+    saveChanges(state, fx);
     fx.stop('normal');
   },
 });

@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest';
+import { config } from '#actors/dispatch/config.ts';
+import { dispatchCore } from '#actors/dispatch/core.ts';
 import { crypto } from '#native/crypto.ts';
 import type { Transaction } from '#proto/consensus/transaction.ts';
 import { decodeControl } from '#proto/wire/control.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
+import { drained } from '#test/kit/actors/core-driver.ts';
 import { build, commit, genesisParent, parentIn } from '#test/kit/chain/chain-driver.ts';
 import { GENESIS_TIME_MS, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { dispatchHost } from '#test/kit/chain/dispatch-host.ts';
@@ -44,4 +47,10 @@ test('a policy may be named `commit`', async () => {
   const { bus, start } = await worldWith([policyTx({ policy_id: 'commit' })]);
   (await start()).advance(1000);
   expect([policiesOn(bus), heightsOn(bus)]).toEqual([['commit'], [1]]);
+});
+
+test('a stop before the progress has been read does not overwrite it', () => {
+  const core = dispatchCore(crypto);
+  const state = core.init(config.parse({ name: 'v1', key: 'key' }));
+  expect(drained(core, state, 0).map(({ effect }) => effect)).toEqual(['stop']);
 });
