@@ -8,7 +8,7 @@
 import { executor } from '#actors/executor/protocol.ts';
 import { fromHex } from '#proto/bytes.ts';
 import { decodeContext } from '#proto/chain-context.ts';
-import { decodeCommittedList } from '#proto/consensus/committed.ts';
+import { blockOf, decodeCommittedList } from '#proto/consensus/committed.ts';
 import { committeeOf, validatorId } from '#proto/consensus/committee.ts';
 import type { Crypto } from '#proto/crypto.ts';
 import { unreachable } from '#proto/result.ts';
@@ -25,7 +25,7 @@ import {
 } from '#runtime/bus/publisher.ts';
 import { subscription } from '#runtime/bus/subscription.ts';
 import type { DispatchConfig } from './config.ts';
-import { finish, openBlock } from './jobs.ts';
+import { finish, openBlock, openCommit, progressOf } from './jobs.ts';
 import { newest, prove, proven } from './proving.ts';
 import type { Commands, Fx, Self, Signed, State } from './state.ts';
 import { watch, watched } from './watching.ts';
@@ -54,24 +54,47 @@ const informed = (state: State, message: Extract<Self, { kind: 'informed' }>, fx
 const opened = (state: State, message: Extract<Self, { kind: 'opened' }>, fx: Fx): void => {
   state.publicKey = message.publicKey;
   state.ownId = validatorId(message.publicKey, state.crypto);
-  state.cursor = message.progress.height;
-  state.readHeight = message.progress.height;
-  for (const id of message.progress.done) state.done.add(id);
+  const { height, policies = height, commits = height, done } = message.progress;
+  state.cursor = policies;
+  state.readHeight = policies;
+  state.commits.height = commits;
+  for (const id of done) state.done.add(id);
   inform(fx);
 };
 
-const readOn = (state: State, fx: Fx): void => {
-  if (state.reading || state.open.size >= state.config.blocksOpenMax) return;
-  state.reading = true;
+const read = (kind: 'blocks' | 'readAgain', above: number, room: number, fx: Fx): void => {
   const question = {
     kind: 'read',
-    fromHeight: state.readHeight + 1,
-    maxBlocks: Math.min(READ_BLOCKS_MAX, state.config.blocksOpenMax - state.open.size),
+    fromHeight: above + 1,
+    maxBlocks: Math.min(READ_BLOCKS_MAX, room),
     maxBytes: READ_BYTES_MAX,
     waitMs: READ_WAIT_MS,
   } as const;
   // Whatever block comes next is not an effect of the last one, so it begins a new trace.
-  fx.under('', () => fx.ask(executor, question, { kind: 'blocks' }, READ_WAIT_MS + 2000));
+  fx.under('', () => fx.ask(executor, question, { kind }, READ_WAIT_MS + 2000));
+};
+
+/** Reads new blocks, and once more those whose commit events found no room the first time. */
+const readOn = (state: State, fx: Fx): void => {
+  const { commits, open, readHeight } = state;
+  const { blocksOpenMax } = state.config;
+  if (!state.reading && open.size < blocksOpenMax) {
+    state.reading = true;
+    read('blocks', readHeight, blocksOpenMax - open.size, fx);
+  }
+  const room = Math.min(blocksOpenMax - commits.open.size, readHeight - commits.height);
+  if (commits.reading || room <= 0) return;
+  commits.reading = true;
+  read('readAgain', commits.height, room, fx);
+};
+
+const readAgain = (state: State, message: Extract<Self, { kind: 'readAgain' }>, fx: Fx): void => {
+  state.commits.reading = false;
+  if (!message.result.ok) return fx.after(RETRY_MS, { kind: 'readOn' }, 'read');
+  for (const committed of decodeCommittedList(message.result.value.blocks)) {
+    openCommit(state, committed, blockOf(committed), fx);
+  }
+  readOn(state, fx);
 };
 
 const blocks = (state: State, message: Extract<Self, { kind: 'blocks' }>, fx: Fx): void => {
@@ -114,7 +137,7 @@ const again = (state: State, message: Extract<Self, { kind: 'publishAgain' }>, f
 const saveChanges = (state: State, fx: Fx): void => {
   if (!state.dirty) return;
   state.dirty = false;
-  fx.io('save', { height: state.cursor, done: [...state.done] });
+  fx.io('save', progressOf(state));
 };
 
 const save = (state: State, fx: Fx): void => {
@@ -134,6 +157,8 @@ const handle = (state: State, message: Self, fx: Fx): void => {
       return readOn(state, fx);
     case 'blocks':
       return blocks(state, message, fx);
+    case 'readAgain':
+      return readAgain(state, message, fx);
     case 'due':
       return prove(state, message.job, fx);
     case 'proven':
@@ -170,6 +195,7 @@ export const dispatchCore = (crypto: Crypto): Core<DispatchConfig, State, Self, 
     readHeight: 0,
     reading: false,
     jobs: new Map(),
+    commits: { height: 0, open: new Set(), reading: false },
     open: new Map(),
     gatherings: new Map(),
     done: new Set(),

@@ -6,7 +6,7 @@ import { blockHash } from '#proto/consensus/header.ts';
 import { hashBytes } from '#proto/consensus/shape.ts';
 import type { TxKind } from '#proto/consensus/transaction.ts';
 import type { PolicyState } from '#proto/state.ts';
-import type { CommitNotice, Fx, Job, PolicyNotice, State } from './state.ts';
+import type { CommitNotice, Fx, Job, PolicyNotice, Progress, State } from './state.ts';
 
 export const policyJobId = (policyId: string, height: number): string => `${policyId}@${height}`;
 
@@ -61,6 +61,22 @@ export const policyNotice = (
 const NOTHING = new Uint8Array(0);
 
 /**
+ * Opens the job of a block's commit event, if that is the next one and there is room. Otherwise the
+ * block is read again later: firewalls need only the policies, so these never wait for commit events.
+ */
+export const openCommit = (state: State, committed: CommittedBlock, block: Block, fx: Fx): void => {
+  const { commits, config } = state;
+  const { height } = block.header;
+  if (height !== commits.height + 1 || commits.open.size >= config.blocksOpenMax) return;
+  commits.height = height;
+  commits.open.add(height);
+  const id = `commit-${height}`;
+  state.jobs.set(id, { id, height, topic: 'commits', key: hex(state.publicKey ?? NOTHING) });
+  const message = commitNotice(state, committed, block);
+  fx.io('sign', { kind: 'commit', notices: [{ job: id, message }] });
+};
+
+/**
  * Opens the jobs of a block, except those that were finished before a restart. Returns the policies
  * that have to be published at once, because this validator has proposed the block.
  */
@@ -69,24 +85,9 @@ export const openBlock = (state: State, committed: CommittedBlock, fx: Fx): read
   const { height, proposerId } = block.header;
   if (height <= state.readHeight) return [];
   state.readHeight = height;
+  openCommit(state, committed, block, fx);
   const open = new Set<string>();
   state.open.set(height, open);
-  const add = (job: Job): boolean => {
-    if (state.done.has(job.id)) return false;
-    state.jobs.set(job.id, job);
-    open.add(job.id);
-    return true;
-  };
-  const notice: Job = {
-    id: `commit-${height}`,
-    height,
-    topic: 'commits',
-    key: hex(state.publicKey ?? NOTHING),
-  };
-  if (add(notice)) {
-    const message = commitNotice(state, committed, block);
-    fx.io('sign', { kind: 'commit', notices: [{ job: notice.id, message }] });
-  }
   const delayMs = proposerId === state.ownId ? 0 : state.config.othersAfterMs;
   const due: string[] = [];
   const seen: string[] = [];
@@ -99,7 +100,9 @@ export const openBlock = (state: State, committed: CommittedBlock, fx: Fx): read
       key: id,
       policy: { id, stateKey: key, value, anchor: committed.proof },
     };
-    if (!add(job)) continue;
+    if (state.done.has(job.id)) continue;
+    state.jobs.set(job.id, job);
+    open.add(job.id);
     if (state.seen.has(job.id)) seen.push(job.id);
     // Returned instead of given a timer of 0 ms. A timer fires only when the thread has nothing
     // else to do, and a validator's thread is busy right after a commit.
@@ -118,14 +121,28 @@ export const finish = (state: State, id: string, fx: Fx): void => {
   const job = state.jobs.get(id);
   if (job === undefined) return;
   state.jobs.delete(id);
-  fx.cancel(id);
-  state.open.get(job.height)?.delete(id);
-  state.done.add(id);
+  if (job.topic === 'commits') state.commits.open.delete(job.height);
+  else {
+    fx.cancel(id);
+    state.open.get(job.height)?.delete(id);
+    state.done.add(id);
+  }
   state.dirty = true;
   settle(state, fx);
 };
 
-/** Moves the cursor up to the first height that has an unfinished job. */
+/** The commit events of all blocks up to this height have been published. */
+const commitsCursor = ({ commits }: State): number => {
+  const [oldest] = commits.open;
+  return oldest === undefined ? commits.height : oldest - 1;
+};
+
+export const progressOf = (state: State): Progress => {
+  const [policies, commits] = [state.cursor, commitsCursor(state)];
+  return { height: Math.min(policies, commits), policies, commits, done: [...state.done] };
+};
+
+/** Moves the cursor up to the first height that has an unpublished policy. */
 const settle = (state: State, fx: Fx): void => {
   for (const [height, open] of state.open) {
     if (open.size > 0) break;
@@ -135,7 +152,7 @@ const settle = (state: State, fx: Fx): void => {
   }
   for (const id of state.done) if (heightOf(id) <= state.cursor) state.done.delete(id);
   for (const id of state.seen) if (heightOf(id) <= state.cursor) state.seen.delete(id);
-  fx.gauge('cursor', state.cursor);
+  fx.gauge('cursor', Math.min(state.cursor, commitsCursor(state)));
 };
 
-export const heightOf = (id: string): number => Number(/\d+$/.exec(id)?.[0]);
+export const heightOf = (id: string): number => Number(id.slice(id.lastIndexOf('@') + 1));

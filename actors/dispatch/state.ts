@@ -10,8 +10,16 @@ import type { Outgoing, Publisher, PublisherMessage } from '#runtime/bus/publish
 import type { Subscription } from '#runtime/bus/subscription.ts';
 import type { DispatchConfig } from './config.ts';
 
-/** The progress on disk: everything up to `height` has been published, and these jobs above it. */
-export type Progress = { readonly height: number; readonly done: readonly string[] };
+/** The progress on disk. */
+export type Progress = {
+  /** Everything up to this height has been published. */
+  readonly height: number;
+  /** The same for policies alone and for commit events alone; `height` where they are absent. */
+  readonly policies?: number;
+  readonly commits?: number;
+  /** Jobs of policies above that which are finished. */
+  readonly done: readonly string[];
+};
 
 type Seal = 'producerId' | 'signature' | 'pubkey' | 'alg' | 'batchSignature';
 export type CommitNotice = Omit<CommitEvent, Seal>;
@@ -35,6 +43,7 @@ export type Self =
   | { readonly kind: 'informed'; readonly result: Answered<typeof executor, 'context'> }
   | { readonly kind: 'readOn' }
   | { readonly kind: 'blocks'; readonly result: Answered<typeof executor, 'read'> }
+  | { readonly kind: 'readAgain'; readonly result: Answered<typeof executor, 'read'> }
   | { readonly kind: 'due'; readonly job: string }
   | {
       readonly kind: 'proven';
@@ -92,13 +101,21 @@ export type State = {
   /** This validator's id, hex. */
   ownId: string;
   committee: Committee | undefined;
-  /** Everything up to this height has been published. */
+  /** All policies up to this height have been published. */
   cursor: number;
   /** The newest block that was read. */
   readHeight: number;
   reading: boolean;
   readonly jobs: Map<string, Job>;
-  /** Unfinished jobs by height, ascending. */
+  readonly commits: {
+    /** The newest block whose commit event has got a job. It may be far below `readHeight`. */
+    height: number;
+    /** Heights of the unfinished ones, ascending. */
+    readonly open: Set<number>;
+    /** Blocks above `height` are being read again. */
+    reading: boolean;
+  };
+  /** Unfinished jobs of policies by height, ascending. */
   readonly open: Map<number, Set<string>>;
   /** By height. */
   readonly gatherings: Map<number, Gathering>;

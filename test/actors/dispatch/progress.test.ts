@@ -43,6 +43,24 @@ const heightsOn = (bus: TestBus): readonly number[] =>
     .flatMap((event) => (event.ok ? [event.value.height] : []))
     .sort((a, b) => a - b);
 
+test('policies go out while the bus takes no commit events, and those follow once it does', async () => {
+  const ids = ['a', 'b', 'c', 'd', 'e'];
+  const txs = ids.map((policy_id, counter) => policyTx({ policy_id }, { counter }));
+  const { bus, start } = await worldWith(txs);
+  bus.away = TOPICS.commits;
+  const before = await start();
+  before.advance(1000);
+  expect(policiesOn(bus)).toEqual(ids);
+  expect(before.state.jobs.size).toBe(2);
+  before.close();
+  // A restart neither repeats the policies nor forgets the commit events.
+  recordsIn(bus, TOPICS.policyUpdates).splice(0);
+  const after = await start();
+  bus.away = undefined;
+  after.advance(3000);
+  expect([policiesOn(bus), heightsOn(bus)]).toEqual([[], [1, 2, 3, 4, 5]]);
+});
+
 test('a policy may be named `commit`', async () => {
   const { bus, start } = await worldWith([policyTx({ policy_id: 'commit' })]);
   (await start()).advance(1000);
