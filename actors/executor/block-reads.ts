@@ -61,7 +61,8 @@ export const readBlocks = (
   const bytesMax = Math.min(job.maxBytes, READ_BYTES_MAX);
   let bytes = 0;
   let damage: Damage | null = null;
-  for (const row of sql.blocks.all(job.fromHeight, Math.max(1, job.maxBlocks))) {
+  // One row at a time: a peer may ask for 256 blocks, each of which fills an answer.
+  for (const row of sql.blocks.each(job.fromHeight, Math.max(1, job.maxBlocks))) {
     if (blocks.length > 0 && bytes + row.committed.length > bytesMax) break;
     const reason = faultOf(sql, row, trust, known);
     if (reason !== undefined) {
