@@ -29,14 +29,17 @@ const parentOf = (chain: Chain, hash: HashHex): Result<Version, string> => {
 
 /**
  * At the bound the oldest block that the new one does not stand on is forgotten: whoever needs it again asks for its
- * execution again. Blocks that a long time without a commit leaves behind go this way.
+ * execution again. Blocks that a long time without a commit leaves behind go this way. What stands on it goes with it,
+ * because versions know their parents by identity. Blocks on their way to the disk stay: the last becomes the head.
  */
 const keep = (chain: Chain, version: Version): void => {
   chain.executed.set(version.hash, version);
   if (chain.executed.size <= chain.config.forksMax) return;
   for (const one of chain.executed.values()) {
-    if (descends(version, one)) continue;
-    chain.executed.delete(one.hash);
+    if (descends(version, one) || chain.storing?.line.includes(one)) continue;
+    for (const other of chain.executed.values()) {
+      if (descends(other, one)) chain.executed.delete(other.hash);
+    }
     return;
   }
 };

@@ -33,3 +33,32 @@ test('a read does not load the blocks that its answer has no room for', async ()
   expect(commit(host, block, build(host, parentIn(block), []))).toMatchObject({ ok: true });
   host.close();
 });
+
+test('a block that forks have pushed out is executed again and committed by the proof of its child', async () => {
+  const host = await executorHost(freshFolder(), genesis, { forksMax: 5 });
+  const parent = genesisParent(host);
+  const first = build(host, parent, []);
+  build(host, parent, [], 4);
+  const second = build(host, parentIn(first), []);
+  const third = build(host, parentIn(second), []);
+  build(host, parent, [], 5);
+  for (const block of [first, second]) expect(execute(host, block)).toMatchObject({ ok: true });
+  const proof = anchorBytes(blockIn(second).header, blockIn(third).header);
+  const answer = host.ask({ kind: 'commit', hash: parentIn(first).hash, proof });
+  expect(answer).toEqual({ ok: true, height: 1, reason: '' });
+  host.close();
+});
+
+test('forks do not push out a block that is on its way to the disk', async () => {
+  const host = await executorHost(freshFolder(), genesis, { forksMax: 4 });
+  const parent = genesisParent(host);
+  const first = build(host, parent, []);
+  const second = build(host, parentIn(first), []);
+  host.storing = false;
+  commit(host, first, second);
+  for (const skip of [5, 6]) build(host, parent, [], skip);
+  host.storing = true;
+  host.flush();
+  expect(build(host, parentIn(first), [], 7)).toMatchObject({ ok: true });
+  host.close();
+});
