@@ -125,6 +125,10 @@ type Chosen = {
   readonly skipped: Receipt[];
 };
 
+/** JSON can spell half of a surrogate pair in the id of a policy. CBOR cannot, so the block could not be stored. */
+const storable = (applied: Result<Receipt, string>): Result<Receipt, string> =>
+  applied.ok && !applied.value.policyId.isWellFormed() ? err('bad-field') : applied;
+
 const choose = (site: Site, candidates: readonly Transaction[]): Chosen => {
   const { blockTxMax, blockBytesMax } = site.rules.parameters;
   // What the uncommitted blocks below carry is most of what a busy mempool offers: left out without a look.
@@ -140,7 +144,7 @@ const choose = (site: Site, candidates: readonly Transaction[]): Chosen => {
     const item = itemOf(tx, id);
     if (seen.has(item.txId)) continue;
     seen.add(item.txId);
-    const applied = applyTransaction(site, item);
+    const applied = storable(applyTransaction(site, item));
     if (applied.ok && applied.value.status === 'applied') {
       accept(site.pad);
       bytes += tx.bytes.length;

@@ -62,3 +62,17 @@ test('forks do not push out a block that is on its way to the disk', async () =>
   expect(build(host, parentIn(first), [], 7)).toMatchObject({ ok: true });
   host.close();
 });
+
+test('a leader leaves out a policy whose id could not be stored', async () => {
+  const host = await executorHost(freshFolder(), genesis);
+  const txs = ['half \ud800', 'whole \u{10000}'].map((policy_id, counter) =>
+    policyTx({ policy_id }, { counter }),
+  );
+  host.effects();
+  const first = build(host, genesisParent(host), txs);
+  const told = host.effects().filter((one) => one.effect === 'tell');
+  expect(commit(host, first, build(host, parentIn(first), []))).toMatchObject({ ok: true });
+  expect(blockIn(first).txs).toEqual([txs[1]]);
+  expect(told).toMatchObject([{ message: { kind: 'refused', reasons: ['bad-field'] } }]);
+  host.close();
+});
