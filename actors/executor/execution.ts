@@ -11,7 +11,7 @@ import { payloadBytesOf, type Transaction, txIdBytes } from '#proto/consensus/tr
 import { listRoot } from '#proto/merkle-list.ts';
 import { rootOf, update } from '#proto/merkle-tree.ts';
 import { err, ok, type Result } from '#proto/result.ts';
-import { validatorKey } from '#proto/state.ts';
+import { encodeState, policyKey, validatorKey } from '#proto/state.ts';
 import { type Due, dueOfBytes, dueOrder } from './agenda.ts';
 import { sweep } from './housekeeping.ts';
 import type { Rules } from './rules.ts';
@@ -129,6 +129,12 @@ type Chosen = {
 const storable = (applied: Result<Receipt, string>): Result<Receipt, string> =>
   applied.ok && !applied.value.policyId.isWellFormed() ? err('bad-field') : applied;
 
+/**
+ * A block is stored with the policies that it wrote, and is read back only up to `COMMITTED_BYTES_MAX`. Those of operators
+ * can be much larger than their messages, so a block takes no further one once they have this size together.
+ */
+const ORDERED_BYTES_MAX = 1 << 20;
+
 const choose = (site: Site, candidates: readonly Transaction[]): Chosen => {
   const { blockTxMax, blockBytesMax } = site.rules.parameters;
   // What the uncommitted blocks below carry is most of what a busy mempool offers: left out without a look.
@@ -137,9 +143,11 @@ const choose = (site: Site, candidates: readonly Transaction[]): Chosen => {
   );
   const chosen: Chosen = { txs: [], txIds: [], receipts: [], refused: [], skipped: [] };
   let bytes = 0;
+  let orderedBytes = 0;
   for (const tx of candidates) {
     if (chosen.txs.length >= blockTxMax) break;
     if (bytes + tx.bytes.length > blockBytesMax) continue;
+    if (tx.kind === 'policy' && orderedBytes >= ORDERED_BYTES_MAX) continue;
     const id = txIdBytes(tx, site.rules.crypto);
     const item = itemOf(tx, id);
     if (seen.has(item.txId)) continue;
@@ -148,6 +156,9 @@ const choose = (site: Site, candidates: readonly Transaction[]): Chosen => {
     if (applied.ok && applied.value.status === 'applied') {
       accept(site.pad);
       bytes += tx.bytes.length;
+      if (tx.kind === 'policy') {
+        orderedBytes += encodeState(must(site.pad, policyKey(applied.value.policyId))).length;
+      }
       chosen.txs.push(tx);
       chosen.txIds.push(id);
       chosen.receipts.push(applied.value);

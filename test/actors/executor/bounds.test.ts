@@ -76,3 +76,20 @@ test('a leader leaves out a policy whose id could not be stored', async () => {
   expect(told).toMatchObject([{ message: { kind: 'refused', reasons: ['bad-field'] } }]);
   host.close();
 });
+
+test('a leader takes no more policies into a block than can be read back with it', async () => {
+  const host = await executorHost(freshFolder(), testGenesis({ blockBytesMax: 16 << 20 }));
+  const audit = { evidence_refs: Array.from({ length: 250 }, () => '"'.repeat(125)) };
+  const txs = Array.from({ length: 140 }, (_, counter) =>
+    policyTx({ policy_id: `list-${counter}`, audit }, { counter }),
+  );
+  host.effects();
+  const first = build(host, genesisParent(host), txs);
+  // None is refused: the others stay in the mempool for later blocks.
+  expect(host.effects()).toEqual([]);
+  commit(host, first, build(host, parentIn(first), []));
+  const { blocks } = host.ask({ kind: 'read', fromHeight: 1, maxBlocks: 1, maxBytes: 1 }) ?? {};
+  const [stored] = blocks instanceof Uint8Array ? decodeCommittedList(blocks) : [];
+  expect(stored?.policies.length).toBeGreaterThan(1);
+  host.close();
+});
