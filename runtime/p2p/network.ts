@@ -18,13 +18,8 @@ import { lpStream } from '@libp2p/utils';
 import { multiaddr } from '@multiformats/multiaddr';
 import { keyPairFromSeed } from '#native/crypto.ts';
 import { CONTEXT_BYTES } from '../trace/context.ts';
-import {
-  createNode,
-  DIAL_LAST_MS,
-  type HostSettings,
-  type Stranger,
-  WINDOW_BYTES_MAX,
-} from './host.ts';
+import { frameReader, isBadFrame } from './frame-reader.ts';
+import { createNode, DIAL_LAST_MS, type HostSettings, type Stranger } from './host.ts';
 import { frameOf, tracedProtocol, withContext } from './traced-frame.ts';
 
 export type Peer = {
@@ -277,11 +272,7 @@ const receive = async (
 ): Promise<void> => {
   const isTraced = stream.protocol === tracedProtocol(settings.protocol);
   const extraBytes = isTraced ? CONTEXT_BYTES + 1 : 0;
-  const maxDataLength = settings.frameBytesMax + extraBytes;
-  const lp = lpStream(stream, {
-    maxDataLength,
-    maxBufferSize: maxDataLength + 2 * WINDOW_BYTES_MAX,
-  });
+  const frames = frameReader(stream, settings.frameBytesMax + extraBytes);
   const hear = (): void => {
     link.silentTurns = 0;
   };
@@ -289,7 +280,7 @@ const receive = async (
   stream.addEventListener('message', hear);
   try {
     while (!closing.aborted) {
-      const read = (await lp.read({ signal: closing })).subarray();
+      const read = await frames.read(closing);
       const { bytes, traceparent } = isTraced ? frameOf(read) : { bytes: read, traceparent: '' };
       while (!settings.onFrame(link.peer.id, bytes, traceparent) && !closing.aborted) {
         if (stream.readStatus === 'readable') stream.pause();
@@ -299,8 +290,7 @@ const receive = async (
       if (stream.readStatus === 'paused') stream.resume();
     }
   } catch (error) {
-    const bad = error instanceof Error && error.name === 'InvalidDataLengthError';
-    if (bad) settings.onDropped(link.peer.id, 'bad-frame');
+    if (isBadFrame(error)) settings.onDropped(link.peer.id, 'bad-frame');
     stream.abort(new Error('read failed'));
   }
 };

@@ -1,0 +1,48 @@
+import { randomBytes } from 'node:crypto';
+import type { Connection } from '@libp2p/interface';
+import { multiaddr } from '@multiformats/multiaddr';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { keyPairFromSeed } from '#native/crypto.ts';
+import { createNode } from '#runtime/p2p/host.ts';
+import { type NetworkSettings, openNetwork } from '#runtime/p2p/network.ts';
+import { freePort } from '#test/kit/machine/ports.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
+
+const PROTOCOL = '/test/1';
+const until = (holds: () => boolean) => vi.waitUntil(holds, { interval: 5, timeout: PATIENCE_MS });
+
+/** A network, and a bare libp2p node with the key of its only peer, which can do what no network would. */
+const pair = async (over: Partial<NetworkSettings> = {}) => {
+  const [seed, peerSeed] = [randomBytes(32), randomBytes(32)];
+  const listen = `/ip4/127.0.0.1/tcp/${await freePort()}`;
+  const address = `/ip4/127.0.0.1/tcp/${await freePort()}`;
+  const peer = await createNode(
+    { seed: peerSeed, listen: address, onDropped: () => {} },
+    () => true,
+  );
+  await peer.handle(PROTOCOL, () => {});
+  await peer.start();
+  const dropped: string[] = [];
+  const network = await openNetwork({
+    ...{ seed, listen, protocol: PROTOCOL, silenceMs: 600_000, headStartMs: 0 },
+    ...{ frameBytesMax: 1 << 16, queueFramesMax: 64, queueBytesMax: 1 << 20 },
+    peers: [{ id: 'peer', publicKey: keyPairFromSeed(peerSeed).publicKey, address }],
+    onFrame: () => true,
+    onPeer: () => {},
+    onDropped: (_id, reason) => dropped.push(reason),
+    ...over,
+  });
+  onTestFinished(async () => {
+    await Promise.all([network.close(), peer.stop()]);
+  });
+  await until(() => network.connected().length === 1);
+  return { dropped, dial: () => peer.dial(multiaddr(listen), { force: true }) };
+};
+
+test('a length that does not end is a bad frame', async () => {
+  const { dropped, dial } = await pair();
+  const stream = await (await dial()).newStream(PROTOCOL);
+  stream.send(new Uint8Array(64).fill(0xff));
+  await until(() => stream.status !== 'open');
+  expect(dropped).toEqual(['bad-frame']);
+});
