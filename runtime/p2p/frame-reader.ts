@@ -24,18 +24,31 @@ export const isBadFrame = (error: unknown): boolean =>
   error instanceof Error && error.name === 'InvalidDataLengthError';
 
 export type FrameReader = {
-  /** Rejects when the stream ends. */
+  /** Resumes the stream if it is paused and more is needed. Rejects when the stream ends. */
   readonly read: (signal: AbortSignal) => Promise<Uint8Array>;
 };
 
 export const frameReader = (stream: Stream, bytesMax: number): FrameReader => {
+  let unreadBytes = 0;
+  stream.addEventListener('message', ({ data }) => {
+    unreadBytes += data.byteLength;
+  });
   const lp = lpStream(stream, {
-    lengthDecoder,
+    lengthDecoder: (bytes) => {
+      const length = lengthDecoder(bytes);
+      unreadBytes -= bytes.length + length;
+      return length;
+    },
     maxLengthLength: LENGTH_BYTES_MAX,
     maxDataLength: bytesMax,
     maxBufferSize: bytesMax + 2 * WINDOW_BYTES_MAX,
   });
   return {
-    read: async (signal) => (await lp.read({ signal })).subarray(),
+    read: async (signal) => {
+      // Each resumption lets another window in, so what is here already is used up first.
+      const mayLackFrame = unreadBytes < LENGTH_BYTES_MAX + bytesMax;
+      if (mayLackFrame && stream.readStatus === 'paused') stream.resume();
+      return (await lp.read({ signal })).subarray();
+    },
   };
 };

@@ -287,7 +287,6 @@ const receive = async (
         await pause(NO_ROOM_PAUSE_MS, closing);
         hear(); // it may have much to say: it is we who do not listen
       }
-      if (stream.readStatus === 'paused') stream.resume();
     }
   } catch (error) {
     if (isBadFrame(error)) settings.onDropped(link.peer.id, 'bad-frame');

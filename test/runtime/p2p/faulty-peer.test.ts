@@ -46,3 +46,19 @@ test('a length that does not end is a bad frame', async () => {
   await until(() => stream.status !== 'open');
   expect(dropped).toEqual(['bad-frame']);
 });
+
+test('a receiver that has room now and then loses nothing of a long backlog', async () => {
+  let [offered, heard] = [0, 0];
+  const onFrame = (): boolean => {
+    const hasRoom = ++offered % 5 !== 0;
+    if (hasRoom) heard++;
+    return hasRoom;
+  };
+  const { dial } = await pair({ onFrame });
+  const stream = await (await dial()).newStream(PROTOCOL);
+  // 32 KiB behind their length.
+  const frame = Buffer.concat([Uint8Array.of(0x80, 0x80, 0x02), new Uint8Array(1 << 15)]);
+  for (let n = 0; n < 512; n++) stream.send(frame);
+  await until(() => heard === 512 || stream.status !== 'open');
+  expect(heard).toBe(512);
+});
