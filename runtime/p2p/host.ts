@@ -74,7 +74,8 @@ export const createNode = async (
     connectionMonitor: { enabled: false },
     connectionManager: {
       inboundConnectionThreshold: 100,
-      maxConnections: 64,
+      // The network bounds those of each peer. Under a common bound one peer could lock out the others.
+      maxConnections: Number.MAX_SAFE_INTEGER,
       addressDialTimeout: DIAL_LAST_MS,
       inboundUpgradeTimeout: DIAL_LAST_MS,
     },

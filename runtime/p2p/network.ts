@@ -73,6 +73,8 @@ const SILENT_TURNS_MAX = 4;
 const RETRY_FIRST_MS = 50;
 const RETRY_LAST_MS = 1000;
 const NO_ROOM_PAUSE_MS = 5;
+/** Connections, and inbound streams, of one peer. It needs two at most; beyond the bound the oldest ends. */
+const OF_PEER_MAX = 4;
 
 /** A pause that ends early when `signal` aborts, or when the wake that `hold` is given is called. */
 const pause = (ms: number, signal: AbortSignal, hold?: (wake: () => void) => void): Promise<void> =>
@@ -96,6 +98,8 @@ type Link = {
   /** What the peer has before we dial it ourselves; 0 where we are first. */
   readonly headStartMs: number;
   readonly queue: Frame[];
+  /** Streams that are being read, oldest first. */
+  readonly inbound: Set<Stream>;
   queuedBytes: number;
   /** Not in the queue any more, and not yet out of this process: the next stream begins with it. */
   sending: Frame | undefined;
@@ -263,6 +267,13 @@ const keepConnected = async (
   }
 };
 
+/** Returns those that it has ended. */
+const keepNewest = <T extends Connection | Stream>(oldestFirst: readonly T[]): readonly T[] => {
+  const ended = oldestFirst.slice(0, -OF_PEER_MAX);
+  for (const one of ended) one.abort(new Error('too many of a peer'));
+  return ended;
+};
+
 /** Reads frames of an inbound stream, and pauses it where its owner has no room. */
 const receive = async (
   link: Link,
@@ -278,8 +289,9 @@ const receive = async (
   };
   // A large frame may take longer than a silence: its parts are heard, too.
   stream.addEventListener('message', hear);
+  for (const old of keepNewest([...link.inbound.add(stream)])) link.inbound.delete(old);
   try {
-    while (!closing.aborted) {
+    while (!closing.aborted && link.inbound.has(stream)) {
       const read = await frames.read(closing);
       const { bytes, traceparent } = isTraced ? frameOf(read) : { bytes: read, traceparent: '' };
       while (!settings.onFrame(link.peer.id, bytes, traceparent) && !closing.aborted) {
@@ -291,6 +303,8 @@ const receive = async (
   } catch (error) {
     if (isBadFrame(error)) settings.onDropped(link.peer.id, 'bad-frame');
     stream.abort(new Error('read failed'));
+  } finally {
+    link.inbound.delete(stream);
   }
 };
 
@@ -305,6 +319,7 @@ export const openNetwork = async (settings: NetworkSettings): Promise<Network> =
       peerId: peerIdFromPublicKey(publicKeyFromRaw(peer.publicKey)),
       headStartMs: Buffer.compare(peer.publicKey, publicKey) < 0 ? headStartMs : 0,
       queue: [],
+      inbound: new Set(),
       queuedBytes: 0,
       sending: undefined,
       connected: false,
@@ -324,9 +339,10 @@ export const openNetwork = async (settings: NetworkSettings): Promise<Network> =
     },
     { maxInboundStreams: 4 },
   );
-  node.addEventListener('connection:open', ({ detail: connection }) =>
-    linkOf(connection.remotePeer)?.meet(connection),
-  );
+  node.addEventListener('connection:open', ({ detail: connection }) => {
+    keepNewest(node.getConnections(connection.remotePeer));
+    linkOf(connection.remotePeer)?.meet(connection);
+  });
   // Now that it understands whoever comes.
   await node.start();
   const loops = links.map((link) => keepConnected(node, link, settings, closing.signal));

@@ -62,3 +62,16 @@ test('a receiver that has room now and then loses nothing of a long backlog', as
   await until(() => heard === 512 || stream.status !== 'open');
   expect(heard).toBe(512);
 });
+
+test('of the connections and the streams of one peer only the newest four stay open', async () => {
+  const { dial } = await pair();
+  const connections: Connection[] = [];
+  for (let n = 0; n < 6; n++) connections.push(await dial());
+  await until(() => connections.slice(0, 2).every(({ status }) => status !== 'open'));
+  const newest = connections.slice(-2);
+  const streams = await Promise.all(
+    [...newest, ...newest, ...newest].map((one) => one.newStream(PROTOCOL)),
+  );
+  await until(() => streams.filter(({ status }) => status === 'open').length === 4);
+  expect(newest.map(({ status }) => status)).toEqual(['open', 'open']);
+});
