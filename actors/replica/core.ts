@@ -183,6 +183,7 @@ const committed = (
 
 const served = (state: State, message: Extract<Self, { kind: 'served' }>, fx: Fx): void => {
   const { to, fromHeight, blocksMax, result } = message;
+  state.serving.delete(to);
   if (!result.ok) return; // the peer asks another one
   const chain = decodeCommittedList(result.value.blocks);
   const committed = chain.map((one) => ({ block: blockOf(one), proof: toAnchor(one.proof) }));
@@ -343,6 +344,7 @@ export const createCore = (crypto: Crypto): Core<ReplicaConfig, State, Self, Com
     durableSeq: 0,
     held: [],
     connected: new Set(),
+    serving: new Set(),
     joined: false,
     proposed: new Map(),
     pending: { count: 0, latestMs: 0 },

@@ -61,8 +61,11 @@ const askCommits = (blocks: readonly IdentifiedBlock[], proof: AnchorProof, fx: 
   }
 };
 
-const serveSync = (effect: Extract<Effect, { kind: 'serve-sync' }>, fx: Fx): void => {
+/** One request of a peer at a time: each costs megabytes, and an honest peer waits for its answer. */
+const serveSync = (state: State, effect: Extract<Effect, { kind: 'serve-sync' }>, fx: Fx): void => {
   const { to, fromHeight, blocksMax } = effect;
+  if (state.serving.has(to)) return;
+  state.serving.add(to);
   fx.ask(
     executor,
     {
@@ -119,7 +122,7 @@ export const carryOut = (state: State, effect: Effect, fx: Fx, atMs: number): vo
     case 'commit':
       return askCommits(effect.blocks, effect.proof, fx);
     case 'serve-sync':
-      return serveSync(effect, fx);
+      return serveSync(state, effect, fx);
     case 'serve-stored':
       return fx.io('serveStored', { to: effect.to, hash: effect.hash });
     case 'forward-pending':

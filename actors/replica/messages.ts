@@ -110,6 +110,8 @@ export type State = {
   durableSeq: Seq;
   readonly held: Held[];
   readonly connected: Set<HashHex>;
+  /** Peers for which the executor is reading blocks. */
+  readonly serving: Set<HashHex>;
   /** Stays true: what becomes of the others later says nothing of this one. */
   joined: boolean;
   /** Own proposals on their way: block hash to when it was sent, for the commit latency. */

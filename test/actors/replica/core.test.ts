@@ -258,3 +258,21 @@ test('the state of a crash report goes on as the one that crashed: the rules are
   const timeout = { kind: 'timer', id: 'view', view: 1 } as const;
   expect(() => said(again, timeout)).toThrow(/^no .*sign$/);
 });
+
+test('a peer has one request for blocks served at a time, whatever becomes of it', () => {
+  const { state, tell } = replica();
+  tell(opened(genesisCertificateBy([a, b, c])));
+  const empty = {
+    hash: new Uint8Array(32),
+    stateRoot: new Uint8Array(32),
+    proof: new Uint8Array(),
+  };
+  tell({ kind: 'headKnown', result: { ok: true, value: { ...empty, height: 0 } } });
+  state.machine!.committedHeight = 1;
+  const asked = { fromHeight: 1, blocksMax: 256 };
+  const request = (key: typeof b): string[] =>
+    tell({ kind: 'heard', from: idOfKey(key), message: { kind: 'sync-request', ...asked } });
+  expect([b, b, c].map(request)).toEqual([['ask executor read'], [], ['ask executor read']]);
+  tell({ kind: 'served', to: idOfKey(b), ...asked, result: { ok: false, error: 'timeout' } });
+  expect(request(b)).toEqual(['ask executor read']);
+});
