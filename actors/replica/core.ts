@@ -285,6 +285,8 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       return headRead(state, message, fx, atMs);
     case 'heard':
       return heard(state, message, fx, atMs);
+    case 'heardSoFar':
+      return fx.io('release', { peer: message.peer, units: message.units });
     case 'peer':
       return peer(state, message, fx);
     case 'ceremonyTick':

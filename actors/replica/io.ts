@@ -16,6 +16,7 @@ import type { Io, IoPort } from '#runtime/actor.ts';
 import { type Network, openNetwork, type Peer } from '#runtime/p2p/network.ts';
 import type { ReplicaConfig } from './config.ts';
 import type { Commands, Self } from './messages.ts';
+import { peerShares, type Shares } from './shares.ts';
 import { openReplicaStore, type ReplicaStore } from './store.ts';
 
 const SILENCE_FACTOR = 3;
@@ -66,12 +67,27 @@ const keptCertificate = (store: ReplicaStore, claim: GenesisClaim, committee: Co
 
 type Deliver = (message: Self) => void;
 
+/** False where the mailbox does not take the message. */
+const hear = (
+  port: IoPort<Self>,
+  from: string,
+  bytes: Uint8Array,
+  traceparent: string,
+): boolean => {
+  const message = decodeMessage(bytes);
+  if (message.ok) return port.deliver({ kind: 'heard', from, message: message.value }, traceparent);
+  port.emit('frames_refused', 1);
+  port.log('warn', 'a peer sent what is no message', { peer: from, reason: message.error });
+  return true;
+};
+
 /** The streams to the other validators; what they say is decoded before it becomes a message. */
 const peerNetwork = (
   config: ReplicaConfig,
   port: IoPort<Self>,
   self: { readonly seed: Uint8Array; readonly peers: readonly Peer[] },
   deliver: Deliver,
+  shares: Shares,
 ): Promise<Network> =>
   openNetwork({
     seed: self.seed,
@@ -83,15 +99,8 @@ const peerNetwork = (
     queueBytesMax: config.queueBytesMax,
     // A suspected peer may just be busy: dialling it anew would cost both of us more.
     silenceMs: SILENCE_FACTOR * config.heartbeatMs * config.heartbeatsMissedMax,
-    onFrame: (from, bytes, traceparent) => {
-      const message = decodeMessage(bytes);
-      if (message.ok) {
-        return port.deliver({ kind: 'heard', from, message: message.value }, traceparent);
-      }
-      port.emit('frames_refused', 1);
-      port.log('warn', 'a peer sent what is no message', { peer: from, reason: message.error });
-      return true;
-    },
+    onFrame: (from, bytes, traceparent) =>
+      shares.within(from, bytes.length, () => hear(port, from, bytes, traceparent)),
     onPeer: (id, connected) => deliver({ kind: 'peer', id, connected }),
     onDropped: (id, reason) => {
       port.emit(`frames_dropped_${reason.replace('-', '_')}`, 1);
@@ -148,7 +157,8 @@ export const io: Io<ReplicaConfig, Self, Commands> = async (config, port) => {
     if (!port.deliver(message)) throw new Error('the mailbox of the replica is full');
   };
   const peers = peersOf(config, committee, self.id);
-  const network = await peerNetwork(config, port, { seed: self.seed, peers }, deliver);
+  const shares = peerShares((message) => port.deliver(message));
+  const network = await peerNetwork(config, port, { seed: self.seed, peers }, deliver, shares);
   return {
     commands: {
       load: () =>
@@ -166,6 +176,7 @@ export const io: Io<ReplicaConfig, Self, Commands> = async (config, port) => {
           ...store.load(),
         }),
       persist: joinedWrites(store, deliver),
+      release: shares.release,
       keepCertificate: (one) => {
         store.keepCertificate(one);
         deliver({ kind: 'certificateKept' });

@@ -42,6 +42,7 @@ export type Self =
   | { readonly kind: 'headRead'; readonly result: Answered<typeof executor, 'read'> }
   | { readonly kind: 'askHead' }
   | { readonly kind: 'heard'; readonly from: HashHex; readonly message: Message }
+  | ({ readonly kind: 'heardSoFar' } & Commands['release'])
   | { readonly kind: 'peer'; readonly id: HashHex; readonly connected: boolean }
   | { readonly kind: 'persisted'; readonly seq: Seq }
   | { readonly kind: 'ceremonyTick' }
@@ -94,6 +95,8 @@ export type Commands = {
   keepCertificate: GenesisCertificate;
   /** Sends the stored block of this hash to a peer, if there is one. */
   serveStored: { readonly to: HashHex; readonly hash: HashHex };
+  /** So much of a peer's share of the mailbox is free again (shares.ts). */
+  release: { readonly peer: HashHex; readonly units: number };
   /** `to` null: every peer. */
   send: { readonly to: HashHex | null; readonly frame: Uint8Array };
 };

@@ -1,0 +1,49 @@
+/**
+ * Each peer has a share of the replica's mailbox. One that has used it up waits, so it can neither
+ * fill the mailbox nor keep timers and other peers waiting behind its messages.
+ */
+import type { HashHex } from '#proto/consensus/shape.ts';
+import type { Commands, Self } from './messages.ts';
+
+/** In units: a frame is one, and one more for each `UNIT_BYTES`. The mailbox has room for 100 shares. */
+const SHARE_MAX = 256;
+const UNIT_BYTES = 64 << 10;
+
+type Share = {
+  /** Taken, and not known to be handled. */
+  used: number;
+  /** Of those, what no `heardSoFar` follows yet. */
+  unmarked: number;
+};
+
+export type Shares = {
+  /** Calls `take` if the peer has room. False where it has none, or `take` says false. */
+  readonly within: (peer: HashHex, frameBytes: number, take: () => boolean) => boolean;
+  readonly release: (handled: Commands['release']) => void;
+};
+
+/** The core answers each `heardSoFar` with `release`: by then it has handled what came before. */
+export const peerShares = (deliver: (message: Self) => boolean): Shares => {
+  const shares = new Map<HashHex, Share>();
+  const shareOf = (peer: HashHex): Share => {
+    const share = shares.get(peer) ?? { used: 0, unmarked: 0 };
+    shares.set(peer, share);
+    return share;
+  };
+  return {
+    within: (peer, frameBytes, take) => {
+      const share = shareOf(peer);
+      const isTaken = share.used < SHARE_MAX && take();
+      const units = isTaken ? 1 + Math.floor(frameBytes / UNIT_BYTES) : 0;
+      share.used += units;
+      share.unmarked += units;
+      // At half of the share, so that a peer whose messages are handled in time never waits.
+      const isDue = share.unmarked >= SHARE_MAX / 2;
+      if (isDue && deliver({ kind: 'heardSoFar', peer, units: share.unmarked })) share.unmarked = 0;
+      return isTaken;
+    },
+    release: ({ peer, units }) => {
+      shareOf(peer).used -= units;
+    },
+  };
+};

@@ -1,0 +1,54 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { config } from '#actors/replica/config.ts';
+import { createCore } from '#actors/replica/core.ts';
+import { io } from '#actors/replica/io.ts';
+import type { Self } from '#actors/replica/messages.ts';
+import { crypto } from '#native/crypto.ts';
+import { encodeMessage } from '#proto/consensus/messages.ts';
+import { openNetwork } from '#runtime/p2p/network.ts';
+import { coreDriver } from '#test/kit/actors/core-driver.ts';
+import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
+import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
+import { writeKeyFile } from '#test/kit/chain/key-files.ts';
+import { freePort } from '#test/kit/machine/ports.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
+
+const FRAMES = 1000;
+
+test('a peer that says more than the replica handles waits, instead of filling its mailbox', async () => {
+  const place = async (): Promise<string> => `/ip4/127.0.0.1/tcp/${await freePort()}`;
+  const peers = { v1: await place(), v2: await place(), v3: await place(), v4: await place() };
+  const folder = freshFolder();
+  const key = writeKeyFile(folder, 'key', 1);
+  const settings = config.parse({ name: 'v1', key, listen: peers.v1, peers });
+  const mailbox: Self[] = [];
+  const adapter = await io(settings, portOf(folder, testGenesis(), mailbox));
+  const peer = await openNetwork({
+    ...{ seed: new Uint8Array(32).fill(2), listen: peers.v2, protocol: settings.protocol },
+    ...{ frameBytesMax: 1024, queueFramesMax: FRAMES, queueBytesMax: 1 << 20 },
+    ...{ silenceMs: 600_000, headStartMs: 0 },
+    ...{ onFrame: () => true, onPeer: () => {}, onDropped: () => {} },
+    peers: [{ id: 'v1', publicKey: keys.v1.publicKey, address: peers.v1 }],
+  });
+  onTestFinished(async () => {
+    await Promise.all([peer.close(), adapter.close?.()]);
+  });
+  const core = createCore(crypto);
+  const run = (name: string, argument: unknown) =>
+    Reflect.apply(Reflect.get(adapter.commands, name), undefined, [argument]);
+  const driver = coreDriver(core, core.init(settings), { ask: () => {}, io: run }, 0);
+  const frame = encodeMessage({ kind: 'sync-request', fromHeight: 1, blocksMax: 1 });
+  for (let n = 0; n < FRAMES; n++) peer.send('v1', frame);
+  const batches: number[] = [];
+  // The replica is busy until a quarter of them wait.
+  const isAllHeard = (): boolean => {
+    const heard = batches.reduce((sum, one) => sum + one, 0);
+    const waiting = mailbox.filter(({ kind }) => kind === 'heard').length;
+    if (waiting < Math.min(FRAMES / 4, FRAMES - heard)) return false;
+    batches.push(waiting);
+    for (const message of mailbox.splice(0)) driver.send(message);
+    return heard + waiting === FRAMES;
+  };
+  await vi.waitUntil(isAllHeard, { interval: 100, timeout: PATIENCE_MS });
+  expect(Math.max(...batches)).toBeLessThanOrEqual(256);
+});
