@@ -1,5 +1,6 @@
 /** Finds a command by its name and runs it. */
 import { isDiskRefusal } from '#native/disk.ts';
+import { pause } from '#native/pause.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
 import { closest } from '#runtime/topology/nearest.ts';
 import { takeOutput } from './arguments.ts';
@@ -7,7 +8,7 @@ import { type Command, EXIT } from './command.ts';
 import { domainModules, eachSummaries } from './domain-modules.ts';
 import { runRecorded } from './recording.ts';
 import { SUMMARIES } from './summaries.ts';
-import { type Streams, terminal } from './terminal.ts';
+import { delivered, type Streams, terminal } from './terminal.ts';
 
 /** Commands of the runtime; their modules are loaded when they are called. */
 const BUILT_IN: {
@@ -87,11 +88,10 @@ const find = async (name: string, actorsRoot: URL): Promise<Command | undefined>
 
 export type MainOptions = { readonly actorsRoot?: URL };
 
-/** Runs one command line; resolves to the exit code. */
-export const main = async (
+const dispatch = async (
   argv: readonly string[],
   streams: Streams,
-  options: MainOptions = {},
+  options: MainOptions,
 ): Promise<number> => {
   const actorsRoot = options.actorsRoot ?? ACTORS_ROOT;
   const output = takeOutput(argv);
@@ -105,7 +105,7 @@ export const main = async (
   const name = first === '--version' ? 'version' : first;
   if (name === undefined || name === 'help' || name === '--help' || name === '-h') {
     const wanted = name === 'help' && args[0] !== undefined ? args[0] : undefined;
-    if (wanted !== undefined) return main([wanted, '--help'], streams, options);
+    if (wanted !== undefined) return dispatch([wanted, '--help'], streams, options);
     (name === undefined ? io.err : io.out)(overview(await everyCommand(actorsRoot)));
     return name === undefined ? EXIT.usage : EXIT.ok;
   }
@@ -129,4 +129,21 @@ export const main = async (
     io.err(`error: ${(fault as Error).message}`);
     return EXIT.failure;
   }
+};
+
+/** Commands that run nodes have to end, so that they can be restarted, even if nobody reads their log. */
+const SERVICES: readonly string[] = ['start', 'cluster'];
+const SERVICE_OUTPUT_MS = 2000;
+
+/** Runs one command line; resolves to the exit code when its output has been delivered. */
+export const main = async (
+  argv: readonly string[],
+  streams: Streams,
+  options: MainOptions = {},
+): Promise<number> => {
+  const code = await dispatch(argv, streams, options);
+  const over = new AbortController();
+  const output = Promise.all([streams.out, streams.err].map(delivered)).then(() => over.abort());
+  await (SERVICES.includes(argv[0] ?? '') ? pause(SERVICE_OUTPUT_MS, over.signal) : output);
+  return code;
 };

@@ -1,5 +1,6 @@
 /** Standard output and error as a command sees them. */
 
+import { Writable } from 'node:stream';
 import { err, type Result } from '#proto/result.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
@@ -14,6 +15,18 @@ export type Streams = {
   readonly out: { write(text: string): unknown };
   readonly err: { write(text: string): unknown };
 };
+
+/**
+ * Resolves when the reader has taken what was written, or has gone. A pipe takes 64 KiB at once, and
+ * `process.exit` discards the rest.
+ */
+export const delivered = (stream: Streams['out']): Promise<unknown> =>
+  new Promise((resolve) => {
+    if (!(stream instanceof Writable) || stream.writableLength === 0) return resolve(undefined);
+    // The command has its exit code by now, and a reader that leaves must not replace it.
+    stream.removeAllListeners('error').on('error', resolve);
+    stream.write('', resolve);
+  });
 
 /** Problems as `-o json` shows them. */
 export const problemsJson = (problems: readonly Problem[]): readonly object[] =>

@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { Writable } from 'node:stream';
 import { pathToFileURL } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { main } from '#runtime/cli/dispatch.ts';
@@ -39,4 +40,25 @@ test('each command of an actor is in the list with its own summary', async () =>
   ]);
   expect(listed).toEqual(commands);
   expect(listed.length).toBeGreaterThan(5);
+});
+
+test('a command ends only when a slow reader has all of its output', async () => {
+  let read = '';
+  const out = new Writable({
+    write: (chunk: Buffer, _encoding, done) => {
+      setImmediate(() => {
+        read += chunk.toString();
+        done();
+      });
+    },
+  });
+  expect(await main(['version'], { out, err: out })).toBe(0);
+  expect(read).toMatch(/^cybermesh /);
+});
+
+test('a reader that leaves early does not change the exit code', async () => {
+  const out = new Writable({
+    write: (_chunk, _encoding, done) => void setImmediate(() => done(new Error('EPIPE'))),
+  });
+  expect(await main(['version', '-o', 'xml'], { out, err: out })).toBe(2);
 });
