@@ -1,8 +1,17 @@
 import { userInfo } from 'node:os';
 
+const userName = (): string => {
+  try {
+    return userInfo().username;
+  } catch {
+    // Containers often run under a user id that has no entry in passwd.
+    return `uid ${process.geteuid?.()}`;
+  }
+};
+
 /** Who is at the keyboard, behind sudo and ssh. */
 export const operatorName = (): string => {
   const { SUDO_USER: sudo, SSH_CONNECTION: ssh } = process.env;
-  const name = sudo ?? userInfo().username;
+  const name = sudo ?? userName();
   return ssh === undefined ? name : `${name} from ${ssh.split(' ')[0]}`;
 };
