@@ -1,5 +1,6 @@
 /** Reads YAML and remembers for every value the line and column that it came from. */
 import {
+  type Alias,
   isAlias,
   isMap,
   isScalar,
@@ -103,13 +104,26 @@ export const parseYaml = (
       problems.push({ at, path: '', message });
     }
   };
+  const expanding = new Set<Alias>();
+  const expand = (alias: Alias, at: SourceLocation): Located => {
+    const target = alias.resolve(document);
+    if (target === undefined || expanding.has(alias)) {
+      const message =
+        target === undefined
+          ? `no anchor &${alias.source} stands before the alias *${alias.source}`
+          : `the alias *${alias.source} stands inside its own anchor`;
+      problems.push({ at, path: '', message });
+      return scalar(null, at);
+    }
+    expanding.add(alias);
+    const value = convert(target, at);
+    expanding.delete(alias);
+    return value;
+  };
   const convert = (node: YamlNode | null | undefined, fallback: SourceLocation): Located => {
     if (node === null || node === undefined) return scalar(null, fallback);
     const at = node.range ? place(node.range[0]) : fallback;
-    if (isAlias(node)) {
-      const target = node.resolve(document);
-      return target === undefined ? scalar(null, at) : convert(target, at);
-    }
+    if (isAlias(node)) return expand(node, at);
     if (isScalar(node)) {
       legible(node.value, at);
       return scalar(node.value, at);

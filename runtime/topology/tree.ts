@@ -21,6 +21,8 @@ type Work = {
   readonly problems: Problem[];
   /** Parameters that some `$name` has asked for. */
   readonly used: Set<string>;
+  /** The templates that are being expanded, outermost first. */
+  readonly inside: readonly string[];
 };
 
 const REFERENCE = /^\$([A-Za-z][A-Za-z0-9]*)$/;
@@ -82,6 +84,12 @@ const expandUse = (node: Located, path: string, scope: Scope, work: Work): Line 
     });
     return undefined;
   }
+  const inside = [...work.inside, String(plain(use))];
+  if (work.inside.includes(String(plain(use)))) {
+    const message = `the template ${inside.at(-1)} uses itself: ${inside.join(', ')}`;
+    work.problems.push({ at: use.at, path: `${path}.use`, message });
+    return undefined;
+  }
   const given = substitute(get(node, 'with') ?? EMPTY(node.at), scope, `${path}.with`, work);
   const defaults = get(template, 'with');
   const inner = new Map([...scope].filter(([key]) => key !== 'self'));
@@ -91,7 +99,7 @@ const expandUse = (node: Located, path: string, scope: Scope, work: Work): Line 
   }
   inner.set('self', scalar(name, get(node, 'name')?.at ?? node.at));
   const body = merged(without(template, ['with']), without(node, ['use', 'with']));
-  const local: Work = { ...work, used: new Set() };
+  const local: Work = { ...work, used: new Set(), inside };
   const line = expandGroup(body, path, inner, local, node.at);
   for (const one of local.used) work.used.add(one);
   if (given.type === 'map') {
@@ -175,7 +183,7 @@ const expandChildren = (
 export const expandTree = (
   root: Located,
 ): { readonly tree: Line; readonly problems: Problem[] } => {
-  const work: Work = { root, problems: [], used: new Set() };
+  const work: Work = { root, problems: [], used: new Set(), inside: [] };
   const supervise = get(root, 'supervise');
   const scope = new Map<string, Located>();
   for (const name of ['node', 'database', 'genesis', ...ACTOR_SECTIONS]) {

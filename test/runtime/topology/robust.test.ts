@@ -102,3 +102,32 @@ test(`the distance of words is a metric (seed ${seed})`, () => {
   expect(distance('ab', 'ba')).toBe(1);
   expect(closest('c', ['a', 'b'])).toBeUndefined();
 });
+
+const problemsIn = async (content: string, set: readonly string[] = []): Promise<string[]> => {
+  const result = await loadText('t.yaml', content, { actorsRoot, env: {}, set });
+  return result.ok ? [] : result.error.map(formatProblem);
+};
+
+test('an alias without an anchor is an error, and does not stand for the defaults', async () => {
+  expect(await problemsIn('api: &mine {}\nnode: *mien\n')).toEqual([
+    't.yaml:2:7 (document): no anchor &mien stands before the alias *mien',
+  ]);
+});
+
+test('an alias inside its own anchor is an error', async () => {
+  expect(await problemsIn('node: &all { trace: *all }\n')).toEqual([
+    't.yaml:1:21 (document): the alias *all stands inside its own anchor',
+  ]);
+});
+
+test('a template that uses itself, directly or through another, is an error', async () => {
+  const content = `genesis: { create: true }
+templates:
+  a: { children: [{ name: x, use: b }] }
+  b: { children: [{ name: y, use: a }] }
+supervise: { children: [{ name: v, use: a }] }
+`;
+  expect(await problemsIn(content)).toEqual([
+    't.yaml:4:35 v.x.y.use: the template a uses itself: a, b, a',
+  ]);
+});
