@@ -1,5 +1,7 @@
 /** What is wrong in a configuration, and where. Apart from the reader of YAML, which few commands need. */
 
+import { redact } from './secrets.ts';
+
 /** Where a value came from. A flag or a variable has no line. */
 export type SourceLocation = {
   /** option: one of the command's own, which stands for settings that its user need not know. */
@@ -27,7 +29,7 @@ export const formatProblem = (problem: Problem): string => {
 
 /**
  * Sorts problems in the order of the file, those without a line last. Of several problems with the
- * same place and path only the first is kept.
+ * same place and path only the first is kept. Passwords in what they quote are masked.
  */
 export const sortProblems = (problems: readonly Problem[]): Problem[] => {
   const seen = new Set<string>();
@@ -41,5 +43,10 @@ export const sortProblems = (problems: readonly Problem[]): Problem[] => {
       seen.add(key);
       return true;
     })
-    .sort((a, b) => weight(a) - weight(b));
+    .sort((a, b) => weight(a) - weight(b))
+    .map(({ at, path, message }) => ({
+      at,
+      path: String(redact(path)),
+      message: String(redact(message)),
+    }));
 };

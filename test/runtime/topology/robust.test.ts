@@ -131,3 +131,14 @@ supervise: { children: [{ name: v, use: a }] }
     't.yaml:4:35 v.x.y.use: the template a uses itself: a, b, a',
   ]);
 });
+
+test('no error quotes a password, whatever is wrong with the text around it', async () => {
+  const url = 'postgres://me:hunter2@db/x';
+  const problems = [
+    ...(await problemsIn(good, [`database.url:${url}`])),
+    ...(await problemsIn(`database: { url: '${url}\uFFFD' }`)),
+    ...(await problemsIn(`database: { '${url}' }`)),
+  ].join('\n');
+  expect(problems).not.toContain('hunter2');
+  expect(problems.match(/me:\*\*\*@db/g)).toHaveLength(3);
+});
