@@ -9,15 +9,16 @@ export const isSecret = (name: string): boolean => SECRET.test(name.replaceAll(/
 /**
  * A password in a URL ends at the last @ before the path, because clients accept passwords with an
  * @ or a space. They refuse one with a slash and quote the URL in the error. There it is masked up
- * to the first @ at least.
+ * to the first @ at least. Where no @ follows, the last alternative skips to the last URL of the
+ * word: to search again from each one takes quadratic time, and the text may be a stranger's.
  */
-const PASSWORD = /(:\/\/[^\s:/?#]*):(?:[^\n/?#]*@|[^\s@]*@(?:[^\s/?#]*@)?)/g;
+const PASSWORD = /(:\/\/[^\s:/?#]*):(?:[^\n/?#]*@|[^\s@]*@(?:[^\s/?#]*@)?|[^\s@]*(?=:\/\/))/g;
 /** `?password=...`, which `pg` reads as well. */
 const PARAMETER = /([?&])([^\s?&=#]+)=[^\s&#]+/g;
 
 const masked = (text: string): string =>
   text
-    .replaceAll(PASSWORD, `$1:${MASK}@`)
+    .replaceAll(PASSWORD, (all, user: string) => (all.endsWith('@') ? `${user}:${MASK}@` : all))
     .replaceAll(PARAMETER, (all, mark: string, name: string) =>
       isSecret(name) ? `${mark}${name}=${MASK}` : all,
     );

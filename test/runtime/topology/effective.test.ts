@@ -105,3 +105,14 @@ test('the JSON Schema knows the sections, the lines and the settings of each act
   expect(Object.keys(schema.$defs)).toContain('config.bus');
   expect(JSON.stringify(schema)).toContain('recordBytesMax');
 });
+
+test('text that looks like many URLs takes about as long to mask as as many real ones', () => {
+  const costOf = (part: string): number => {
+    const before = process.threadCpuUsage();
+    expect(redact(`${part.repeat(10_000)}pg://me:hunter 2@db`)).toMatch(/pg:\/\/me:\*\*\*@db$/);
+    const { user, system } = process.threadCpuUsage(before);
+    // The kernel may count processor time in ticks of 10 ms.
+    return user + system + 10_000;
+  };
+  expect(costOf('://a:') / costOf('://a:b@c ')).toBeLessThan(20);
+});
