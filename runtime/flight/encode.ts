@@ -88,7 +88,9 @@ const encode = (value: unknown, place: string, name: string, to: Writer): Encode
   if (known !== undefined) return { $: 'ref', id: known };
   const id = to.ids.size;
   to.ids.set(value, id);
-  const inner = (one: unknown, key: string): Encoded => encode(one, `${place}.${key}`, key, to);
+  // A secret name holds for everything inside the value.
+  const inner = (one: unknown, key: string): Encoded =>
+    encode(one, `${place}.${key}`, isSecret(name) ? name : key, to);
   if (ArrayBuffer.isView(value)) return viewOf(value);
   if (Array.isArray(value)) return value.map((one, k) => inner(one, String(k)));
   if (value instanceof Map) {

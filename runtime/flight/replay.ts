@@ -7,7 +7,7 @@ import type { Recorded } from '../recorder.ts';
 import { decodeValue, type Supply } from './encode.ts';
 import { functionAt } from './functions.ts';
 import { replayEffects } from './replay-effects.ts';
-import { type CrashReport, type Dump, REPORT_VERSION } from './report.ts';
+import { type CrashReport, type Dump, REPORT_VERSION, shownError } from './report.ts';
 
 export type Replayed = {
   /** The step threw an exception with the same name and message. */
@@ -87,7 +87,8 @@ export const replayDump = (
     thrown = { name, message: text, stack: known ? inSources(error.stack ?? '') : '' };
   }
   const { error } = dump;
-  const reproduced = thrown?.name === error.name && thrown.message === error.message;
+  const reproduced =
+    thrown?.name === error.name && shownError(thrown.message) === shownError(error.message);
   const effects = take();
   return {
     ...{ reproduced, thrown, message: message ?? undefined, stateBefore, effects },

@@ -147,5 +147,12 @@ export const reportText = (report: CrashReport): string => {
 /** The error without secrets, because exceptions often quote the value that caused them. */
 export const shownError = (text: string): string => String(redact(text));
 
+/** The same for the exceptions in a dump. Its values were masked when they were encoded. */
+export const shownDump = ({ error, why, ...dump }: Dump): Dump => ({
+  ...dump,
+  error: { name: error.name, message: shownError(error.message), stack: shownError(error.stack) },
+  why: shownError(why),
+});
+
 /** The state as it is shown to people. */
 export const stateShown = (state: unknown): unknown => bounded(state, STATE_SHOWN);

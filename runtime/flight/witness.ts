@@ -17,6 +17,7 @@ import {
   type Dump,
   type LogEntry,
   REPORT_VERSION,
+  shownDump,
   shownError,
 } from './report.ts';
 
@@ -96,7 +97,7 @@ export const openWitness = (
         seed,
         // A copy, because the next incarnation may log something before the report is written.
         log: [...(lines.get(path) ?? [])],
-        dump: dump ?? null,
+        dump: dump === undefined ? null : shownDump(dump),
         error: shownError(crash.error),
         stack: shownError(crash.stack),
       });

@@ -76,6 +76,19 @@ test('secrets by name and passwords in URLs are not written', () => {
   expect(text).not.toContain(Buffer.from('hunter2').toString('base64'));
 });
 
+test('nor is any text inside a list, set or object with a secret name', () => {
+  const text = JSON.stringify(
+    encodeValue({
+      tokens: ['hunter2', { value: 'hunter2', uses: 5 }],
+      secrets: new Set(['hunter2']),
+      credentials: { user: 'me', pass: 'hunter2' },
+      passwords: new Map([['me', 'hunter2']]),
+    }),
+  );
+  expect(text).not.toContain('hunter2');
+  expect(text).toContain('"uses":5');
+});
+
 test('a function is named by its place, and supplied when it is read', () => {
   const text = JSON.stringify(encodeValue({ crypto: { sign: () => 1 }, list: [() => 2] }));
   const places: string[] = [];

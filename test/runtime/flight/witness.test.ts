@@ -3,9 +3,11 @@ import path from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import type { Crash } from '#runtime/events.ts';
 import { crashFolder } from '#runtime/flight/crash-files.ts';
-import type { CrashReport } from '#runtime/flight/report.ts';
+import { parseReport, replayDump } from '#runtime/flight/replay.ts';
+import type { CrashReport, Dump } from '#runtime/flight/report.ts';
 import { openWitness, replayOf, type Told } from '#runtime/flight/witness.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
+import fragile from './fixtures/fragile.ts';
 
 const made = temporaryFolder('cybermesh-witness-');
 afterEach(made.remove);
@@ -75,4 +77,26 @@ test('the command that it prints works in the folder where it is printed', () =>
   expect(printed(path.dirname(launcher))).toBe('node runtime replay /tmp/x.json');
   expect(printed(made.path)).toBe("node 'my app/runtime' replay /tmp/x.json");
   expect(printed(launcher)).toBe('node . replay /tmp/x.json');
+});
+
+test('a password that an exception quotes is nowhere in the report, which still replays', async () => {
+  mkdirSync(made.path, { recursive: true });
+  const fault = new Error('cannot reach postgres://me:hunter2@db/x');
+  const start = (): never => {
+    throw fault;
+  };
+  const { name, message, stack = '' } = fault;
+  const dump: Dump = {
+    ...{ actor: 'fragile', module: '', config: {}, incarnation: 1, phase: 'start', atMs: 1 },
+    ...{ message: null, stateIs: 'none', why: `making it again failed: ${message}` },
+    ...{ state: null, messages: [], error: { name, message, stack } },
+  };
+  const one = witness(made.path);
+  one.crashed({ ...crash, error: message, stack }, dump, 1000);
+  await one.settled();
+  const [file] = readdirSync(crashFolder(made.path));
+  const text = readFileSync(path.join(crashFolder(made.path), file!), 'utf8');
+  expect(text).not.toContain('hunter2');
+  const failing = { ...fragile, core: { ...fragile.core, start } };
+  expect(replayDump(parseReport(text).dump!, failing).reproduced).toBe(true);
 });
