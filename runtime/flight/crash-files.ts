@@ -25,12 +25,12 @@ const freeFile = (folder: string, { atMs, path }: CrashReport): string => {
   return file;
 };
 
-const prune = async (folder: string): Promise<void> => {
-  const names = (await readdir(folder)).filter((name) => name.endsWith('.json')).sort();
-  for (const name of names.slice(0, Math.max(0, names.length - REPORTS_MAX))) {
-    await rm(join(folder, name), { force: true });
-  }
+const remove = async (folder: string, names: readonly string[]): Promise<void> => {
+  for (const name of names) await rm(join(folder, name), { force: true });
 };
+
+const endingIn = async (folder: string, ending: string): Promise<string[]> =>
+  (await readdir(folder)).filter((name) => name.endsWith(ending)).sort();
 
 export type CrashFiles = {
   /**
@@ -48,11 +48,15 @@ export const openCrashFiles = (dataDir: string): CrashFiles => {
   let last: Promise<unknown> = Promise.resolve();
   const put = async (report: CrashReport): Promise<string> => {
     await mkdir(folder, { recursive: true, mode: 0o700 });
+    // What a full disk or a kill has left unfinished.
+    await remove(folder, await endingIn(folder, '.json.new'));
+    // Listed before the new one is written, which sorts first after the clock was set back.
+    const earlier = await endingIn(folder, '.json');
     const file = freeFile(folder, report);
     // Written under another name first, so that nobody reads half a report.
     await writeFile(`${file}.new`, `${reportText(report)}\n`, { mode: 0o600 });
     await rename(`${file}.new`, file);
-    await prune(folder);
+    await remove(folder, earlier.slice(0, 1 - REPORTS_MAX));
     return file;
   };
   return {

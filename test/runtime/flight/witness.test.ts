@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import type { Crash } from '#runtime/events.ts';
-import { crashFolder } from '#runtime/flight/crash-files.ts';
+import { crashFolder, REPORTS_MAX } from '#runtime/flight/crash-files.ts';
 import { parseReport, replayDump } from '#runtime/flight/replay.ts';
 import type { CrashReport, Dump } from '#runtime/flight/report.ts';
 import { openWitness, replayOf, type Told } from '#runtime/flight/witness.ts';
@@ -99,4 +99,25 @@ test('a password that an exception quotes is nowhere in the report, which still 
   expect(text).not.toContain('hunter2');
   const failing = { ...fragile, core: { ...fragile.core, start } };
   expect(replayDump(parseReport(text).dump!, failing).reproduced).toBe(true);
+});
+
+test('reports that a full disk or a kill left unfinished do not pile up', async () => {
+  const folder = crashFolder(made.path);
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(path.join(folder, 'torn.json.new'), '{');
+  const one = witness(made.path);
+  one.crashed(crash, undefined, 1000);
+  await one.settled();
+  expect(readdirSync(folder)).toEqual([expect.stringMatching(/replica\.json$/)]);
+});
+
+test('the newest report is kept after the clock was set back', async () => {
+  const folder = crashFolder(made.path);
+  mkdirSync(folder, { recursive: true });
+  for (let k = 0; k < REPORTS_MAX; k++) writeFileSync(path.join(folder, `later-${k}.json`), '{}');
+  const one = witness(made.path);
+  one.crashed(crash, undefined, 1000);
+  await one.settled();
+  expect(readdirSync(folder)).toHaveLength(REPORTS_MAX);
+  expect(readdirSync(folder)).toContainEqual(expect.stringMatching(/replica\.json$/));
 });
