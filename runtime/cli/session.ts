@@ -7,6 +7,8 @@ import { statusLines, type ViewHeader } from '#runtime/live/status-view.ts';
 import { type Frame, frames, snapshots } from '#runtime/live/stream.ts';
 import type { Log } from '#runtime/log.ts';
 import { gaugeOf, restartsOf, type Snapshot, stagesOf } from '#runtime/metrics/snapshot.ts';
+import { redact } from '#runtime/topology/secrets.ts';
+import { escaped } from './escaped.ts';
 import { type LogLine, logLine } from './event-log.ts';
 import type { Launched } from './launch.ts';
 
@@ -77,7 +79,8 @@ export const liveDisplay = (
   };
   return {
     say: ({ level, actor, text }) => {
-      if (level === 'warn' || level === 'error') screen.above(`${level} ${actor}: ${text}`);
+      if (level !== 'warn' && level !== 'error') return;
+      screen.above(escaped(`${level} ${actor}: ${redact(text)}`));
     },
     stopping: (text) => {
       footer = ['', `stopping: ${text} (Ctrl-C again stops at once)`];

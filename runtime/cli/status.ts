@@ -43,22 +43,27 @@ export const statusText = (
   const newest = notices
     .slice(-5)
     .map(({ atMs, topic, text }) => `  ${new Date(atMs).toISOString()}  ${topic}: ${text}`);
-  return [
-    `node          ${status.node}`,
-    `state         ${status.state}`,
-    `process       ${status.pid}, up ${Math.round(status.uptimeS)} s`,
-    `actors        ${running} of ${actors.length} running${idle.length > 0 ? ` (${idle.join(', ')})` : ''}`,
-    `restarts      ${restartsOf(tree)}`,
-    `dead letters  ${status.deadLetters.total}`,
-    ...(others.length === 0 ? [] : ['other nodes', ...others]),
-    ...(brakes.length === 0 ? [] : ['enforcing nothing', ...brakes]),
-    ...(limitations.length === 0 ? [] : ['limitations', ...limitations]),
-    ...(bystanders.length === 0 ? [] : ['not voting', ...bystanders]),
-    ...(genesis.length === 0 ? [] : ['genesis', ...genesis]),
-    ...(heights.length === 0 ? [] : ['validators', ...heights]),
-    ...(roots.length === 0 ? [] : ['state roots', ...roots]),
-    ...(newest.length === 0 ? [] : ['newest', ...newest]),
-  ].join('\n');
+  return (
+    [
+      `node          ${status.node}`,
+      `state         ${status.state}`,
+      `process       ${status.pid}, up ${Math.round(status.uptimeS)} s`,
+      `actors        ${running} of ${actors.length} running${idle.length > 0 ? ` (${idle.join(', ')})` : ''}`,
+      `restarts      ${restartsOf(tree)}`,
+      `dead letters  ${status.deadLetters.total}`,
+      ...(others.length === 0 ? [] : ['other nodes', ...others]),
+      ...(brakes.length === 0 ? [] : ['enforcing nothing', ...brakes]),
+      ...(limitations.length === 0 ? [] : ['limitations', ...limitations]),
+      ...(bystanders.length === 0 ? [] : ['not voting', ...bystanders]),
+      ...(genesis.length === 0 ? [] : ['genesis', ...genesis]),
+      ...(heights.length === 0 ? [] : ['validators', ...heights]),
+      ...(roots.length === 0 ? [] : ['state roots', ...roots]),
+      ...(newest.length === 0 ? [] : ['newest', ...newest]),
+    ]
+      // Facts and notices may quote others, who must not add lines.
+      .map((line) => line.replaceAll('\n', ' '))
+      .join('\n')
+  );
 };
 
 /** The same for programs. */

@@ -8,8 +8,9 @@ import { formatProblem, type Problem } from '#runtime/topology/problem.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
 import type { CliIo } from './command.ts';
 import { domainModules } from './domain-modules.ts';
+import { escaped } from './escaped.ts';
 
-const line = (text: string): string => (text.endsWith('\n') ? text : `${text}\n`);
+const line = (text: string): string => escaped(text.endsWith('\n') ? text : `${text}\n`);
 
 export type Streams = {
   readonly out: { write(text: string): unknown };

@@ -1,0 +1,8 @@
+/** What commands print may quote peers, users and traffic. */
+
+/** What steers a terminal or turns the direction of reading. Tabs and the ends of lines do neither. */
+const STEERING = /(?![\t\n]|\r\n)[\p{Cc}\p{Bidi_Control}]/gu;
+
+/** Writes such characters as `\u001b`, which in a JSON document still means the same. */
+export const escaped = (text: string): string =>
+  text.replace(STEERING, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`);

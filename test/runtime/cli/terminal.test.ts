@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { liveDisplay } from '#runtime/cli/session.ts';
+import { statusText } from '#runtime/cli/status.ts';
+import { terminal } from '#runtime/cli/terminal.ts';
+import { actorNode } from '#test/kit/actors/snapshots.ts';
+
+const HOSTILE = 'a\u001b[2Jb\u009b2Jc\rd\u202Ee';
+
+const recorder = (): { readonly written: string[]; readonly write: (text: string) => void } => {
+  const written: string[] = [];
+  return { written, write: (text) => void written.push(text) };
+};
+
+test('no command lets a text steer the terminal, and JSON and CSV keep their meaning', () => {
+  const out = recorder();
+  const io = terminal({ out, err: out }, false);
+  io.err(HOSTILE);
+  io.out(JSON.stringify([HOSTILE]));
+  io.out('a,\tb\r\nc,d\r\n');
+  const [text, json = '', csv] = out.written;
+  expect(text).toBe('a\\u001b[2Jb\\u009b2Jc\\u000dd\\u202ee\n');
+  expect(json).toMatch(/^[ -~]+\n$/);
+  expect(JSON.parse(json)).toEqual([HOSTILE]);
+  expect(csv).toBe('a,\tb\r\nc,d\r\n');
+});
+
+test('a warning above the live view steers no terminal and shows no password', async () => {
+  const out = recorder();
+  const header = { node: 'n', topology: 't', startedAtMs: 0, api: '', source: '' };
+  const never = (): Promise<never> => Promise.reject(new Error('not started yet'));
+  const display = liveDisplay(out, () => header, never);
+  display.say({ level: 'warn', actor: 'x', text: `${HOSTILE} pg://me:hunter2@db`, fields: {} });
+  await display.close();
+  expect(out.written[0]).toContain('warn x: a\\u001b[2Jb\\u009b2Jc\\u000dd\\u202ee pg://me:***@db');
+});
+
+test('a notice or a fact adds no line of its own to the status', () => {
+  const deadLetters = { total: 0, byReason: {}, newest: [] };
+  const text = 'x\nstate         forged';
+  const shown = statusText(
+    { node: 'n', pid: 1, state: 'running', uptimeS: 2, deadLetters, facts: {} },
+    actorNode('enforcer', { facts: { brake: text } }),
+    [{ atMs: 0, path: 'enforcer', topic: 'policy', text }],
+  );
+  expect(shown.match(/^state /gm)).toHaveLength(1);
+});
