@@ -2,6 +2,7 @@
 import type { Observable } from 'rxjs';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';
+import { shownError } from '#runtime/flight/report.ts';
 import type { RecordIntervention } from '#runtime/intervention.ts';
 import { openSystem, type Stopped, type System } from '#runtime/system.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
@@ -66,8 +67,9 @@ export const checkMachine = async (topology: Topology): Promise<Result<null, Pro
 const CODE = /\bE[A-Z]{4,}\b|address already in use/;
 const ADDRESS = /\/ip4\/[\d.]+\/tcp\/\d+|(?:\d+\.){3}\d+:\d+|\[[\da-f:]+\]:\d+|:::\d+/i;
 
-/** An operating system's code in the words of a user; of a longer message the line that holds it. */
-export const inWords = (fault: string): string => {
+/** An operating system's code in the words of a user; of a longer message the line that holds it. Passwords are masked. */
+export const inWords = (error: string): string => {
+  const fault = shownError(error);
   if (/^the node \S+ cannot listen on /.test(fault)) return fault; // It is in words already.
   const lines = fault.split('\n').map((line) => line.trim());
   const said = lines.find((line) => CODE.test(line)) ?? lines.find((line) => line !== '') ?? fault;

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { inWords } from '#runtime/cli/launch.ts';
 import { liveDisplay } from '#runtime/cli/session.ts';
 import { statusText } from '#runtime/cli/status.ts';
 import { terminal } from '#runtime/cli/terminal.ts';
@@ -43,4 +44,8 @@ test('a notice or a fact adds no line of its own to the status', () => {
     [{ atMs: 0, path: 'enforcer', topic: 'policy', text }],
   );
   expect(shown.match(/^state /gm)).toHaveLength(1);
+});
+
+test('the error with which a node ends shows no password', () => {
+  expect(inWords('cannot reach pg://me:hunter2@db')).toBe('cannot reach pg://me:***@db');
 });
