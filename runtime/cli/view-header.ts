@@ -22,8 +22,12 @@ const apiAddress = (view: TopologyView, tree: TreeNode | undefined): string => {
   const nodes = tree === undefined ? [] : actorNodes(tree);
   const said = nodes.find((node) => node.path === api.path)?.facts?.url;
   if (said !== undefined) return said;
-  const { host, port } = api.config as { readonly host?: string; readonly port?: number };
-  return typeof port === 'number' && port > 0 ? `http://${host ?? '127.0.0.1'}:${port}/api/v1` : '';
+  const { host = '127.0.0.1', port } = api.config as {
+    readonly host?: string;
+    readonly port?: number;
+  };
+  const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}/api/v1`;
+  return typeof port === 'number' && port > 0 && URL.canParse(url) ? url : '';
 };
 
 export const viewHeader = (

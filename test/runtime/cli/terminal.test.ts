@@ -1,9 +1,14 @@
+import path from 'node:path';
 import { expect, test } from 'vitest';
 import { inWords } from '#runtime/cli/launch.ts';
 import { liveDisplay } from '#runtime/cli/session.ts';
 import { statusText } from '#runtime/cli/status.ts';
 import { terminal } from '#runtime/cli/terminal.ts';
-import { actorNode } from '#test/kit/actors/snapshots.ts';
+import { viewHeader } from '#runtime/cli/view-header.ts';
+import { statusLines } from '#runtime/live/status-view.ts';
+import { loadTopology } from '#runtime/topology/load.ts';
+import { actorNode, sampleSnapshot } from '#test/kit/actors/snapshots.ts';
+import { ROOT } from '#test/kit/node/processes.ts';
 
 const HOSTILE = 'a\u001b[2Jb\u009b2Jc\rd\u202Ee';
 
@@ -48,4 +53,14 @@ test('a notice or a fact adds no line of its own to the status', () => {
 
 test('the error with which a node ends shows no password', () => {
   expect(inWords('cannot reach pg://me:hunter2@db')).toBe('cannot reach pg://me:***@db');
+});
+
+test('the live view names an API on an IPv6 address before that listens', async () => {
+  const set = ['api.host=::1', 'api.port=9441'];
+  const topology = await loadTopology(path.join(ROOT, 'config/local.yaml'), { set });
+  if (!topology.ok) throw new Error(JSON.stringify(topology.error));
+  const header = viewHeader(topology.value.view, 't', 0, undefined);
+  expect(statusLines(header, sampleSnapshot(), undefined, 120)).toContain(
+    'dashboard  http://[::1]:9441/   API  http://[::1]:9441/api/v1',
+  );
 });
