@@ -116,16 +116,24 @@ export const connectCalls = async <Calls extends object>(
     socket.once('error', failed);
   });
   await withDeadline(connected, CONNECT_DEADLINE_MS, path);
-  let drop: (error: Error) => void = () => {};
-  const lost = new Promise<never>((_, reject) => {
-    drop = reject;
-  });
-  lost.catch(() => {}); // each call races it
+  // Not one promise that every call races: that would keep each answer until the connection ends.
+  const open = new Set<(error: Error) => void>();
+  let lost: Error | undefined;
+  const drop = (error: Error): void => {
+    lost ??= error;
+    for (const fail of open) fail(lost);
+  };
   socket.on('error', drop);
   socket.on('close', () => drop(new Error('the node closed the connection')));
   return {
     remote: wrap<Calls>(socketEndpoint(socket)),
-    within: (work, deadlineMs, what) => withDeadline(Promise.race([work, lost]), deadlineMs, what),
+    within: (work, deadlineMs, what) => {
+      const { promise: gone, reject: fail } = Promise.withResolvers<never>();
+      if (lost !== undefined) fail(lost);
+      open.add(fail);
+      const answer = withDeadline(Promise.race([work, gone]), deadlineMs, what);
+      return answer.finally(() => open.delete(fail));
+    },
     close: () => socket.destroy(),
   };
 };

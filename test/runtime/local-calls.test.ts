@@ -1,0 +1,25 @@
+import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { queryObjects } from 'node:v8';
+import { expect, onTestFinished, test } from 'vitest';
+import { connectCalls, serveCalls } from '#runtime/control/local-calls.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
+
+const socketIn = (...names: readonly string[]): string => {
+  const made = temporaryFolder();
+  onTestFinished(made.remove);
+  return path.join(made.path, ...names);
+};
+
+test('a connection keeps no answer, and ends the calls that are open when it is lost', async () => {
+  const socket = socketIn('calls.sock');
+  const server = await serveCalls(socket, {});
+  const { within } = await connectCalls(socket);
+  class Answer {}
+  for (let k = 0; k < 100; k++) await within(Promise.resolve(new Answer()), 60_000, 'call');
+  await nextTurn();
+  expect(queryObjects(Answer, { format: 'count' })).toBeLessThan(10);
+  const call = (): Promise<never> => within(new Promise<never>(() => {}), 600_000, 'call');
+  await Promise.all([expect(call()).rejects.toThrow('closed the connection'), server.close()]);
+  await expect(call()).rejects.toThrow('closed the connection');
+});
