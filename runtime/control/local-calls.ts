@@ -85,7 +85,10 @@ export const serveCalls = async (path: string, calls: object): Promise<CallServe
   });
   server.maxConnections = CONNECTIONS_MAX;
   await new Promise<void>((listening, failed) => {
-    server.once('error', failed);
+    server.once('error', (fault: NodeJS.ErrnoException) => {
+      const remedy = `the path ${path} is too long for a Unix socket: give a shorter node.dataDir`;
+      failed(fault.code === 'EINVAL' ? new Error(remedy, { cause: fault }) : fault);
+    });
     server.listen(path, listening);
   });
   await chmod(path, 0o600);

@@ -23,3 +23,9 @@ test('a connection keeps no answer, and ends the calls that are open when it is 
   await Promise.all([expect(call()).rejects.toThrow('closed the connection'), server.close()]);
   await expect(call()).rejects.toThrow('closed the connection');
 });
+
+test('a folder whose path is too long for a socket is refused with the remedy', async () => {
+  await expect(serveCalls(socketIn('x'.repeat(110), 'calls.sock'), {})).rejects.toThrow(
+    /calls\.sock is too long for a Unix socket: give a shorter node\.dataDir/,
+  );
+});
