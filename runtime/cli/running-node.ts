@@ -1,4 +1,5 @@
 /** Commands that ask a running node: finding it by its data folder, and saying why it does not answer. */
+import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { err, ok, type Result } from '#proto/result.ts';
 import { type ControlClient, connectControl, controlPath } from '#runtime/control/control.ts';
@@ -9,8 +10,8 @@ import { nodeSettings } from './options.ts';
 const DATA_DIR = './data';
 const NODE_OPTIONS = { data: { type: 'string' }, node: { type: 'string' } } as const;
 
-export const NODE_USAGE = `The running node is found by its data folder: that of the topology file, if one is given (--node <name>
-says which of its nodes is meant), or --data <folder>; else ./data.`;
+export const NODE_USAGE = `The running node is found by its data folder: --data <folder>, else that of the topology file, if one
+is given, else ./data. --node <name> says which of several nodes is meant.`;
 
 /** The data folder that a command's arguments mean, or an exit code after what was wrong has been said. */
 export const dataDirOf = async (
@@ -19,7 +20,12 @@ export const dataDirOf = async (
   io: CliIo,
   name?: string,
 ): Promise<Result<string, number>> => {
-  if (file === undefined) return ok(path.resolve(data ?? DATA_DIR));
+  if (file === undefined || data !== undefined) {
+    const folder = path.resolve(data ?? DATA_DIR);
+    // Each of several nodes has a subfolder, which --data may name already.
+    const own = path.join(folder, name ?? '');
+    return ok(existsSync(controlPath(folder)) || !existsSync(own) ? folder : own);
+  }
   const topology = await io.topology(file, nodeSettings(name));
   return topology === undefined ? err(EXIT.configuration) : ok(topology.node.dataDir);
 };

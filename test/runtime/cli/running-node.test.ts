@@ -1,0 +1,24 @@
+import { mkdirSync } from 'node:fs';
+import path from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { commandLine } from '#test/kit/node/command-line.ts';
+import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
+
+const made = temporaryFolder();
+afterAll(made.remove);
+
+const asked = async (...args: readonly string[]): Promise<string | undefined> =>
+  /no node runs on the data folder (.*)/.exec((await commandLine(...args)).err)?.[1];
+
+test('--data says which node is meant, also beside a topology', async () => {
+  const file = path.join(ROOT, 'config/local.yaml');
+  expect(await asked('tree', file, '--data', made.path)).toBe(made.path);
+  expect(await asked('inspect', 'bus', file, '--data', made.path)).toBe(made.path);
+});
+
+test('--node means the subfolder of that node, also without a topology', async () => {
+  const north = path.join(made.path, 'north');
+  mkdirSync(north);
+  expect(await asked('status', '--data', made.path, '--node', 'north')).toBe(north);
+  expect(await asked('status', '--data', north, '--node', 'north')).toBe(north);
+});
