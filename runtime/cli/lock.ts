@@ -104,15 +104,20 @@ export type Lock = { readonly release: () => void };
 
 /**
  * Takes `<dataDir>/node.lock`, making the folder if need be. The error is a sentence with the pid of the
- * holder. A lock whose process is dead is taken over.
+ * holder. A lock whose process is dead is taken over. `isServed`: a node answers on the folder's control
+ * socket. It holds the folder even if its process cannot be seen, as in another container.
  */
-export const takeLock = (dataDir: string, nowMs: number): Result<Lock, string> => {
+export const takeLock = (
+  dataDir: string,
+  nowMs: number,
+  isServed = false,
+): Result<Lock, string> => {
   const file = path.join(dataDir, 'node.lock');
   try {
     mkdirSync(dataDir, { recursive: true, mode: 0o700 });
     const own: Holder = { pid: process.pid, bornAt: bornAt(process.pid), sinceMs: nowMs };
     const content = `${JSON.stringify(own)}\n`;
-    if (create(file, content) || takeOver(file, content, nowMs)) {
+    if (!isServed && (create(file, content) || takeOver(file, content, nowMs))) {
       return ok({ release: () => abandon(file) });
     }
     const held = read(file);

@@ -16,6 +16,7 @@ import { leave } from './leave.ts';
 import { type Lock, takeLock } from './lock.ts';
 import { loadOptionsOf, TOPOLOGY_OPTIONS, TOPOLOGY_USAGE } from './options.ts';
 import { recordOf } from './recording.ts';
+import { connectNode } from './running-node.ts';
 import {
   type Display,
   liveDisplay,
@@ -217,7 +218,10 @@ ${TOPOLOGY_USAGE}`,
     const wanted = await read(args, io);
     if (!wanted.ok) return wanted.error;
     const { topology } = wanted.value;
-    const lock = takeLock(topology.view.node.dataDir, Date.now());
+    const { dataDir } = topology.view.node;
+    const other = await connectNode(dataDir);
+    if (other.ok) other.value.close();
+    const lock = takeLock(dataDir, Date.now(), other.ok);
     if (!lock.ok) return failure(io, lock.error);
     const known = await checkMachine(topology);
     if (!known.ok) {

@@ -5,6 +5,8 @@ import { afterAll, expect, test } from 'vitest';
 import { readPrivateKey } from '#native/crypto.ts';
 import { main } from '#runtime/cli/dispatch.ts';
 import { inWords } from '#runtime/cli/launch.ts';
+import { controlPath } from '#runtime/control/control.ts';
+import { serveCalls } from '#runtime/control/local-calls.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
 import {
@@ -134,6 +136,16 @@ test('a second process on the same data folder is refused by name; status and tr
     code: 1,
     err: `error: no node runs on the data folder ${dataDir}\n`,
   });
+});
+
+test('the data folder of a node in another container, whose process cannot be seen, is in use', async () => {
+  const { args, dataDir } = start('tick.yaml', '--set=node.name=refused');
+  const other = await serveCalls(controlPath(dataDir), {});
+  const held = JSON.stringify({ pid: 1, bornAt: 'of another namespace', sinceMs: 0 });
+  writeFileSync(path.join(dataDir, 'node.lock'), held);
+  const { err } = await commandLine(...args).finally(other.close);
+  expect(err).toContain(`${dataDir} is in use by process 1`);
+  expect(existsSync(path.join(dataDir, 'node.lock'))).toBe(true);
 });
 
 test('kill -9 leaves a lock that the next start takes over', async () => {
