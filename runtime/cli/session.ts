@@ -1,6 +1,7 @@
 /** One run of a system, from its first message to its report: when it ends and what is shown meanwhile. */
-import { filter, firstValueFrom, from, map, merge, type Observable, switchMap, timer } from 'rxjs';
+import { filter, firstValueFrom, from, map, merge, Observable, switchMap } from 'rxjs';
 import type { LogFields } from '#runtime/actor.ts';
+import { longTimer } from '#runtime/control/long-timer.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';
 import { openScreen, type Terminal } from '#runtime/live/screen.ts';
 import { statusLines, type ViewHeader } from '#runtime/live/status-view.ts';
@@ -126,7 +127,8 @@ export const sessionEnd = (
     ),
   ];
   if (forMs !== undefined) {
-    const over = startedWell.pipe(switchMap(() => timer(forMs)));
+    const time = new Observable<void>((reader) => longTimer(forMs, () => reader.next()));
+    const over = startedWell.pipe(switchMap(() => time));
     ends.push(over.pipe(map(() => ({ why: 'time', text: `${forMs} ms are over` }))));
   }
   return firstValueFrom(merge(...ends));

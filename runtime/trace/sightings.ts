@@ -6,6 +6,7 @@
 
 import { monotonicMs, unixMs } from '#native/clock.ts';
 import { noActor } from '../control/actor-names.ts';
+import { longTimer } from '../control/long-timer.ts';
 import type { TraceSettings } from '../spec.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import { spanIdOf, traceIdOf } from './context.ts';
@@ -98,7 +99,7 @@ export class Sightings {
   private readonly taps = new Map<number, Tap>();
   private nextTap = 1;
   private ratio: number;
-  private ends: NodeJS.Timeout | undefined;
+  private cancelEnd: (() => void) | undefined;
 
   /** `install` tells every living thread which live traces are open. */
   constructor(
@@ -124,11 +125,11 @@ export class Sightings {
       throw new RangeError('no trace context: node.trace.carried is false');
     if (!(ratio >= 0 && ratio <= 1)) throw new RangeError(`a share is 0 to 1, not ${ratio}`);
     this.ratio = ratio;
-    clearTimeout(this.ends);
-    this.ends = setTimeout(() => {
+    this.cancelEnd?.();
+    this.cancelEnd = longTimer(forMs, () => {
       this.ratio = this.settings.ratio;
       this.switch();
-    }, forMs).unref();
+    });
     this.switch();
   }
 
@@ -253,7 +254,7 @@ export class Sightings {
   }
 
   close(): void {
-    clearTimeout(this.ends);
+    this.cancelEnd?.();
     for (const id of [...this.taps.keys()]) this.closeTap(id);
   }
 

@@ -1,0 +1,14 @@
+/** Durations on the command line go up to a year. A timer of Node that is longer than 24.8 days fires at once. */
+
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+/** Calls `due` after `ms`, and keeps no process alive meanwhile. Returns how to call it off. */
+export const longTimer = (ms: number, due: () => void): (() => void) => {
+  let timer: NodeJS.Timeout | undefined;
+  const wait = (leftMs: number): void => {
+    const next = leftMs > TIMER_MS_MAX ? () => wait(leftMs - TIMER_MS_MAX) : due;
+    timer = setTimeout(next, Math.min(leftMs, TIMER_MS_MAX)).unref();
+  };
+  wait(ms);
+  return () => clearTimeout(timer);
+};
