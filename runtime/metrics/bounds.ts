@@ -10,3 +10,5 @@ const BYTES_BOUNDS: readonly number[] = [
 /** Those of a metric's name. */
 export const boundsOf = (name: string): readonly number[] =>
   name.endsWith('_ratio') ? RATIO_BOUNDS : name.endsWith('_bytes') ? BYTES_BOUNDS : SECONDS_BOUNDS;
+
+export const BOUNDS_MAX = Math.max(SECONDS_BOUNDS.length, RATIO_BOUNDS.length, BYTES_BOUNDS.length);

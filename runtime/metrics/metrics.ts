@@ -1,10 +1,12 @@
 /**
  * The metrics of one actor in shared memory. The actor's thread writes, the main thread reads
- * whenever it wants, and nothing is lost when the thread is killed. Bounded: 256 names, 8,192
+ * whenever it wants, and nothing is lost when the thread is killed. Bounded: 256 names, 8,704
  * values.
  */
+import { BOUNDS_MAX, boundsOf } from './bounds.ts';
+
 const ENTRIES_MAX = 256;
-const VALUES_MAX = 8192;
+const VALUES_MAX = 8704;
 const NAME_BYTES = 56;
 const ENTRY_BYTES = NAME_BYTES + 8;
 const HEADER_BYTES = 64;
@@ -14,13 +16,15 @@ const KINDS: readonly MetricKind[] = ['counter', 'gauge', 'distribution'];
 
 /**
  * A distribution is stored as sum, count and buckets. There are 4 buckets for each power of two,
- * from 2^-20 (about 1 us, or 1 byte in millionths) to 2^32.
+ * from 2^-20 (about 1 us, or 1 byte in millionths) to 2^32. They give the quantiles. The bounds of
+ * an exported histogram fall inside them, so its buckets are counted apart, behind these.
  */
 const OCTAVE_PARTS = 4;
 const OCTAVE_FIRST = -20;
 const OCTAVES = 52;
 const BUCKETS = OCTAVES * OCTAVE_PARTS + 1;
-const DISTRIBUTION_VALUES = 2 + BUCKETS;
+const EXPORTED_AT = 2 + BUCKETS;
+const DISTRIBUTION_VALUES = EXPORTED_AT + BOUNDS_MAX + 1;
 
 export const metricsBytes = (): number => HEADER_BYTES + ENTRIES_MAX * ENTRY_BYTES + VALUES_MAX * 8;
 
@@ -29,7 +33,7 @@ export type Distribution = {
   readonly sum: number;
   readonly p50: number;
   readonly p99: number;
-  /** How many observations are at or below this bound. */
+  /** How many observations are at or below this bound, which is one of `boundsOf` its name. */
   readonly atMost: (bound: number) => number;
   readonly buckets: SparseBuckets;
 };
@@ -119,6 +123,10 @@ export const writeMetrics = (memory: SharedArrayBuffer): MetricsWriter => {
     values[at]! += value * times;
     values[at + 1]! += times;
     values[at + 2 + bucketOf(value)]! += times;
+    const bounds = boundsOf(name);
+    let k = 0;
+    while (k < bounds.length && value > bounds[k]!) k++;
+    values[at + EXPORTED_AT + k]! += times;
   };
   return {
     count,
@@ -147,15 +155,13 @@ export const quantileOf = (buckets: SparseBuckets, q: number): number => {
   return 0;
 };
 
-const distribution = (values: Float64Array, at: number): Distribution => {
-  const buckets = values.slice(at + 2, at + DISTRIBUTION_VALUES);
-  const count = buckets.reduce((sum, n) => sum + n, 0);
-  const atMost = (bound: number): number => {
-    const last = bucketOf(bound);
-    let n = 0;
-    for (let k = 0; k <= last; k++) n += buckets[k]!;
-    return n;
-  };
+const distribution = (values: Float64Array, { name, at }: Entry): Distribution => {
+  const buckets = values.slice(at + 2, at + EXPORTED_AT);
+  const exported = values.slice(at + EXPORTED_AT, at + DISTRIBUTION_VALUES);
+  const bounds = boundsOf(name);
+  const atMost = (bound: number): number =>
+    exported.reduce((sum, n, k) => ((bounds[k] ?? Infinity) <= bound ? sum + n : sum), 0);
+  const count = atMost(Infinity);
   const filled: Record<number, number> = {};
   for (let k = 0; k < BUCKETS; k++) if (buckets[k]! > 0) filled[k] = buckets[k]!;
   const [p50, p99] = [quantileOf(filled, 0.5), quantileOf(filled, 0.99)];
@@ -187,8 +193,8 @@ export const readCounts = (memory: SharedArrayBuffer): Counts => {
 export const readMetrics = (memory: SharedArrayBuffer): MetricsReading => {
   const m = layout(memory);
   const distributions: Record<string, Distribution> = {};
-  for (const { name, kind, at } of readEntries(m)) {
-    if (kind === 'distribution') distributions[name] = distribution(m.values, at);
+  for (const entry of readEntries(m)) {
+    if (entry.kind === 'distribution') distributions[entry.name] = distribution(m.values, entry);
   }
   return { ...readCounts(memory), distributions };
 };

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { boundsOf } from '#runtime/metrics/bounds.ts';
 import { metricsBytes, readMetrics, writeMetrics } from '#runtime/metrics/metrics.ts';
 import { prometheusText } from '#runtime/metrics/prometheus.ts';
 import { circleIn } from '#runtime/system/watchdog.ts';
@@ -49,7 +50,7 @@ test('quantiles are within a tenth of the true ones', () => {
         };
         near(d.p50, 0.5);
         near(d.p99, 0.99);
-        expect(d.atMost(1e9)).toBe(values.length);
+        expect(d.atMost(Number.POSITIVE_INFINITY)).toBe(values.length);
       },
     ),
   );
@@ -152,4 +153,17 @@ test('a circle of actors that wait for each other is found, a chain is none', ()
     ),
   ).toEqual([2, 3]);
   expect(circleIn(new Map([[5, 5]]))).toEqual([5]);
+});
+
+test('an exported bucket counts exactly the observations at or below its bound', () => {
+  for (const name of ['x_ratio', 'x_seconds', 'x_bytes']) {
+    const m = memory();
+    const bounds = boundsOf(name);
+    for (const bound of bounds) {
+      writeMetrics(m).emit(name, bound);
+      writeMetrics(m).emit(name, bound * 1.001);
+    }
+    const { atMost } = readMetrics(m).distributions[name]!;
+    expect(bounds.map(atMost)).toEqual(bounds.map((_, k) => 2 * k + 1));
+  }
 });
