@@ -159,7 +159,8 @@ class OtlpExporter implements Exporter {
   private gather(): void {
     const { spans, lost } = this.from.spans();
     this.dropped += lost;
-    this.queue.push(...spans);
+    // One by one, because the rings of many threads hold more spans than a call takes arguments.
+    for (const span of spans) this.queue.push(span);
     const over = this.queue.length - QUEUE_MAX;
     if (over <= 0) return;
     this.queue.splice(0, over);

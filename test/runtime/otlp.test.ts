@@ -225,3 +225,12 @@ test('headers come from a file, and a line that is none is named', async () => {
   expect(() => readHeaders(`${file}.none`)).toThrow(`node.otlp.headersFile ${file}.none: ENOENT`);
   rmSync(folder, { recursive: true });
 });
+
+test('full rings of 64 threads are no more than a queue that overflows', async () => {
+  const spans = new Array<Span>(64 * 4096).fill(span(1));
+  await open(spans, { intervalMs: 3_600_000 });
+  collector.answer(503);
+  await exporter!.close();
+  expect(exporter!.counts().dropped).toBe(64 * 4096 - 8192);
+  exporter = undefined;
+});
