@@ -6,6 +6,7 @@
  */
 
 import { readFileSync } from 'node:fs';
+import { textOf } from '#proto/text.ts';
 import type { MetricsSnapshot } from '../metrics/numbers.ts';
 import type { OtlpSettings } from '../spec.ts';
 import type { Span } from '../trace/sightings.ts';
@@ -44,14 +45,15 @@ export const readHeaders = (file: string | undefined): { readonly [name: string]
   if (file === undefined) return {};
   let lines: readonly string[];
   try {
-    lines = readFileSync(file, 'utf8').split('\n');
+    lines = textOf(readFileSync(file)).split('\n');
   } catch (fault) {
     throw new Error(`node.otlp.headersFile ${file}: ${(fault as Error).message}`);
   }
   const headers: Record<string, string> = {};
   for (const [k, line] of lines.entries()) {
     if (line.trim() === '') continue;
-    const match = /^([\w-]+):\s*(\S.*)$/.exec(line.trim());
+    // Only what `fetch` accepts: its own refusal would quote the credential in the log.
+    const match = /^([\w-]+):\s*([\t -~\x80-\xff]+)$/.exec(line.trim());
     if (match === null) throw new Error(`${file}:${k + 1}: expected name: value`);
     headers[match[1]!] = match[2]!;
   }
@@ -115,7 +117,6 @@ const partialSuccess = (
 
 class OtlpExporter implements Exporter {
   private readonly settings: OtlpSettings;
-  private readonly headers: { readonly [name: string]: string };
   private readonly from: OtlpSources;
   private readonly queue: Span[] = [];
   private exported = 0;
@@ -129,7 +130,8 @@ class OtlpExporter implements Exporter {
 
   constructor(settings: OtlpSettings, from: OtlpSources) {
     this.settings = settings;
-    this.headers = readHeaders(settings.headersFile);
+    // A file that cannot be used fails the start. Each request reads it again, because tokens expire.
+    readHeaders(settings.headersFile);
     this.from = from;
     this.later();
   }
@@ -190,7 +192,7 @@ class OtlpExporter implements Exporter {
     try {
       const answer = await fetch(url, {
         method: 'POST',
-        headers: { 'content-type': 'application/json', ...this.headers },
+        headers: { 'content-type': 'application/json', ...readHeaders(this.settings.headersFile) },
         body: JSON.stringify(body),
         redirect: 'error',
         signal: AbortSignal.any([deadline, over]),

@@ -1,13 +1,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import type { MetricsSnapshot } from '#runtime/metrics/numbers.ts';
 import { type Exporter, openExporter, readHeaders } from '#runtime/otlp/exporter.ts';
 import type { OtlpSettings } from '#runtime/spec.ts';
 import type { Span } from '#runtime/trace/sightings.ts';
 import { actor, testSystem, until } from '#test/kit/actors/system.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Collector, openCollector } from '#test/kit/servers/collector.ts';
 import { fixture, openDriver } from './driver.ts';
 
@@ -233,4 +234,29 @@ test('full rings of 64 threads are no more than a queue that overflows', async (
   await exporter!.close();
   expect(exporter!.counts().dropped).toBe(64 * 4096 - 8192);
   exporter = undefined;
+});
+
+const headersFile = (content: string | Buffer): string => {
+  const made = temporaryFolder();
+  onTestFinished(made.remove);
+  const file = path.join(made.path, 'headers');
+  writeFileSync(file, content);
+  return file;
+};
+
+test('a new token in the file of headers is sent without a restart', async () => {
+  const file = headersFile('authorization: Bearer old\n');
+  await open([], { headersFile: file, intervalMs: 3_600_000 });
+  writeFileSync(file, Buffer.from('\uFEFFauthorization: Bearer new\r\n', 'utf16le'));
+  await exporter!.close();
+  expect(collector.received.map(({ headers }) => headers.authorization)).toEqual(['Bearer new']);
+  exporter = undefined;
+});
+
+test('a value that no header can have is refused by its line, and never quoted', async () => {
+  await open([]);
+  for (const value of ['hunter2\0x', 'hunter2\u200Bx']) {
+    const file = headersFile(`authorization: Bearer ${value}\n`);
+    expect(() => readHeaders(file)).toThrow(new Error(`${file}:1: expected name: value`));
+  }
 });
