@@ -178,7 +178,7 @@ export class Sightings {
     const found: RawSpan[] = [];
     let lost = 0;
     for (const [thread, ring] of this.rings.entries()) {
-      const reading = readSpans(ring, marks[thread] ?? writtenIn(ring));
+      const reading = readSpans(ring, marks[thread] ?? 0);
       marks[thread] = reading.written;
       lost += reading.lost;
       found.push(...reading.spans);

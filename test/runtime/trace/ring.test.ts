@@ -9,6 +9,7 @@ import {
   unshownIn,
   writtenIn,
 } from '#runtime/trace/ring.ts';
+import { Sightings } from '#runtime/trace/sightings.ts';
 
 const memory = (): SharedArrayBuffer => new SharedArrayBuffer(ringBytes());
 
@@ -108,4 +109,12 @@ test('no span is torn while another thread writes as fast as it can', async () =
   }
   await worker.terminate();
   expect(torn).toBe(0);
+});
+
+test('the first spans of a thread that began after the exporter are exported too', () => {
+  const sightings = new Sightings([], { carried: true, ratio: 1 }, () => {});
+  const marks = [...sightings.written()];
+  write(new SpanWriter(sightings.memoryOf(0).ring), 1);
+  expect(sightings.spansSince(marks).spans).toHaveLength(1);
+  expect(sightings.spansSince(marks).spans).toHaveLength(0);
 });
