@@ -3,7 +3,7 @@
  * source, and of the list of packages. The launcher asks before anything of ours is loaded, so this is JavaScript.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 
 const SOURCES = ['proto', 'native', 'supervisors', 'runtime', 'actors'];
 export const USED_BY = 'used-by-';
@@ -28,6 +28,16 @@ export const bundleFolder = (root) => {
   return `${root}node_modules/.cache/cybermesh/${name}/`;
 };
 
+export const MODULES = 'modules.txt';
+
+/** A power cut leaves files empty, and a cleanup of caches removes some. An empty module runs, and does nothing. */
+export const isWhole = (folder) => {
+  const hasContent = (name) => statSync(`${folder}${name}`, { throwIfNoEntry: false })?.size > 0;
+  return (
+    hasContent(MODULES) && readFileSync(`${folder}${MODULES}`, 'utf8').split('\n').every(hasContent)
+  );
+};
+
 /** Says that this process runs from there, so that nobody removes it (make.ts). */
 const use = (folder) => {
   const mark = `${folder}${USED_BY}${process.pid}`;
@@ -43,7 +53,7 @@ export const madeBundle = (root) => {
   if (process.env.CYBERMESH_BUNDLE === 'off') return undefined;
   try {
     const folder = bundleFolder(root);
-    if (!existsSync(folder)) return undefined;
+    if (!isWhole(folder)) return undefined;
     use(folder);
     return folder;
   } catch {

@@ -4,13 +4,13 @@
  *
  *   node runtime/bundle/make.ts
  */
-import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isRunning } from '#native/processes.ts';
 import { takeLock } from '../cli/lock.ts';
 import { build } from './build.ts';
-import { bundleFolder, USED_BY } from './folder.js';
+import { bundleFolder, isWhole, MODULES, USED_BY } from './folder.js';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const MAKING = 'making';
@@ -38,10 +38,15 @@ const make = async (folder: string): Promise<void> => {
   const lock = takeLock(making, Date.now());
   if (!lock.ok) return console.error(lock.error);
   try {
-    if (existsSync(folder)) return;
+    if (isWhole(folder)) return;
     const unfinished = path.join(bundles, UNFINISHED);
     rmSync(unfinished, { recursive: true, force: true });
     await build(unfinished, 'checkout');
+    const modules = readdirSync(unfinished).filter(
+      (name) => !name.endsWith('.map') && statSync(path.join(unfinished, name)).size > 0,
+    );
+    writeFileSync(path.join(unfinished, MODULES), modules.join('\n'));
+    rmSync(folder, { recursive: true, force: true });
     // Somebody who writes sources while they are read gets no bundle of either state.
     if (bundleFolder(ROOT) === folder) renameSync(unfinished, folder);
     removeUnused(bundles);

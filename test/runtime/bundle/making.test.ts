@@ -6,6 +6,7 @@ import {
   existsSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   symlinkSync,
   utimesSync,
@@ -87,4 +88,13 @@ test('on a terminal a start says that it makes one', async () => {
     (await launch('script', ['-qfec', words, '/dev/null'], { env }).done).stdout;
   expect(await told()).toMatch(/^preparing the first start[\s\S]*nothing\.yaml/);
   expect(await told()).toMatch(/^(?!preparing)[\s\S]*nothing\.yaml/);
+});
+
+test('one with an empty or a missing file, as after a power cut or a cleanup, is not run', async () => {
+  const folder = bundleFolder(root);
+  const main = path.join(folder, 'runtime.main.mjs');
+  writeFileSync(main, '');
+  expect(await isFromBundle()).toBe(false);
+  rmSync(main);
+  expect(await isFromBundle()).toBe(false);
 });
