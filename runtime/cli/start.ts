@@ -97,6 +97,8 @@ const displayFor = (wanted: Wanted, io: CliIo, launched: () => Launched | undefi
     // With -o json standard output is one JSON document, so the log goes to standard error.
     return logDisplay(openLog(topology.view.node.name, topology.logLevel, io.json ? 2 : 1), take);
   }
+  // A terminal that hangs up refuses every write. That must not end the process: SIGHUP drains it.
+  process.stdout.removeAllListeners('error').on('error', () => {});
   const startedAtMs = Date.now();
   return liveDisplay(
     process.stdout,

@@ -1,8 +1,9 @@
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { readPrivateKey } from '#native/crypto.ts';
+import { isRunning } from '#native/processes.ts';
 import { main } from '#runtime/cli/dispatch.ts';
 import { inWords } from '#runtime/cli/launch.ts';
 import { controlPath } from '#runtime/control/control.ts';
@@ -213,6 +214,19 @@ test.skipIf(!hasScript)(
     expect(shown).not.toContain('{"level"');
   },
 );
+
+test.skipIf(!hasScript)('a node whose terminal hangs up still drains (needs script)', async () => {
+  // It drains for longer than the live view waits between two frames.
+  const { args, dataDir } = start('tick.yaml', '--set=ticker.config.drainMs=1000');
+  const run = launch('script', ['-qec', `exec node runtime ${args.join(' ')}`, '/dev/null'], {
+    input: true,
+  });
+  await run.saw(/CyberMesh tick[^\n]*\n\s*flows/);
+  const { pid } = JSON.parse(readFileSync(path.join(dataDir, 'node.lock'), 'utf8'));
+  run.signal('SIGKILL');
+  await expect.poll(() => isRunning(pid)).toBe(false);
+  expect(existsSync(path.join(dataDir, 'node.lock'))).toBe(false);
+});
 
 test('commands of an actor are found by name and take -o json', async () => {
   const written: string[] = [];
