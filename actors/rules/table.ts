@@ -1,5 +1,5 @@
 /** The rule table: YAML to checked rules. Every mistake is named with its place. */
-import { parseDocument } from 'yaml';
+import { parseDocument, visit } from 'yaml';
 import { z } from 'zod';
 import { err, ok, type Result } from '#proto/result.ts';
 import { THREATS } from '#proto/threats.ts';
@@ -125,6 +125,13 @@ const bindWindows = (parsed: Parsed, problems: string[]): WindowRule[] =>
 export const parseRules = (text: string, sha256: string): Result<RuleSet, string> => {
   const document = parseDocument(text, { uniqueKeys: true });
   if (document.errors.length > 0) return err(document.errors.map((e) => e.message).join('\n'));
+  const aliases: string[] = [];
+  visit(document, {
+    Alias: (_key, { source }) => {
+      aliases.push(`*${source}: aliases are not allowed`);
+    },
+  });
+  if (aliases.length > 0) return err(aliases.join('\n'));
   const parsed = schema.safeParse(document.toJS({ maxAliasCount: 0 }));
   if (!parsed.success) {
     const lines = parsed.error.issues.map((i) => `${i.path.join('.') || 'file'}: ${i.message}`);

@@ -286,6 +286,13 @@ test('a broken file keeps the last good table and says so', () => {
   expect(told?.message).toMatchObject({ engine: 'rules', epoch: 1, seq: 1, abstained: false });
 });
 
+test.each(['a: &same 1\nb: *same', 'a: *unknown'])(
+  'an alias is a mistake, and no crash: %j',
+  (source) => {
+    expect(problemsOf(source)).toMatch(/alias/i);
+  },
+);
+
 test('without any table the engine stops instead of calling everything harmless', () => {
   const state = core.init(config.parse({}));
   const fx = recorder<Self>();
