@@ -1,10 +1,10 @@
 /** Reads the table at the start and looks at it now and then: a watch misses what editors and mounts do. */
-import { readFile, stat } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { crypto } from '#native/crypto.ts';
 import { hex, utf8 } from '#proto/bytes.ts';
-import type { Io } from '#runtime/actor.ts';
+import type { Io, IoPort } from '#runtime/actor.ts';
 import type { RulesConfig } from './config.ts';
 import type { Self } from './core.ts';
 
@@ -15,23 +15,36 @@ export const pathOf = (file: string): string =>
 
 const said = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
 
-export const io: Io<RulesConfig, Self, Commands> = async (config, port) => {
-  const path = pathOf(config.file);
-  let seen = '';
+/**
+ * Returns a function that looks at the file once. A change is delivered when two looks in a row have read the same text: a file
+ * that ends within the conditions of its last rule is valid, and that rule would accuse ordinary traffic.
+ */
+export const lookerAt = (
+  path: string,
+  port: Pick<IoPort<Self>, 'deliver'>,
+): (() => Promise<void>) => {
+  let before: string | undefined;
+  let delivered: string | undefined;
   let complained = false;
-  const look = async (): Promise<void> => {
+  return async (): Promise<void> => {
     try {
-      const { mtimeMs, size } = await stat(path);
-      const mark = `${mtimeMs}/${size}`;
-      if (mark === seen) return;
       const text = await readFile(path, 'utf8');
-      if (port.deliver({ kind: 'file', text, sha256: hex(crypto.sha256(utf8(text))) })) seen = mark;
+      const isSteady = before === undefined || text === before;
+      before = text;
+      if (isSteady && text !== delivered) {
+        const sha256 = hex(crypto.sha256(utf8(text)));
+        if (port.deliver({ kind: 'file', text, sha256 })) delivered = text;
+      }
       complained = false;
     } catch (cause) {
       if (complained) return;
       complained = port.deliver({ kind: 'unreadable', reason: `${path}: ${said(cause)}` });
     }
   };
+};
+
+export const io: Io<RulesConfig, Self, Commands> = async (config, port) => {
+  const look = lookerAt(pathOf(config.file), port);
   await look();
   let looking = false;
   const timer = setInterval(() => {
