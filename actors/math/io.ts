@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
+import { crypto } from '#native/crypto.ts';
 import { writeWhole } from '#native/disk.ts';
 import type { Io } from '#runtime/actor.ts';
 import type { MathConfig } from './config.ts';
@@ -15,15 +16,32 @@ type Saved = { readonly version: number; readonly settings: string; readonly hab
 
 const said = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
 
+/**
+ * V8 reads most damaged bytes without complaint, and habits of a wrong shape would crash the engine after every start. So this mark
+ * and a checksum follow them, where V8 does not look. A file without the mark is taken as it is.
+ */
+const MARK = Buffer.from('SHA-256 of the habits:');
+const SUM_BYTES = 32;
+
+const withChecksum = (bytes: Uint8Array): Uint8Array =>
+  Buffer.concat([bytes, MARK, crypto.sha256(bytes)]);
+
+const isDamaged = (bytes: Buffer): boolean => {
+  const end = bytes.length - SUM_BYTES - MARK.length;
+  if (end < 0 || !MARK.equals(bytes.subarray(end, -SUM_BYTES))) return false;
+  return !bytes.subarray(-SUM_BYTES).equals(crypto.sha256(bytes.subarray(0, end)));
+};
+
 /** Undefined where there are none yet, or they are of another version or of other settings. */
 const read = (file: string, settings: string): Habits | undefined => {
-  let bytes: Uint8Array;
+  let bytes: Buffer;
   try {
     bytes = readFileSync(file);
   } catch (cause) {
     if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return undefined;
     throw cause;
   }
+  if (isDamaged(bytes)) throw new Error(`${file} does not match its checksum`);
   const saved = deserialize(bytes) as Partial<Saved> | undefined;
   const isOurs = saved?.version === VERSION && saved.settings === settings;
   return isOurs ? saved.habits : undefined;
@@ -50,7 +68,7 @@ export const io: Io<MathConfig, Self, Commands> = (config, port) => {
         try {
           writeWhole(
             file,
-            serialize({ version: VERSION, settings, habits } satisfies Saved),
+            withChecksum(serialize({ version: VERSION, settings, habits } satisfies Saved)),
             0o600,
           );
         } catch (cause) {

@@ -96,3 +96,17 @@ test('habits that cannot be read are learnt anew, and the log says so', async ()
   expect(warnings).toEqual([expect.stringContaining('cannot be read')]);
   expect(accused(calls(20, 60))).toBe(1);
 });
+
+test('a file in which one letter has changed is not taken for habits', async () => {
+  const folder = temporaryFolder();
+  const first = await live(folder);
+  first.accused(calls(15, 60));
+  first.end();
+  const file = join(folder, 'habits');
+  const bytes = readFileSync(file);
+  bytes.write('b', bytes.indexOf('polls'));
+  writeFileSync(file, bytes);
+  const { accused, warnings } = await live(folder);
+  expect(accused(calls(20, 60, {}, 900))).toBe(1);
+  expect(warnings).toEqual([expect.stringContaining('cannot be read')]);
+});
