@@ -4,9 +4,9 @@ import { unreachable } from '#proto/result.ts';
 import { ABSTAINED, encodeVerdict, FINDINGS_MAX } from '#proto/verdict.ts';
 import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { MathConfig } from './config.ts';
-import { upgradeCustoms } from './forest/customs.ts';
 import { type Forest, judgeConduct, newForest } from './forest/forest.ts';
 import { type Habits, heedGuesses, judgeHabits, newHabits, resume } from './habits/habits.ts';
+import { upgraded } from './habits/upgrade.ts';
 import { accuseHabits, judge, type Memory, newMemory } from './judge.ts';
 import type { math } from './protocol.ts';
 import { judgeTries, newTries, type Tries } from './tries/tries.ts';
@@ -84,10 +84,8 @@ export const core: Core<MathConfig, State, Self, Commands> = {
       case 'batch':
         return onBatch(state, message, fx);
       case 'recalled':
-        // An earlier version of this engine kept fewer of them.
         if (message.habits !== undefined && state.epoch === 0) {
-          state.habits = { ...newHabits(state.config), ...message.habits };
-          upgradeCustoms(state.habits.customs);
+          state.habits = upgraded(state.config, message.habits);
         }
         saveLater(fx);
         return fx.signal({ kind: 'ready' });

@@ -7,9 +7,10 @@ import { expect, test } from 'vitest';
 import { config, type MathConfig } from '#actors/math/config.ts';
 import { type Commands, core, type Self } from '#actors/math/core.ts';
 import { io } from '#actors/math/io.ts';
+import { DOUBT } from '#proto/doubts.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { recorder } from '#runtime/recorder.ts';
-import { batchOf, calls, type Flow } from './contacts.ts';
+import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
 
 const settings = config.parse({});
 const temporaryFolder = (): string => mkdtempSync(join(tmpdir(), 'habits-'));
@@ -109,4 +110,15 @@ test('a file in which one letter has changed is not taken for habits', async () 
   const { accused, warnings } = await live(folder);
   expect(accused(calls(20, 60, {}, 900))).toBe(1);
   expect(warnings).toEqual([expect.stringContaining('cannot be read')]);
+});
+
+test('a table that an earlier version lacked within one kind of habit is begun empty', async () => {
+  const folder = temporaryFolder();
+  (await live(folder)).end();
+  const file = join(folder, 'habits');
+  const saved = deserialize(readFileSync(file));
+  delete saved.habits.thefts.lookers;
+  writeFileSync(file, serialize(saved));
+  const { accused } = await live(folder);
+  expect(accused([{ atS: 0, to: MASTER, down: 9e5, doubts: DOUBT.dropPlace }])).toBe(0);
 });

@@ -1,0 +1,16 @@
+/** Habits that an earlier version of this engine saved, which kept fewer of them. */
+import type { MathConfig } from '../config.ts';
+import { upgradeCustoms } from '../forest/customs.ts';
+import { type Habits, newHabits } from './habits.ts';
+
+/** What they lack is begun empty. A table that is added within one kind of habit needs a line here. */
+export const upgraded = (config: MathConfig, saved: Habits): Habits => {
+  const empty = newHabits(config);
+  const habits = {
+    ...empty,
+    ...saved,
+    thefts: { ...empty.thefts, ...saved.thefts },
+  };
+  upgradeCustoms(habits.customs);
+  return habits;
+};
