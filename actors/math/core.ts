@@ -6,6 +6,7 @@ import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { MathConfig } from './config.ts';
 import { type Forest, judgeConduct, newForest } from './forest/forest.ts';
 import { type Habits, heedGuesses, judgeHabits, newHabits, resume } from './habits/habits.ts';
+import { readingOf } from './habits/reading.ts';
 import { upgraded } from './habits/upgrade.ts';
 import { accuseHabits, judge, type Memory, newMemory } from './judge.ts';
 import type { math } from './protocol.ts';
@@ -28,6 +29,8 @@ export type State = {
   epoch: number;
   memory: Memory;
   habits: Habits;
+  /** This epoch has had no flow yet, which would show whether the habits go on. */
+  isResuming: boolean;
   tries: Tries;
   forest: Forest;
   ending: boolean;
@@ -35,6 +38,15 @@ export type State = {
 
 /** A crash costs the habits of this long. */
 const SAVE_EVERY_MS = 600_000;
+
+const followSource = (state: State, batch: Batch): void => {
+  const reading = state.isResuming ? readingOf(batch) : undefined;
+  if (reading !== undefined) {
+    state.habits = resume(state.config, state.habits, reading, batch.isRecorded === true);
+    state.isResuming = false;
+  }
+  if (batch.end && state.habits.reading !== undefined) state.habits.reading.isFinished = true;
+};
 
 const onBatch = (state: State, batch: Batch, fx: Fx): void => {
   const { epoch, seq } = batch;
@@ -44,8 +56,9 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
     state.memory = newMemory();
     state.tries = newTries(state.config);
     state.forest = newForest();
-    resume(state.habits);
+    state.isResuming = true;
   }
+  followSource(state, batch);
   const verdict = { kind: 'verdict', engine: 'math', epoch, seq } as const;
   heedGuesses(state.habits, batch.aggregates, batch.windows);
   const accusations = [
@@ -75,7 +88,7 @@ const saveLater = (fx: Fx): void => fx.after(SAVE_EVERY_MS, { kind: 'saveDue' },
 
 export const core: Core<MathConfig, State, Self, Commands> = {
   init: (config) => ({
-    ...{ config, epoch: 0, memory: newMemory(), ending: false },
+    ...{ config, epoch: 0, memory: newMemory(), isResuming: false, ending: false },
     ...{ habits: newHabits(config), tries: newTries(config), forest: newForest() },
   }),
   start: (_state, fx) => fx.io('recall', null),

@@ -24,6 +24,7 @@ import { newTakings, type Takings, takeAway } from './open-stores.ts';
 import { heedOrders, isBlindAt, newOrders, type Orders } from './orders.ts';
 import { hearPings, type Pings } from './pings.ts';
 import { isPutOutside } from './put-files.ts';
+import { type Reading, relationOf } from './reading.ts';
 import {
   AFTER_PROGRAM,
   ASKED_DROP_PLACE,
@@ -96,6 +97,7 @@ export type Habits = {
   readonly takings: Takings;
   readonly tunnels: Tunnels;
   readonly customs: Customs;
+  readonly reading?: Reading;
   /** Capture time of the newest end of a flow, s. */
   newestS: number;
   /** Up to here flows were counted by an earlier run, s; what the source repeats after a restart is left out. */
@@ -133,18 +135,23 @@ export const newHabits = ({ habitHostsMax, habitPairsMax }: MathConfig): Habits 
 });
 
 /** The source begins again, near where it was or somewhere else. */
-export const resume = (habits: Habits): void => {
-  habits.countedS = habits.newestS;
+export const resume = (
+  config: MathConfig,
+  habits: Habits,
+  reading: Reading,
+  isRecorded: boolean,
+): Habits => {
+  const relation = relationOf(habits, reading, isRecorded);
+  if (relation === 'other') return { ...newHabits(config), reading };
+  return { ...habits, reading, countedS: relation === 'repeats' ? habits.newestS : 0 };
 };
 
-/** Flows that ended so long before are those of another recording, whose hosts are others. */
-const ANOTHER_TIME_S = 3_600;
+/** Sources discard flows that are later than this, so nothing is repeated once they have come so much further. */
+const LATE_MAX_S = 900;
 
-const isCounted = (config: MathConfig, habits: Habits, { endedS }: Contact): boolean => {
-  if (endedS > habits.countedS) return false;
-  if (endedS > habits.countedS - ANOTHER_TIME_S) return true;
-  Object.assign(habits, newHabits(config));
-  return false;
+const isCounted = (habits: Habits, { endedS }: Contact): boolean => {
+  if (endedS > habits.countedS + LATE_MAX_S) habits.countedS = 0;
+  return endedS <= habits.countedS;
 };
 
 /** The name server that was asked is a bystander. */
@@ -341,7 +348,7 @@ export const judgeHabits = (config: MathConfig, habits: Habits, batch: Flows): A
   for (let row = 0; row < batch.flows; row += 1) {
     accusations.push(...judgeFlow(habits, columns, row, vectors));
     const contact = contactOf(columns, row, vectors);
-    if (contact === undefined || isCounted(config, habits, contact)) continue;
+    if (contact === undefined || isCounted(habits, contact)) continue;
     habits.newestS = Math.max(habits.newestS, contact.endedS);
     accusations.push(...judgeContact(config, habits, contact, row));
   }

@@ -15,6 +15,10 @@ import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
 const settings = config.parse({});
 const temporaryFolder = (): string => mkdtempSync(join(tmpdir(), 'habits-'));
 
+type Source = { readonly epoch?: number; readonly end?: boolean; readonly isRecorded?: boolean };
+const RECORDED: Source = { isRecorded: true };
+const WHOLE: Source = { isRecorded: true, end: true };
+
 /** One life of the actor: what it says of flows, and its end. */
 const live = async (dataDir: string, own: MathConfig = settings) => {
   const delivered: Self[] = [];
@@ -38,8 +42,8 @@ const live = async (dataDir: string, own: MathConfig = settings) => {
   core.start?.(state, fx, 0);
   settle();
   fx.take();
-  const accused = (flows: readonly Flow[]): number => {
-    const head = { kind: 'batch', epoch: 1, seq: 1, windows: 0, end: false } as const;
+  const accused = (flows: readonly Flow[], source: Source = {}): number => {
+    const head = { kind: 'batch', epoch: 1, seq: 1, windows: 0, end: false, ...source } as const;
     core.step(state, { ...head, ...batchOf(flows), aggregates: new Uint8Array(0) }, fx, 0);
     const { reasons } = fx.take()[0]!.message as { readonly reasons: Uint8Array };
     return (JSON.parse(Buffer.from(reasons).toString()) as unknown[]).length;
@@ -121,4 +125,54 @@ test('a table that an earlier version lacked within one kind of habit is begun e
   writeFileSync(file, serialize(saved));
   const { accused } = await live(folder);
   expect(accused([{ atS: 0, to: MASTER, down: 9e5, doubts: DOUBT.dropPlace }])).toBe(0);
+});
+
+/** What each of several lives in one folder finds. */
+const foundBy = async (...lives: readonly [readonly Flow[], Source?][]): Promise<number[]> => {
+  const folder = temporaryFolder();
+  const found: number[] = [];
+  for (const [flows, source] of lives) {
+    const { accused, end } = await live(folder);
+    found.push(accused(flows, source));
+    end();
+  }
+  return found;
+};
+
+test.each([
+  ['a file', WHOLE],
+  ['a pipe', { end: true }],
+])('a capture that is read from %s a second time shows the same habits', async (_, source) => {
+  const all = calls(21, 20);
+  expect(await foundBy([all, source], [all, source])).toEqual([2, 2]);
+});
+
+test('a recording is gone on with where it was interrupted, and by the one that follows it', async () => {
+  const all = calls(21, 60);
+  const [start, rest] = [all.slice(0, 20), all.slice(20)];
+  expect(await foundBy([start, RECORDED], [all, WHOLE])).toEqual([1, 1]);
+  expect(await foundBy([start, WHOLE], [rest, WHOLE])).toEqual([1, 1]);
+});
+
+test.each([-30, 30])(
+  'a capture that begins %i s after the one before it in its folder is judged too',
+  async (laterS) => {
+    const { accused } = await live(temporaryFolder());
+    expect(accused(calls(30, 60), RECORDED)).toBe(11);
+    const other = calls(20, 60, { from: '10.0.0.21' }, laterS);
+    expect(accused(other, { ...WHOLE, epoch: 2 })).toBe(1);
+  },
+);
+
+test('a flow with a wrong time after a restart erases no habits', async () => {
+  const all = calls(20, 60, {}, 100_000);
+  const stray: Flow = { atS: 0, to: '198.51.100.1' };
+  const after = [...all.slice(15, 17), stray, ...all.slice(17)];
+  expect(await foundBy([all.slice(0, 15)], [after])).toEqual([0, 1]);
+});
+
+test('a clock that is set back long after a restart blinds nothing', async () => {
+  const later: Flow = { atS: 3_000, to: '198.51.100.1' };
+  const setBack = [later, ...calls(20, 20, {}, -900)];
+  expect(await foundBy([[{ ...later, atS: 0 }]], [setBack])).toEqual([0, 1]);
 });

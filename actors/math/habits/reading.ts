@@ -1,0 +1,53 @@
+/**
+ * How a source that begins again relates to the flows that were counted. After an interruption it repeats some of them. Otherwise
+ * it goes on behind them, or it is another recording, whose hosts are others.
+ */
+import { FLOW, FLOW_MARK, recordsOf } from '#proto/flow-batch.ts';
+
+/** Capture times of one flow, s. */
+type Span = { readonly beganS: number; readonly endedS: number };
+
+/** One epoch of the source. */
+export type Reading = {
+  readonly first: Span;
+  /** The source was read to its end. */
+  isFinished: boolean;
+};
+
+type Batch = {
+  readonly flows: number;
+  readonly columns: Uint8Array;
+  readonly isRecorded?: boolean | undefined;
+};
+
+/** The reading that begins with this batch; undefined where none of its flows has a time. */
+export const readingOf = ({ flows, columns }: Batch): Reading | undefined => {
+  const view = recordsOf(columns);
+  const { get } = FLOW;
+  for (let row = 0; row < flows; row += 1) {
+    if ((get.marks(view, row) & FLOW_MARK.timeUnknown) !== 0) continue;
+    const first = { beganS: get.firstUs(view, row) / 1e6, endedS: get.lastUs(view, row) / 1e6 };
+    return { first, isFinished: false };
+  }
+  return undefined;
+};
+
+/** Flows that ended so long before the newest are those of another recording. */
+const ANOTHER_TIME_S = 3_600;
+
+type Counted = { readonly reading?: Reading; readonly newestS: number };
+
+export const relationOf = (
+  { reading: before, newestS }: Counted,
+  { first }: Reading,
+  isRecorded: boolean,
+): 'repeats' | 'follows' | 'other' => {
+  if (first.endedS <= newestS - ANOTHER_TIME_S) return 'other';
+  if (before === undefined) return 'repeats';
+  // An interrupted recording is read again from its first flow.
+  const isSame = first.beganS === before.first.beganS && first.endedS === before.first.endedS;
+  if (!before.isFinished && (isSame || !isRecorded)) return 'repeats';
+  // The parts of a table overlap, but are in the order of either time.
+  const isLater = first.beganS > before.first.beganS || first.endedS > before.first.endedS;
+  return isLater || first.endedS > newestS ? 'follows' : 'other';
+};
