@@ -6,7 +6,7 @@ import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { MathConfig } from './config.ts';
 import { type Forest, judgeConduct, newForest } from './forest/forest.ts';
 import { type Habits, heedGuesses, judgeHabits, newHabits, resume } from './habits/habits.ts';
-import { readingOf } from './habits/reading.ts';
+import { isReplay, readingOf } from './habits/reading.ts';
 import { upgraded } from './habits/upgrade.ts';
 import { accuseHabits, judge, type Memory, newMemory } from './judge.ts';
 import type { math } from './protocol.ts';
@@ -31,6 +31,8 @@ export type State = {
   habits: Habits;
   /** This epoch has had no flow yet, which would show whether the habits go on. */
   isResuming: boolean;
+  /** The saved habits are those of the running network, and these must not replace them. */
+  isReplay: boolean;
   tries: Tries;
   forest: Forest;
   ending: boolean;
@@ -42,7 +44,8 @@ const SAVE_EVERY_MS = 600_000;
 const followSource = (state: State, batch: Batch): void => {
   const reading = state.isResuming ? readingOf(batch) : undefined;
   if (reading !== undefined) {
-    state.habits = resume(state.config, state.habits, reading, batch.isRecorded === true);
+    state.isReplay ||= isReplay(state.habits, reading);
+    state.habits = resume(state.config, state.habits, reading);
     state.isResuming = false;
   }
   if (batch.end && state.habits.reading !== undefined) state.habits.reading.isFinished = true;
@@ -88,7 +91,7 @@ const saveLater = (fx: Fx): void => fx.after(SAVE_EVERY_MS, { kind: 'saveDue' },
 
 export const core: Core<MathConfig, State, Self, Commands> = {
   init: (config) => ({
-    ...{ config, epoch: 0, memory: newMemory(), isResuming: false, ending: false },
+    ...{ config, epoch: 0, memory: newMemory(), isResuming: false, isReplay: false, ending: false },
     ...{ habits: newHabits(config), tries: newTries(config), forest: newForest() },
   }),
   start: (_state, fx) => fx.io('recall', null),
@@ -103,7 +106,7 @@ export const core: Core<MathConfig, State, Self, Commands> = {
         saveLater(fx);
         return fx.signal({ kind: 'ready' });
       case 'saveDue':
-        return fx.io('save', { habits: state.habits });
+        return state.isReplay ? undefined : fx.io('save', { habits: state.habits });
       case 'saved':
         return state.ending ? fx.stop('normal') : saveLater(fx);
       default:
@@ -111,6 +114,7 @@ export const core: Core<MathConfig, State, Self, Commands> = {
     }
   },
   drain: (state, fx) => {
+    if (state.isReplay) return fx.stop('normal');
     state.ending = true;
     fx.io('save', { habits: state.habits });
   },

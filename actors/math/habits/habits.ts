@@ -135,13 +135,8 @@ export const newHabits = ({ habitHostsMax, habitPairsMax }: MathConfig): Habits 
 });
 
 /** The source begins again, near where it was or somewhere else. */
-export const resume = (
-  config: MathConfig,
-  habits: Habits,
-  reading: Reading,
-  isRecorded: boolean,
-): Habits => {
-  const relation = relationOf(habits, reading, isRecorded);
+export const resume = (config: MathConfig, habits: Habits, reading: Reading): Habits => {
+  const relation = relationOf(habits, reading);
   if (relation === 'other') return { ...newHabits(config), reading };
   return { ...habits, reading, countedS: relation === 'repeats' ? habits.newestS : 0 };
 };

@@ -10,6 +10,7 @@ type Span = { readonly beganS: number; readonly endedS: number };
 /** One epoch of the source. */
 export type Reading = {
   readonly first: Span;
+  readonly isRecorded: boolean;
   /** The source was read to its end. */
   isFinished: boolean;
 };
@@ -21,13 +22,13 @@ type Batch = {
 };
 
 /** The reading that begins with this batch; undefined where none of its flows has a time. */
-export const readingOf = ({ flows, columns }: Batch): Reading | undefined => {
+export const readingOf = ({ flows, columns, isRecorded }: Batch): Reading | undefined => {
   const view = recordsOf(columns);
   const { get } = FLOW;
   for (let row = 0; row < flows; row += 1) {
     if ((get.marks(view, row) & FLOW_MARK.timeUnknown) !== 0) continue;
     const first = { beganS: get.firstUs(view, row) / 1e6, endedS: get.lastUs(view, row) / 1e6 };
-    return { first, isFinished: false };
+    return { first, isRecorded: isRecorded === true, isFinished: false };
   }
   return undefined;
 };
@@ -37,12 +38,17 @@ const ANOTHER_TIME_S = 3_600;
 
 type Counted = { readonly reading?: Reading; readonly newestS: number };
 
-export const relationOf = (
-  { reading: before, newestS }: Counted,
-  { first }: Reading,
-  isRecorded: boolean,
-): 'repeats' | 'follows' | 'other' => {
-  if (first.endedS <= newestS - ANOTHER_TIME_S) return 'other';
+/** Whether it is a recording of a time that the habits have from a running network, which nobody can read again. */
+export const isReplay = ({ reading: before, newestS }: Counted, reading: Reading): boolean =>
+  before?.isRecorded === false &&
+  !before.isFinished &&
+  reading.isRecorded &&
+  reading.first.endedS <= newestS;
+
+export const relationOf = (counted: Counted, reading: Reading): 'repeats' | 'follows' | 'other' => {
+  const { reading: before, newestS } = counted;
+  const { first, isRecorded } = reading;
+  if (first.endedS <= newestS - ANOTHER_TIME_S || isReplay(counted, reading)) return 'other';
   if (before === undefined) return 'repeats';
   // An interrupted recording is read again from its first flow.
   const isSame = first.beganS === before.first.beganS && first.endedS === before.first.endedS;

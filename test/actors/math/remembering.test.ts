@@ -176,3 +176,13 @@ test('a clock that is set back long after a restart blinds nothing', async () =>
   const setBack = [later, ...calls(20, 20, {}, -900)];
   expect(await foundBy([[{ ...later, atS: 0 }]], [setBack])).toEqual([0, 1]);
 });
+
+test.each([0, 100_300])(
+  'a capture from second %i does not replace what was learnt from the running network',
+  async (fromS) => {
+    const watched = calls(20, 60, {}, 100_000);
+    const capture = calls(21, 60, {}, fromS);
+    const lives = await foundBy([watched.slice(0, 15)], [capture, WHOLE], [watched.slice(15)]);
+    expect(lives).toEqual([0, 2, 1]);
+  },
+);
