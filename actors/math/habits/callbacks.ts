@@ -9,6 +9,7 @@ import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { watchedAt } from './clock.ts';
 import { type Contact, isCoded, isOpen } from './contact.ts';
 import { type Host, type Hosts, isRare, suspect } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
@@ -16,6 +17,8 @@ import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 /** The newest calls of one address by one host. */
 export type Series = {
   readonly sinceS: number;
+  /** How long the host had been watched before, s. */
+  readonly knownForS?: number;
   /** Begin of each call, s, and its payload in both directions, bytes. */
   readonly atS: number[];
   readonly upBytes: number[];
@@ -167,6 +170,7 @@ export const listen = (
   const key = `${contact.source}${contact.target}${contact.toPort}`;
   const series = keptAt(kept, key, () => ({
     ...{ sinceS: contact.beganS, fromPort: -1, atS: [], upBytes: [], downBytes: [] },
+    knownForS: watchedAt(hosts.clock, contact.beganS) - host.sinceS,
   }));
   if (contact.clues !== 0) series.isOrdinary = isOrdinary(contact);
   const rare = isRare(hosts, contact.target, contact.source);
@@ -178,7 +182,8 @@ export const listen = (
   const { median: gapS, share: gapSpread } = rhythm;
   const isExcused = isMonitor(host, key, gapS, contact.beganS) || !rare;
   // What was there before would have called by then.
-  const isNew = series.sinceS - host.sinceS >= Math.max(SETTLED_S, 2 * gapS);
+  const { knownForS = series.sinceS - host.sinceS } = series;
+  const isNew = knownForS >= Math.max(SETTLED_S, 2 * gapS);
   if (isExcused || !(gapS <= OFTEN_S || isNew)) return undefined;
   const isForNews = gapS >= NEWS_GAP_MIN_S && gapSpread <= CLOCK_SPREAD_MAX;
   if (!isNew && isForNews && series.isOrdinary === true) return undefined;

@@ -9,6 +9,7 @@ import type { MathConfig } from '../config.ts';
 import { type Customs, newCustoms } from '../forest/customs.ts';
 import { type Fetches, isAfterProgram } from './after-program.ts';
 import { type Callbacks, listen, newCallbacks } from './callbacks.ts';
+import { tick } from './clock.ts';
 import { type Contact, contactOf } from './contact.ts';
 import { type Control, grasp, newControl } from './control.ts';
 import { type DeadEnds, heedDeadEnd } from './dead-ends.ts';
@@ -134,15 +135,19 @@ export const newHabits = ({ habitHostsMax, habitPairsMax }: MathConfig): Habits 
   countedS: 0,
 });
 
+/** Sources discard flows that are later than this, so nothing is repeated once they have come so much further. */
+const LATE_MAX_S = 900;
+
+/** A longer silence between two epochs is time in which the sensor was off. */
+const RESTART_S = 900;
+
 /** The source begins again, near where it was or somewhere else. */
 export const resume = (config: MathConfig, habits: Habits, reading: Reading): Habits => {
   const relation = relationOf(habits, reading);
   if (relation === 'other') return { ...newHabits(config), reading };
+  if (reading.first.beganS > habits.newestS) tick(habits.hosts.clock, reading.first, RESTART_S);
   return { ...habits, reading, countedS: relation === 'repeats' ? habits.newestS : 0 };
 };
-
-/** Sources discard flows that are later than this, so nothing is repeated once they have come so much further. */
-const LATE_MAX_S = 900;
 
 const isCounted = (habits: Habits, { endedS }: Contact): boolean => {
   if (endedS > habits.countedS + LATE_MAX_S) habits.countedS = 0;
@@ -344,7 +349,8 @@ export const judgeHabits = (config: MathConfig, habits: Habits, batch: Flows): A
     accusations.push(...judgeFlow(habits, columns, row, vectors));
     const contact = contactOf(columns, row, vectors);
     if (contact === undefined || isCounted(habits, contact)) continue;
-    habits.newestS = Math.max(habits.newestS, contact.endedS);
+    const hasJumped = tick(habits.hosts.clock, contact);
+    habits.newestS = hasJumped ? contact.endedS : Math.max(habits.newestS, contact.endedS);
     accusations.push(...judgeContact(config, habits, contact, row));
   }
   return accusations;

@@ -1,8 +1,9 @@
 /** What is remembered of each host that begins conversations, and of who else talks with its partners. */
 import { renew } from '#proto/bounded-map.ts';
+import { type Clock, newClock, watchedAt } from './clock.ts';
 
 export type Host = {
-  /** Capture time since which it is known, s. */
+  /** Watched time since which it is known, s. */
   readonly sinceS: number;
   /** What it calls often and regularly: by key, when it did so last, s. */
   readonly polls: Map<string, number>;
@@ -37,18 +38,21 @@ export type Hosts = {
   readonly known: Map<string, Host>;
   /** By address or network outside: hosts that talk with it, at most AUDIENCE_MAX. */
   readonly audiences: Map<string, string[]>;
+  readonly clock: Clock;
   readonly sizeMax: number;
 };
 
 export const newHosts = (sizeMax: number): Hosts => ({
   known: new Map(),
   audiences: new Map(),
+  clock: newClock(),
   sizeMax,
 });
 
-export const hostAt = ({ known, sizeMax }: Hosts, key: string, atS: number): Host => {
+export const hostAt = ({ known, clock, sizeMax }: Hosts, key: string, atS: number): Host => {
   const host: Host = known.get(key) ?? {
-    ...{ sinceS: atS, polls: new Map(), hour: 0, hourBytes: 0, lastBytes: 0, pastBytes: 0 },
+    ...{ sinceS: watchedAt(clock, atS), polls: new Map() },
+    ...{ hour: 0, hourBytes: 0, lastBytes: 0, pastBytes: 0 },
     ...{ suspectS: 0, suspectFor: 'nothing', administers: new Map() },
     ...{ answersNames: false, sought: { sinceS: atS, found: [], lost: [] } },
   };

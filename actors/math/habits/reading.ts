@@ -5,7 +5,7 @@
 import { FLOW, FLOW_MARK, recordsOf } from '#proto/flow-batch.ts';
 
 /** Capture times of one flow, s. */
-type Span = { readonly beganS: number; readonly endedS: number };
+export type Span = { readonly beganS: number; readonly endedS: number };
 
 /** One epoch of the source. */
 export type Reading = {

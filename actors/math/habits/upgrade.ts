@@ -1,6 +1,7 @@
 /** Habits that an earlier version of this engine saved, which kept fewer of them. */
 import type { MathConfig } from '../config.ts';
 import { upgradeCustoms } from '../forest/customs.ts';
+import { newClock } from './clock.ts';
 import { type Habits, newHabits } from './habits.ts';
 
 /** What they lack is begun empty. A table that is added within one kind of habit needs a line here. */
@@ -9,6 +10,7 @@ export const upgraded = (config: MathConfig, saved: Habits): Habits => {
   const habits = {
     ...empty,
     ...saved,
+    hosts: { ...empty.hosts, ...{ clock: newClock(saved.newestS) }, ...saved.hosts },
     thefts: { ...empty.thefts, ...saved.thefts },
   };
   upgradeCustoms(habits.customs);

@@ -2,6 +2,7 @@
  * Who steals data sends out far more than he gets, and more than his host ever did. A host is judged after a day, when its
  * nightly backups are part of its past; and what it sends to a network that others here use as well is a shared service.
  */
+import { watchedAt } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { networkOf } from './home.ts';
 import { type Host, type Hosts, isRare } from './hosts.ts';
@@ -56,7 +57,8 @@ export const weigh = (
   contact: Contact,
   uploadMinBytes: number,
 ): Upload | undefined => {
-  const hour = Math.floor(contact.endedS / HOUR_S);
+  const watchedS = watchedAt(hosts.clock, contact.endedS);
+  const hour = Math.floor(watchedS / HOUR_S);
   pass(host, hour);
   host.hourBytes += contact.upBytes;
   const network = networkOf(contact.to);
@@ -72,7 +74,7 @@ export const weigh = (
   const upBytes = exchange.up + exchange.upBefore;
   const downBytes = exchange.down + exchange.downBefore;
   const { pastBytes } = host;
-  if (contact.endedS - host.sinceS < JUDGED_AFTER_S || !rare || upBytes < uploadMinBytes) {
+  if (watchedS - host.sinceS < JUDGED_AFTER_S || !rare || upBytes < uploadMinBytes) {
     return undefined;
   }
   const isOut = upBytes >= DIRECTION_TIMES * downBytes && upBytes >= PAST_TIMES * pastBytes;

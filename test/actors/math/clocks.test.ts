@@ -1,0 +1,65 @@
+/** Habits across a sensor that was off, and a clock that jumps. */
+import { expect, test } from 'vitest';
+import { config } from '#actors/math/config.ts';
+import { type Commands, core, type Self } from '#actors/math/core.ts';
+import type { Finding } from '#actors/math/judge.ts';
+import { recorder } from '#runtime/recorder.ts';
+import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
+
+const HOUR_S = 3_600;
+const DAY_S = 24 * HOUR_S;
+
+/** The first reason of each finding, once. The source is restarted between two lists of flows. */
+const foundIn = (...epochs: readonly (readonly Flow[])[]): readonly string[] => {
+  const state = core.init(config.parse({}));
+  const fx = recorder<Self, Commands>();
+  const findings = epochs.flatMap((flows, i) => {
+    const head = { kind: 'batch', epoch: i + 1, seq: 1, windows: 0, end: false } as const;
+    core.step(state, { ...head, ...batchOf(flows), aggregates: new Uint8Array(0) }, fx, 0);
+    const { reasons } = fx.take().at(-1)!.message as { readonly reasons: Uint8Array };
+    return JSON.parse(Buffer.from(reasons).toString() || '[]') as Finding[];
+  });
+  return [...new Set(findings.map(({ reasons }) => reasons[0]!.feature))];
+};
+
+const browsing = (hours: number, fromS = 0): Flow[] =>
+  calls(hours, HOUR_S, { to: '198.51.100.7', down: 9e6 }, fromS);
+const backup = (atS: number, up = 400e6): Flow => ({ atS, to: MASTER, up, down: 1e4 });
+const UPLOAD = 'habit.uploadBytes';
+
+test('a host has not been watched for a day because the sensor was off, or its clock jumped ahead', () => {
+  expect(foundIn(browsing(1), [backup(2 * DAY_S)])).toEqual([]);
+  expect(foundIn([...browsing(1), backup(2 * DAY_S)])).toEqual([]);
+  const later = [...browsing(13, 2 * DAY_S), backup(2 * DAY_S + 13 * HOUR_S)];
+  expect(foundIn(browsing(13), later)).toEqual([UPLOAD]);
+});
+
+test('a silent night was watched, and the way back from a flow with a wrong time was not', () => {
+  const night = [...browsing(9), ...browsing(2, DAY_S), backup(DAY_S + 2 * HOUR_S)];
+  expect(foundIn(night)).toEqual([UPLOAD]);
+  const strays = [1, 2, 3].flatMap((i) => [...browsing(1, i), ...browsing(1, i - 10 * HOUR_S)]);
+  expect(foundIn([...strays, backup(9)])).toEqual([]);
+});
+
+test('a backup is not forgotten while the sensor is off', () => {
+  const before = [backup(0), ...browsing(26, 1)];
+  expect(foundIn(before, [backup(30 * DAY_S)])).toEqual([]);
+  expect(foundIn(before, [backup(30 * DAY_S, 4e9)])).toEqual([UPLOAD]);
+});
+
+test('a program is not new because a short trial of the sensor did not see it', () => {
+  expect(foundIn(browsing(1), calls(20, 600, {}, 5_000))).toEqual([]);
+  expect(foundIn(browsing(3), calls(20, 600, {}, DAY_S))).toEqual(['habit.calls']);
+});
+
+test('uploads of many hours are not added up after the clock was set back', () => {
+  const steady = (hours: number, fromS: number): Flow[] =>
+    Array.from({ length: hours }, (_, i) => backup(fromS + i * HOUR_S, 10e6 + 1e5 * i));
+  expect(foundIn([...steady(48, 0), ...steady(12, 30 * HOUR_S)])).toEqual([]);
+});
+
+test('a restart keeps the habits although the clock was once far ahead', () => {
+  const all = calls(20, 60);
+  const wrong = browsing(1, 400 * DAY_S);
+  expect(foundIn([...wrong, ...all.slice(0, 15)], all.slice(15))).toEqual(['habit.calls']);
+});
