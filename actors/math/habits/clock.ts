@@ -43,3 +43,7 @@ export const tick = (
 /** A recent capture time without the jumps before it, s. A connection that was open during a jump ends too far ahead. */
 export const watchedAt = ({ nowS, skippedS }: Clock, atS: number): number =>
   Math.min(atS, (nowS || atS) + JUMP_S) - skippedS;
+
+/** Whether a flow is so near to a time. That time may be in the future, when the clock has been set back since. */
+export const isWithin = (withinS: number, atS: number, { beganS, endedS }: Span): boolean =>
+  beganS - atS <= withinS && atS - endedS <= withinS;

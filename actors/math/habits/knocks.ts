@@ -3,9 +3,11 @@
  * words over TLS once, by no browser, and never called again. People look at one site after the other, and at its pictures; readers of
  * news bring nothing.
  */
+
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { networkOf } from './home.ts';
 import { areAlike } from './strange-keys.ts';
@@ -40,7 +42,7 @@ export const heedKnock = (
   if (!isKnock(contact)) return undefined;
   const { source, beganS, upBytes } = contact;
   const network = networkOf(contact.to);
-  const before = (knocks.get(source) ?? []).filter(({ atS }) => beganS - atS <= WITHIN_S);
+  const before = (knocks.get(source) ?? []).filter(({ atS }) => isWithin(WITHIN_S, atS, contact));
   const known = [...before, { atS: beganS, network, upBytes }].slice(-KNOCKS_KEPT);
   renew(knocks, source, known, hostsMax);
   const networks = new Set(known.map((one) => one.network)).size;

@@ -4,6 +4,7 @@
  * no answer from nearly all of them. Mail servers ask for long names too, of lists that mostly do not have them; and what many
  * hosts ask for, such as virus scanners do, is a service.
  */
+import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Host, type Hosts, isRare } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
@@ -91,13 +92,14 @@ export const overhear = (
   { asked: kept }: Names,
   hosts: Hosts,
   host: Host,
-  { source, beganS, asks, upBytes, downBytes }: Contact,
+  contact: Contact,
 ): Channel | undefined => {
+  const { source, beganS, asks, upBytes, downBytes } = contact;
   if (asks === undefined || GUARDS.has(asks.domain)) return undefined;
   const { domain, questions, nameBytes, nameHash, unusual, failed } = asks;
   const key = `${source}${domain}`;
   const asked = keptAt(kept, key, () => begun(beganS));
-  if (beganS - asked.sinceS > HOUR_S) Object.assign(asked, begun(beganS));
+  if (!isWithin(HOUR_S, asked.sinceS, contact)) Object.assign(asked, begun(beganS));
   const rare = isRare(hosts, domain, source);
   asked.questions += questions;
   asked.failed += failed;
@@ -148,13 +150,11 @@ const note = (domains: string[], domain: string): void => {
 };
 
 /** Whether the host looks for somebody under many names that do not exist. */
-export const search = (
-  { sought, answersNames }: Host,
-  { beganS, asks }: Contact,
-): Search | undefined => {
+export const search = ({ sought, answersNames }: Host, contact: Contact): Search | undefined => {
+  const { beganS, asks } = contact;
   if (asks === undefined) return undefined;
   const { domain, failed } = asks;
-  if (beganS - sought.sinceS > HOUR_S)
+  if (!isWithin(HOUR_S, sought.sinceS, contact))
     Object.assign(sought, { sinceS: beganS, found: [], lost: [] });
   const { found, lost } = sought;
   if (failed === 0) note(found, domain);

@@ -2,9 +2,11 @@
  * Databases and shares are for the own network. Where one can be reached from outside, sooner or later a stranger takes what is in it,
  * in the clear. Whoever offers files to everybody has a public address for them; and who fetches his backup says a password.
  */
+
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { isPrivate } from '#proto/private-networks.ts';
+import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
@@ -32,7 +34,7 @@ export const takeAway = (takings: Takings, contact: Contact): number | undefined
   if ((clues & CLUE.hello) !== 0 || isAsked) return undefined;
   const key = `${source}${target}`;
   const taking = keptAt(takings, key, () => ({ sinceS: beganS, upBytes: 0, downBytes: 0 }));
-  if (beganS - taking.sinceS > WITHIN_S) {
+  if (!isWithin(WITHIN_S, taking.sinceS, contact)) {
     Object.assign(taking, { sinceS: beganS, upBytes: 0, downBytes: 0 });
   }
   taking.upBytes += upBytes;

@@ -2,8 +2,10 @@
  * Some malware hides its master among dozens of honest sites: it asks all of them for the same folder, of which most have never
  * heard, with a long question behind it, or for the same page, and brings coded bytes to each. People go to other pages on other sites.
  */
+
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
@@ -22,13 +24,10 @@ const SAME_PAGES_CODED = 8;
 const BLIND_REPORTS = 6;
 const ANY_PAGE = 'reports';
 
-const serversOf = (
-  pages: Kept<Page>,
-  key: string,
-  { target, beganS }: Contact,
-): readonly string[] => {
+const serversOf = (pages: Kept<Page>, key: string, contact: Contact): readonly string[] => {
+  const { target, beganS } = contact;
   const page = keptAt(pages, key, () => ({ sinceS: beganS, servers: [] }));
-  if (beganS - page.sinceS > HOUR_S) Object.assign(page, { sinceS: beganS, servers: [] });
+  if (!isWithin(HOUR_S, page.sinceS, contact)) Object.assign(page, { sinceS: beganS, servers: [] });
   if (page.servers.length < 4 * SAME_PAGES && !page.servers.includes(target)) {
     page.servers.push(target);
   }

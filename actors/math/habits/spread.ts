@@ -2,8 +2,10 @@
  * Whoever has taken one host logs in to others from there. An administrator does so every day; so it counts only from a host
  * that is suspected already: it calls somebody regularly, its passwords were guessed, or such a host has logged in to it.
  */
+
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
+import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Host, suspect } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
@@ -46,6 +48,6 @@ export const openShares = ({ opened }: Shares, contact: Contact): number | undef
   const hosts = keptAt(opened, contact.source, () => new Map<string, number>());
   renew(hosts, contact.target, contact.beganS, HOSTS_MAX);
   settleAt(opened, contact.source);
-  const lately = [...hosts.values()].filter((at) => at > contact.beganS - WITHIN_S).length;
+  const lately = [...hosts.values()].filter((at) => isWithin(WITHIN_S, at, contact)).length;
   return lately >= SHARES_MIN ? lately : undefined;
 };

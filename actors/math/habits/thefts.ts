@@ -2,9 +2,11 @@
  * A host need not be known for a day to see that something is carried off (uploads.ts): much more leaves than comes back, and who
  * gets it, how, and what was done before have each a point against them. Backups and releases have one or two of those, too.
  */
+
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Hosts, isRare } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
@@ -162,7 +164,7 @@ export const carryOff = (
     ...{ sinceS: beganS, upBytes: 0, downBytes: 0, doubts: 0, clues: 0 },
     ...{ isOddPort: false, isShare: false, isWeb: false, isBlind: false },
   }));
-  if (beganS - load.sinceS > HOUR_S) {
+  if (!isWithin(HOUR_S, load.sinceS, contact)) {
     Object.assign(load, { sinceS: beganS, upBytes: 0, downBytes: 0 });
   }
   load.upBytes += upBytes;

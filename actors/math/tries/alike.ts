@@ -3,7 +3,9 @@
  * is a short session, the refusal is as long each time, and there are very many of them. People and programs that get in have
  * answers of all lengths; what asks whether a service is up does so by the clock.
  */
+
 import { CLUE } from '#proto/clues.ts';
+import { isWithin } from '../habits/clock.ts';
 import { type Contact, has } from '../habits/contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 
@@ -123,7 +125,7 @@ export const repeat = (
   if (has(contact, CLUE.asks) || !isShort(contact)) return undefined;
   const key = `${source}${target}${toPort}`;
   const series = keptAt(kept, key, () => begin(contact));
-  if (contact.beganS - series.sinceS > WITHIN_S) Object.assign(series, begin(contact));
+  if (!isWithin(WITHIN_S, series.sinceS, contact)) Object.assign(series, begin(contact));
   add(series, contact);
   const { alike, others, lengths, slow, busyS, sinceS } = series;
   const isUnheard = !isHidden && has(contact, CLUE.unheard);

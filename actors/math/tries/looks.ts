@@ -2,7 +2,9 @@
  * Scans that find something wherever they look. Somebody from outside calls one host after the other at the port where people log in,
  * hears what is there, and says next to nothing. Search engines and those who watch over web sites do so at web servers.
  */
+
 import { renew } from '#proto/bounded-map.ts';
+import { isWithin } from '../habits/clock.ts';
 import type { Contact } from '../habits/contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 
@@ -29,6 +31,6 @@ export const look = ({ seen }: Looks, contact: Contact): number | undefined => {
   renew(hosts, target, beganS, HOSTS_KEPT);
   if (hosts.size < 2) return undefined;
   settleAt(seen, key);
-  const lately = [...hosts.values()].filter((atS) => beganS - atS <= WITHIN_S).length;
+  const lately = [...hosts.values()].filter((atS) => isWithin(WITHIN_S, atS, contact)).length;
   return lately >= LOOKED_AT ? lately : undefined;
 };

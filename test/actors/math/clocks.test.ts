@@ -3,6 +3,8 @@ import { expect, test } from 'vitest';
 import { config } from '#actors/math/config.ts';
 import { type Commands, core, type Self } from '#actors/math/core.ts';
 import type { Finding } from '#actors/math/judge.ts';
+import { CLUE } from '#proto/clues.ts';
+import { DOUBT } from '#proto/doubts.ts';
 import { recorder } from '#runtime/recorder.ts';
 import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
 
@@ -62,4 +64,23 @@ test('a restart keeps the habits although the clock was once far ahead', () => {
   const all = calls(20, 60);
   const wrong = browsing(1, 400 * DAY_S);
   expect(foundIn([...wrong, ...all.slice(0, 15)], all.slice(15))).toEqual(['habit.calls']);
+});
+
+const STRANGER = { from: '198.51.100.4', to: '10.0.0.7' };
+
+test.each<[string, number, number, (i: number) => Partial<Flow>]>([
+  ['failed lookups', 45, 1, (i) => ({ to: '10.0.0.53', port: 53, lostDomain: 1 + 1_000 * i })],
+  ['reads of a database', 15, 1, () => ({ ...STRANGER, port: 3_306, down: 1e5 })],
+  ['logins', 45, 1, (i) => ({ ...STRANGER, port: 3_389, up: 500 + i })],
+  ['uploads', 15, 1, (i) => ({ up: 2e4 + 1e3 * i, doubts: DOUBT.dropPlace | DOUBT.tool })],
+  ['requests for one folder', 6, 1, (i) => ({ to: `203.0.${i}.80`, clues: CLUE.opaque })],
+  ['looks at servers', 16, 14, (i) => ({ ...STRANGER, to: `10.0.1.${i}`, port: 22, up: 40 })],
+  ['shares', 9, 7, (i) => ({ to: `10.0.1.${i}`, port: 445, clues: CLUE.adminShare })],
+])('%s are counted within their time, wherever the clock is set', (_, count, ahead, flowOf) => {
+  const flows = (atS: (i: number) => number): Flow[] =>
+    Array.from({ length: count }, (_, i) => ({ to: MASTER, ...flowOf(i), atS: atS(i) }));
+  expect(foundIn(flows((i) => i / 2))).not.toEqual([]);
+  const hourly = (i: number): number => i * 4_000;
+  expect(foundIn(flows(hourly))).toEqual([]);
+  expect(foundIn(flows((i) => (i < ahead ? 400 * DAY_S + i : hourly(i))))).toEqual([]);
 });

@@ -29,6 +29,8 @@ export type Flow = {
   /** Pauses that the called side ended, and segments with payload of the caller. */
   readonly wakes?: number;
   readonly segments?: number;
+  /** The domain of a question to a name server, as a number; it does not exist. */
+  readonly lostDomain?: number;
   /** A later part of a long conversation. */
   readonly isLater?: boolean;
 };
@@ -59,6 +61,7 @@ export const batchOf = (flows: readonly Flow[]) => {
         context = 0,
         wakes = 0,
         segments = 9,
+        lostDomain,
         isLater = false,
       },
       row,
@@ -67,6 +70,11 @@ export const batchOf = (flows: readonly Flow[]) => {
       set.doubts(view, row, doubts);
       set.context(view, row, context);
       set.wakes(view, row, wakes);
+      if (lostDomain !== undefined) {
+        set.questions(view, row, 1);
+        set.noSuchNames(view, row, 1);
+        set.domainHead(view, row, lostDomain);
+      }
       address.source(view, row).set(parseIp(from)!);
       address.destination(view, row).set(parseIp(to)!);
       set.firstUs(view, row, (BEGAN_S + atS) * 1e6);
