@@ -12,13 +12,15 @@ import { DOUBT } from '#proto/doubts.ts';
 import { watchedAt } from './clock.ts';
 import { type Contact, isCoded, isOpen } from './contact.ts';
 import { type Host, type Hosts, isRare, suspect } from './hosts.ts';
-import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
+import { evict, type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
 /** The newest calls of one address by one host. */
 export type Series = {
   readonly sinceS: number;
   /** How long the host had been watched before, s. */
   readonly knownForS?: number;
+  /** For how long before it a single call would have been remembered, s. */
+  readonly rememberedS?: number;
   /** Begin of each call, s, and its payload in both directions, bytes. */
   readonly atS: number[];
   readonly upBytes: number[];
@@ -28,7 +30,11 @@ export type Series = {
   isOrdinary?: boolean;
 };
 
-export type Callbacks = { readonly series: Kept<Series> };
+export type Callbacks = {
+  readonly series: Kept<Series>;
+  /** Watched time of the newest single call that was evicted, s. */
+  forgottenS?: number;
+};
 export const newCallbacks = (pairsMax: number): Callbacks => ({ series: newKept(pairsMax) });
 
 const CALLS_KEPT = 48;
@@ -158,9 +164,39 @@ const isOrdinary = ({ clues, doubts, context }: Contact): boolean =>
   (doubts & ODD_PLACE) === 0 &&
   (context & (CONTEXT.cheap | CONTEXT.searched)) === 0;
 
+const seriesAt = (
+  callbacks: Callbacks,
+  { clock }: Hosts,
+  host: Host,
+  key: string,
+  { beganS }: Contact,
+): Series =>
+  keptAt(callbacks.series, key, () => {
+    const { series: kept, forgottenS = 0 } = callbacks;
+    const evicted = evict(kept.fresh, kept.sizeMax)?.[1];
+    if (evicted) callbacks.forgottenS = Math.max(forgottenS, watchedAt(clock, evicted.sinceS));
+    const watchedS = watchedAt(clock, beganS);
+    return {
+      ...{ sinceS: beganS, fromPort: -1, atS: [], upBytes: [], downBytes: [] },
+      ...{ knownForS: watchedS - host.sinceS, rememberedS: watchedS - forgottenS },
+    };
+  });
+
+const ROUTINES_MAX = 32;
+
+/** What was there before would have called by then, and that call would be remembered. */
+const isNewAt = (host: Host, key: string, series: Series, gapS: number): boolean => {
+  const { knownForS = series.sinceS - host.sinceS, rememberedS = knownForS } = series;
+  const isLate = knownForS >= Math.max(SETTLED_S, 2 * gapS) && rememberedS >= 2 * gapS;
+  if (isLate && host.routines?.has(key) !== true) return true;
+  host.routines ??= new Map();
+  renew(host.routines, key, true, ROUTINES_MAX);
+  return false;
+};
+
 /** The series that the contact belongs to, where it is as regular as only programs are and nothing excuses it. */
 export const listen = (
-  { series: kept }: Callbacks,
+  callbacks: Callbacks,
   hosts: Hosts,
   host: Host,
   contact: Contact,
@@ -168,22 +204,17 @@ export const listen = (
   const isMakers = (contact.context & CONTEXT.maker) !== 0 && (contact.clues & CLUE.lone) === 0;
   if (isMakers) return undefined;
   const key = `${contact.source}${contact.target}${contact.toPort}`;
-  const series = keptAt(kept, key, () => ({
-    ...{ sinceS: contact.beganS, fromPort: -1, atS: [], upBytes: [], downBytes: [] },
-    knownForS: watchedAt(hosts.clock, contact.beganS) - host.sinceS,
-  }));
+  const series = seriesAt(callbacks, hosts, host, key, contact);
   if (contact.clues !== 0) series.isOrdinary = isOrdinary(contact);
   const rare = isRare(hosts, contact.target, contact.source);
   if (!add(series, contact)) return undefined;
-  if (series.atS.length === 2) settleAt(kept, key);
+  if (series.atS.length === 2) settleAt(callbacks.series, key);
   const plain = rhythmOf(series);
   const rhythm = plain ?? hiddenRhythmOf(series);
   if (rhythm === undefined) return undefined;
   const { median: gapS, share: gapSpread } = rhythm;
   const isExcused = isMonitor(host, key, gapS, contact.beganS) || !rare;
-  // What was there before would have called by then.
-  const { knownForS = series.sinceS - host.sinceS } = series;
-  const isNew = knownForS >= Math.max(SETTLED_S, 2 * gapS);
+  const isNew = isNewAt(host, key, series, gapS);
   if (isExcused || !(gapS <= OFTEN_S || isNew)) return undefined;
   const isForNews = gapS >= NEWS_GAP_MIN_S && gapSpread <= CLOCK_SPREAD_MAX;
   if (!isNew && isForNews && series.isOrdinary === true) return undefined;

@@ -7,6 +7,8 @@ export type Host = {
   readonly sinceS: number;
   /** What it calls often and regularly: by key, when it did so last, s. */
   readonly polls: Map<string, number>;
+  /** Keys of its regular calls that were not new. Their series may be evicted while the host is away. */
+  routines?: Map<string, true>;
   /** Payload that it sent out in the hour that goes on, in the one before, and in the largest earlier one, which fades; bytes. */
   hour: number;
   hourBytes: number;

@@ -18,6 +18,13 @@ export const newKept = <V>(sizeMax: number): Kept<V> => ({
   sizeMax: Math.ceil(sizeMax / 2),
 });
 
+/** Removes and returns the least recent entry, where the map has no room for another one. */
+export const evict = <V>(map: Map<string, V>, sizeMax: number): [string, V] | undefined => {
+  const oldest = map.size < sizeMax ? undefined : map.entries().next().value;
+  if (oldest !== undefined) map.delete(oldest[0]);
+  return oldest;
+};
+
 /** What was renewed last is the most recent in its half already: in a flood it is the same one each time. */
 const newest: { half: unknown; key: string } = { half: undefined, key: '' };
 

@@ -1,0 +1,34 @@
+/** Tables that are full: who is forgotten must not be accused for it, and no crowd hides an attacker. */
+import { expect, test } from 'vitest';
+import { config } from '#actors/math/config.ts';
+import { judgeHabits, newHabits } from '#actors/math/habits/habits.ts';
+import { batchOf, calls, type Flow } from './contacts.ts';
+
+const few = config.parse({ habitHostsMax: 16, habitPairsMax: 64 });
+
+const foundIn = (...flows: readonly Flow[]): readonly string[] => {
+  const batch = batchOf(flows.toSorted((a, b) => a.atS - b.atS));
+  const found = judgeHabits(few, newHabits(few), batch);
+  return [...new Set(found.map(({ reasons }) => reasons[0].feature))];
+};
+
+/** Another host visits so many servers, each of them so often. */
+const crowd = (atS: number, servers: number, times = 1): Flow[] =>
+  Array.from({ length: servers }, (_, i) =>
+    calls(times, 2, { from: '10.0.0.99', to: `198.18.${atS % 251}.${i}` }, atS + 3 * i),
+  ).flat();
+
+const NEW = ['habit.calls'];
+const FIRST_SEEN: Flow = { atS: 0, to: '198.51.100.1' };
+
+test('a program is not new because its calls were evicted while its host was asleep', () => {
+  const morning = calls(20, 300, {}, 9_000);
+  expect(foundIn(...calls(10, 300), ...crowd(4_000, 40, 2), ...morning)).toEqual([]);
+  expect(foundIn(FIRST_SEEN, ...crowd(4_000, 40, 2), ...morning)).toEqual(NEW);
+});
+
+test('a program is not new because each of its calls was evicted before the next one', () => {
+  const busy = Array.from({ length: 14 }, (_, i) => crowd(100 + 300 * i, 40)).flat();
+  expect(foundIn(...calls(40, 300), ...busy)).toEqual([]);
+  expect(foundIn(FIRST_SEEN, ...busy, ...calls(20, 300, {}, 6_000))).toEqual(NEW);
+});
