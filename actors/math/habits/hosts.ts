@@ -1,6 +1,7 @@
 /** What is remembered of each host that begins conversations, and of who else talks with its partners. */
 import { renew } from '#proto/bounded-map.ts';
 import { type Clock, newClock, watchedAt } from './clock.ts';
+import { evict } from './kept.ts';
 
 export type Host = {
   /** Watched time since which it is known, s. */
@@ -40,6 +41,8 @@ export type Hosts = {
   readonly known: Map<string, Host>;
   /** By address or network outside: hosts that talk with it, at most AUDIENCE_MAX. */
   readonly audiences: Map<string, string[]>;
+  /** Audiences of several hosts that were evicted: a flood of names or addresses must not make every service rare. */
+  readonly popular: Map<string, string[]>;
   readonly clock: Clock;
   readonly sizeMax: number;
 };
@@ -47,6 +50,7 @@ export type Hosts = {
 export const newHosts = (sizeMax: number): Hosts => ({
   known: new Map(),
   audiences: new Map(),
+  popular: new Map(),
   clock: newClock(),
   sizeMax,
 });
@@ -69,11 +73,17 @@ const POPULAR_FROM = 2;
 
 /** Notes that the host talks with the place, and returns the number of hosts that do. */
 export const noteAudience = (
-  { audiences, sizeMax }: Hosts,
+  { audiences, popular, sizeMax }: Hosts,
   place: string,
   host: string,
 ): number => {
-  const audience = audiences.get(place) ?? [];
+  let audience = audiences.get(place);
+  if (audience === undefined) {
+    audience = popular.get(place) ?? [];
+    popular.delete(place);
+    const evicted = evict(audiences, 4 * sizeMax);
+    if (evicted && evicted[1].length > POPULAR_FROM) renew(popular, ...evicted, sizeMax);
+  }
   if (audience.length < AUDIENCE_MAX && !audience.includes(host)) audience.push(host);
   renew(audiences, place, audience, 4 * sizeMax);
   return audience.length;

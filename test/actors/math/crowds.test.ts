@@ -32,3 +32,12 @@ test('a program is not new because each of its calls was evicted before the next
   expect(foundIn(...calls(40, 300), ...busy)).toEqual([]);
   expect(foundIn(FIRST_SEEN, ...busy, ...calls(20, 300, {}, 6_000))).toEqual(NEW);
 });
+
+test('a flood of random names does not make a popular server rare', () => {
+  const polls = [21, 22, 23].flatMap((n) => calls(30, 60, { from: `10.0.0.${n}` }, n));
+  const names = Array.from({ length: 70 }, (_, i) => ({
+    ...{ atS: 1_530 + i / 10, from: '10.0.0.99', to: '10.0.0.53', port: 53 },
+    lostDomain: 1 + 1_000 * i,
+  }));
+  expect(foundIn(...polls, ...names)).toEqual(['habit.lostDomains']);
+});
