@@ -26,6 +26,8 @@ export type Host = {
   readonly sought: { sinceS: number; found: string[]; lost: string[] };
   /** Hosts of the own network that it administers: since when it does, s. */
   readonly administers: Map<string, number>;
+  /** Since when they are more than are remembered, s. */
+  overflowS?: number;
 };
 
 export const SUSPICIONS = [

@@ -21,8 +21,13 @@ export const follow = (host: Host, peer: Host, contact: Contact): number | undef
   if (!ADMINISTRATION.has(contact.toPort) || !contact.isBegun) return undefined;
   const { administers, suspectS } = host;
   const sinceS = administers.get(contact.target) ?? contact.beganS;
+  if (administers.size === HOSTS_MAX && !administers.has(contact.target)) {
+    host.overflowS ??= contact.beganS;
+  }
   renew(administers, contact.target, sinceS, HOSTS_MAX);
   if (suspectS === 0 || sinceS < suspectS) return undefined;
+  // Of so many, nobody can tell any more which are new.
+  if (host.overflowS !== undefined && host.overflowS < suspectS) return undefined;
   const fromS = Math.max(suspectS, contact.beganS - WITHIN_S);
   const begun = [...administers.values()].filter((at) => at >= fromS).length;
   if (begun < HOSTS_MIN) return undefined;

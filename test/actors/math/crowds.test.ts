@@ -41,3 +41,13 @@ test('a flood of random names does not make a popular server rare', () => {
   }));
   expect(foundIn(...polls, ...names)).toEqual(['habit.lostDomains']);
 });
+
+test('a host that has always administered more hosts than are remembered does not start to do so', () => {
+  const round = (atS: number): Flow[] =>
+    Array.from({ length: 80 }, (_, i) => ({ atS: atS + i / 10, to: `10.0.1.${i}`, port: 22 }));
+  const suspicious = calls(14, 60, {}, 100);
+  expect(foundIn(...round(0), ...suspicious, ...round(1_000))).toEqual([]);
+  // The suspicion dates from the first of these calls.
+  const intruder = [...round(110), ...suspicious, ...round(1_000)];
+  expect(foundIn(...intruder)).toEqual(['habit.administered']);
+});
