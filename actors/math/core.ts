@@ -1,11 +1,19 @@
 /** Answers each batch with what its windows and flows say against what was normal before them. */
 import { ensemble } from '#actors/ensemble/protocol.ts';
+import { recordsOf } from '#proto/flow-batch.ts';
 import { unreachable } from '#proto/result.ts';
 import { ABSTAINED, encodeVerdict, FINDINGS_MAX } from '#proto/verdict.ts';
 import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { MathConfig } from './config.ts';
-import { type Forest, judgeConduct, newForest } from './forest/forest.ts';
-import { type Habits, heedGuesses, judgeHabits, newHabits, resume } from './habits/habits.ts';
+import { type Forest, judgeConduct, newForest, sourceOf } from './forest/forest.ts';
+import {
+  type Accusation,
+  type Habits,
+  heedGuesses,
+  judgeHabits,
+  newHabits,
+  resume,
+} from './habits/habits.ts';
 import { isReplay, readingOf } from './habits/reading.ts';
 import { upgraded } from './habits/upgrade.ts';
 import { accuseHabits, judge, type Memory, newMemory } from './judge.ts';
@@ -51,6 +59,21 @@ const followSource = (state: State, batch: Batch): void => {
   if (batch.end && state.habits.reading !== undefined) state.habits.reading.isFinished = true;
 };
 
+/** As many as a verdict has room for. Hosts and threats take turns, so that a noisy one hides no other. */
+const inTurns = (batch: Batch, accusations: readonly Accusation[]): readonly Accusation[] => {
+  if (accusations.length <= FINDINGS_MAX) return accusations;
+  const windows = recordsOf(batch.aggregates);
+  const alike = Map.groupBy(
+    accusations,
+    (one) => sourceOf(batch, windows, one.subject) + one.threat,
+  );
+  return [...alike.values()]
+    .flatMap((group) => group.map((accusation, turn) => ({ accusation, turn })))
+    .sort((a, b) => a.turn - b.turn)
+    .slice(0, FINDINGS_MAX)
+    .map(({ accusation }) => accusation);
+};
+
 const onBatch = (state: State, batch: Batch, fx: Fx): void => {
   const { epoch, seq } = batch;
   if (epoch < state.epoch) return;
@@ -74,7 +97,7 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
   }
   const judgement = judge(state.config, state.memory, batch);
   // Only its finding says that the other end is a bystander: whoever has none is not accused.
-  accuseHabits(judgement, accusations.slice(0, FINDINGS_MAX));
+  accuseHabits(judgement, inTurns(batch, accusations));
   const { scores, confidences, findings, charged } = judgement;
   const strange = judgeConduct(state.config, state.habits, state.forest, batch, charged);
   // What has no name takes only the room that the rest has left.

@@ -123,7 +123,8 @@ type Batch = {
 
 const { get, size, offset } = WINDOW;
 
-const sourceOf = ({ flows, columns }: Batch, windows: DataView, subject: number): string =>
+/** The address that a flow comes from, or that a window is about. */
+export const sourceOf = ({ flows, columns }: Batch, windows: DataView, subject: number): string =>
   subject < flows
     ? digitsAt(recordsOf(columns), subject * FLOW.size + FLOW.offset.source)
     : digitsAt(windows, (subject - flows) * size + offset.address);

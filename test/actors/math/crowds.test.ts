@@ -1,8 +1,13 @@
 /** Tables that are full: who is forgotten must not be accused for it, and no crowd hides an attacker. */
 import { expect, test } from 'vitest';
 import { config } from '#actors/math/config.ts';
+import { type Commands, core, type Self } from '#actors/math/core.ts';
 import { judgeHabits, newHabits } from '#actors/math/habits/habits.ts';
-import { batchOf, calls, type Flow } from './contacts.ts';
+import type { Finding } from '#actors/math/judge.ts';
+import { CLUE } from '#proto/clues.ts';
+import { FINDINGS_MAX } from '#proto/verdict.ts';
+import { recorder } from '#runtime/recorder.ts';
+import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
 
 const few = config.parse({ habitHostsMax: 16, habitPairsMax: 64 });
 
@@ -50,4 +55,19 @@ test('a host that has always administered more hosts than are remembered does no
   // The suspicion dates from the first of these calls.
   const intruder = [...round(110), ...suspicious, ...round(1_000)];
   expect(foundIn(...intruder)).toEqual(['habit.administered']);
+});
+
+test('a host that fills a verdict with its findings does not hide the only one of another', () => {
+  const noise = Array.from({ length: FINDINGS_MAX + 100 }, (_, i) => ({
+    ...{ atS: i / 100, from: '10.0.0.99', to: '10.0.0.53', port: 53 },
+    lostDomain: 1 + 1_000 * i,
+  }));
+  const flows = [...noise, { atS: 9, to: MASTER, clues: CLUE.pushed }];
+  const fx = recorder<Self, Commands>();
+  const head = { kind: 'batch', epoch: 1, seq: 1, windows: 0, end: false } as const;
+  core.step(core.init(few), { ...head, ...batchOf(flows), aggregates: new Uint8Array(0) }, fx, 0);
+  const { reasons } = fx.take().at(-1)!.message as { readonly reasons: Uint8Array };
+  const findings = JSON.parse(Buffer.from(reasons).toString()) as Finding[];
+  expect(findings).toHaveLength(FINDINGS_MAX);
+  expect(findings.map(({ subject }) => subject)).toContain(noise.length);
 });
