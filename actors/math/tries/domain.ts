@@ -39,6 +39,8 @@ export const TICKETS = 30;
 /** An error is shorter than a ticket. Whoever logs in gets one first, since he has to prove himself (RFC 4120, 3.1.1). */
 const TICKET_BYTES_MIN = 700;
 const TICKETS_PER_ERROR = 8;
+/** Of one host; the oldest gives way. Each question looks at all of them. */
+const QUESTIONS_MAX = 256;
 
 /** How many tickets the host was given within ten seconds, where they are many. */
 export const collectTickets = (
@@ -49,6 +51,7 @@ export const collectTickets = (
   const known = tickets.get(source) ?? [];
   const lately = known.filter((atS) => Math.abs(endedS - Math.abs(atS)) <= WITHIN_S);
   lately.push(downBytes < TICKET_BYTES_MIN ? -endedS : endedS);
+  if (lately.length > QUESTIONS_MAX) lately.shift();
   renew(tickets, source, lately, HOSTS_MAX);
   const given = lately.filter((atS) => atS > 0).length;
   const isMany = given >= TICKETS && given >= TICKETS_PER_ERROR * (lately.length - given);

@@ -239,3 +239,11 @@ test('a colleague who does not stop is found, and a program with an old password
   expect(judge([], minutes(4))).toEqual([]);
   expect(judge([], minutes(6, 993))).toEqual([]);
 });
+
+test('a flood of ticket requests is not remembered one by one', () => {
+  const flood = Array.from({ length: 2_000 }, (_, i) => ({ atS: i / 500, to: SERVER, port: 88 }));
+  const tries = newTries(settings);
+  const batch = { ...batchOf(flood), windows: 0, aggregates: windowsOf([]) };
+  judgeTries(settings, tries, newHome(), batch);
+  expect([...tries.domain.tickets.values()].flat().length).toBeLessThan(flood.length / 4);
+});
