@@ -12,10 +12,14 @@ const NETWORKS_MAX = 2_048;
 /** A network that has talked with so many others is at home. */
 const OTHERS_MIN = 24;
 
-/** Networks with which each public network has talked, up to OTHERS_MIN of them. */
-export type Home = { readonly networks: Map<string, string[]> };
+export type Home = {
+  /** Networks with which each public network has talked, up to OTHERS_MIN of them. */
+  readonly networks: Map<string, string[]>;
+  /** Hosts that others ask for tickets and names (tries/domain.ts). */
+  readonly controllers: Map<string, true>;
+};
 
-export const newHome = (): Home => ({ networks: new Map() });
+export const newHome = (): Home => ({ networks: new Map(), controllers: new Map() });
 
 /** Of the networks of IPv4, which are asked for several times a flow; there are no more than 65,536 of them. */
 const v4Names: (string | undefined)[] = new Array(65_536).fill(undefined);

@@ -10,6 +10,7 @@ export const upgraded = (config: MathConfig, saved: Habits): Habits => {
   const habits = {
     ...empty,
     ...saved,
+    home: { ...empty.home, ...saved.home },
     hosts: { ...empty.hosts, ...{ clock: newClock(saved.newestS) }, ...saved.hosts },
     thefts: { ...empty.thefts, ...saved.thefts },
   };

@@ -5,14 +5,13 @@
 import { renew } from '#proto/bounded-map.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import type { Contact } from '../habits/contact.ts';
+import type { Home } from '../habits/home.ts';
 
 export type Domain = {
-  /** Hosts that others ask for tickets and names. */
-  readonly controllers: Map<string, true>;
   /** By host, when its newest questions were answered, s; negative where not by a ticket. */
   readonly tickets: Map<string, number[]>;
 };
-export const newDomain = (): Domain => ({ controllers: new Map(), tickets: new Map() });
+export const newDomain = (): Domain => ({ tickets: new Map() });
 
 const HOSTS_MAX = 4_096;
 const KERBEROS = 88;
@@ -25,7 +24,7 @@ export const COPIED_BYTES = 20_000;
 
 /** Payload that the host has copied of a directory, though nobody asks it for one, bytes. */
 export const copyDirectory = (
-  { controllers }: Domain,
+  { controllers }: Home,
   { source, target, toPort, doubts, downBytes }: Contact,
 ): number | undefined => {
   if (OF_CONTROLLERS.has(toPort)) renew(controllers, target, true, HOSTS_MAX);

@@ -72,9 +72,13 @@ const accused = (
 ): Judged => ({ threat, reasons, about });
 
 /** Within the network of a company. */
-const judgeDomain = ({ census, domain, chains }: Tries, contact: Contact): Judged | undefined => {
+const judgeDomain = (
+  { census, domain, chains }: Tries,
+  home: Home,
+  contact: Contact,
+): Judged | undefined => {
   const hosts = takeStock(census, contact);
-  const copied = copyDirectory(domain, contact);
+  const copied = copyDirectory(home, contact);
   const tickets = collectTickets(domain, contact);
   const logins = goThrough(chains, contact);
   const reasons =
@@ -97,7 +101,7 @@ const judgeContact = (tries: Tries, home: Home, contact: Contact): Judged | unde
     const { sessions, sessionsMin } = repeated;
     return accused('brute_force', 'both', reason('alikeSessions', sessions, sessionsMin));
   }
-  return isPrivate(contact.from) ? judgeDomain(tries, contact) : undefined;
+  return isPrivate(contact.from) ? judgeDomain(tries, home, contact) : undefined;
 };
 
 const TCP = 6;

@@ -186,3 +186,11 @@ test.each([0, 100_300])(
     expect(lives).toEqual([0, 2, 1]);
   },
 );
+
+test('a domain controller is still one after a restart, when it replicates before it is asked', async () => {
+  const asked: Flow = { atS: 0, from: '10.0.0.21', to: '10.0.0.20', port: 389 };
+  const doubts = DOUBT.bindsCopies | DOUBT.getsThird;
+  const copy: Flow = { atS: 60, to: '10.0.0.7', port: 49_667, doubts, down: 90_000 };
+  expect(await foundBy([[asked]], [[copy]])).toEqual([0, 0]);
+  expect(await foundBy([[copy]])).toEqual([1]);
+});
