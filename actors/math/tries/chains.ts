@@ -23,6 +23,8 @@ const SESSIONS_KEPT = 64;
 /** Somebody is at work there, and no program that brings or fetches something. */
 const LASTING_MIN_S = 5;
 const SEGMENTS_MIN = 12;
+/** Exporters may repeat the SYN in each piece of a connection, but those follow each other sooner. */
+const REUSED_AFTER_S = 3_600;
 export const CHAIN_LOGINS = 3;
 
 /** `next` was begun on the machine to which `before` leads, while that lasted. */
@@ -49,12 +51,12 @@ const lengthFrom = (
 };
 
 const add = (chains: Chains, contact: Contact): Session => {
-  const { source, target, fromPort, beganS, endedS } = contact;
-  // Long conversations come in several pieces.
-  const known = chains.find(
+  const { source, target, fromPort, beganS, endedS, isBegun } = contact;
+  // Long conversations come in several pieces. A later login may use the same port again.
+  const known = chains.findLast(
     (one) => one.source === source && one.target === target && one.fromPort === fromPort,
   );
-  if (known !== undefined) {
+  if (known !== undefined && !(isBegun && beganS > known.endedS + REUSED_AFTER_S)) {
     known.beganS = Math.min(known.beganS, beganS);
     known.endedS = Math.max(known.endedS, endedS);
     return known;

@@ -207,6 +207,14 @@ test('who goes from one machine to the next, and stays logged in, is found at th
   expect(judge(chain, [], false, 20)).toEqual([]);
 });
 
+test('two logins that happen to use the same port are not one that lasted from day to day', () => {
+  const login = (from: number, atS: number): Flow => ({
+    ...{ atS, from: `10.0.0.${from}`, to: `10.0.0.${from + 1}`, port: 22, segments: 40 },
+  });
+  const apart = [login(1, 0), login(2, 40_000), login(3, 40_030), login(1, 86_400)];
+  expect(judge(apart, [], false, 90)).toEqual([]);
+});
+
 test('a herd that tries one password each is found at its victim', () => {
   const minutes = Array.from({ length: 12 }, (_, i) => ({
     ...({ atS: 60 * i, side: 'destination', address: SERVER, logins: 10 } as const),
