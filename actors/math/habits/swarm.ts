@@ -6,6 +6,7 @@
 import { renew } from '#proto/bounded-map.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW } from '#proto/flow-batch.ts';
+import { isGroup } from '#proto/group-address.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
 import { goesOut, type Home } from './home.ts';
 import { isService } from './services.ts';
@@ -27,7 +28,6 @@ export const SWARM_PEERS = 40;
 const SILENT_SHARE_MIN = 0.4;
 /** Of one flow; who plays or telephones has more to say. */
 const BYTES_MAX = 4_096;
-const MULTICAST_FROM = 224;
 const { get, address, size, offset } = FLOW;
 
 const isAsking = (view: DataView, row: number): boolean => {
@@ -48,7 +48,7 @@ export const swarm = (
 ): number | undefined => {
   if (!isAsking(view, row)) return undefined;
   const to = address.destination(view, row);
-  if (to[12]! >= MULTICAST_FROM || !goesOut(home, view, row)) return undefined;
+  if (isGroup(to) || !goesOut(home, view, row)) return undefined;
   const source = digitsAt(view, row * size + offset.source);
   const atS = get.firstUs(view, row) / 1e6;
   const known = swarms.get(source);

@@ -94,9 +94,15 @@ test('data are carried off where more speaks for it than their size', () => {
 });
 
 /** Datagrams to so many strangers; every `answered`th one answers. */
-const asked = (peers: number, answered: number, doubts: number = DOUBT.unheard, port = 16_464) => {
+const asked = (
+  peers: number,
+  answered: number,
+  doubts: number = DOUBT.unheard,
+  port = 16_464,
+  to = (i: number) => `198.51.${i}.7`,
+) => {
   const flows = Array.from({ length: peers }, (_, i) => ({
-    ...{ atS: 9 * i, to: `198.51.${i}.7`, port, doubts, up: 20, down: 0 },
+    ...{ atS: 9 * i, to: to(i), port, doubts, up: 20, down: 0 },
   }));
   const batch = batchOf(flows);
   const view = recordsOf(batch.columns);
@@ -114,6 +120,11 @@ test('a list of strangers of whom many have gone is asked by malware without a m
   expect(asked(60, 1)).toBe(false);
   expect(asked(60, 5, DOUBT.unheard | DOUBT.shares)).toBe(false);
   expect(asked(60, 5, DOUBT.unheard, 30_303)).toBe(false);
+});
+
+test('an IPv6 group is no stranger, and an IPv6 host is one whatever its last bytes are', () => {
+  expect(asked(60, 5, DOUBT.unheard, 16_464, (i) => `ff05::1:${i}`)).toBe(false);
+  expect(asked(60, 5, DOUBT.unheard, 16_464, (i) => `2001:db8:${i}::e000:1`)).toBe(true);
 });
 
 test('pings carry data away where each says something else, and gets no more than its echo', () => {
