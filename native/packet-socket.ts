@@ -15,6 +15,9 @@ const SOL_SOCKET = 1;
 const SO_ATTACH_FILTER = 26;
 const SO_RCVBUFFORCE = 33;
 const SOL_PACKET = 263;
+const PACKET_ADD_MEMBERSHIP = 1;
+const PACKET_MR_PROMISC = 1;
+const PACKET_MREQ_BYTES = 16;
 const PACKET_STATISTICS = 6;
 /** Of the last packet read: struct timespec of two 64-bit words. */
 const SIOCGSTAMPNS = 0x8907;
@@ -146,9 +149,26 @@ const attach = (libc: Bindings, fd: number, program: Uint8Array): boolean => {
   return (libc.setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, header, 16) as number) === 0;
 };
 
+/** Without this a network card discards what a mirror port sends it. The kernel undoes it when the socket is closed. */
+const hearAll = (libc: Bindings, { fd, index }: Opened): boolean => {
+  const request = new Uint8Array(PACKET_MREQ_BYTES);
+  const view = new DataView(request.buffer);
+  view.setInt32(0, index, true);
+  view.setUint16(4, PACKET_MR_PROMISC, true);
+  return libc.setsockopt(fd, SOL_PACKET, PACKET_ADD_MEMBERSHIP, request, request.length) === 0;
+};
+
+export type Listening = { readonly bufferBytes: number; readonly promiscuous: boolean };
+
 /** The socket that suits the kind of the interface. */
-const listen = (libc: Bindings, name: string, bufferBytes: number): Opened => {
+const listen = (libc: Bindings, name: string, { bufferBytes, promiscuous }: Listening): Opened => {
   const opened = openOn(libc, name, TYPE.raw, bufferBytes);
+  if (promiscuous && opened.hardware === HARDWARE.ethernet && !hearAll(libc, opened)) {
+    closeSync(opened.fd);
+    throw new Error(
+      `the network interface ${name} refuses promiscuous mode: set promiscuous: false`,
+    );
+  }
   if (!LINK_OF.has(opened.hardware)) {
     closeSync(opened.fd);
     return openOn(libc, name, TYPE.datagram, bufferBytes);
@@ -161,10 +181,10 @@ const listen = (libc: Bindings, name: string, bufferBytes: number): Opened => {
 };
 
 /** Throws an error that names the interface and the remedy. */
-export const openPacketSocket = (name: string, bufferBytes = 8 << 20): PacketSocket => {
+export const openPacketSocket = (name: string, listening: Listening): PacketSocket => {
   if (process.platform !== 'linux') throw new Error('live capture needs Linux');
   const libc = bindings();
-  let { fd, index, hardware } = listen(libc, name, bufferBytes);
+  let { fd, index, hardware } = listen(libc, name, listening);
   const link = LINK_OF.get(hardware) ?? RAW_IP;
   const stamp = new Uint8Array(16);
   const stampView = new DataView(stamp.buffer);
@@ -177,7 +197,7 @@ export const openPacketSocket = (name: string, bufferBytes = 8 << 20): PacketSoc
     const now = indexOf(libc, fd, name);
     if (now !== index) isGone = true;
     if (now === 0 || !isGone) return;
-    const anew = listen(libc, name, bufferBytes);
+    const anew = listen(libc, name, listening);
     closeSync(fd);
     ({ fd, index, hardware } = anew);
     isGone = false;

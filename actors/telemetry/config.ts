@@ -112,6 +112,10 @@ const live = z
       .max(1 << 30)
       .default(8 << 20)
       .describe('Frames that the kernel keeps for us at most, bytes'),
+    promiscuous: z
+      .boolean()
+      .default(true)
+      .describe('Whether frames for other hosts are read too, as a mirror port or a tap needs'),
     tunnelsFrom,
   })
   .describe('Packets of a network interface as they come');

@@ -67,7 +67,7 @@ export const liveReading = (
   source: LiveConfig,
   config: TelemetryConfig,
   report: Reporter,
-  socket: PacketSocket = openPacketSocket(source.interface, source.bufferBytes),
+  socket: PacketSocket = openPacketSocket(source.interface, source),
 ): Reading => {
   const malformed = (): void => report.emit('packets_malformed', 1);
   const reader = captureReader(0, config.batchMax, malformed, source.tunnelsFrom);

@@ -12,7 +12,7 @@ const RUN_MS = 900_000;
 const canRun = isRoot && hasPrograms('ip');
 
 test.skipIf(!canRun)(
-  'each packet of the loopback, of a tunnel, and of interfaces that come back is heard once (needs root and ip)',
+  'each packet of the loopback, of a tunnel, of a mirror port and of interfaces that come back is heard once (needs root and ip)',
   { timeout: RUN_MS },
   async () => {
     const name = `cm${process.pid}-live`;
@@ -22,7 +22,7 @@ test.skipIf(!canRun)(
       const { stdout } = await promisify(execFile)('ip', words, { cwd: ROOT, timeout: RUN_MS });
       const { results, log } = JSON.parse(stdout) as { results: object; log: readonly string[] };
       const all = { loopback: 20, tunnel: 20, upAgain: 20, wire: 20, madeAnew: 20 };
-      expect(results).toEqual(all);
+      expect(results).toEqual({ ...all, unasked: 0, mirrored: 20 });
       // That one is back is said with the next second's look, for which the program does not wait.
       expect(log.filter((line) => line.includes(' is down'))).toEqual([
         'tun0 is down: listening goes on when it is back',

@@ -23,8 +23,9 @@ const until = async (holds: () => boolean): Promise<void> => {
 };
 
 /** Listens on an interface from now on, and counts datagrams by the port that they go to. */
-const listenOn = (name: string) => {
-  const settings = config.parse({ source: { kind: 'live', interface: name }, batchDelayMs: 20 });
+const listenOn = (name: string, more = {}) => {
+  const source = { kind: 'live', interface: name, ...more };
+  const settings = config.parse({ source, batchDelayMs: 20 });
   const reading = liveReading(settings.source as LiveConfig, settings, {
     emit: () => undefined,
     log: (_, text) => log.push(text),
@@ -56,10 +57,10 @@ const send = (port: number, to: string): Promise<void> =>
   new Promise((resolve) => socket.send('x', port, to, () => resolve()));
 
 /** How many of the datagrams to `to` are heard before the last one, which goes to a port of its own. */
-const count = async (heard: Heard, to: string): Promise<number> => {
+const count = async (heard: Heard, to: string, lastTo = to): Promise<number> => {
   const [before, last] = [heard.of(PORT), heard.of(LAST_PORT)];
   for (let i = 0; i < DATAGRAMS; i++) await send(PORT, to);
-  await send(LAST_PORT, to);
+  await send(LAST_PORT, lastTo);
   await until(() => heard.of(LAST_PORT) > last);
   return heard.of(PORT) - before;
 };
@@ -127,5 +128,18 @@ await isSaid(/^wire0 is down/);
 addWire();
 await isBack(wire, '10.8.0.2');
 results.madeAnew = await count(wire, '10.8.0.2');
+wire.close();
+
+// Like a network card, a bridge passes frames for other hosts up only in promiscuous mode.
+ip('link add bridge0 type bridge');
+ip('link set wire1 master bridge0');
+ip('link set bridge0 up');
+ip('neigh replace 10.8.0.3 lladdr ff:ff:ff:ff:ff:ff dev wire0');
+for (const [name, more] of Object.entries({ unasked: { promiscuous: false }, mirrored: {} })) {
+  const bridge = listenOn('bridge0', more);
+  await isBack(bridge, '10.8.0.3');
+  results[name] = await count(bridge, '10.8.0.2', '10.8.0.3');
+  bridge.close();
+}
 console.log(JSON.stringify({ results, log }));
 process.exit(0);
