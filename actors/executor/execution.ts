@@ -4,7 +4,7 @@
  */
 import { hex } from '#proto/bytes.ts';
 import { type Block, encodeBlock } from '#proto/consensus/block.ts';
-import type { PolicyWrite, Receipt } from '#proto/consensus/committed.ts';
+import { isReadBack, type PolicyWrite, type Receipt } from '#proto/consensus/committed.ts';
 import { blockHash, HEADER_VERSION, type Header } from '#proto/consensus/header.ts';
 import { type HashHex, hashBytes } from '#proto/consensus/shape.ts';
 import { payloadBytesOf, type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
@@ -92,6 +92,10 @@ const outcomeOf = ({ pad, rules }: Site, receipts: readonly Receipt[]): Outcome 
 
 const itemOf = (tx: Transaction, id: Uint8Array): Item => ({ tx, txId: hex(id) });
 
+/** JSON can spell half of a surrogate pair in the id of a policy. CBOR cannot, so the block could not be stored. */
+const storable = (applied: Result<Receipt, string>): Result<Receipt, string> =>
+  applied.ok && !applied.value.policyId.isWellFormed() ? err('bad-field') : applied;
+
 export const executeBlock = (
   rules: Rules,
   branch: Branch,
@@ -106,15 +110,18 @@ export const executeBlock = (
   const site = siteOf(rules, branch, header, verified);
   const receipts: Receipt[] = [];
   for (const [at, tx] of txs.entries()) {
-    const applied = applyTransaction(site, itemOf(tx, txIds[at] as Uint8Array));
+    const applied = storable(applyTransaction(site, itemOf(tx, txIds[at] as Uint8Array)));
     if (!applied.ok) return err(`transaction-${at}-${applied.error}`);
     accept(site.pad);
     receipts.push(applied.value);
   }
   const outcome = outcomeOf(site, receipts);
+  const encoded = encodeBlock(block);
+  if (!isReadBack({ ...outcome, block: encoded, stateRoot: header.stateRoot }))
+    return err('too-large');
   if (hex(rootOf(outcome.tree)) !== header.stateRoot) return err('state-root');
   const hash = blockHash(header, rules.crypto);
-  return ok({ ...outcome, hash, header, block: encodeBlock(block), txIds, parent });
+  return ok({ ...outcome, hash, header, block: encoded, txIds, parent });
 };
 
 type Chosen = {
@@ -124,10 +131,6 @@ type Chosen = {
   readonly refused: { readonly txId: HashHex; readonly reason: string }[];
   readonly skipped: Receipt[];
 };
-
-/** JSON can spell half of a surrogate pair in the id of a policy. CBOR cannot, so the block could not be stored. */
-const storable = (applied: Result<Receipt, string>): Result<Receipt, string> =>
-  applied.ok && !applied.value.policyId.isWellFormed() ? err('bad-field') : applied;
 
 /**
  * A block is stored with the policies that it wrote, and is read back only up to `COMMITTED_BYTES_MAX`. Those of operators

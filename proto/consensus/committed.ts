@@ -51,6 +51,7 @@ export type CommittedBlock = {
 };
 
 const PROOF_BYTES_MAX = 256 * 1024;
+const POLICY_BYTES_MAX = 1024 * 1024;
 const ITEMS_MAX = 100_000;
 export const COMMITTED_BYTES_MAX = BLOCK_ENCODED_BYTES_MAX + 8 * 1024 * 1024;
 /** Blocks in one answer of `executor.read`. */
@@ -86,7 +87,7 @@ const receiptShape: Parse<Receipt> = mapped(
 );
 
 const policyShape: Parse<PolicyWrite> = mapped(
-  tuple<[string, Uint8Array]>(text(512), octets(1, 1024 * 1024)),
+  tuple<[string, Uint8Array]>(text(512), octets(1, POLICY_BYTES_MAX)),
   ([key, value]) => ({ key, value }),
 );
 
@@ -109,6 +110,14 @@ const committedShape: Parse<CommittedBlock> = mapped(
 
 export const decodeCommitted = (bytes: Uint8Array): Result<CommittedBlock, ShapeError> =>
   decodeShape(bytes, { bytesMax: COMMITTED_BYTES_MAX, itemsMax: ITEMS_MAX }, committedShape);
+
+/** False where the policies of a block are so large that it could not be read back with them. */
+export const isReadBack = (committed: Omit<CommittedBlock, 'proof'>): boolean => {
+  const policyBytes = committed.policies.reduce((sum, { value }) => sum + value.length, 0);
+  if (policyBytes <= POLICY_BYTES_MAX) return true;
+  const proof = new Uint8Array(PROOF_BYTES_MAX);
+  return decodeCommitted(encodeCommitted({ ...committed, proof })).ok;
+};
 
 /** The answer of `executor.read`: a CBOR list of byte strings, each an encoded CommittedBlock. */
 export const encodeCommittedList = (encoded: readonly Uint8Array[]): Uint8Array =>

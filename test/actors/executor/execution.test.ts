@@ -369,3 +369,16 @@ test('a block keeps within the limits of genesis', () => {
   const smaller = chainOf(testGenesis({ blockBytesMax: size * 3 }));
   expect(forged(smaller, smaller.head, txs)).toBe('header-too-many-bytes');
 });
+
+test('nobody votes for a block that could not be stored or read back', () => {
+  const chain = chainOf(testGenesis({ blockBytesMax: 16 << 20 }));
+  const half = policyTx({ policy_id: 'half \ud800' });
+  expect(forged(chain, chain.head, [half])).toBe('transaction-0-bad-field');
+  const audit = { evidence_refs: Array.from({ length: 250 }, () => '"'.repeat(125)) };
+  const txs = Array.from({ length: 140 }, (_, counter) =>
+    policyTx({ policy_id: `list-${counter}`, audit }, { counter }),
+  );
+  expect(forged(chain, chain.head, txs)).toBe('too-large');
+  // Fewer of them get as far as the last check, which this forgery cannot pass.
+  expect(forged(chain, chain.head, txs.slice(0, 30))).toBe('state-root');
+});
