@@ -102,6 +102,24 @@ test('a level that was there when the node started is soon taken as normal', asy
 });
 
 test('the first full window of a very busy server is no anomaly', async () => {
-  const { incidents } = await judged((scene) => crowd(scene, 3_000, 0, 11));
+  const { incidents } = await judged((scene) => {
+    const { rng, beganUs } = scene;
+    const site = { server: scene.inside(3), port: 443 };
+    for (let atUs = beganUs; atUs < beganUs + 12e6; atUs += rng.gapUs(3_000)) {
+      const tripUs = rng.around(60_000, 0.7);
+      const line = talk(scene, { ...site, client: scene.outside(), atUs, tripUs });
+      line.open();
+      if (rng.unit() < 0.03) {
+        scene.packets.pop();
+        continue;
+      }
+      line.say('client', 517, '\x16\x03\x01');
+      line.say('server', 1_400, '\x16\x03\x03');
+      line.say('client', rng.between(400, 900), '\x17\x03\x03');
+      line.say('server', rng.between(300, 1_400), '\x17\x03\x03');
+      line.wait(rng.between(0, 5e6));
+      line.close('server');
+    }
+  });
   expect(incidents).toEqual([]);
 });
