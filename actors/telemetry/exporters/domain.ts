@@ -5,6 +5,7 @@
 import { newScale, type Scale } from './scaled-counts.ts';
 import { newSequence, type Sequence } from './sequence.ts';
 import { newTemplates, type Templates } from './templates.ts';
+import type { Totals } from './total-counts.ts';
 
 /** Of connections that both sides took part in: how often both directions were told, and how often one alone. */
 export type Sight = {
@@ -70,6 +71,7 @@ export type Domains = {
   /** Of the packet before: mostly the next one is of the same. */
   newest: Domain | undefined;
   unreadBytes: number;
+  readonly totals: Totals;
   /** Hears of so many sets whose template will not come any more. */
   readonly giveUp: (sets: number, domain: Domain) => void;
 };
@@ -79,6 +81,7 @@ export const newDomains = (giveUp: Domains['giveUp']): Domains => ({
   byName: new Map(),
   newest: undefined,
   unreadBytes: 0,
+  totals: new Map(),
 });
 
 /** The entry of `key`, now the newest of the map; the oldest goes where there are more than `max`. */

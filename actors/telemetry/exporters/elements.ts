@@ -8,7 +8,7 @@ import { isV4 } from '#proto/ip.ts';
 export const N = {
   bytes: 0,
   packets: 1,
-  /** Since the flow began, or behind the router: where nothing better is said. */
+  /** Behind the router: where nothing better is said. */
   otherBytes: 2,
   otherPackets: 3,
   flags: 4,
@@ -50,6 +50,11 @@ export const N = {
   samplingSize: 32,
   samplingPopulation: 33,
   samplingProbability: 34,
+  /** Since the flow began, and not since its last record (total-counts.ts). */
+  totalBytes: 35,
+  totalPackets: 36,
+  backTotalBytes: 37,
+  backTotalPackets: 38,
 } as const;
 const NUMBERS = Object.keys(N).length;
 
@@ -184,8 +189,8 @@ const ELEMENTS: ReadonlyMap<number, Put> = new Map([
   [34, number(N.samplingInterval)],
   [48, number(N.sampler)],
   [50, number(N.samplingInterval)],
-  [85, number(N.otherBytes)],
-  [86, number(N.otherPackets)],
+  [85, number(N.totalBytes)],
+  [86, number(N.totalPackets)],
   [139, alternative(N.icmp)],
   [150, number(N.firstUs, 1e6)],
   [151, number(N.lastUs, 1e6)],
@@ -228,8 +233,8 @@ const REVERSED: ReadonlyMap<number, Put> = new Map([
   [1, number(N.backBytes)],
   [2, number(N.backPackets)],
   [6, number(N.backFlags)],
-  [85, number(N.backBytes)],
-  [86, number(N.backPackets)],
+  [85, number(N.backTotalBytes)],
+  [86, number(N.backTotalPackets)],
 ]);
 
 /** How a field is read; undefined where it says nothing that we need. `enterprise` 0 is IANA. */

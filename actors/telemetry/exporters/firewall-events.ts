@@ -19,7 +19,9 @@ export const isMereEvent = ({ numbers }: Cells): boolean => {
 
 /** Fills in what a flow has and an event leaves out. Headers are taken to be without options. */
 export const completeEvent = ({ numbers, addresses }: Cells): void => {
-  const isDenied = numbers[N.event] === DENIED && Number.isNaN(numbers[N.otherPackets]);
+  const isCounted =
+    !Number.isNaN(numbers[N.otherPackets]) || !Number.isNaN(numbers[N.totalPackets]);
+  const isDenied = numbers[N.event] === DENIED && !isCounted;
   if (isDenied) {
     // One packet came, and nothing was answered.
     orElse(numbers, N.packets, 1);

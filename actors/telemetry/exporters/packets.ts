@@ -25,6 +25,7 @@ import { unscaled } from './scaled-counts.ts';
 import { noteNumber, takeLost } from './sequence.ts';
 import { datagramOf, type SampleReader, sampleReader } from './sflow.ts';
 import { learnTemplates, newTemplates, readRecord, type Template } from './templates.ts';
+import { sinceLast } from './total-counts.ts';
 import { version5 } from './version5.ts';
 
 /** Counters, and what a person should read; `about` is the domain or the sender. */
@@ -96,16 +97,21 @@ const turned = (addresses: Uint8Array): Uint8Array =>
  * Tells the flow in the cells. Records without packets are of connections that have just begun, and are told again. Some exporters sort
  * the ends: then all of it may have gone backward.
  */
-const flowFrom = ({ domain, clock, cells, told }: Message): void => {
+const flowFrom = ({ domains, domain, clock, cells, told }: Message): void => {
   const { numbers, addresses } = cells;
   chooseFamily(cells);
   completeEvent(cells);
+  const isTotal = Number.isNaN(numbers[N.packets]) && !Number.isNaN(numbers[N.totalPackets]);
   const there = wayOf(
-    either(numbers[N.packets]!, numbers[N.otherPackets]!),
-    either(numbers[N.bytes]!, numbers[N.otherBytes]!),
+    either(numbers[N.packets]!, either(numbers[N.totalPackets]!, numbers[N.otherPackets]!)),
+    either(numbers[N.bytes]!, either(numbers[N.totalBytes]!, numbers[N.otherBytes]!)),
     numbers[N.flags]!,
   );
-  const back = wayOf(numbers[N.backPackets]!, numbers[N.backBytes]!, numbers[N.backFlags]!);
+  const back = wayOf(
+    either(numbers[N.backPackets]!, numbers[N.backTotalPackets]!),
+    either(numbers[N.backBytes]!, numbers[N.backTotalBytes]!),
+    numbers[N.backFlags]!,
+  );
   const isTurned = there?.packets === 0 && back !== undefined && back.packets > 0;
   const forward = isTurned ? back : there;
   if (forward === undefined && !isMereEvent(cells)) leaveOut(UNCOUNTED, domain, told);
@@ -113,7 +119,7 @@ const flowFrom = ({ domain, clock, cells, told }: Message): void => {
   if (!hasBothEnds(cells)) return leaveOut(NO_ADDRESS, domain, told);
   translate(cells);
   const times = timesOf(numbers, clock, domain.bootUs);
-  const record = checked(
+  const whole = checked(
     {
       addresses: isTurned ? turned(addresses) : addresses,
       sourcePort: numbers[isTurned ? N.destinationPort : N.sourcePort]!,
@@ -131,6 +137,11 @@ const flowFrom = ({ domain, clock, cells, told }: Message): void => {
     domain,
     told,
   );
+  const began = either(numbers[N.firstUs]!, numbers[N.firstUptime]!);
+  const record =
+    isTotal && whole !== undefined && !Number.isNaN(began)
+      ? sinceLast(domains.totals, `${domain.name} ${began}`, whole)
+      : whole;
   // Open vSwitch is known by its way to say times. Equal counts of other exporters are a flood of equal flows.
   const mayBeScaled = !Number.isNaN(numbers[N.firstAgoUs]);
   if (record !== undefined)

@@ -1,0 +1,53 @@
+/**
+ * Some exporters count from the beginning of a flow (packetTotalCount, octetTotalCount). Each record of a long flow then repeats
+ * the earlier ones, and only what it adds may be counted.
+ */
+import { renew } from '#proto/bounded-map.ts';
+import { hex } from '#proto/bytes.ts';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
+import type { FlowRecord, Way } from './record.ts';
+
+/** The newest record of each long flow. */
+export type Totals = Map<string, Pick<FlowRecord, 'lastUs' | 'forward' | 'backward'>>;
+
+const FLOWS_MAX = 65_536;
+/** No exporter tells a flow so early that is still going on. The short flows of a flood therefore take no room. */
+const LONG_US = 1e6;
+
+const added = (now: Way, before: Way): Way => ({
+  packets: now.packets - before.packets,
+  bytes: now.bytes - before.bytes,
+  flags: now.flags === undefined ? undefined : now.flags & ~TCP_FLAG.syn,
+});
+
+const isPossible = ({ packets, bytes }: Way): boolean => packets >= 0 && bytes >= packets;
+
+const turned = (record: FlowRecord, forward: Way, backward: Way): FlowRecord => ({
+  ...record,
+  addresses: Uint8Array.of(...record.addresses.subarray(16), ...record.addresses.subarray(0, 16)),
+  ...{ sourcePort: record.destinationPort, destinationPort: record.sourcePort },
+  ...{ forward: backward, backward: forward },
+});
+
+/**
+ * What a record adds to the one before; undefined where that is nothing. `origin` names the domain and the flow's beginning in the
+ * exporter's own time, which no correction of its clock moves. Counts that have become smaller are those of another flow.
+ */
+export const sinceLast = (
+  totals: Totals,
+  origin: string,
+  record: FlowRecord,
+): FlowRecord | undefined => {
+  const { firstUs, lastUs, protocol, sourcePort, destinationPort } = record;
+  if (lastUs - firstUs < LONG_US) return record;
+  const key = `${origin} ${hex(record.addresses)} ${protocol} ${sourcePort} ${destinationPort}`;
+  const before = totals.get(key);
+  renew(totals, key, { lastUs, forward: record.forward, backward: record.backward }, FLOWS_MAX);
+  if (before === undefined) return record;
+  const forward = added(record.forward, before.forward);
+  const backward = record.backward && before.backward && added(record.backward, before.backward);
+  if (!isPossible(forward) || (backward !== undefined && !isPossible(backward))) return record;
+  const rest = { ...record, firstUs: Math.min(before.lastUs, lastUs), forward, backward };
+  if (forward.packets > 0) return rest;
+  return backward?.packets ? turned(rest, forward, backward) : undefined;
+};
