@@ -7,6 +7,7 @@ import { yamux } from '@libp2p/yamux';
 import { createLibp2p } from 'libp2p';
 import { keyPairFromSeed } from '#native/crypto.ts';
 import { type OnTls, withTls } from './one-port.ts';
+import { endingNegotiation, withShortNegotiation } from './short-negotiation.ts';
 import { inWholeRecords } from './whole-records.ts';
 import { withFewWindowUpdates } from './window-updates.ts';
 
@@ -68,8 +69,10 @@ export const createNode = async (
     start: false,
     privateKey: identityOf(settings.seed),
     addresses: { listen: [settings.listen] },
-    transports: [(components) => withTls(tcp()(components), crowded, settings.onTls)],
-    connectionEncrypters: [(components) => inWholeRecords(noise()(components))],
+    transports: [
+      (components) => withTls(withShortNegotiation(tcp()(components)), crowded, settings.onTls),
+    ],
+    connectionEncrypters: [(components) => endingNegotiation(inWholeRecords(noise()(components)))],
     streamMuxers: [() => withFewWindowUpdates(muxer())],
     connectionMonitor: { enabled: false },
     connectionManager: {

@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import type { Connection } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -36,7 +38,11 @@ const pair = async (over: Partial<NetworkSettings> = {}) => {
     await Promise.all([network.close(), peer.stop()]);
   });
   await until(() => network.connected().length === 1);
-  return { dropped, dial: () => peer.dial(multiaddr(listen), { force: true }) };
+  return {
+    dropped,
+    port: Number(listen.split('/').at(-1)),
+    dial: () => peer.dial(multiaddr(listen), { force: true }),
+  };
 };
 
 test('a length that does not end is a bad frame', async () => {
@@ -45,6 +51,19 @@ test('a length that does not end is a bad frame', async () => {
   stream.send(new Uint8Array(64).fill(0xff));
   await until(() => stream.status !== 'open');
   expect(dropped).toEqual(['bad-frame']);
+});
+
+test('a stranger whose negotiation does not end is cut off before it is read', async () => {
+  const { port, dial } = await pair();
+  const socket = connect(port, '127.0.0.1');
+  socket.on('error', () => {}); // a reset is one way to be cut off
+  const answers: Buffer[] = [];
+  socket.on('data', (bytes: Buffer) => answers.push(bytes));
+  await once(socket, 'connect');
+  socket.write(Buffer.concat([Buffer.from('\x13/multistream/1.0.0\n'), Buffer.alloc(8192, 0xff)]));
+  await until(() => socket.destroyed || answers.length > 0);
+  expect(answers).toEqual([]);
+  expect((await dial()).status).toBe('open');
 });
 
 test('a receiver that has room now and then loses nothing of a long backlog', async () => {
