@@ -114,17 +114,22 @@ export const othersOf = (tree: TreeNode): { readonly [node: string]: 'reached' |
 export const restartsOf = (node: TreeNode): number =>
   actorNodes(node).reduce((sum, one) => sum + one.restarts, 0);
 
-/** Values by the name of the branch in which they were found. */
+/** Values by the name of the branch in which they were found; by their paths where several have that name. */
 const byBranch = <T>(
   tree: TreeNode,
   read: (node: TreeNode) => T | undefined,
-): { readonly [branch: string]: T } =>
-  Object.fromEntries(
-    actorNodes(tree).flatMap((node) => {
-      const value = read(node);
-      return value === undefined ? [] : [[node.path.split('.').at(-2) ?? node.name, value]];
-    }),
+): { readonly [branch: string]: T } => {
+  const found = actorNodes(tree).flatMap((node) => {
+    const value = read(node);
+    return value === undefined ? [] : [{ node, value }];
+  });
+  const branches = Map.groupBy(found, ({ node }) => node.path.split('.').at(-2) ?? node.name);
+  return Object.fromEntries(
+    [...branches].flatMap(([branch, all]) =>
+      all.map(({ node, value }) => [all.length === 1 ? branch : node.path, value]),
+    ),
   );
+};
 
 /** The values of a fact by the name of the branch that reported it. */
 export const factsOf = (tree: TreeNode, fact: string): { readonly [branch: string]: string } =>
