@@ -2,6 +2,7 @@
 import type { Actor, Address } from '../actor.ts';
 import type { Message } from '../mailbox/message.ts';
 import { hashOf, rendezvous } from '../mailbox/router.ts';
+import { programPath } from '../remote/spread.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import { coreOf } from './core.ts';
 import { ioOf } from './io.ts';
@@ -30,7 +31,12 @@ export const keeperOf = (
   places: readonly ActorPlace[],
 ): Actor => {
   const to: Address = { ...self, name: keeping.actor, branch: `.${keeping.path}` };
-  const pathOf = (actor: number): string => places[actor]!.path;
+  const pathOf = (actor: number): string => {
+    const { path, origin } = places[actor]!;
+    // Each node may start an actor of that name, and the deliveries of one must not pass for repetitions of another's.
+    const isLocalName = origin !== undefined && keeping.writer !== undefined;
+    return isLocalName ? `${programPath(keeping.writer)}.${path}` : path;
+  };
   return {
     self: { name: KEEPER, declaration: self.declaration },
     core: coreOf(to, membersOf(to, keeping.path, places)),

@@ -25,5 +25,7 @@ export type Keeping = Durable & {
   readonly path: string;
   /** The actor runs on this node. */
   readonly isHere: boolean;
+  /** The name of this node, where other nodes write into the same topic. */
+  readonly writer?: string | undefined;
   readonly kafka?: KafkaOptions | undefined;
 };

@@ -60,6 +60,7 @@ const keeperOf = ({ path, spec, at }: Found, { me, kafka }: Node, above: string)
       actor: spec.actor,
       path,
       isHere: at === undefined || at === me,
+      writer: topic === undefined ? undefined : place,
       kafka,
     },
     ...(place === undefined ? {} : { at: place }),

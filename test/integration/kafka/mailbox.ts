@@ -1,7 +1,7 @@
 /** A durable mailbox in a topic: sender and receiver on two nodes, which need never run at the same time. */
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { writeKeyPair } from '#native/crypto.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
@@ -50,5 +50,24 @@ onBroker('durable mailboxes', () => {
     await until(() => handled(file).each === last);
     await Promise.all(again.map((one) => one.kill()));
     expectAll(file, last);
+  });
+
+  test('senders of the same name that two nodes have started are told apart', async () => {
+    const nodes = { east: await nodeOf('east'), west: await nodeOf('west') };
+    const namesakes = path.join(made.path, 'namesakes');
+    const run = (name: 'east' | 'west', lateLast: number) =>
+      begin({
+        ...{ name, nodes, at: 'east', receiverAt: 'east', file: namesakes, last: 0, lateLast },
+        ...{ dataDir: path.join(made.path, name), topic: 'namesakes' },
+        kafka: { brokers: [plainAddress()] },
+      } satisfies Given);
+    const east = run('east', 3);
+    await until(() => handled(namesakes).each === 3);
+    const west = run('west', 4);
+    await until(() => handled(namesakes).each === 4);
+    await Promise.all([east.kill(), west.kill()]);
+    expect(readFileSync(namesakes, 'utf8').match(/^west \d/gm)).toEqual(
+      [1, 2, 3, 4].map((n) => `west ${n}`),
+    );
   });
 });
