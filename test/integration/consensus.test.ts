@@ -120,10 +120,12 @@ const headersOf = (name: ValidatorName) => {
 
 const root = (name: ValidatorName) => headersOf(name).at(-1)?.stateRoot ?? 'genesis';
 
+const committedAt = (name: ValidatorName): number =>
+  headersOf(name).reduce((sum, { txCount }) => sum + txCount, 0);
+
 /** Each of them has committed every transaction that was made so far: their common state root. */
 const settled = async (of: readonly ValidatorName[] = VALIDATORS): Promise<string> => {
-  const hasAll = (name: ValidatorName): boolean =>
-    headersOf(name).reduce((sum, { txCount }) => sum + txCount, 0) >= counter;
+  const hasAll = (name: ValidatorName): boolean => committedAt(name) >= counter;
   await until(() => of.every(hasAll) && new Set(of.map(root)).size === 1, LARGE_MS, 100);
   return root(of[0]!);
 };
@@ -165,23 +167,27 @@ test('a replica whose thread is terminated goes on from its record, and nothing 
 });
 
 test('one of four stopped: commits go on; two: nothing commits, nothing forks; back: each catches up, with a block of 16 MiB too', async () => {
-  let last = await settled();
+  await settled();
   await halt('v4');
   for (let k = 0; k < 5; k++) {
     submit('v1', 2);
-    last = await settled(THREE);
+    await settled(THREE);
   }
   await halt('v3');
+  const before = counter;
   // The first leader who has a quorum again finds all of it at once.
   leaveEvidence(THREE);
   await pause(3000);
-  expect([root('v1'), root('v2')]).toEqual([last, last]);
+  // An empty block for which v3 had voted may still have become final, so the roots may have moved.
+  expect([committedAt('v1'), committedAt('v2')]).toEqual([before, before]);
+  const [one, other] = [headersOf('v1'), headersOf('v2')];
+  expect(one.slice(0, other.length)).toEqual(other.slice(0, one.length));
   await boot('v3');
   await settled(THREE);
   const largest = Math.max(...headersOf('v1').map(({ payloadBytes }) => payloadBytes));
   expect(largest).toBeGreaterThan(BLOCK_BYTES_MAX - 2 * EVIDENCE_BYTES);
   await boot('v4');
-  last = await settled();
+  const last = await settled();
   submit('v4');
   expect(await settled()).not.toBe(last);
 });
