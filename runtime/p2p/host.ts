@@ -8,6 +8,7 @@ import { createLibp2p } from 'libp2p';
 import { keyPairFromSeed } from '#native/crypto.ts';
 import { type OnTls, withTls } from './one-port.ts';
 import { endingNegotiation, withShortNegotiation } from './short-negotiation.ts';
+import { withShortStreamNegotiation } from './short-stream-negotiation.ts';
 import { inWholeRecords } from './whole-records.ts';
 import { withFewWindowUpdates } from './window-updates.ts';
 
@@ -73,7 +74,7 @@ export const createNode = async (
       (components) => withTls(withShortNegotiation(tcp()(components)), crowded, settings.onTls),
     ],
     connectionEncrypters: [(components) => endingNegotiation(inWholeRecords(noise()(components)))],
-    streamMuxers: [() => withFewWindowUpdates(muxer())],
+    streamMuxers: [() => withShortStreamNegotiation(withFewWindowUpdates(muxer()))],
     connectionMonitor: { enabled: false },
     connectionManager: {
       inboundConnectionThreshold: 100,

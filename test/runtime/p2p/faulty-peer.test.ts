@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import type { Connection } from '@libp2p/interface';
+import type { Connection, Stream, StreamMuxer } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { keyPairFromSeed } from '#native/crypto.ts';
@@ -64,6 +64,51 @@ test('a stranger whose negotiation does not end is cut off before it is read', a
   await until(() => socket.destroyed || answers.length > 0);
   expect(answers).toEqual([]);
   expect((await dial()).status).toBe('open');
+});
+
+/** A stream on which libp2p has negotiated nothing. */
+const bareStream = async (connection: Connection): Promise<Stream> =>
+  await (connection as unknown as { muxer: StreamMuxer }).muxer.createStream();
+
+const GREETING = Buffer.from('\x13/multistream/1.0.0\n');
+
+test.each([
+  ['a length that does not end', Buffer.alloc(8192, 0xff)],
+  ['proposals that do not end', Buffer.from('\x03/x\n'.repeat(2048))],
+])('a peer that opens a stream with %s is cut off before it is read', async (_, rest) => {
+  const { dial } = await pair();
+  const connection = await dial();
+  const stream = await bareStream(connection);
+  let answers = 0;
+  stream.addEventListener('message', () => answers++);
+  stream.send(Buffer.concat([GREETING, rest]));
+  await until(() => connection.status !== 'open' || answers > 0);
+  expect(answers).toBe(0);
+  expect((await (await dial()).newStream(PROTOCOL)).status).toBe('open');
+});
+
+test('asking for the list of protocols does not lift the bound of a negotiation', async () => {
+  const { dial } = await pair();
+  const connection = await dial();
+  const stream = await bareStream(connection);
+  let answers = '';
+  stream.addEventListener('message', ({ data }) => {
+    answers += Buffer.from(data.subarray()).toString('latin1');
+  });
+  stream.send(Buffer.concat([GREETING, Buffer.from('\x03ls\n')]));
+  await until(() => answers.endsWith('\n\n'));
+  stream.send(Buffer.from('\x03/x\n'.repeat(2048)));
+  await until(() => connection.status !== 'open' || answers.includes('na\n'));
+  expect(answers).not.toContain('na\n');
+});
+
+test('a peer that opens one stream after the other is cut off', async () => {
+  const { dial } = await pair();
+  const connection = await dial();
+  const reopen = async () => (await connection.newStream(PROTOCOL)).abort(new Error('again'));
+  const outcomes: PromiseSettledResult<void>[] = [];
+  for (let n = 0; n < 64; n++) outcomes.push(...(await Promise.allSettled([reopen()])));
+  expect([outcomes[16]?.status, outcomes[63]?.status]).toEqual(['fulfilled', 'rejected']);
 });
 
 test('a receiver that has room now and then loses nothing of a long backlog', async () => {

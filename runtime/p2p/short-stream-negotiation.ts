@@ -1,0 +1,73 @@
+/**
+ * Each stream begins with the same negotiation as a connection (see `short-negotiation.ts`), which libp2p reads without a bound.
+ * A faulty peer has a valid key and may open any number of streams, so the bound is for all streams of a connection together.
+ */
+import type { MessageStream, Stream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface';
+
+/** An honest peer opens one stream and answers one, with about 100 bytes each. If it ever uses this up, it dials again. */
+const NEGOTIATION_BYTES_MAX = 4096;
+/** What a stream counts as before it has sent anything. */
+const STREAM_BYTES = 64;
+
+/** Takes so many bytes from what the connection may spend. False: there are none left, and the connection has been ended. */
+type Spend = (bytes: number) => boolean;
+
+/** One name of a protocol behind its length. The other answers are the greeting, `na`, and a list that ends with an empty line. */
+const ACCEPTANCE = /^[\x80-\xff]?[^\x80-\xff]\/(?!multistream\/)[^\n]*\n$/;
+
+/**
+ * The peer may send data as soon as it has our acceptance, while libp2p still waits for room in the connection and has not named
+ * the stream's protocol. That data must not count.
+ */
+const watchAcceptance = (stream: Stream, onAccepted: () => void): void => {
+  const send = stream.send;
+  stream.send = (data) => {
+    if (ACCEPTANCE.test(Buffer.from(data.subarray()).toString('latin1'))) {
+      stream.send = send;
+      onAccepted();
+    }
+    return send.call(stream, data);
+  };
+};
+
+const bound = (stream: Stream, spend: Spend): void => {
+  const dispatch = stream.dispatchEvent;
+  const lift = (): void => {
+    stream.dispatchEvent = dispatch;
+  };
+  if (stream.direction === 'inbound') watchAcceptance(stream, lift);
+  stream.dispatchEvent = (event: Event & { readonly data?: { byteLength: number } }) => {
+    if (stream.protocol !== '') lift();
+    else if (event.type === 'message' && !spend(event.data?.byteLength ?? 0)) return false;
+    return dispatch.call(stream, event);
+  };
+};
+
+const bounding = (muxer: StreamMuxer, connection: MessageStream): StreamMuxer => {
+  let bytesLeft = NEGOTIATION_BYTES_MAX;
+  const spend: Spend = (bytes) => {
+    bytesLeft -= bytes;
+    if (bytesLeft < 0) connection.abort(new Error('the negotiation of streams does not end'));
+    return bytesLeft >= 0;
+  };
+  const dispatch = muxer.dispatchEvent.bind(muxer);
+  muxer.dispatchEvent = (event: Event & { readonly detail?: Stream }) => {
+    if (event.type !== 'stream' || event.detail === undefined) return dispatch(event);
+    bound(event.detail, spend);
+    return spend(STREAM_BYTES) && dispatch(event);
+  };
+  const create = muxer.createStream.bind(muxer);
+  muxer.createStream = async (options) => {
+    const stream = await create(options);
+    bound(stream, spend);
+    return stream;
+  };
+  return muxer;
+};
+
+export const withShortStreamNegotiation = (factory: StreamMuxerFactory): StreamMuxerFactory => {
+  const create = factory.createStreamMuxer.bind(factory);
+  return Object.assign(factory, {
+    createStreamMuxer: (connection: MessageStream) => bounding(create(connection), connection),
+  });
+};
