@@ -12,6 +12,7 @@ import { AI_TOPICS } from '#proto/wire/topics.ts';
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
 import { follow, onFetched, openCount, poll } from '#runtime/bus/subscription.ts';
 import { bury, enter, receive, receiveForwarded } from './admission.ts';
+import { offerForward, takeForward } from './forward-queue.ts';
 import { type Item, itemOf } from './intake.ts';
 import { oldestOf } from './lateness.ts';
 import { admit } from './mempool.ts';
@@ -212,16 +213,17 @@ export const forwarded = (
   fx: Fx,
   atMs: number,
 ): void => {
-  if (state.peers.length >= state.config.forwardsMax) return fx.emit('forwarded_dropped', 1);
-  state.peers.push({ from: message.from, transactions: message.transactions });
+  if (!offerForward(state.forwards, message.from, message.transactions, state.config.forwardsMax)) {
+    return fx.emit('forwarded_dropped', 1);
+  }
   nextForwarded(state, fx, atMs);
 };
 
 const nextForwarded = (state: State, fx: Fx, atMs: number): void => {
   while (!state.peerBusy && state.chain !== undefined) {
-    const next = state.peers.shift();
+    const next = takeForward(state.forwards);
     if (next === undefined) return;
-    const txs = decodeTransactions(next.transactions);
+    const txs = decodeTransactions(next);
     if (!txs.ok) {
       fx.emit('forwarded_rejected', 1);
       continue;

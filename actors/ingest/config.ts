@@ -93,7 +93,9 @@ export const config = z.strictObject({
     .min(1)
     .max(4096)
     .default(64)
-    .describe('batches of peers that wait for verification; beyond it they are dropped; 1..4,096'),
+    .describe(
+      'batches of one peer that wait for verification; beyond it, or beyond 16 MiB, its further ones are dropped; 1..4,096',
+    ),
   forwardAfterMs: z
     .int()
     .min(0)

@@ -21,6 +21,7 @@ import {
 } from '#runtime/bus/publisher.ts';
 import { type Subscription, subscription } from '#runtime/bus/subscription.ts';
 import type { IngestConfig } from './config.ts';
+import type { ForwardQueue } from './forward-queue.ts';
 import type { Item } from './intake.ts';
 import { type Lateness, onTime } from './lateness.ts';
 import { type Mempool, mempool, type TopicPosition } from './mempool.ts';
@@ -142,8 +143,6 @@ export type Batch = {
   sightings: readonly (SeenNonce | null)[];
 };
 
-export type Forwarded = { readonly from: string; readonly transactions: Uint8Array };
-
 /** The rules of the genesis, prepared for use. */
 export type Chain = {
   readonly context: ChainContext;
@@ -172,7 +171,7 @@ export type State = {
   readonly batches: Map<number, Batch>;
   nextBatch: number;
   /** Forwarded transactions that have not been decoded yet. */
-  peers: Forwarded[];
+  readonly forwards: ForwardQueue;
   peerBusy: boolean;
   /**
    * Transactions that were admitted in this step. The executor and the peers are told of them at
@@ -222,7 +221,7 @@ export const initialState = (config: IngestConfig, crypto: Crypto, verify: Verif
   unsigned: [],
   batches: new Map(),
   nextBatch: 1,
-  peers: [],
+  forwards: new Map(),
   peerBusy: false,
   fresh: [],
   unforwarded: [],
