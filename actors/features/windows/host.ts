@@ -8,6 +8,7 @@
 import type { WindowSide } from '#proto/flow-batch.ts';
 import { type AnswerSizes, forgetAnswerSizes } from './answer-sizes.ts';
 import { BUCKET, type Counted, clearCounters, RING_NUMBERS } from './counters.ts';
+import type { Crowded } from './crowd.ts';
 import { forgetRepeats, newRepeats, type Repeats } from './repeats.ts';
 import type { FreshAttempts } from './round-trips.ts';
 import { type Clients, forgetClients } from './shared-address.ts';
@@ -116,6 +117,7 @@ const newBlock = (side: WindowSide): Block => ({
 export type Host = Counted &
   Clients &
   AnswerSizes &
+  Crowded &
   FreshAttempts & {
     readonly side: WindowSide;
     /** Those of its block; its own begin at `wordsAt`. */
@@ -206,6 +208,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     botPagesLeft: 0,
     botConnectionsLeft: 0,
     signs: undefined,
+    crowd: undefined,
   };
 };
 
@@ -234,7 +237,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.refused.fill(0);
   host.refusedNext = 0;
   forgetRepeats(host.repeats);
-  host.signs = undefined;
+  host.signs = host.crowd = undefined;
   host.burst = host.burstSecond = host.burstNext = 0;
   host.dirty = false;
 };

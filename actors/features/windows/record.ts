@@ -1,6 +1,7 @@
 /** Writes one window of one host as a WINDOW record. */
 import { WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
 import { C, type Counter, firstUsOf, lastUsOf, type Sums } from './counters.ts';
+import { peersOf } from './crowd.ts';
 import {
   FAILED_PAIRS,
   FAILED_PEERS,
@@ -157,7 +158,8 @@ export const writeWindow = (
   const addressAt = row * WINDOW.size + WINDOW.offset.address;
   writeAddress(host, view, addressAt);
   writeSums(view, row, sums);
-  set.distinctPeers(view, row, distinct(words, PEERS, fromSecond, wordsAt));
+  const peers = distinct(words, PEERS, fromSecond, wordsAt);
+  set.distinctPeers(view, row, peersOf(host, peers, fromSecond));
   set.distinctPorts(view, row, distinct(words, PORTS, fromSecond, wordsAt));
   if (side === 'source') {
     set.repeats(view, row, repeatsAmong(host.repeats, sums[C.requests]!, fromSecond));

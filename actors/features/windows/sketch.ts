@@ -110,6 +110,10 @@ export const unmark = (words: Uint32Array, items: Distinct, hash: number, from =
   words[place] = 0;
 };
 
+/** Slots that were hit within about a minute of the newest one. */
+export const hitLately = (words: Uint32Array, { head }: Distinct, from: number): number =>
+  words[from + head + 1]!;
+
 /** Slots that were hit in `fromSecond` or later. */
 const hitSince = (
   words: Uint32Array,

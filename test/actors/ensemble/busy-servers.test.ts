@@ -123,3 +123,17 @@ test('the first full window of a very busy server is no anomaly', async () => {
   });
   expect(incidents).toEqual([]);
 });
+
+test('thousands of visitors a second who each ask once for the home page are no flood', async () => {
+  const { incidents } = await judged((scene) => {
+    const { rng, beganUs } = scene;
+    const site = { server: scene.inside(3), port: 80 };
+    for (let atUs = beganUs; atUs < beganUs + 8e6; atUs += rng.gapUs(2_500)) {
+      const line = talk(scene, { ...site, client: scene.outside(), atUs });
+      line.open();
+      line.say('client', 300, 'GET / HTTP/1.1\r\n');
+      line.say('server', 300, 'HTTP/1.1 200 OK');
+    }
+  });
+  expect(incidents).toEqual([]);
+});

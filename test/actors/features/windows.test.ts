@@ -241,6 +241,13 @@ test('a flood of invented sources costs no more than the tables have room for', 
   expect(target.of('distinctPeers')).toBeGreaterThan(500);
 });
 
+test.each([1_500, 2_500, 5_000, 40_000])('the %i peers of a target are counted', (count) => {
+  const all = windowsOf(synFlood(B, count, 0.1), newWindows({ hostsMax: 64 }));
+  const peers = lastWindow(all, 'destination', B, 10_000).of('distinctPeers');
+  // The sample of 5,000 peers has about 78, so its standard error is 11 %.
+  expect(Math.abs(peers / count - 1)).toBeLessThan(0.25);
+});
+
 test('a heavy host keeps its place in a full table', () => {
   const windows = newWindows({ hostsMax: 16 });
   const noise = Array.from({ length: 3_000 }, (_, i): Packet[] => [
