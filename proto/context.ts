@@ -1,5 +1,5 @@
 /**
- * What is known of the two ends of a flow from what happened before it, as bits beside those of CLUE and DOUBT. Tables and routers
+ * What is known of the two ends of a flow from what happened before it and around it, as bits beside those of CLUE and DOUBT. Tables and routers
  * tell none of it.
  */
 import { FLOW } from './flow-batch.ts';
@@ -25,6 +25,10 @@ export const CONTEXT = {
   presumedFlags: 0x100,
   /** Its exporter has told it minutes after its end, and has not told yet what is still open between its ends. */
   toldLate: 0x200,
+  /** The initiator sent each request at once, and got a response late or never: it waited for the responder, and not the other way round. */
+  waited: 0x400,
+  /** The initiator sent each request at once, and one of them after the connection had been idle, as connection pools do. */
+  reused: 0x800,
 } as const;
 
 export const hasPresumedFlags = (flows: DataView, row: number): boolean =>
@@ -33,6 +37,9 @@ export const hasPresumedFlags = (flows: DataView, row: number): boolean =>
 /** Whoever tells of it says nothing of connections that are open. */
 export const hidesOpenConnections = (flows: DataView, row: number): boolean =>
   (FLOW.get.context(flows, row) & (CONTEXT.logged | CONTEXT.toldLate)) !== 0;
+
+export const hasWaited = (flows: DataView, row: number): boolean =>
+  (FLOW.get.context(flows, row) & CONTEXT.waited) !== 0;
 
 export const isOfLog = (flows: DataView, row: number): boolean =>
   (FLOW.get.context(flows, row) & CONTEXT.logged) !== 0;

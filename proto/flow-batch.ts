@@ -105,6 +105,8 @@ export const PACKET = layoutOf({
   nameBytes: 'u8',
   /** What it shows of somebody who breaks in (intrusions.ts); 0 = nothing. */
   intrusion: 'u8',
+  /** 1 where a web request begins here and is not seen to end. */
+  unfinished: 'u8',
 });
 
 /**

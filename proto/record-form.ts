@@ -8,6 +8,7 @@ import { THREATS } from './threats.ts';
 
 /** These lie in bytes that earlier releases leave at 0 and do not read, and with 0 the rules judge as they did then. So such nodes may still meet. */
 const IN_SPARE_BYTES: ReadonlySet<string> = new Set([
+  'unfinished',
   'freshSynPercent',
   'botPages',
   'botConnections',

@@ -17,3 +17,6 @@ export const FORGETFUL_PORTS: ReadonlySet<number> = new Set([
 export const LINE_PORTS: ReadonlySet<number> = new Set([
   514, 601, 1514, 2003, 2004, 4242, 5140, 5170, 8094, 8125, 12201, 24224,
 ]);
+
+/** Where a client says nothing before the server has greeted it: FTP, SMTP, POP3, IMAP, MySQL. */
+export const GREETING_PORTS: ReadonlySet<number> = new Set([21, 25, 110, 143, 587, 3306]);

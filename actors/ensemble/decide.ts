@@ -22,7 +22,7 @@ import {
   recalledReasons,
   remember,
 } from './recall.ts';
-import { burdens, type ServerLoads } from './server-load.ts';
+import { burdens, isOrderly, type ServerLoads } from './server-load.ts';
 import {
   flowFacts,
   flowSubject,
@@ -132,7 +132,9 @@ const withoutSlight = (
   if (loads === undefined || model === undefined || model.opinion.score < RECALLED_FROM)
     return heard;
   const answerBytes = vectorAt(batch.vectors, row)[F.totlen_bwd_pkts] ?? 0;
-  const counts = burdens(loads, subject, answerBytes) || isFlooding(config, incidents, subject);
+  const isExcused = row < batch.flows && isOrderly(batch.columns, row);
+  const isBurden = !isExcused && burdens(loads, subject, answerBytes);
+  const counts = isBurden || isFlooding(config, incidents, subject);
   return counts ? heard : heard.filter((one) => one !== model);
 };
 

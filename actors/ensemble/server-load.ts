@@ -6,6 +6,8 @@
  * once are a crowd, and floods of many hosts are left to the rules.
  */
 import { renew } from '#proto/bounded-map.ts';
+import { CONTEXT } from '#proto/context.ts';
+import { FLOW } from '#proto/flow-batch.ts';
 import type { Subject } from './subjects.ts';
 
 /** A connection that is open for so long weighs 1, and weights fade with this time constant. */
@@ -30,6 +32,13 @@ const weightOf = (flow: Flow, answerBytes: number, bytesBefore: number): number 
   const isSame = Math.abs(answerBytes - bytesBefore) <= SAME_SIZE_SHARE * answerBytes;
   return isSame ? held : held * VARIED_SHARE;
 };
+
+/**
+ * Whether the pauses of a flow are those of a slow server or of a connection pool. The model takes any long flow with pauses for an
+ * attack, because it cannot see who is waiting for whom.
+ */
+export const isOrderly = (flows: DataView, row: number): boolean =>
+  (FLOW.get.context(flows, row) & (CONTEXT.waited | CONTEXT.reused)) !== 0;
 
 /** Adds an accused flow to the load of its two ends. A request that got no answer is a burden by itself. */
 export const burdens = (loads: ServerLoads, flow: Flow, answerBytes: number): boolean => {

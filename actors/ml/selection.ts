@@ -1,6 +1,8 @@
 /** Which flows of a batch a model may be asked about. */
+import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, isVector, vectorAt } from '#proto/flow-batch.ts';
+import { WEB_PORTS } from '#proto/service-ports.ts';
 import type { ModelEntry } from './manifest.ts';
 
 /**
@@ -17,6 +19,7 @@ export const UNLIKE = [
   'in the middle of a conversation',
   'passed on by a proxy',
   'in segments that a network card has merged',
+  'in another protocol than that of the web',
 ] as const;
 export type Unlike = (typeof UNLIKE)[number];
 
@@ -80,6 +83,16 @@ const unlikeOf = (vector: Float32Array): Unlike | undefined => {
   return bare <= 0 || at(F.pkt_len_min) > 0 ? 'without acknowledgements' : undefined;
 };
 
+/** What only packets tell. The model takes a device that sends a few bytes to its broker now and then for Slowloris. */
+const unlikeByWords = (columns: DataView, row: number): Unlike | undefined => {
+  const { get } = FLOW;
+  if ((get.context(columns, row) & CONTEXT.proxy) !== 0) return 'passed on by a proxy';
+  const isUnheard = (get.clues(columns, row) & CLUE.unheard) !== 0;
+  return isUnheard && !WEB_PORTS.has(get.destinationPort(columns, row))
+    ? 'in another protocol than that of the web'
+    : undefined;
+};
+
 export const select = (
   knows: ModelEntry['knows'],
   vectors: Float32Array,
@@ -105,8 +118,7 @@ export const select = (
       knows.protocols.includes(FLOW.get.protocol(columns, row)) &&
       (vector[F.totlen_fwd_pkts] ?? 0) >= knows.forwardPayloadMinBytes;
     if (!known) continue;
-    const isPassedOn = (FLOW.get.context(columns, row) & CONTEXT.proxy) !== 0;
-    const why = isPassedOn ? 'passed on by a proxy' : unlikeOf(vector);
+    const why = unlikeByWords(columns, row) ?? unlikeOf(vector);
     if (why !== undefined) {
       unlike[why] += 1;
       continue;

@@ -1,4 +1,5 @@
 /** The statistics that a rule may name: of a window (counts, ratios) and of a flow (its features). */
+import { hasWaited } from '#proto/context.ts';
 import {
   FEATURE_COUNT,
   FEATURE_NAMES,
@@ -9,7 +10,7 @@ import {
 } from '#proto/flow-batch.ts';
 import { INTRUSIONS, type Intrusion, intrusionsOf } from '#proto/intrusions.ts';
 import { isPrivate } from '#proto/private-networks.ts';
-import { LINE_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
+import { GREETING_PORTS, LINE_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
 
 export type WindowStatistic = (view: DataView, row: number) => number;
 /** `vectors`: of the whole batch. */
@@ -149,9 +150,21 @@ const silentConnections: WindowStatistic = (view, row) => {
 /** SYN, the last ACK of the handshake, and that of a greeting. */
 const HELD_PACKETS_MAX = 3.2;
 
+/** Of four connections, one at least has acknowledged a greeting. */
+const GREETED_SHARE_MIN = 0.25;
+
+/** Whether the clients wait for a server that speaks first, and hangs. */
+const awaitGreeting = (view: DataView, row: number): boolean => {
+  if (!GREETING_PORTS.has(get.topPort(view, row))) return false;
+  const made = get.handshakes(view, row);
+  const others = get.tcpPackets(view, row) - get.synOnly(view, row) - get.fin(view, row) - made;
+  return others < GREETED_SHARE_MIN * made;
+};
+
 /** Connections that are opened in silence, and kept: whoever looks whether a service is up hangs up again, or resets them. */
 const heldConnections: WindowStatistic = (view, row) => {
   if (get.tcpPackets(view, row) > HELD_PACKETS_MAX * get.handshakes(view, row)) return 0;
+  if (awaitGreeting(view, row)) return 0;
   const ended = get.fin(view, row) + get.probes(view, row);
   return Math.max(0, silentConnections(view, row) - ended);
 };
@@ -321,6 +334,8 @@ const flowDerived: { readonly [name: string]: FlowStatistic } = {
   handshake: (view, row) => (flowHandshake(view, row) === HANDSHAKES[2] ? 1 : 0),
   /** 1 where it goes to a port at which lines of logs or figures are taken. */
   isToCollector: (view, row) => Number(LINE_PORTS.has(FLOW.get.destinationPort(view, row))),
+  /** 1 where the client sent whole requests, and the server responded late or never. */
+  waited: (view, row) => Number(hasWaited(view, row)),
   packets: (view, row) => FLOW.get.packets(view, row),
   bytes: (view, row) => FLOW.get.bytes(view, row),
 };

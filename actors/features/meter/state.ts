@@ -69,6 +69,10 @@ const SIZES = {
   clues: 1,
   doubts: 1,
   context: 1,
+  /** Of the initiator's newest request: its state, its beginning, and the sequence number after it (waiting.ts). */
+  request: 1,
+  requestUs: 1,
+  requestEnd: 1,
 
   fwdLength: STATISTIC,
   fwdInterval: STATISTIC,

@@ -3,6 +3,7 @@ import { FLOW_MARK, PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-
 import { heedClues, heedPing, heedWords } from './clues.ts';
 import { heedServerName } from './introductions.ts';
 import { BULK, observe, S } from './state.ts';
+import { heedSegment } from './waiting.ts';
 
 const { offset: P, size: PACKET_BYTES } = PACKET;
 
@@ -188,6 +189,7 @@ export const addPacket = (
   // CICFlowMeter counts no payload in ICMP; the columns keep what was really there.
   const length = protocol === ICMP || protocol === ICMPV6 ? 0 : payloadBytes;
   const headerBytes = view.getUint16(at + P.headerBytes, true);
+  const pauseUs = timeUs - slab[base + S.lastUs]!;
   if (slab[base + S.length] === 0) begin(slab, base, view, at, timeUs);
   else intervals(slab, base, timeUs, forward, length, activityTimeoutUs);
   if (forward) {
@@ -232,6 +234,7 @@ export const addPacket = (
     heedClues(slab, base, view, at, clues, forward, length);
   }
   const bits = view.getUint8(at + P.tcpFlags);
+  heedSegment(slab, base, view, at, forward, pauseUs);
   flags(slab, base, bits, forward);
   followHandshake(slab, base, view, at, bits, payloadBytes, forward);
 };

@@ -15,6 +15,7 @@ import {
   varianceOf,
 } from './state.ts';
 import { type FlowTable, portOf, writeEnd } from './table.ts';
+import { pausesOf } from './waiting.ts';
 
 const { offset: C, size: COLUMN_BYTES } = FLOW;
 
@@ -169,7 +170,7 @@ const columns = (
   }
   FLOW.set.clues(view, row, slab[b + S.clues]!);
   FLOW.set.doubts(view, row, slab[b + S.doubts]!);
-  FLOW.set.context(view, row, slab[b + S.context]!);
+  FLOW.set.context(view, row, slab[b + S.context]! | pausesOf(slab, b));
   FLOW.set.wakes(view, row, slab[b + S.wakes]!);
 };
 

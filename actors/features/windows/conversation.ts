@@ -35,6 +35,10 @@ export const WAIT = {
   refused: 2,
   /** By its newest words, which may still be answered. */
   suspected: 3,
+  /** No, and over TLS the responder has spoken long after the handshake: it has had a whole request. */
+  served: 4,
+  /** Not yet: over TLS it has added one word after a pause, as a client does that cancels a request or closes. */
+  added: 5,
 } as const;
 
 /**
@@ -56,7 +60,7 @@ export const E = {
   speech: 6,
   /** What the responder has said since the initiator spoke, bytes. */
   answered: 7,
-  /** Whether the initiator made it wait, of WAIT. */
+  /** Whether the initiator made it wait, of WAIT. Above that are the low 29 bits of its next sequence number (stalls.ts). */
   wait: 8,
   /** Logins that were refused, up to REFUSALS_MAX. */
   refusals: 9,

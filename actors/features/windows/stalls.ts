@@ -10,15 +10,36 @@ const BEGINNING_BYTES_MAX = 4_096;
 
 const WORD_BYTES_MAX = 100;
 
+const WAIT_BITS = 3;
+const WAIT_MASK = (1 << WAIT_BITS) - 1;
+const waitOf = (words: Uint32Array, at: number): number => words[at + E.wait]! & WAIT_MASK;
+const setWait = (words: Uint32Array, at: number, wait: number): void => {
+  words[at + E.wait] = (words[at + E.wait]! & ~WAIT_MASK) | wait;
+};
+
+const RESENT_BYTES_MAX = 65_535;
+
+/**
+ * Follows the payload of the initiator, and says whether `p` only repeats some of it. A client whose server has stopped to acknowledge
+ * does that after ever longer pauses. Only contiguous data counts, so that a segment from far ahead cannot make the next ones look old.
+ */
+const isRetransmission = ({ words }: Connections, at: number, p: Segment): boolean => {
+  const end = (p.sequence + p.payloadBytes) << WAIT_BITS;
+  const ahead = (end - (words[at + E.wait]! & ~WAIT_MASK)) >> WAIT_BITS;
+  const isFirst = words[at + E.bytes] === 0;
+  if (isFirst || (ahead > 0 && ahead <= p.payloadBytes))
+    words[at + E.wait] = end | waitOf(words, at);
+  return !isFirst && ahead <= 0 && ahead >= -RESENT_BYTES_MAX;
+};
+
 const isWordAfterPause = ({ turn }: Connections, p: Segment): boolean =>
   turn.idleSeconds >= SILENCE_MIN_S && p.payloadBytes > 0 && p.payloadBytes <= WORD_BYTES_MAX;
 
 /** Over TLS as well: after a pause somebody adds a word to what has had no answer yet. */
-const isDripping = (table: Connections, at: number, p: Segment): boolean =>
+const isDrip = (table: Connections, at: number, p: Segment): boolean =>
   isWordAfterPause(table, p) &&
   TLS_WEB_PORTS.has(p.destinationPort) &&
   table.words[at + E.state] === STATE.complete &&
-  table.words[at + E.wait] === WAIT.none &&
   table.words[at + E.speech] === SPEECH.secret &&
   table.words[at + E.answered] === 0 &&
   table.words[at + E.bytes]! <= BEGINNING_BYTES_MAX;
@@ -26,7 +47,7 @@ const isDripping = (table: Connections, at: number, p: Segment): boolean =>
 /** A capture that began in the middle of it has one header after the other, and no request. */
 const isEndlessHeader = (table: Connections, at: number, p: Segment): boolean =>
   table.words[at + E.state] === STATE.midstream &&
-  table.words[at + E.wait] === WAIT.none &&
+  waitOf(table.words, at) === WAIT.none &&
   table.words[at + E.answerBytes] === 0 &&
   table.turn.idleSeconds >= SILENCE_MIN_S &&
   p.speech === SPEECH.other &&
@@ -34,7 +55,7 @@ const isEndlessHeader = (table: Connections, at: number, p: Segment): boolean =>
 
 /** nginx refuses a form before it has all of it, and waits for the rest all the same. Honest clients stop, or ask anew. */
 const goesOnRefused = (table: Connections, at: number, p: Segment): boolean =>
-  table.words[at + E.wait] === WAIT.refused &&
+  waitOf(table.words, at) === WAIT.refused &&
   isWordAfterPause(table, p) &&
   p.speech !== SPEECH.webRequest;
 
@@ -42,15 +63,20 @@ const goesOnRefused = (table: Connections, at: number, p: Segment): boolean =>
 const AT_ONCE_S = 1;
 
 /** What the words of `p` change of a wait, where they do not begin one. The rest of a page that tells of an error changes nothing. */
-const heedWords = ({ words, turn }: Connections, at: number, p: Segment): void => {
-  const wait = words[at + E.wait];
-  if (wait === WAIT.stalled) return;
+const heedWords = (table: Connections, at: number, p: Segment): void => {
+  const { words, turn } = table;
+  const wait = waitOf(words, at);
+  if (wait === WAIT.stalled || wait === WAIT.served) return;
   if (wait === WAIT.suspected) {
     turn.resumed =
       !turn.fromInitiator && turn.idleSeconds <= AT_ONCE_S && p.speech !== SPEECH.webError;
-    words[at + E.wait] = turn.resumed ? WAIT.none : WAIT.stalled;
-  } else if (turn.fromInitiator) words[at + E.wait] = WAIT.none;
-  else if (p.speech === SPEECH.webError) words[at + E.wait] = WAIT.refused;
+    setWait(words, at, turn.resumed ? WAIT.none : WAIT.stalled);
+  } else if (turn.fromInitiator) {
+    if (wait !== WAIT.added) setWait(words, at, isDrip(table, at, p) ? WAIT.added : WAIT.none);
+  } else if (p.speech === SPEECH.webError) setWait(words, at, WAIT.refused);
+  else if (p.speech === SPEECH.secret && p.second - words[at + E.firstSecond]! >= SILENCE_MIN_S) {
+    setWait(words, at, WAIT.served);
+  }
 };
 
 /** A request goes on after a pause, before anybody could answer it. Collectors of figures and logs never answer, and are no web servers. */
@@ -77,8 +103,8 @@ const readsNothing = ({ words }: Connections, at: number, p: Segment): boolean =
 
 /** With the segment `p`, the client makes its server wait for the first time in this conversation. */
 const isStalling = (table: Connections, at: number, p: Segment): boolean => {
-  if (isDripping(table, at, p) || isEndlessHeader(table, at, p)) return true;
-  const wait = table.words[at + E.wait];
+  const wait = waitOf(table.words, at);
+  if ((wait === WAIT.added && isDrip(table, at, p)) || isEndlessHeader(table, at, p)) return true;
   if (wait === WAIT.stalled || wait === WAIT.suspected) return false;
   const state = table.words[at + E.state];
   // Where its server is not heard, what a client acknowledges shows whether there was an answer.
@@ -90,8 +116,10 @@ const isStalling = (table: Connections, at: number, p: Segment): boolean => {
 
 /** Follows a segment of either side, before its words are counted. */
 export const heedWait = (table: Connections, at: number, p: Segment): void => {
-  if (table.turn.fromInitiator && isStalling(table, at, p)) {
+  const { fromInitiator } = table.turn;
+  if (fromInitiator && p.payloadBytes > 0 && isRetransmission(table, at, p)) return;
+  if (fromInitiator && isStalling(table, at, p)) {
     table.turn.stalled = true;
-    table.words[at + E.wait] = p.payloadBytes > 0 ? WAIT.suspected : WAIT.stalled;
+    setWait(table.words, at, p.payloadBytes > 0 ? WAIT.suspected : WAIT.stalled);
   } else if (p.payloadBytes > 0) heedWords(table, at, p);
 };

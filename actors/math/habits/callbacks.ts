@@ -28,6 +28,8 @@ export type Series = {
   fromPort: number;
   /** As the newest call whose first words were heard has shown: a capture loses some, and a log tells some without them. */
   isOrdinary?: boolean;
+  /** Connections that began well between two calls, of which each further call forgets a part. */
+  between?: number;
 };
 
 export type Callbacks = {
@@ -40,6 +42,10 @@ export const newCallbacks = (pairsMax: number): Callbacks => ({ series: newKept(
 const CALLS_KEPT = 48;
 /** What begins within this is one call: some open several connections at once. */
 const SAME_CALL_S = 1;
+/** A connection that begins so far from a call is neither part of it nor the next call of a rhythm of about a second. */
+const BETWEEN_S = { min: 0.2, max: 0.65 } as const;
+const BETWEEN_KEPT_SHARE = 0.95;
+const BETWEEN_MAX = 1.5;
 /** Calls after which a series is a habit, raises a suspicion, and is accused. */
 const HABIT_CALLS = 6;
 const SUSPECT_CALLS = 12;
@@ -84,7 +90,10 @@ const add = (series: Series, contact: Contact): boolean => {
   const goesOn = protocol === 17 && fromPort === series.fromPort;
   series.fromPort = fromPort;
   if (goesOn || !contact.isBegun) return false;
-  if (series.atS.some((known) => Math.abs(known - beganS) < SAME_CALL_S)) return false;
+  const offS = Math.min(...series.atS.map((known) => Math.abs(known - beganS)));
+  if (offS > BETWEEN_S.min && offS < BETWEEN_S.max) series.between = (series.between ?? 0) + 1;
+  if (offS < SAME_CALL_S) return false;
+  if (series.between !== undefined) series.between *= BETWEEN_KEPT_SHARE;
   // Flows are told when they end, which may be in another order.
   let at = series.atS.length;
   while (at > 0 && series.atS[at - 1]! > beganS) at -= 1;
@@ -133,6 +142,10 @@ const hiddenRhythmOf = ({ atS }: Series): Spread | undefined => {
   );
   return isBounded && spread.share <= HIDDEN_SPREAD_MAX ? spread : undefined;
 };
+
+/** Connections within a second count as one call, which gives any steady stream of them a rhythm of little more than a second. */
+const isStream = ({ between = 0 }: Series, gapS: number): boolean =>
+  gapS < 3 * SAME_CALL_S && between > BETWEEN_MAX;
 
 /** Its sizes, where it is small talk that hardly changes. */
 const smallTalkOf = ({ upBytes, downBytes }: Series): number | undefined => {
@@ -221,9 +234,10 @@ export const listen = (
   const sizeSpread = smallTalkOf(series);
   if (sizeSpread === undefined) return undefined;
   if (plain === undefined && sizeSpread > HIDDEN_SIZE_SPREAD_MAX) return undefined;
+  const isStranger = (contact.clues & (CLUE.lone | CLUE.numbered)) !== 0;
+  if (!isStranger && isStream(series, gapS)) return undefined;
   const calls = series.atS.length;
   if (calls >= SUSPECT_CALLS) suspect(host, 'callbacks', series.sinceS);
-  const isStranger = (contact.clues & (CLUE.lone | CLUE.numbered)) !== 0;
   const usualMin = isCoded(contact) ? CODED_CALLS : ACCUSED_CALLS;
   const callsMin = plain === undefined ? HIDDEN_CALLS : isStranger ? STRANGER_CALLS : usualMin;
   return calls >= callsMin ? { calls, callsMin, gapS, gapSpread, sizeSpread } : undefined;

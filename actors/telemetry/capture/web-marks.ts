@@ -42,6 +42,17 @@ const isHeaderAlone = (view: DataView, at: number, end: number): boolean =>
   view.getUint8(end - 2) === CR &&
   HEADER.test(lettersAt(view, at, end, HEADER_BYTES_MAX));
 
+const BODY_LENGTH = /\r\ncontent-length: *(\d{1,15})/i;
+
+/** Whether the server has to wait for more after a segment of `bytes` that begins a request with `text`. */
+export const isUnfinished = (text: string, bytes: number): boolean => {
+  const headEnd = text.indexOf('\r\n\r\n');
+  // Of a head with long cookies, the end is not read.
+  if (headEnd < 0) return text.length < REQUEST_BYTES;
+  const length = BODY_LENGTH.exec(text);
+  return length !== null && length.index < headEnd && Number(length[1]) > bytes - headEnd - 4;
+};
+
 export const webMarksAt = (
   view: DataView,
   at: number,

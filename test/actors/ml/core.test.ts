@@ -7,6 +7,7 @@ import { config } from '#actors/ml/config.ts';
 import { type Commands, core, type Self } from '#actors/ml/core.ts';
 import { parseManifest } from '#actors/ml/manifest.ts';
 import { OWN_MODELS } from '#actors/ml/session.ts';
+import { CLUE } from '#proto/clues.ts';
 import {
   BATCH_MAX,
   bytesOf,
@@ -29,6 +30,8 @@ type Flow = {
   packets?: number;
   payload?: number;
   broken?: boolean;
+  /** It begins in a protocol that is not known, at this port. */
+  unheardAt?: number;
   /** Features that are otherwise than in a flow of our own. */
   odd?: { readonly [N in FeatureName]?: number };
 };
@@ -36,7 +39,10 @@ const batch = (seq: number, flows: readonly Flow[], windows = 0, epoch = 1): Sel
   const vectors = new Float32Array(flows.length * FEATURE_COUNT);
   const columns = new Uint8Array(flows.length * FLOW.size);
   const view = recordsOf(columns);
-  flows.forEach(({ protocol = 6, packets = 8, payload = 300, broken = false, odd = {} }, row) => {
+  flows.forEach((flow, row) => {
+    const { protocol = 6, packets = 8, payload = 300, broken = false, odd = {}, unheardAt } = flow;
+    FLOW.set.clues(view, row, unheardAt === undefined ? 0 : CLUE.unheard);
+    FLOW.set.destinationPort(view, row, unheardAt ?? 0);
     FLOW.set.protocol(view, row, protocol);
     FLOW.set.packets(view, row, packets);
     const backward = packets >> 1;
@@ -123,6 +129,10 @@ test('flows that were seen in part are unlike the training data, and not judged'
   const withoutAcks = { odd: { fwd_act_data_pkts: 3 } };
   expect(asked([{}, oneSided, withoutAcks, { odd: { pkt_len_min: 20 } }, {}])).toEqual([0, 4]);
   expect(asked([{ odd: { pkt_len_max: 11_632 } }, { odd: { pkt_len_max: 64_240 } }])).toEqual([0]);
+});
+
+test('another protocol than that of the web is not judged, unless it goes to a web server', () => {
+  expect(asked([{}, { unheardAt: 1883 }, { unheardAt: 80 }])).toEqual([0, 2]);
 });
 
 test('of later parts of a connection only those are judged in which the server is silent, or hangs up with a refusal', () => {

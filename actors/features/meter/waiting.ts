@@ -1,0 +1,97 @@
+/**
+ * Who causes the pauses of a TCP flow. A client that waits for a slow server, a connection pool and Slowloris have flows with the same
+ * statistics, but only the last leaves a request unfinished, or adds to it after a pause. Retransmissions add nothing.
+ */
+import { CLUE } from '#proto/clues.ts';
+import { CONTEXT } from '#proto/context.ts';
+import { PACKET, PACKET_MARK } from '#proto/flow-batch.ts';
+import { S, totalOf } from './state.ts';
+
+const { offset: P } = PACKET;
+
+/** Long enough for a lost segment, and for the second that clients wait for `100 Continue`. */
+const AT_ONCE_US = 2_000_000;
+
+/** Bits of `S.request`. */
+const REQUEST = {
+  /** The initiator has spoken last. */
+  pending: 0x01,
+  /** Its newest segment began a request and did not end it. */
+  unfinished: 0x02,
+  /** Over TLS it has added to a request once, after a pause, as a client does that cancels it or closes. */
+  added: 0x04,
+  /** The others are about the whole flow. */
+  dripped: 0x08,
+  answeredLate: 0x10,
+  reused: 0x20,
+} as const;
+const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
+const STALLING = REQUEST.unfinished | REQUEST.dripped;
+
+const isLate = (slab: Float64Array, base: number, timeUs: number): boolean =>
+  timeUs - slab[base + S.requestUs]! > AT_ONCE_US;
+
+const heedRequest = (
+  slab: Float64Array,
+  base: number,
+  view: DataView,
+  at: number,
+  bytes: number,
+): void => {
+  const sequence = view.getUint32(at + P.tcpSequence, true);
+  const ahead = (sequence + bytes - slab[base + S.requestEnd]!) | 0;
+  const isFirst = slab[base + S.fwdDataPackets] === 1;
+  if (ahead <= 0 && !isFirst) return;
+  const timeUs = slab[base + S.lastUs]!;
+  let state = slab[base + S.request]! & ~REQUEST.unfinished;
+  const isNew = (state & REQUEST.pending) === 0;
+  const isAfterPause = !isFirst && isLate(slab, base, timeUs);
+  if (isNew) slab[base + S.requestUs] = timeUs;
+  if (isAfterPause && isNew) state |= REQUEST.reused;
+  else if (isAfterPause) {
+    const isTls = (slab[base + S.clues]! & CLUE.hello) !== 0;
+    state |= isTls && (state & REQUEST.added) === 0 ? REQUEST.added : REQUEST.dripped;
+  }
+  // Only contiguous data counts, so that a segment from far ahead cannot make the next ones look old.
+  if (isNew || ahead <= bytes) slab[base + S.requestEnd] = sequence + bytes;
+  const isHeaderAlone = (view.getUint8(at + P.marks) & PACKET_MARK.parts) !== 0;
+  if (isHeaderAlone || view.getUint8(at + P.unfinished) === 1) state |= REQUEST.unfinished;
+  slab[base + S.request] = state | REQUEST.pending;
+};
+
+/**
+ * A slow response may have begun at once, with session tickets or headers. A client that reads slowly ends such a pause itself, by
+ * opening its window.
+ */
+const heedResponse = (slab: Float64Array, base: number, pauseUs: number): void => {
+  const state = slab[base + S.request]!;
+  const isPending = (state & REQUEST.pending) !== 0;
+  const isSlow = isPending ? isLate(slab, base, slab[base + S.lastUs]!) : pauseUs > AT_ONCE_US;
+  const blame = (state & STALLING) === 0 ? REQUEST.answeredLate : REQUEST.dripped;
+  slab[base + S.request] = (state & ~OF_NEWEST) | (isSlow ? blame : 0);
+};
+
+/** Follows a segment that the flow has counted already, and that came `pauseUs` after the one before. */
+export const heedSegment = (
+  slab: Float64Array,
+  base: number,
+  view: DataView,
+  at: number,
+  forward: boolean,
+  pauseUs: number,
+): void => {
+  const bytes = view.getUint32(at + P.payloadBytes, true);
+  if (bytes > 0 && forward) heedRequest(slab, base, view, at, bytes);
+  else if (bytes > 0) heedResponse(slab, base, pauseUs);
+};
+
+/** Bits of CONTEXT for a flow that has ended. Without its beginning, the first request may have been seen only in part. */
+export const pausesOf = (slab: Float64Array, base: number): number => {
+  const state = slab[base + S.request]!;
+  if (slab[base + S.syn] === 0 || (state & STALLING) !== 0) return 0;
+  const isUnanswered =
+    (state & REQUEST.pending) !== 0 &&
+    (totalOf(slab, base + S.bwdLength) === 0 || isLate(slab, base, slab[base + S.lastUs]!));
+  const hasWaited = isUnanswered || (state & REQUEST.answeredLate) !== 0;
+  return (hasWaited ? CONTEXT.waited : 0) | ((state & REQUEST.reused) === 0 ? 0 : CONTEXT.reused);
+};

@@ -1,0 +1,148 @@
+/** Connections with long pauses look like those of Slowloris: to a server that is slow, hangs or loses requests, or in a pool. */
+import { expect, test } from 'vitest';
+import { scenarioNamed } from '#test/lab/scenarios.ts';
+import type { Scene } from '#test/lab/scene.ts';
+import { type Talk, talk } from '#test/lab/talk.ts';
+import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
+
+type Script = (line: Talk, scene: Scene) => void;
+type Clients = { port: number; perSecond?: number; isOutbound?: boolean };
+
+/** What is reported of one client that runs `script` on new connections, at random times for 40 seconds. */
+const reported = async ({ port, perSecond = 10, isOutbound }: Clients, script: Script) => {
+  const make = (scene: Scene): void => {
+    const [inside, outside] = [scene.inside(3), scene.outside()];
+    const [client, server] = isOutbound ? [inside, outside] : [outside, inside];
+    const { rng, beganUs } = scene;
+    for (let atUs = beganUs; atUs < beganUs + 40e6; atUs += rng.gapUs(perSecond)) {
+      const line = talk(scene, { client, server, port, atUs, tripUs: 400, segmentBytes: 9_000 });
+      line.open();
+      script(line, scene);
+    }
+  };
+  const scenario = { ...scenarioNamed('coffee-break'), make };
+  const { incidents } = await judgeVariant(scenario, 'development', 1, true);
+  return incidents.map(({ threat, action }) => `${threat} ${action}`);
+};
+
+const HEAD = 'GET /v1/orders HTTP/1.1\r\nHost: shop.example\r\nUser-Agent: okhttp/4.12.0\r\n';
+const POST = `${HEAD.replace('GET', 'POST')}Content-Length: 9\r\n\r\n`;
+const HELLO = '\x16\x03\x01';
+const DATA = '\x17\x03\x03';
+const send = (line: Talk, text: string): void => line.say('client', text.length, text);
+
+const hangs =
+  (request: string, closer: 'client' | 'server'): Script =>
+  (line) => {
+    send(line, request);
+    line.wait(20e6);
+    line.close(closer);
+  };
+
+test.each([
+  ['the client gives up', 80, hangs(`${HEAD}\r\n`, 'client')],
+  ['the server is restarted', 80, hangs(`${POST}{"id":12}`, 'server')],
+  ['over TLS', 443, hangs(HELLO.padEnd(517, 'a'), 'client')],
+] as const)('a client of a server that hangs is not reported: %s', async (_, port, script) => {
+  expect(await reported({ port }, script)).toEqual([]);
+});
+
+test.each([
+  ['head', HEAD],
+  ['body', `${POST}{`],
+])('a client that leaves the %s of its requests unfinished is dropped', async (_, request) => {
+  expect(await reported({ port: 80 }, hangs(request, 'client'))).toEqual(['dos drop']);
+});
+
+test('a client whose requests are answered late is not reported', async () => {
+  const script: Script = (line, { rng }) => {
+    send(line, `${HEAD}\r\n`);
+    line.wait(rng.between(8e6, 25e6));
+    line.say('server', rng.between(300, 9_000), 'HTTP/1.1 200 OK');
+    line.close('client');
+  };
+  expect(await reported({ port: 80 }, script)).toEqual([]);
+});
+
+/** Up to the session tickets, which the server sends whether or not it has a request. */
+const shakeHands = (line: Talk): void => {
+  line.say('client', 517, HELLO);
+  line.say('server', 2_200, '\x16\x03\x03');
+  line.say('client', 80, DATA);
+  line.say('client', 180, DATA);
+  line.say('server', 510, DATA);
+};
+
+test('nor is one over TLS, where the server sends its session tickets at once', async () => {
+  const script: Script = (line, { rng }) => {
+    shakeHands(line);
+    line.wait(rng.between(8e6, 25e6));
+    line.say('server', rng.between(300, 9_000), DATA);
+    line.say('client', 24, DATA);
+    line.say('server', 24, DATA);
+    line.close('client');
+  };
+  expect(await reported({ port: 443 }, script)).toEqual([]);
+});
+
+/** After a request over TLS, a few bytes each ten seconds. The server responds to the first `answered` of them. */
+const words =
+  (count: number, answered = 0): Script =>
+  (line) => {
+    shakeHands(line);
+    line.say('client', 200, DATA);
+    for (let n = 0; n < count; n += 1) {
+      line.wait(10e6);
+      line.say('client', 30, DATA);
+      if (n < answered) line.say('server', 24, DATA);
+    }
+  };
+
+test.each([
+  ['cancels its requests', words(1), []],
+  ['pings a server that has stopped to respond', words(4, 1), []],
+  ['never ends its requests', words(4), ['dos drop']],
+] as const)('over TLS, a client that %s', async (_, script, expected) => {
+  expect(await reported({ port: 443 }, script)).toEqual(expected);
+});
+
+test('the idle connections of a pool are no attack', async () => {
+  const script: Script = (line, { rng }) => {
+    for (let n = 0; n < 5; n += 1) {
+      send(line, `${HEAD}\r\n`);
+      line.say('server', rng.between(300, 9_000), 'HTTP/1.1 200 OK');
+      line.wait(rng.between(4e6, 12e6));
+    }
+    line.reset('server');
+  };
+  expect(await reported({ port: 80, perSecond: 4 }, script)).toEqual([]);
+});
+
+test('retransmissions of a request that the server does not acknowledge are no slow requests', async () => {
+  const script: Script = (line, { packets }) => {
+    send(line, `${HEAD}\r\n`);
+    packets.pop();
+    const request = packets.at(-1)!;
+    for (let pauseUs = 200_000; pauseUs < 15e6; pauseUs *= 2) {
+      line.wait(pauseUs);
+      packets.push({ ...request, timeUs: Math.round(line.nowUs()) });
+    }
+  };
+  expect(await reported({ port: 80 }, script)).toEqual([]);
+});
+
+test('clients that wait for the greeting of a database do not hold it, but those that got one do', async () => {
+  const clients = { port: 3306, perSecond: 6 };
+  expect(await reported(clients, () => undefined)).toEqual([]);
+  const greeted: Script = (line) => line.say('server', 78, '\x4a\0\0\0\x0a');
+  expect(await reported(clients, greeted)).toEqual(['dos rate_limit']);
+});
+
+test.each([2, 3])('%i calls of an API a second, at random times, are no beacon', async (n) => {
+  const script: Script = (line) => {
+    line.say('client', 517, HELLO);
+    line.say('server', 3_200, '\x16\x03\x03');
+    line.close('client');
+  };
+  expect(await reported({ port: 443, perSecond: n, isOutbound: true }, script)).toEqual([]);
+});
