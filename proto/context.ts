@@ -29,6 +29,8 @@ export const CONTEXT = {
   waited: 0x400,
   /** The initiator sent each request at once, and one of them after the connection had been idle, as connection pools do. */
   reused: 0x800,
+  /** The initiator kept the responder waiting: it left a request unfinished, added to it after a pause, or closed its window. */
+  stalled: 0x1000,
 } as const;
 
 export const hasPresumedFlags = (flows: DataView, row: number): boolean =>

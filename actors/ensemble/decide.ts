@@ -1,6 +1,6 @@
 /** Decides one batch: every window and flow is voted on, what is sure enough joins its incident. */
 import type { Crypto } from '#proto/crypto.ts';
-import { F, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
+import { F, FLOW, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';
 import { scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
 import type { Pending, Verdict } from './batches.ts';
@@ -22,7 +22,7 @@ import {
   recalledReasons,
   remember,
 } from './recall.ts';
-import { burdens, isOrderly, type ServerLoads } from './server-load.ts';
+import { burdens, type ServerLoads } from './server-load.ts';
 import {
   flowFacts,
   flowSubject,
@@ -132,9 +132,9 @@ const withoutSlight = (
   if (loads === undefined || model === undefined || model.opinion.score < RECALLED_FROM)
     return heard;
   const answerBytes = vectorAt(batch.vectors, row)[F.totlen_bwd_pkts] ?? 0;
-  const isExcused = row < batch.flows && isOrderly(batch.columns, row);
-  const isBurden = !isExcused && burdens(loads, subject, answerBytes);
-  const counts = isBurden || isFlooding(config, incidents, subject);
+  const context = row < batch.flows ? FLOW.get.context(batch.columns, row) : 0;
+  const counts =
+    burdens(loads, subject, answerBytes, context) || isFlooding(config, incidents, subject);
   return counts ? heard : heard.filter((one) => one !== model);
 };
 

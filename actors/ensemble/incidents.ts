@@ -89,13 +89,13 @@ export const newIncidents = (): Incidents => ({
 });
 
 export const ACCUSERS_MIN = 2;
-/** The model judges single flows and `math` a change of habit: without a rule, fewer flows deny nobody anything. */
-const UNRULED_FLOWS_MIN = 50;
+/**
+ * The model judges single flows and `math` a change of habit, so both agree that an API client which has become busier is a flood.
+ * Only a rule knows how much is too much, and only from the score at which it reports by itself.
+ */
+const FLOOD_RULE_FROM = 0.9;
 
 export const isDenial = (threat: Threat): boolean => threat === 'dos' || threat === 'ddos';
-
-const isSlight = ({ threat, counted }: Incident, accusers: readonly Engine[]): boolean =>
-  isDenial(threat) && !accusers.includes('rules') && countsOf(counted).flows < UNRULED_FLOWS_MIN;
 
 /** The engines that have accused this source; without one, those that have spoken for the incident at all. */
 export const accusersOf = ({ accusers }: Incident, source: string): Engine[] =>
@@ -113,7 +113,8 @@ export const isDroppable = (incident: Incident, source: string): boolean => {
   const { proven, shared, isPresumed } = incident;
   if (source === '' || !proven.has(source) || shared.has(source) || isPresumed) return false;
   const accusers = accusersOf(incident, source);
-  return accusers.length >= ACCUSERS_MIN && !isSlight(incident, accusers);
+  if (isDenial(incident.threat) && !accusers.includes('rules')) return false;
+  return accusers.length >= ACCUSERS_MIN;
 };
 
 const PORTS_MAX = 64;
@@ -179,7 +180,8 @@ const addStanding = (incident: Incident, { subject, vote, ofOthers }: Sighting):
   const accusers = incident.accusers.get(source) ?? new Set();
   incident.accusers.set(source, accusers);
   for (const { engine, score } of vote.voices) {
-    if (score >= ACCUSES_FROM && !ofOthers?.includes(engine)) accusers.add(engine);
+    const from = engine === 'rules' && isDenial(vote.threat) ? FLOOD_RULE_FROM : ACCUSES_FROM;
+    if (score >= from && !ofOthers?.includes(engine)) accusers.add(engine);
   }
 };
 

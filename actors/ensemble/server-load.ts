@@ -7,55 +7,66 @@
  */
 import { renew } from '#proto/bounded-map.ts';
 import { CONTEXT } from '#proto/context.ts';
-import { FLOW } from '#proto/flow-batch.ts';
 import type { Subject } from './subjects.ts';
 
-/** A connection that is open for so long weighs 1, and weights fade with this time constant. */
-const SPAN_MS = 60_000;
-const BRIEF_WEIGHT = 1 / 50;
+type Scale = {
+  /** Weights fade with this time constant. */
+  readonly fadeMs: number;
+  /** A connection that is open for so long weighs 1, and no flow less than `brief`. */
+  readonly heldMs: number;
+  readonly brief: number;
+  readonly loadMin: number;
+};
+
+/** Reached by 30 brief flows a second with answers of one size, or by 300 at once. */
+const OF_REQUESTS: Scale = { fadeMs: 10_000, heldMs: 5_000, brief: 1 / 3, loadMin: 100 };
+/** Where the client keeps the server waiting, five connections that last a minute are enough. */
+const OF_STALLS: Scale = { fadeMs: 60_000, heldMs: 60_000, brief: 1 / 50, loadMin: 4 };
+
 /** What is left of the weight where the answer has another size than the one before. */
 const VARIED_SHARE = 1 / 10;
 /** Pages that are made for each request differ a little. */
 const SAME_SIZE_SHARE = 0.05;
-/** Reached by 200 brief flows with answers of one size, or by 2,000 with different ones. */
-const LOAD_MIN = 4;
 const PAIRS_MAX = 8_192;
+const ANEW_AFTER_MS = 300_000;
 
 type Load = { weight: number; atMs: number; answerBytes: number };
-/** By client and server. */
+/** By client, server and scale. */
 export type ServerLoads = Map<string, Load>;
 
 type Flow = Pick<Subject, 'source' | 'target' | 'firstMs' | 'lastMs'>;
 
-const weightOf = (flow: Flow, answerBytes: number, bytesBefore: number): number => {
-  const held = Math.min(1, Math.max(BRIEF_WEIGHT, (flow.lastMs - flow.firstMs) / SPAN_MS));
+const weightOf = (scale: Scale, flow: Flow, answerBytes: number, bytesBefore: number): number => {
+  const held = Math.min(1, Math.max(scale.brief, (flow.lastMs - flow.firstMs) / scale.heldMs));
   const isSame = Math.abs(answerBytes - bytesBefore) <= SAME_SIZE_SHARE * answerBytes;
   return isSame ? held : held * VARIED_SHARE;
 };
 
-/**
- * Whether the pauses of a flow are those of a slow server or of a connection pool. The model takes any long flow with pauses for an
- * attack, because it cannot see who is waiting for whom.
- */
-export const isOrderly = (flows: DataView, row: number): boolean =>
-  (FLOW.get.context(flows, row) & (CONTEXT.waited | CONTEXT.reused)) !== 0;
-
-/** Adds an accused flow to the load of its two ends. A request that got no answer is a burden by itself. */
-export const burdens = (loads: ServerLoads, flow: Flow, answerBytes: number): boolean => {
+/** Adds an accused flow with these bits of CONTEXT to the load of its two ends. A request that got no answer is a burden by itself. */
+export const burdens = (
+  loads: ServerLoads,
+  flow: Flow,
+  answerBytes: number,
+  context: number,
+): boolean => {
+  // The model takes the pauses of a slow server or of a connection pool for an attack, because it cannot see who waits for whom.
+  if ((context & (CONTEXT.waited | CONTEXT.reused)) !== 0) return false;
   if (!(answerBytes > 0)) return true;
   const { lastMs } = flow;
-  const ends = `${flow.source}>${flow.target}`;
+  const isStalled = (context & CONTEXT.stalled) !== 0;
+  const scale = isStalled ? OF_STALLS : OF_REQUESTS;
+  const ends = `${flow.source}${isStalled ? '|' : '>'}${flow.target}`;
   let load = loads.get(ends);
   // Flows come a little out of order, but where time begins anew, so does the load.
-  if (load === undefined || Math.abs(lastMs - load.atMs) > 5 * SPAN_MS) {
+  if (load === undefined || Math.abs(lastMs - load.atMs) > ANEW_AFTER_MS) {
     load = { weight: 0, atMs: lastMs, answerBytes };
   }
   renew(loads, ends, load, PAIRS_MAX);
   if (lastMs > load.atMs) {
-    load.weight *= Math.exp((load.atMs - lastMs) / SPAN_MS);
+    load.weight *= Math.exp((load.atMs - lastMs) / scale.fadeMs);
     load.atMs = lastMs;
   }
-  load.weight += weightOf(flow, answerBytes, load.answerBytes);
+  load.weight += weightOf(scale, flow, answerBytes, load.answerBytes);
   load.answerBytes = answerBytes;
-  return load.weight >= LOAD_MIN;
+  return load.weight >= scale.loadMin;
 };

@@ -105,8 +105,10 @@ const answerTo = (payload: AnomalyPayload, spoofable: boolean): string | undefin
 /** What else may have stood against a drop; see `isDroppable`. */
 const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
   const accusers = accusersIn(evidence) ?? accusersOfVote(payload);
-  if (accusers.length < ACCUSERS_MIN) return ', or fewer than two engines flagged it';
-  return payload.type === 'dos' && !accusers.includes('rules') ? ', or it had too few flows' : '';
+  if (payload.type === 'dos' && !accusers.includes('rules')) {
+    return ', or no rule reported it by itself';
+  }
+  return accusers.length < ACCUSERS_MIN ? ', or fewer than two engines flagged it' : '';
 };
 
 const presumed = z.object({ subject: z.object({ presumedLogins: z.literal(1) }) });

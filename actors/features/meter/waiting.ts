@@ -4,7 +4,7 @@
  */
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
-import { PACKET, PACKET_MARK } from '#proto/flow-batch.ts';
+import { PACKET, PACKET_MARK, TCP_FLAG } from '#proto/flow-batch.ts';
 import { S, totalOf } from './state.ts';
 
 const { offset: P } = PACKET;
@@ -24,9 +24,10 @@ const REQUEST = {
   dripped: 0x08,
   answeredLate: 0x10,
   reused: 0x20,
+  unread: 0x40,
 } as const;
 const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
-const STALLING = REQUEST.unfinished | REQUEST.dripped;
+const STALLING = REQUEST.unfinished | REQUEST.dripped | REQUEST.unread;
 
 const isLate = (slab: Float64Array, base: number, timeUs: number): boolean =>
   timeUs - slab[base + S.requestUs]! > AT_ONCE_US;
@@ -71,6 +72,9 @@ const heedResponse = (slab: Float64Array, base: number, pauseUs: number): void =
   slab[base + S.request] = (state & ~OF_NEWEST) | (isSlow ? blame : 0);
 };
 
+const isWindowClosed = (view: DataView, at: number): boolean =>
+  view.getUint16(at + P.windowBytes, true) === 0 && view.getUint8(at + P.tcpFlags) === TCP_FLAG.ack;
+
 /** Follows a segment that the flow has counted already, and that came `pauseUs` after the one before. */
 export const heedSegment = (
   slab: Float64Array,
@@ -83,12 +87,16 @@ export const heedSegment = (
   const bytes = view.getUint32(at + P.payloadBytes, true);
   if (bytes > 0 && forward) heedRequest(slab, base, view, at, bytes);
   else if (bytes > 0) heedResponse(slab, base, pauseUs);
+  else if (forward && isWindowClosed(view, at) && isLate(slab, base, slab[base + S.lastUs]!)) {
+    slab[base + S.request] = slab[base + S.request]! | REQUEST.unread;
+  }
 };
 
 /** Bits of CONTEXT for a flow that has ended. Without its beginning, the first request may have been seen only in part. */
 export const pausesOf = (slab: Float64Array, base: number): number => {
   const state = slab[base + S.request]!;
-  if (slab[base + S.syn] === 0 || (state & STALLING) !== 0) return 0;
+  if ((state & STALLING) !== 0) return CONTEXT.stalled;
+  if (slab[base + S.syn] === 0) return 0;
   const isUnanswered =
     (state & REQUEST.pending) !== 0 &&
     (totalOf(slab, base + S.bwdLength) === 0 || isLate(slab, base, slab[base + S.lastUs]!));

@@ -41,7 +41,7 @@ import { addFresh } from './round-trips.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
 import { noteClient, noteUnproven } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
-import { isWeb, type Turn } from './turn.ts';
+import { isRequest, isWeb, type Turn } from './turn.ts';
 import { isCutOff } from './uplink.ts';
 import { advance, burst, open, type Windows } from './windows.ts';
 
@@ -150,7 +150,7 @@ export const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort:
   if (turn.pages !== 0) plus(host, C.pages, turn.pages);
   if (turn.abandoned !== 0) plus(host, C.abandoned, turn.abandoned);
   if (isBare(turn)) plus(host, C.bareKeys);
-  if (turn.asked && isWeb(turn)) {
+  if (isRequest(turn, windows.segment.payloadBytes)) {
     plus(host, C.requests);
     if (windows.segment.asksHome) plus(host, C.homeRequests);
   }

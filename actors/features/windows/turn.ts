@@ -130,3 +130,9 @@ export const isWeb = ({ speech }: Turn): boolean =>
   speech === SPEECH.webAnswer ||
   speech === SPEECH.webError ||
   speech === SPEECH.secret;
+
+/** Over TLS, so few bytes close a connection or ping a WebSocket. The shortest request of HTTP/2 has 34. */
+const CONTROL_BYTES_MAX = 31;
+
+export const isRequest = (turn: Turn, payloadBytes: number): boolean =>
+  turn.asked && isWeb(turn) && (turn.speech !== SPEECH.secret || payloadBytes > CONTROL_BYTES_MAX);

@@ -329,7 +329,7 @@ test('a policy whose time is over is told from its anomaly, and the gap is named
   expect(missing).toEqual(expect.arrayContaining([expect.stringContaining('expired policies')]));
 });
 
-test('too few flows are named as a reason against a drop wherever no rule accuses', () => {
+test('it is named as a reason against a drop that no rule accuses', () => {
   const wordsWith = (...rules: readonly number[]): string => {
     const engines = [voice('ml', 0.95, 0.5), voice('math', 0.9, 0.2)];
     engines.push(...rules.map((score) => voice('rules', score, 0.3)));
@@ -342,9 +342,9 @@ test('too few flows are named as a reason against a drop wherever no rule accuse
     });
     return JSON.stringify(alternativesOf(payload, { settings }));
   };
-  expect(wordsWith()).toContain('or shared, or it had too few flows)');
-  expect(wordsWith(0.3)).toContain('or shared, or it had too few flows)');
-  expect(wordsWith(0.8)).toContain('may be spoofed or shared)');
+  expect(wordsWith()).toContain('or shared, or no rule reported it by itself)');
+  expect(wordsWith(0.3)).toContain('or shared, or no rule reported it by itself)');
+  expect(wordsWith(0.95)).toContain('may be spoofed or shared)');
 });
 
 test('of guesses that flows only presume, it says why nobody is dropped', () => {

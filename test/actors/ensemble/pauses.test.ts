@@ -118,6 +118,32 @@ test('the idle connections of a pool are no attack', async () => {
   expect(await reported({ port: 80, perSecond: 4 }, script)).toEqual([]);
 });
 
+test.each([
+  [2, []],
+  [17, ['dos rate_limit']],
+] as const)(
+  '%i connections a second are left open after one request',
+  async (perSecond, expected) => {
+    const script: Script = (line) => {
+      send(line, `${HEAD}\r\n`);
+      line.say('server', 11_600, 'HTTP/1.1 200 OK');
+      line.wait(10e6);
+      line.close('server');
+    };
+    expect(await reported({ port: 80, perSecond }, script)).toEqual(expected);
+  },
+);
+
+test('closing a TLS connection is no request', async () => {
+  const script: Script = (line, { rng }) => {
+    shakeHands(line);
+    line.say('server', rng.between(300, 900), DATA);
+    line.say('client', 24, DATA);
+    line.close('client');
+  };
+  expect(await reported({ port: 443, perSecond: 25 }, script)).toEqual([]);
+});
+
 test('retransmissions of a request that the server does not acknowledge are no slow requests', async () => {
   const script: Script = (line, { packets }) => {
     send(line, `${HEAD}\r\n`);

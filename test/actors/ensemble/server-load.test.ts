@@ -1,16 +1,23 @@
 /** Where a network card merges segments, the model takes any download for a request of a flood. Only their number and sameness tell them apart. */
 import { expect, test } from 'vitest';
 import { burdens, type ServerLoads } from '#actors/ensemble/server-load.ts';
+import { CONTEXT } from '#proto/context.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
-type Flows = { everyMs: number; openMs: number; bytes?: (n: number) => number; target?: string };
+type Flows = {
+  everyMs: number;
+  openMs: number;
+  bytes?: (n: number) => number;
+  target?: string;
+  context?: number;
+};
 
 /** The number of the first flow that is a burden, from 1; 0 if none of 5,000 is. */
 const firstBurden = (flows: Flows, loads: ServerLoads = new Map(), fromMs = 0): number => {
-  const { everyMs, openMs, bytes = () => 11_000, target = 'a' } = flows;
+  const { everyMs, openMs, bytes = () => 11_000, target = 'a', context = 0 } = flows;
   return (
     1 +
     Array.from({ length: 5_000 }).findIndex((_, n) => {
@@ -19,6 +26,7 @@ const firstBurden = (flows: Flows, loads: ServerLoads = new Map(), fromMs = 0): 
         loads,
         { source: 'client', target, firstMs, lastMs: firstMs + openMs },
         bytes(n),
+        context,
       );
     })
   );
@@ -26,21 +34,22 @@ const firstBurden = (flows: Flows, loads: ServerLoads = new Map(), fromMs = 0): 
 const varied = (n: number): number => 3_000 + 7_000 * (n % 4);
 
 test('answered flows weigh by how long they were open, and less where their answers differ', () => {
-  expect(firstBurden({ everyMs: 1, openMs: 5 })).toBe(201);
-  expect(firstBurden({ everyMs: 1, openMs: 5, bytes: (n) => 11_000 + (n % 90) })).toBe(201);
-  expect(firstBurden({ everyMs: 0.1, openMs: 5, bytes: varied })).toBeCloseTo(2_000, -2);
-  expect(firstBurden({ everyMs: 1, openMs: 12_000 })).toBe(21);
-  expect(firstBurden({ everyMs: 1, openMs: 110_000 })).toBe(5);
+  expect(firstBurden({ everyMs: 1, openMs: 5 })).toBe(305);
+  expect(firstBurden({ everyMs: 1, openMs: 5, bytes: (n) => 11_000 + (n % 90) })).toBe(305);
+  expect(firstBurden({ everyMs: 0.01, openMs: 5, bytes: varied })).toBeCloseTo(3_000, -2);
+  expect(firstBurden({ everyMs: 1, openMs: 12_000 })).toBe(101);
+  expect(firstBurden({ everyMs: 1, openMs: 12_000, context: CONTEXT.stalled })).toBe(21);
+  expect(firstBurden({ everyMs: 1, openMs: 110_000, context: CONTEXT.stalled })).toBe(5);
   expect(firstBurden({ everyMs: 1, openMs: 5, bytes: () => 0 })).toBe(1);
 });
 
 test('what comes slowly never adds up, and each server has its own load, which ends with its recording', () => {
-  expect(firstBurden({ everyMs: 500, openMs: 5 })).toBe(0);
+  expect(firstBurden({ everyMs: 40, openMs: 5 })).toBe(0);
   const loads: ServerLoads = new Map();
   const flood = { everyMs: 1, openMs: 5 };
   firstBurden(flood, loads, 1e9);
-  expect(firstBurden({ ...flood, target: 'b' }, loads, 1e9)).toBe(201);
-  expect(firstBurden(flood, loads, 0)).toBe(201);
+  expect(firstBurden({ ...flood, target: 'b' }, loads, 1e9)).toBe(305);
+  expect(firstBurden(flood, loads, 0)).toBe(305);
 });
 
 const fetches =
@@ -74,8 +83,9 @@ test('neither downloads nor a crowd flood a server, and the model still finds a 
     (await incidentsOf(make)).map(({ threat }) => threat);
   expect(await threatsOf(fetches(12, 1_000, () => 11_600))).toEqual([]);
   expect(await threatsOf(fetches(300, 1_000, varied))).toEqual([]);
-  expect(await threatsOf(fetches(400, 40_000, () => 11_600, true))).toEqual([]);
-  expect(await threatsOf(fetches(400, 40_000, () => 11_600))).toEqual(['dos']);
+  expect(await threatsOf(fetches(400, 50_000, () => 11_600))).toEqual([]);
+  expect(await threatsOf(fetches(600, 16_000, () => 11_600, true))).toEqual([]);
+  expect(await threatsOf(fetches(600, 16_000, () => 11_600))).toEqual(['dos']);
 });
 
 test('a client that goes on after the rules have reported it is dropped, however its answers differ', async () => {
