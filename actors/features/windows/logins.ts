@@ -1,6 +1,6 @@
 /** Which finished sessions look as if nobody got in. */
 import { SPEECH } from '#proto/flow-batch.ts';
-import { acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';
+import { acquaint, areAcquainted, isOneHouse, RETRY_WEIGHT } from './acquaintances.ts';
 import { C, plus } from './counters.ts';
 import { type Host, isNewRefusal } from './host.ts';
 import { isProxy } from './shared-address.ts';
@@ -103,6 +103,26 @@ const FORGETFUL: ReadonlySet<number> = new Set([25, 110, 143, 587, 5672]);
 const isForgetful = ({ speech }: Turn, servicePort: number): boolean =>
   speech === SPEECH.webRequest || FORGETFUL.has(servicePort);
 
+/** MySQL, PostgreSQL and Redis. A login that is refused takes far fewer bytes. */
+const DATABASES: ReadonlySet<number> = new Set([3306, 5432, 6379]);
+const LOGGED_IN_BYTES_MIN = 1_024;
+/** Instead of the hash of a port: the client has worked with a database there. */
+const workedAt = (port: number): number => mix(2 ** 20 + port);
+
+/**
+ * Remembers an internal client that works with a database. When its password is changed, it tries the old one with every request, and
+ * that cannot be told from guesses: each login is salted.
+ */
+export const noteWork = (windows: Windows, view: DataView, turn: Turn, port: number): void => {
+  if (turn.answerBytes < LOGGED_IN_BYTES_MIN || turn.refusals > 0 || !DATABASES.has(port)) return;
+  const { sourceAt, destinationAt, sourceHash, destinationHash, second } = windows.segment;
+  if (!isOneHouse(view, sourceAt, destinationAt)) return;
+  acquaint(windows.services, pairOfEquals(sourceHash, destinationHash), workedAt(port), second);
+};
+
+const hasWorked = ({ services, segment: p }: Windows, port: number): boolean =>
+  areAcquainted(services, pairOfEquals(p.sourceHash, p.destinationHash), workedAt(port), p.second);
+
 /** Of a login that a proxy has passed on: its visitors together mistype as often as one machine guesses. */
 const PASSED_ON_WEIGHT = 0.1;
 
@@ -122,7 +142,8 @@ export const countLogins = (
   const logins = (isOld ? 0 : turn.refusedLogins) + failed + Number(isNewForm);
   if (guesses === 0 && logins === 0) return;
   const isPassedOn = turn.speech === SPEECH.webRequest && isProxy(host, windows.segment.second);
-  const weight = isPassedOn ? PASSED_ON_WEIGHT : 1;
+  const isRetry = DATABASES.has(servicePort) && hasWorked(windows, servicePort);
+  const weight = isPassedOn ? PASSED_ON_WEIGHT : isRetry ? RETRY_WEIGHT : 1;
   if (guesses > 0) plus(host, C.guesses, weight * guesses);
   if (logins === 0) return;
   plus(host, C.authSessions, weight * logins);

@@ -31,7 +31,7 @@ import {
 } from './host.ts';
 import { heedCallout, heedIntrusion } from './intrusions.ts';
 import { noteArrival, openPool } from './leases.ts';
-import { countLogins } from './logins.ts';
+import { countLogins, noteWork } from './logins.ts';
 import { isNewlyLost } from './lost-names.ts';
 import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
@@ -185,6 +185,7 @@ const countParties = (
     if (target !== undefined) plus(target, C.unansweredUdp, turn.unheard);
   }
   const hasNews = isEventful(turn) || turn.asked || turn.stalled || turn.engaged;
+  if (turn.asked || turn.closed) noteWork(windows, view, turn, port);
   if (beginner !== undefined) {
     if (hasNews && ahead) noteClient(beginner, p, turn, view);
     if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);

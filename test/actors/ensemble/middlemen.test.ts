@@ -146,3 +146,26 @@ test('an office behind one public address may ask for as much as a proxy, and no
   expect((await answersTo(pictures(120, 1))).join()).toMatch(/^dos/);
   expect(await answersTo(pictures(450, 2))).toEqual(['dos: rate_limit']);
 });
+
+/** Five logins a second to a database are refused. Before that the client got `readBytes` in one session. */
+const rotated =
+  (readBytes: number, isInside = true) =>
+  (scene: Scene) => {
+    const client = isInside ? scene.inside(5) : scene.outside();
+    for (let i = 0; i <= 200; i += 1) {
+      const atUs = scene.beganUs + i * 200_000;
+      const line = talk(scene, { client, server: scene.inside(9), port: 3306, atUs, tripUs: 400 });
+      line.open();
+      line.say('server', 78, '\x4a\0\0\0\x0a');
+      line.say('client', 180, '\x55\0\0\x01');
+      if (i > 0) line.say('server', 80, '\x48\0\0\x02\xff\x15\x04#28000Access');
+      else line.say('server', readBytes, '\x07\0\0\x02\0');
+      line.close('client');
+    }
+  };
+
+test('an application whose database password was changed guesses none', async () => {
+  expect(await answersTo(rotated(3_000))).toEqual([]);
+  expect(await answersTo(rotated(80))).toEqual(['brute_force: drop']);
+  expect(await answersTo(rotated(3_000, false))).toEqual(['brute_force: drop']);
+});
