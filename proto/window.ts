@@ -95,7 +95,7 @@ export const WINDOW = layoutOf({
   abandoned: 'u32',
   /** Different ones among them that the server did not have, or refused. */
   refusedRequests: 'u32',
-  /** Of synOnly, those of clients that the service has answered within the hour, and does not now. */
+  /** Of synOnly, those of clients that the service has answered within the hour, and does not now; of a destination also those of its usual visitors. */
   retries: 'u32',
   /** Questions for names (DNS). */
   questions: 'u32',

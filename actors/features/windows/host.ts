@@ -9,6 +9,7 @@ import type { WindowSide } from '#proto/flow-batch.ts';
 import { type AnswerSizes, forgetAnswerSizes } from './answer-sizes.ts';
 import { BUCKET, type Counted, clearCounters, RING_NUMBERS } from './counters.ts';
 import type { Crowded } from './crowd.ts';
+import { forgetVisits, type Visited } from './outage.ts';
 import { forgetRepeats, newRepeats, type Repeats } from './repeats.ts';
 import type { FreshAttempts } from './round-trips.ts';
 import { type Clients, forgetClients } from './shared-address.ts';
@@ -118,6 +119,7 @@ export type Host = Counted &
   Clients &
   AnswerSizes &
   Crowded &
+  Visited &
   FreshAttempts & {
     readonly side: WindowSide;
     /** Those of its block; its own begin at `wordsAt`. */
@@ -207,6 +209,12 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     botSecond: 0,
     botPagesLeft: 0,
     botConnectionsLeft: 0,
+    visitedPort: 0,
+    visits: 0,
+    visitedSecond: 0,
+    answeredUs: 0,
+    excusedLeft: 0,
+    excusedSecond: 0,
     signs: undefined,
     crowd: undefined,
   };
@@ -232,6 +240,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.agedSecond = host.lastSecond = host.slowSecond = 0;
   forgetClients(host);
   forgetAnswerSizes(host);
+  forgetVisits(host);
   host.datagramLoginSecond = host.botSecond = host.fresh = host.freshUs = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = 0;
   host.refused.fill(0);

@@ -1,7 +1,6 @@
 /** What one packet adds to the windows: volume to its sender and receiver, connections to who began them. */
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
 import { ARP_PROTOCOL } from '#proto/ip.ts';
-import { RETRY_WEIGHT } from './acquaintances.ts';
 import { noteAnswerSize } from './answer-sizes.ts';
 import { countBot } from './bots.ts';
 import { follow } from './connections.ts';
@@ -12,7 +11,6 @@ import { countDealing, countPorts, countSender } from './dealings.ts';
 import {
   countFailure,
   isReflection,
-  isServed,
   noteConnection,
   noteFileWish,
   noteLongService,
@@ -35,12 +33,13 @@ import { countLogins, noteWork } from './logins.ts';
 import { isNewlyLost } from './lost-names.ts';
 import { noteNames } from './named-places.ts';
 import { silenceWeight, watchBorder } from './one-way.ts';
+import { noteVisit } from './outage.ts';
 import { noteRepeat } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
-import { addFresh } from './round-trips.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
 import { noteClient, noteUnproven } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
+import { countSyn } from './syns.ts';
 import { isRequest, isWeb, type Turn } from './turn.ts';
 import { isCutOff } from './uplink.ts';
 import { advance, burst, open, type Windows } from './windows.ts';
@@ -203,36 +202,13 @@ const countParties = (
   }
   if (target === undefined) return;
   if (hasNews) countTurn(windows, target, turn, port);
+  if (turn.completed) noteVisit(target, port, p.second);
   if (hasNews && beginner !== undefined) countBot(beginner, target, p, turn);
   if (ahead) {
     countPeer(windows, target, view, p.sourceAt, p.sourceHash);
     // A storm of ARP has a rule of its own, whose limit a large network may have to raise.
     if (!group || p.protocol !== ARP_PROTOCOL) countUnasked(windows, target, view, turn);
   }
-};
-
-/**
- * A service is started anew, and its clients try until it is there: it refuses their SYN, or is silent. A server that is
- * flooded answers, so whatever gets its SYN-ACK is not excused.
- */
-const countSyn = (
-  windows: Windows,
-  beginner: Host | undefined,
-  target: Host | undefined,
-  turn: Turn,
-  peerHash: number,
-  port: number,
-): void => {
-  const { protocol, tcpFlags } = windows.segment;
-  const { syn, ack } = TCP_FLAG;
-  if (protocol !== TCP) return;
-  const isSyn = turn.fromInitiator && (tcpFlags & (syn | ack)) === syn;
-  const isAnswer = turn.answered && (tcpFlags & syn) !== 0;
-  if (isSyn && target !== undefined) addFresh(target, windows.moment.timeUs, 1);
-  if (!(isSyn || isAnswer) || !isServed(windows, turn, peerHash, port)) return;
-  const weight = (1 - RETRY_WEIGHT) * (isSyn ? 1 : -1);
-  if (beginner !== undefined) plus(beginner, C.retries, weight);
-  if (target !== undefined) plus(target, C.retries, weight);
 };
 
 const isEventful = (turn: Turn): boolean =>

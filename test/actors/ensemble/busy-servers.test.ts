@@ -1,9 +1,10 @@
 /** Floods at servers that have visitors of their own, whose traffic `math` has learned. */
 import { expect, test } from 'vitest';
+import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { atBusyServer, visitors } from '#test/lab/busy-server.ts';
-import { UDP } from '#test/lab/packet.ts';
+import { TCP, UDP } from '#test/lab/packet.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
-import type { Scene } from '#test/lab/scene.ts';
+import { ephemeral, type Scene } from '#test/lab/scene.ts';
 import { ask, talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
@@ -136,4 +137,51 @@ test('thousands of visitors a second who each ask once for the home page are no 
     }
   });
   expect(incidents).toEqual([]);
+});
+
+/** A site has `perSecond` visits for 40 seconds. Then it is down, and `thenPerSecond` new clients a second try as Linux does. */
+const outage = (perSecond: number, thenPerSecond: number, isRefused: boolean) => (scene: Scene) => {
+  const { rng, beganUs, packets } = scene;
+  const site = { server: scene.inside(3), port: 443 };
+  const downUs = beganUs + 40e6;
+  visitors(scene, site, perSecond, beganUs, downUs);
+  for (let atUs = downUs; atUs < downUs + 25e6; atUs += rng.gapUs(thenPerSecond)) {
+    const [client, port] = [scene.outside(), ephemeral(rng)];
+    const there = {
+      from: client,
+      to: site.server,
+      fromPort: port,
+      toPort: 443,
+      flags: TCP_FLAG.syn,
+    };
+    const back = {
+      from: site.server,
+      to: client,
+      fromPort: 443,
+      toPort: port,
+      flags: TCP_FLAG.rst | TCP_FLAG.ack,
+    };
+    for (const afterS of isRefused ? [0] : [0, 1, 2, 3, 4, 5, 7, 11, 19]) {
+      const packet = { protocol: TCP, payload: 0, timeUs: Math.round(atUs + afterS * 1e6) };
+      packets.push({ ...packet, ...there });
+      if (isRefused) packets.push({ ...packet, ...back, timeUs: packet.timeUs + 50 });
+    }
+  }
+};
+
+test.each([
+  ['is silent', outage(15, 15, false), []],
+  ['refuses them', outage(40, 40, true), []],
+  ['gets far more than before', outage(5, 300, true), ['ddos']],
+] as const)('the visitors of a site that is down and %s', async (_, make, threats) => {
+  expect((await judged(make)).incidents.map(({ threat }) => threat)).toEqual(threats);
+});
+
+test('a flood that a site ignores while it serves its visitors is reported at once', async () => {
+  const { incidents } = await judged((scene) => {
+    outage(30, 200, true)(scene);
+    const site = { server: scene.inside(3), port: 443 };
+    visitors(scene, site, 30, scene.beganUs + 40e6, scene.beganUs + 66e6);
+  });
+  expect(incidents[0]?.firstAlertS).toBeLessThan(42);
 });
