@@ -134,7 +134,7 @@ export const WINDOW = layoutOf({
   presumedLogins: 'u8',
   /** 1 where handshakes may be known by the sizes of flows alone: then they prove nobody's address. */
   presumedFlags: 'u8',
-  /** Of the requests of a source, those that were alike and got answers of one size, in REPEATS_UNIT. */
+  /** Of the requests of a source, those that were alike and got answers of one size, in REPEATS_UNIT. Of a destination with several peers, the requests of public clients that send such, while they surge (bots.ts). */
   repeats: 'u8',
   /** What the address did to break into others, or does for whoever broke into it: counts by kind (intrusions.ts). */
   intrusions: 'u32',

@@ -160,7 +160,7 @@ const proofOf = (view: DataView, row: number, protocol: string): Proof => {
   const { get } = WINDOW;
   if (get.presumedFlags(view, row) === 1 || get.forgeableSource(view, row) === 1) return UNPROVEN;
   // A hundred requests that were answered prove an address as well, however long ago their connections were made.
-  const isAnswered = get.repeats(view, row) > 0;
+  const isAnswered = get.repeats(view, row) > 0 && windowSide(view, row) === 'source';
   const handshakes = isAnswered ? 1 : get.handshakes(view, row) / Math.max(1, get.flows(view, row));
   return {
     handshakeShare: protocol === 'tcp' ? Math.min(1, handshakes) : 0,

@@ -6,6 +6,7 @@ import {
   FLOW,
   flowHandshake,
   HANDSHAKES,
+  REPEATS_UNIT,
   WINDOW,
 } from '#proto/flow-batch.ts';
 import { INTRUSIONS, type Intrusion, intrusionsOf } from '#proto/intrusions.ts';
@@ -242,6 +243,9 @@ const CRAFTED: ReadonlySet<string> = new Set(['oddFlags', 'fatalPackets']);
 export const isSaid = (statistic: string): boolean =>
   Object.hasOwn(intruded, statistic) || CRAFTED.has(statistic);
 
+const REPEATS_MAX = 255;
+const repeatedRequests: WindowStatistic = (view, row) => REPEATS_UNIT * get.repeats(view, row);
+
 const derived: { readonly [name: string]: WindowStatistic } = {
   halfOpen,
   failedShare,
@@ -283,6 +287,12 @@ const derived: { readonly [name: string]: WindowStatistic } = {
   /** Of the web requests, those that led to a page for people: browsers ask for what is on it, too. */
   pageShare: (view, row) => get.pages(view, row) / atLeastOne(get.requests(view, row)),
   pagesPerPeer: (view, row) => get.pages(view, row) / atLeastOne(get.distinctPeers(view, row)),
+  repeatedRequests,
+  /** A count that has reached its end is most of them. */
+  repeatedShare: (view, row) =>
+    get.repeats(view, row) === REPEATS_MAX
+      ? 1
+      : repeatedRequests(view, row) / atLeastOne(get.requests(view, row)),
   requestsPerPeer: (view, row) =>
     get.requests(view, row) / atLeastOne(get.distinctPeers(view, row)),
   requestsPerConnection: (view, row) =>

@@ -182,3 +182,21 @@ export const guessing =
       else line.close(ender);
     }
   };
+
+/** 3 to 500 clients share 0.5 to 10 sessions a second for two minutes, at the usual port of one of these services. */
+export const guessingBotnet =
+  (services: readonly [Service, ...Service[]]) =>
+  (scene: Scene): void => {
+    const { rng, inside, outside, beganUs } = scene;
+    const service = rng.pick(services);
+    const [server, port] = [inside(rng.between(2, 250)), rng.pick(USUAL[service])];
+    const clients = Array.from({ length: Math.round(spread(rng, 3, 500)) }, outside);
+    const perSecond = spread(rng, 0.5, 10);
+    for (let i = 0; i < 120 * perSecond; i += 1) {
+      const atUs = beganUs + 2e6 + ((i + rng.unit()) / perSecond) * 1e6;
+      const line = talk(scene, { client: clients[i % clients.length]!, server, port, atUs });
+      line.open();
+      GUESSES[service](rng, line, 1);
+      line.close('client');
+    }
+  };

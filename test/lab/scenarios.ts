@@ -4,7 +4,7 @@ import { type Allowed, hourlyScans, ROUNDS, scannerAllowed } from './allowed-sca
 import { EXPLOITS, exploiting, obeying, wordy } from './exploits.ts';
 import * as floods from './floods.ts';
 import { before, callbacks, pingChannel, spreading, theft } from './intruders.ts';
-import { guessing, type Service } from './logins.ts';
+import { guessing, guessingBotnet, type Service } from './logins.ts';
 import { LOOKALIKES } from './lookalikes.ts';
 import { nameless, ordinaryDay } from './nameless.ts';
 import { nameChannel, nameFlood, nameSearch } from './names.ts';
@@ -26,7 +26,16 @@ import { routines } from './routines.ts';
 import { type Probe, protocolScan, scan, webScan } from './scans.ts';
 import { newScene, recorded, type Scene, type Views } from './scene.ts';
 import { rushHour } from './services.ts';
-import { homePages, httpFlood, silentConnections, slowloris, slowPost } from './web.ts';
+import {
+  fewVisitors,
+  homePages,
+  httpBotnet,
+  httpFlood,
+  silentConnections,
+  slowBotnet,
+  slowloris,
+  slowPost,
+} from './web.ts';
 
 export type Scenario = {
   readonly name: string;
@@ -66,7 +75,7 @@ const PROBES: readonly Probe[] = [
   'any',
   'udp',
 ];
-const SERVICES: readonly Service[] = [
+const SERVICES: readonly [Service, ...Service[]] = [
   ...(['ssh', 'ftp', 'smtp', 'imap', 'pop3', 'http'] as const),
   ...(['telnet', 'mysql', 'rdp', 'vnc', 'form'] as const),
 ];
@@ -109,6 +118,7 @@ const denials: readonly Scenario[] = (
     ['silent-connections', silentConnections, BOTH_WAYS],
     ['slow-headers', slowloris, BOTH_WAYS],
     ['slow-body', slowPost, BOTH_WAYS],
+    ['slow-botnet', slowBotnet, BOTH_WAYS],
   ] as const
 ).map(([name, make, views]) => ({ name, class: 'ddos', views, make }));
 
@@ -197,7 +207,9 @@ export const SCENARIOS: readonly Scenario[] = [
   ...scans,
   ...questions,
   ...denials,
+  { name: 'http-botnet', class: 'ddos', views: BOTH_WAYS, past: fewVisitors, make: httpBotnet },
   ...guesses,
+  { name: 'login-botnet', class: 'brute_force', views: BOTH_WAYS, make: guessingBotnet(SERVICES) },
   ...intruders,
   ...exploits,
   ...ordinary,

@@ -1,4 +1,5 @@
 /** Attacks on web servers over connections that are complete: too many requests, or requests that never end. */
+import { type Site, visitors } from './busy-server.ts';
 import type { Address } from './packet.ts';
 import { type Scene, spread } from './scene.ts';
 import { type Talk, talk } from './talk.ts';
@@ -45,6 +46,43 @@ export const httpFlood = (scene: Scene): void => {
       request(scene, place.line, bytes, port === 443);
       place.left -= 1;
       if (place.left === 0) place.line.close(rng.unit() < 0.5 ? 'client' : 'server');
+    }
+  }
+};
+
+/** The same before an attack and during it. */
+const siteOf = ({ inside, beganUs }: Scene): Site => {
+  const lot = Math.floor(beganUs / 1e6);
+  return { server: inside(2 + (lot % 200)), port: [80, 443, 8080][lot % 3]! };
+};
+
+export const fewVisitors = (scene: Scene): void =>
+  visitors(scene, siteOf(scene), 3, scene.beganUs - 90e6, scene.beganUs + LASTS_US);
+
+/**
+ * 5 to 200 clients share 150 to 600 requests a second for one URL or made-up ones, on connections that they keep or do not.
+ */
+export const httpBotnet = (scene: Scene): void => {
+  const { rng, outside, beganUs } = scene;
+  const { server, port } = siteOf(scene);
+  const bots = Math.round(spread(rng, 5, 200));
+  const gapUs = (1e6 * bots) / spread(rng, 150, 600);
+  const each = rng.pick([1, rng.between(2, 20), 1_000]);
+  const [bytes, answer] = [rng.between(120, 700), Math.round(spread(rng, 300, 4_000))];
+  const isMadeUp = rng.unit() < 0.5;
+  for (let bot = 0; bot < bots; bot += 1) {
+    const ends = { client: outside(), server, port, tripUs: rng.between(2_000, 20_000) };
+    let line: Talk | undefined;
+    for (let i = 0, atUs = gapUs * rng.unit(); atUs < LASTS_US; i += 1, atUs += gapUs) {
+      if (i % each === 0 || line === undefined) {
+        line?.close('client');
+        line = talk(scene, { ...ends, atUs: beganUs + 2e6 + atUs });
+        line.open();
+      }
+      line.wait(Math.max(0, beganUs + 2e6 + atUs - line.nowUs()));
+      const path = isMadeUp ? `/search?q=${rng.between(1e5, 1e6 - 1)}` : '/api/items';
+      line.say('client', bytes, port === 443 ? '\x17\x03\x03' : `GET ${path} HTTP/1.1\r\n`);
+      line.say('server', answer, port === 443 ? '\x17\x03\x03' : 'HTTP/1.1 200 OK');
     }
   }
 };
@@ -117,6 +155,24 @@ const slow =
       way(scene, line, pauseUs);
     }
   };
+
+/** 200 to 1,500 such connections, which 3 to 300 clients share. */
+export const slowBotnet = (scene: Scene): void => {
+  const { rng, inside, outside, beganUs } = scene;
+  const server = inside(rng.between(2, 250));
+  const port = rng.pick([80, 8080, 443, rng.between(1_024, 65_535)]);
+  const clients = Array.from({ length: Math.round(spread(rng, 3, 300)) }, outside);
+  const count = Math.round(spread(rng, 200, 1_500));
+  const way = rng.pick([slowHeaders, slowBody]);
+  const pauseUs = spread(rng, 3e6, 14e6);
+  const rampUs = spread(rng, 2e6, 30e6);
+  for (let i = 0; i < count; i += 1) {
+    const atUs = beganUs + 2e6 + (rampUs * i) / count;
+    const line = talk(scene, { client: clients[i % clients.length]!, server, port, atUs });
+    line.open();
+    way(scene, line, pauseUs);
+  }
+};
 
 export const slowloris = slow(slowHeaders);
 export const slowPost = slow(slowBody);

@@ -53,6 +53,7 @@ const STATISTICS = lookupTable<string>({
   pages: 'HTML pages served',
   botPages: 'requests from clients that ask only for pages (at most six a second of each)',
   botConnections: 'connections from clients that send no data (at most six a second of each)',
+  repeatedRequests: 'requests from clients that each repeat one request',
   bareKeys: 'TLS connections closed after little more than the handshake',
   lostNames: 'NXDOMAIN responses for new names',
   heldConnections: 'idle connections held open without data',

@@ -1,13 +1,15 @@
 /**
  * What bots add to the load of a server. The rules for a distributed flood of pages or of empty connections look at a server's traffic
  * as a whole, and at a busy server its visitors dilute that. So the same question is asked of each client: has it done hardly anything
- * else in the last ten seconds?
+ * else in the last ten seconds, or repeated one request?
  */
+import { isPrivate } from '#proto/private-networks.ts';
 import { C, FINE, FINE_BUCKETS, plus, sumOf } from './counters.ts';
 import type { Host } from './host.ts';
+import { isRepeating } from './repeats.ts';
 import type { Segment } from './segment.ts';
 import { isShared } from './shared-address.ts';
-import { isWeb, type Turn } from './turn.ts';
+import { isRequest, type Turn } from './turn.ts';
 
 /** No reader loads so many pages without their files, and no browser opens so many connections in vain. */
 const EVENTS_MIN = 5;
@@ -37,14 +39,43 @@ const judge = (client: Host, second: number): void => {
   client.botSecond = second;
   client.botPagesLeft = allowed(asksOnlyForPages(client, second));
   client.botConnectionsLeft = allowed(saysNothing(client, second));
+  // Internal programs call each other like that all day.
+  client.isRepeater =
+    allowed(isRepeating(client.repeats, second)) > 0 && !isPrivate(client.address);
 };
 
+/** The usual rate of a server's repeated requests is that of about five minutes. What it has when the node starts is usual at once. */
+const USUAL_OVER_S = 300;
+const START_S = 30;
+const SURGE_FACTOR = 3;
+
+const countRepeat = (server: Host, second: number, firstSecond: number): void => {
+  if (second > server.usualSecond) {
+    server.usualRepeats *= Math.exp((server.usualSecond - second) / USUAL_OVER_S);
+    server.usualSecond = second;
+  }
+  const isStart = second - firstSecond < START_S;
+  server.usualRepeats += 1 / (isStart ? START_S : USUAL_OVER_S);
+  if (!isStart) plus(server, C.botRepeats);
+};
+
+/** Some servers are polled all day, so `count` repeated requests in `spanS` matter only if that is far more than usual. */
+export const isSurge = (server: Host, count: number, spanS: number): boolean =>
+  count >= SURGE_FACTOR * server.usualRepeats * spanS;
+
 /** Adds a request or a completed handshake to the window of its server, if its client is a bot. */
-export const countBot = (client: Host, server: Host, { second }: Segment, turn: Turn): void => {
-  const isRequest = turn.asked && isWeb(turn);
-  if (!isRequest && !turn.completed) return;
+export const countBot = (
+  { segment, firstSecond }: { readonly segment: Segment; readonly firstSecond: number },
+  client: Host,
+  server: Host,
+  turn: Turn,
+): void => {
+  const { second, payloadBytes } = segment;
+  const asks = isRequest(turn, payloadBytes);
+  if (!asks && !turn.completed) return;
   if (second > client.botSecond) judge(client, second);
-  if (isRequest && client.botPagesLeft > 0) {
+  if (asks && client.isRepeater) countRepeat(server, second, firstSecond);
+  if (asks && client.botPagesLeft > 0) {
     client.botPagesLeft -= 1;
     plus(server, C.botPages);
   }

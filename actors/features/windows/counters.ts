@@ -43,6 +43,7 @@ export const COUNTERS = [
   'fatalPackets',
   'botPages',
   'botConnections',
+  'botRepeats',
 ] as const;
 export type Counter = (typeof COUNTERS)[number];
 

@@ -154,6 +154,10 @@ export type Host = Counted &
     botSecond: number;
     botPagesLeft: number;
     botConnectionsLeft: number;
+    isRepeater: boolean;
+    /** Of a server: the requests a second that such clients usually send it, as of `usualSecond`. */
+    usualRepeats: number;
+    usualSecond: number;
     /** What it did to break into others, if it did (signs.ts). */
     signs: Signs | undefined;
   };
@@ -209,6 +213,9 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     botSecond: 0,
     botPagesLeft: 0,
     botConnectionsLeft: 0,
+    isRepeater: false,
+    usualRepeats: 0,
+    usualSecond: 0,
     visitedPort: 0,
     visits: 0,
     visitedSecond: 0,
@@ -244,7 +251,7 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   host.datagramLoginSecond = host.botSecond = host.fresh = host.freshUs = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = 0;
   host.refused.fill(0);
-  host.refusedNext = 0;
+  host.refusedNext = host.usualRepeats = host.usualSecond = 0;
   forgetRepeats(host.repeats);
   host.signs = host.crowd = undefined;
   host.burst = host.burstSecond = host.burstNext = 0;

@@ -1,5 +1,6 @@
 /** Writes one window of one host as a WINDOW record. */
-import { WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
+import { REPEATS_UNIT, WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
+import { isSurge } from './bots.ts';
 import { C, type Counter, firstUsOf, lastUsOf, type Sums } from './counters.ts';
 import { peersOf } from './crowd.ts';
 import {
@@ -68,6 +69,7 @@ const SUMMED_BYTES = [
   'reflectedBytes',
 ] as const satisfies readonly Counter[];
 
+const U8_MAX = 255;
 const U16_MAX = 65_535;
 
 /** Where each sum is, and where it belongs. */
@@ -109,6 +111,15 @@ const writeHeavy = (view: DataView, row: number, host: Host): void => {
     set.topSourcePort(view, row, keyAt(numbers, topSourcePorts, from));
     set.topSourcePortShare(view, row, shareAt(numbers, topSourcePorts, from));
   }
+};
+
+const ONE_OF_SEVERAL_SHARE_MAX = 0.5;
+
+/** Not where one peer stands out, which may be named: the ensemble of a node that is not upgraded yet takes `repeats` as a proof of that address. */
+const writeRepeats = (view: DataView, row: number, host: Host, count: number): void => {
+  if (count < REPEATS_UNIT || !isSurge(host, count, WINDOW.get.spanMs(view, row) / 1000)) return;
+  if (WINDOW.get.topPeerShare(view, row) > ONE_OF_SEVERAL_SHARE_MAX) return;
+  WINDOW.set.repeats(view, row, Math.min(U8_MAX, Math.floor(count / REPEATS_UNIT)));
 };
 
 /** Of the host whose records are being made, once the first of them needs them. */
@@ -183,4 +194,5 @@ export const writeWindow = (
   set.entropyPort(view, row, entropies.port);
   set.entropyLength(view, row, entropies.length);
   writeHeavy(view, row, host);
+  if (side === 'destination') writeRepeats(view, row, host, sums[C.botRepeats]!);
 };

@@ -82,6 +82,14 @@ export const isAnsweredFlood = (repeats: Repeats, second: number): boolean => {
   return repeats.requests.length >= FLOOD_LENGTH;
 };
 
+/** A run of this length takes two requests a second: the screens and devices that poll are slower. */
+const HABIT_LENGTH = 6;
+
+export const isRepeating = (repeats: Repeats, second: number): boolean => {
+  age(repeats, second);
+  return Math.max(repeats.requests.length, repeats.connections.length) >= HABIT_LENGTH;
+};
+
 /** How many of the `requestCount` requests since `fromSecond` were the same, in REPEATS_UNIT. */
 export const repeatsAmong = (
   repeats: Repeats,

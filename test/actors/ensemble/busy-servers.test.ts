@@ -185,3 +185,25 @@ test('a flood that a site ignores while it serves its visitors is reported at on
   });
   expect(incidents[0]?.firstAlertS).toBeLessThan(42);
 });
+
+/** Thirty clients each repeat one request over TLS ten times a second, from `fromS` on. */
+const repeaters = (fromS: number) => (scene: Scene) => {
+  const { rng, beganUs } = scene;
+  const site = { server: scene.inside(3), port: 443 };
+  visitors(scene, site, 3, beganUs, beganUs + 75e6);
+  for (let k = 0; k < 30; k += 1) {
+    const atUs = beganUs + fromS * 1e6 + rng.between(0, 1e5);
+    const line = talk(scene, { ...site, client: scene.outside(), atUs, tripUs: 2_000 });
+    line.open();
+    while (line.nowUs() < beganUs + 75e6) {
+      line.say('client', 200, '\x17\x03\x03');
+      line.say('server', 900, '\x17\x03\x03');
+      line.wait(98_000);
+    }
+  }
+};
+
+test('clients that all begin to repeat one request are a flood, unless they always did', async () => {
+  expect((await judged(repeaters(65))).incidents.map(({ threat }) => threat)).toEqual(['ddos']);
+  expect((await judged(repeaters(0))).incidents).toEqual([]);
+});
