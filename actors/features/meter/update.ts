@@ -138,6 +138,7 @@ const begin = (slab: Float64Array, base: number, view: DataView, at: number, tim
   slab[base + S.subflows] = 1;
   slab[base + S.bwdNextSequence] = -1;
   slab[base + S.firstSequence] = view.getUint32(at + P.tcpSequence, true);
+  slab[base + S.requestEnd] = slab[base + S.firstSequence]! + 1;
   slab[base + S.originNumber] = view.getFloat64(at + P.number, true);
   slab[base + S.fileIndex] = view.getUint32(at + P.fileIndex, true);
   slab[base + S.protocol] = view.getUint8(at + P.protocol);

@@ -20,14 +20,15 @@ const REQUEST = {
   unfinished: 0x02,
   /** Over TLS it has added to a request once, after a pause, as a client does that cancels it or closes. */
   added: 0x04,
+  /** Its window is closed. */
+  full: 0x08,
   /** The others are about the whole flow. */
-  dripped: 0x08,
-  answeredLate: 0x10,
-  reused: 0x20,
-  unread: 0x40,
+  stalled: 0x10,
+  answeredLate: 0x20,
+  reused: 0x40,
 } as const;
 const OF_NEWEST = REQUEST.pending | REQUEST.unfinished | REQUEST.added;
-const STALLING = REQUEST.unfinished | REQUEST.dripped | REQUEST.unread;
+const STALLING = REQUEST.unfinished | REQUEST.stalled | REQUEST.full;
 
 const isLate = (slab: Float64Array, base: number, timeUs: number): boolean =>
   timeUs - slab[base + S.requestUs]! > AT_ONCE_US;
@@ -41,8 +42,8 @@ const heedRequest = (
 ): void => {
   const sequence = view.getUint32(at + P.tcpSequence, true);
   const ahead = (sequence + bytes - slab[base + S.requestEnd]!) | 0;
+  if (ahead <= 0) return;
   const isFirst = slab[base + S.fwdDataPackets] === 1;
-  if (ahead <= 0 && !isFirst) return;
   const timeUs = slab[base + S.lastUs]!;
   let state = slab[base + S.request]! & ~REQUEST.unfinished;
   const isNew = (state & REQUEST.pending) === 0;
@@ -51,10 +52,10 @@ const heedRequest = (
   if (isAfterPause && isNew) state |= REQUEST.reused;
   else if (isAfterPause) {
     const isTls = (slab[base + S.clues]! & CLUE.hello) !== 0;
-    state |= isTls && (state & REQUEST.added) === 0 ? REQUEST.added : REQUEST.dripped;
+    state |= isTls && (state & REQUEST.added) === 0 ? REQUEST.added : REQUEST.stalled;
   }
   // Only contiguous data counts, so that a segment from far ahead cannot make the next ones look old.
-  if (isNew || ahead <= bytes) slab[base + S.requestEnd] = sequence + bytes;
+  if ((isNew && !isFirst) || ahead <= bytes) slab[base + S.requestEnd] = sequence + bytes;
   const isHeaderAlone = (view.getUint8(at + P.marks) & PACKET_MARK.parts) !== 0;
   if (isHeaderAlone || view.getUint8(at + P.unfinished) === 1) state |= REQUEST.unfinished;
   slab[base + S.request] = state | REQUEST.pending;
@@ -68,12 +69,18 @@ const heedResponse = (slab: Float64Array, base: number, pauseUs: number): void =
   const state = slab[base + S.request]!;
   const isPending = (state & REQUEST.pending) !== 0;
   const isSlow = isPending ? isLate(slab, base, slab[base + S.lastUs]!) : pauseUs > AT_ONCE_US;
-  const blame = (state & STALLING) === 0 ? REQUEST.answeredLate : REQUEST.dripped;
+  const blame = (state & STALLING) === 0 ? REQUEST.answeredLate : REQUEST.stalled;
   slab[base + S.request] = (state & ~OF_NEWEST) | (isSlow ? blame : 0);
 };
 
-const isWindowClosed = (view: DataView, at: number): boolean =>
-  view.getUint16(at + P.windowBytes, true) === 0 && view.getUint8(at + P.tcpFlags) === TCP_FLAG.ack;
+/** A burst may fill the initiator's window for a moment. Whoever opens it again only after a pause reads slowly. */
+const heedWindow = (slab: Float64Array, base: number, bytes: number, pauseUs: number): void => {
+  const state = slab[base + S.request]!;
+  if (bytes === 0) slab[base + S.request] = state | REQUEST.full;
+  else if ((state & REQUEST.full) !== 0) {
+    slab[base + S.request] = (state & ~REQUEST.full) | (pauseUs > AT_ONCE_US ? REQUEST.stalled : 0);
+  }
+};
 
 /** Follows a segment that the flow has counted already, and that came `pauseUs` after the one before. */
 export const heedSegment = (
@@ -87,8 +94,8 @@ export const heedSegment = (
   const bytes = view.getUint32(at + P.payloadBytes, true);
   if (bytes > 0 && forward) heedRequest(slab, base, view, at, bytes);
   else if (bytes > 0) heedResponse(slab, base, pauseUs);
-  else if (forward && isWindowClosed(view, at) && isLate(slab, base, slab[base + S.lastUs]!)) {
-    slab[base + S.request] = slab[base + S.request]! | REQUEST.unread;
+  else if (forward && view.getUint8(at + P.tcpFlags) === TCP_FLAG.ack) {
+    heedWindow(slab, base, view.getUint16(at + P.windowBytes, true), pauseUs);
   }
 };
 

@@ -7,6 +7,7 @@ import { type Connections, E, ENTRY_WORDS, STATE } from './conversation.ts';
 import { isIcmp, type Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
 import { isBeforeLogin, SMALL_BYTES } from './ssh-logins.ts';
+import { expectPayload } from './stalls.ts';
 import { followTcp } from './tcp.ts';
 import { clearTurn, newTurn, type Turn } from './turn.ts';
 
@@ -105,6 +106,7 @@ const beginTcp = (table: Connections, at: number, p: Segment): void => {
   // Whatever its flags: a segment of a stream acknowledges something, and mostly carries data.
   const isOdd = (p.tcpFlags & ack) === 0 || (p.tcpFlags & syn) !== 0;
   turn.attempt = turn.began && (isOdd || p.payloadBytes === 0);
+  if (state === STATE.begun) expectPayload(table, at, p);
   if (state === STATE.unaskedAnswer) table.words[at + E.expected] = p.sequence + 1;
   if (state === STATE.lone) table.words[at + E.expected] = p.acknowledgement;
 };

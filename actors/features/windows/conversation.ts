@@ -39,6 +39,8 @@ export const WAIT = {
   served: 4,
   /** Not yet: over TLS it has added one word after a pause, as a client does that cancels a request or closes. */
   added: 5,
+  /** By its window, which a burst may have filled for a moment. */
+  full: 6,
 } as const;
 
 /**

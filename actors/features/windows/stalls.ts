@@ -17,6 +17,11 @@ const setWait = (words: Uint32Array, at: number, wait: number): void => {
   words[at + E.wait] = (words[at + E.wait]! & ~WAIT_MASK) | wait;
 };
 
+/** The conversation begins with the SYN `p`. */
+export const expectPayload = ({ words }: Connections, at: number, p: Segment): void => {
+  words[at + E.wait] = (p.sequence + 1) << WAIT_BITS;
+};
+
 const RESENT_BYTES_MAX = 65_535;
 
 /**
@@ -26,10 +31,8 @@ const RESENT_BYTES_MAX = 65_535;
 const isRetransmission = ({ words }: Connections, at: number, p: Segment): boolean => {
   const end = (p.sequence + p.payloadBytes) << WAIT_BITS;
   const ahead = (end - (words[at + E.wait]! & ~WAIT_MASK)) >> WAIT_BITS;
-  const isFirst = words[at + E.bytes] === 0;
-  if (isFirst || (ahead > 0 && ahead <= p.payloadBytes))
-    words[at + E.wait] = end | waitOf(words, at);
-  return !isFirst && ahead <= 0 && ahead >= -RESENT_BYTES_MAX;
+  if (ahead > 0 && ahead <= p.payloadBytes) words[at + E.wait] = end | waitOf(words, at);
+  return ahead <= 0 && ahead >= -RESENT_BYTES_MAX;
 };
 
 const isWordAfterPause = ({ turn }: Connections, p: Segment): boolean =>
@@ -66,7 +69,7 @@ const AT_ONCE_S = 1;
 const heedWords = (table: Connections, at: number, p: Segment): void => {
   const { words, turn } = table;
   const wait = waitOf(words, at);
-  if (wait === WAIT.stalled || wait === WAIT.served) return;
+  if (wait === WAIT.stalled || wait === WAIT.served || wait === WAIT.full) return;
   if (wait === WAIT.suspected) {
     turn.resumed =
       !turn.fromInitiator && turn.idleSeconds <= AT_ONCE_S && p.speech !== SPEECH.webError;
@@ -105,7 +108,7 @@ const readsNothing = ({ words }: Connections, at: number, p: Segment): boolean =
 const isStalling = (table: Connections, at: number, p: Segment): boolean => {
   const wait = waitOf(table.words, at);
   if ((wait === WAIT.added && isDrip(table, at, p)) || isEndlessHeader(table, at, p)) return true;
-  if (wait === WAIT.stalled || wait === WAIT.suspected) return false;
+  if (wait === WAIT.stalled || wait === WAIT.suspected || wait === WAIT.full) return false;
   const state = table.words[at + E.state];
   // Where its server is not heard, what a client acknowledges shows whether there was an answer.
   if (state === STATE.unheard && table.words[at + E.speech] === SPEECH.webRequest)
@@ -114,12 +117,20 @@ const isStalling = (table: Connections, at: number, p: Segment): boolean => {
   return isEndless(table, at, p) || goesOnRefused(table, at, p) || readsNothing(table, at, p);
 };
 
+/** The client opens a window that was full: at once, or because it reads slowly. */
+const heedWindow = ({ words, turn }: Connections, at: number): void => {
+  turn.resumed = turn.idleSeconds <= AT_ONCE_S && words[at + E.answerBytes]! > TINY_BYTES_MAX;
+  setWait(words, at, turn.resumed ? WAIT.none : WAIT.stalled);
+};
+
 /** Follows a segment of either side, before its words are counted. */
 export const heedWait = (table: Connections, at: number, p: Segment): void => {
   const { fromInitiator } = table.turn;
   if (fromInitiator && p.payloadBytes > 0 && isRetransmission(table, at, p)) return;
-  if (fromInitiator && isStalling(table, at, p)) {
+  if (fromInitiator && p.windowBytes > 0 && waitOf(table.words, at) === WAIT.full) {
+    heedWindow(table, at);
+  } else if (fromInitiator && isStalling(table, at, p)) {
     table.turn.stalled = true;
-    setWait(table.words, at, p.payloadBytes > 0 ? WAIT.suspected : WAIT.stalled);
+    setWait(table.words, at, p.payloadBytes > 0 ? WAIT.suspected : WAIT.full);
   } else if (p.payloadBytes > 0) heedWords(table, at, p);
 };

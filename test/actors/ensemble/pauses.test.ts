@@ -144,6 +144,40 @@ test('closing a TLS connection is no request', async () => {
   expect(await reported({ port: 443, perSecond: 25 }, script)).toEqual([]);
 });
 
+test.each([
+  [1_000, []],
+  [20e6, ['dos drop']],
+] as const)(
+  'a late response fills the window of its client for %i us',
+  async (fullUs, expected) => {
+    const script: Script = (line, { packets }) => {
+      send(line, `${HEAD}\r\n`);
+      line.wait(8e6);
+      line.say('server', 64_000, 'HTTP/1.1 200 OK');
+      const acknowledgement = packets.pop()!;
+      const timeUs = acknowledgement.timeUs + fullUs;
+      packets.push({ ...acknowledgement, window: 0 }, { ...acknowledgement, timeUs });
+    };
+    expect(await reported({ port: 80, perSecond: 2 }, script)).toEqual(expected);
+  },
+);
+
+test('a segment from far ahead does not make slow requests look like retransmissions', async () => {
+  const script: Script = (line, { packets }) => {
+    const last = packets.at(-1)!;
+    packets.push({
+      ...last,
+      timeUs: last.timeUs + 1,
+      payload: 1,
+      sequence: last.sequence! + 2_000,
+    });
+    send(line, HEAD);
+    line.wait(10e6);
+    send(line, 'X');
+  };
+  expect(await reported({ port: 80 }, script)).toEqual(['dos drop']);
+});
+
 test('retransmissions of a request that the server does not acknowledge are no slow requests', async () => {
   const script: Script = (line, { packets }) => {
     send(line, `${HEAD}\r\n`);
