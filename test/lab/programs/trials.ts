@@ -11,6 +11,7 @@ import { CHORE_TRIALS } from './chores.ts';
 import { FORGED_TRIALS } from './forged.ts';
 import { TOOL_TRIALS } from './load-tools.ts';
 import { LOGIN_TRIALS } from './logins.ts';
+import { PATIENT_TRIALS } from './patient-clients.ts';
 import { RECORDER_PROGRAMS, record } from './recorder.ts';
 import { SHARED_TRIALS } from './shared-addresses.ts';
 import { newSite } from './site.ts';
@@ -29,6 +30,7 @@ export const TRIALS: readonly Trial[] = [
   ...CHORE_TRIALS,
   ...BURST_TRIALS,
   ...UPKEEP_TRIALS,
+  ...PATIENT_TRIALS,
 ];
 
 /** The programs that a trial needs and this machine lacks. */
