@@ -23,7 +23,9 @@ export { QUESTION } from './questions.ts';
 export { bytesOf, floatsOf, recordsOf } from './record-layout.ts';
 export {
   isServedByMany,
+  REPEATS_MAX,
   REPEATS_UNIT,
+  repeatedRequests,
   WINDOW,
   WINDOW_SIDES,
   WINDOW_SPANS_MS,

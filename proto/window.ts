@@ -10,6 +10,8 @@ export const WINDOW_SPANS_MS = [1_000, 10_000, 60_000] as const;
 
 /** A window counts repeated requests by the hundred. */
 export const REPEATS_UNIT = 100;
+/** It has one byte for them. */
+export const REPEATS_MAX = 255;
 
 /**
  * What one address sent (side source) or got (side destination) in one span of capture time.
@@ -154,6 +156,9 @@ export const WINDOW = layoutOf({
 
 export const windowSide = (view: DataView, row: number): WindowSide =>
   WINDOW_SIDES[WINDOW.get.side(view, row)] ?? 'source';
+
+export const repeatedRequests = (view: DataView, row: number): number =>
+  REPEATS_UNIT * WINDOW.get.repeats(view, row);
 
 /** So many hosts that answer a source are somebody's ordinary business beside an attack. */
 const SERVED_BY_MIN = 10;

@@ -3,7 +3,7 @@
  * use what they open; whoever scans, guesses or floods does not (threshold random walk: Jung, Paxson, Berger, Balakrishnan,
  * IEEE S&P 2004). So the engine has an opinion of its own from the first minute, and on hosts that it has never seen.
  */
-import { REPEATS_UNIT, WINDOW } from '#proto/flow-batch.ts';
+import { repeatedRequests, WINDOW } from '#proto/flow-batch.ts';
 import { isPrivate } from '#proto/private-networks.ts';
 import type { Threat } from '#proto/threats.ts';
 
@@ -37,7 +37,7 @@ export const outcomesOf = (view: DataView, row: number): readonly Outcome[] => {
   const failed = get.failedPairs(view, row);
   const answered = Math.max(0, get.flows(view, row) - failed);
   const isEmpty = get.payloadBytes(view, row) === 0;
-  const repeated = get.repeats(view, row) * REPEATS_UNIT;
+  const repeated = repeatedRequests(view, row);
   const outcomes: readonly Outcome[] = [
     {
       ...{ threat: 'port_scan', feature: 'walk.failures', limit: FAILURES_LIMIT },

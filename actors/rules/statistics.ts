@@ -6,7 +6,8 @@ import {
   FLOW,
   flowHandshake,
   HANDSHAKES,
-  REPEATS_UNIT,
+  REPEATS_MAX,
+  repeatedRequests,
   WINDOW,
 } from '#proto/flow-batch.ts';
 import { INTRUSIONS, type Intrusion, intrusionsOf } from '#proto/intrusions.ts';
@@ -242,9 +243,6 @@ const CRAFTED: ReadonlySet<string> = new Set(['oddFlags', 'fatalPackets']);
 
 export const isSaid = (statistic: string): boolean =>
   Object.hasOwn(intruded, statistic) || CRAFTED.has(statistic);
-
-const REPEATS_MAX = 255;
-const repeatedRequests: WindowStatistic = (view, row) => REPEATS_UNIT * get.repeats(view, row);
 
 const derived: { readonly [name: string]: WindowStatistic } = {
   halfOpen,

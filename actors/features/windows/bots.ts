@@ -34,14 +34,13 @@ const saysNothing = (client: Host, second: number): boolean => {
 
 /** A client is judged once a second, by the seconds before. */
 const judge = (client: Host, second: number): void => {
-  const allowed = (isBot: boolean): number =>
-    isBot && !isShared(client, second) ? COUNTED_PER_SECOND_MAX : 0;
+  const isAlone = !isShared(client, second);
+  const allowed = (isBot: boolean): number => (isBot && isAlone ? COUNTED_PER_SECOND_MAX : 0);
   client.botSecond = second;
   client.botPagesLeft = allowed(asksOnlyForPages(client, second));
   client.botConnectionsLeft = allowed(saysNothing(client, second));
   // Internal programs call each other like that all day.
-  client.isRepeater =
-    allowed(isRepeating(client.repeats, second)) > 0 && !isPrivate(client.address);
+  client.isRepeater = isRepeating(client.repeats, second) && isAlone && !isPrivate(client.address);
 };
 
 /** The usual rate of a server's repeated requests is that of about five minutes. What it has when the node starts is usual at once. */

@@ -1,5 +1,5 @@
 /** At which ports a host deals, and with whom: counted alike, whether packets or finished flows tell it. */
-import { CROWD_BEGINS, isSampled, markSampled } from './crowd.ts';
+import { samplePeer } from './crowd.ts';
 import {
   type Host,
   notePeer,
@@ -12,7 +12,7 @@ import {
   TOP_SOURCE_PORTS,
 } from './host.ts';
 import { hashOfPort, type Segment } from './segment.ts';
-import { add, addMore, HISTOGRAM_BINS, hitLately, mark, weigh } from './sketch.ts';
+import { add, addMore, HISTOGRAM_BINS, mark, weigh } from './sketch.ts';
 
 export const countPorts = (
   { numbers, at, words, wordsAt }: Host,
@@ -46,9 +46,7 @@ export const countDealing = (host: Host, peerHash: number, second: number): numb
   const { numbers, at, words, wordsAt } = host;
   mark(words, PEERS, peerHash, second, wordsAt);
   // The peers of a source are compared with those that failed, whose count ends even earlier.
-  if (isSampled(peerHash) && host.side === 'destination') {
-    if (hitLately(words, PEERS, wordsAt) >= CROWD_BEGINS) markSampled(host, peerHash, second);
-  }
+  if (host.side === 'destination') samplePeer(host, PEERS, peerHash, second);
   weigh(numbers, at, PEER_CLASSES, peerHash & (HISTOGRAM_BINS - 1));
   return add(numbers, at + TOP_PEERS, peerHash);
 };

@@ -1,5 +1,5 @@
 /** Writes one window of one host as a WINDOW record. */
-import { REPEATS_UNIT, WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
+import { REPEATS_MAX, REPEATS_UNIT, WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
 import { isSurge } from './bots.ts';
 import { C, type Counter, firstUsOf, lastUsOf, type Sums } from './counters.ts';
 import { peersOf } from './crowd.ts';
@@ -69,7 +69,6 @@ const SUMMED_BYTES = [
   'reflectedBytes',
 ] as const satisfies readonly Counter[];
 
-const U8_MAX = 255;
 const U16_MAX = 65_535;
 
 /** Where each sum is, and where it belongs. */
@@ -119,7 +118,7 @@ const ONE_OF_SEVERAL_SHARE_MAX = 0.5;
 const writeRepeats = (view: DataView, row: number, host: Host, count: number): void => {
   if (count < REPEATS_UNIT || !isSurge(host, count, WINDOW.get.spanMs(view, row) / 1000)) return;
   if (WINDOW.get.topPeerShare(view, row) > ONE_OF_SEVERAL_SHARE_MAX) return;
-  WINDOW.set.repeats(view, row, Math.min(U8_MAX, Math.floor(count / REPEATS_UNIT)));
+  WINDOW.set.repeats(view, row, Math.min(REPEATS_MAX, Math.floor(count / REPEATS_UNIT)));
 };
 
 /** Of the host whose records are being made, once the first of them needs them. */

@@ -2,7 +2,7 @@
  * Whether a client asks the same again and again, and gets the same: only sizes are compared, so it shows over TLS as well. Busy
  * programs that have work to do ask for different things, or bring them.
  */
-import { REPEATS_UNIT } from '#proto/flow-batch.ts';
+import { REPEATS_MAX, REPEATS_UNIT } from '#proto/flow-batch.ts';
 import type { Segment } from './segment.ts';
 import { isWeb, type Turn } from './turn.ts';
 
@@ -36,8 +36,7 @@ const age = (repeats: Repeats, second: number): void => {
 
 /** So much does another pair of sizes take away: nine of ten have to be the same. */
 const OTHER_WEIGHT = 9;
-/** A window has one byte for it. */
-const LENGTH_MAX = 255 * REPEATS_UNIT;
+const LENGTH_MAX = REPEATS_MAX * REPEATS_UNIT;
 /** Signatures by elliptic curves differ in length by so much. */
 const SIGNATURE_SLACK_BYTES = 4;
 

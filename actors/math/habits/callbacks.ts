@@ -90,7 +90,8 @@ const add = (series: Series, contact: Contact): boolean => {
   const goesOn = protocol === 17 && fromPort === series.fromPort;
   series.fromPort = fromPort;
   if (goesOn || !contact.isBegun) return false;
-  const offS = Math.min(...series.atS.map((known) => Math.abs(known - beganS)));
+  let offS = Number.POSITIVE_INFINITY;
+  for (const known of series.atS) offS = Math.min(offS, Math.abs(known - beganS));
   if (offS > BETWEEN_S.min && offS < BETWEEN_S.max) series.between = (series.between ?? 0) + 1;
   if (offS < SAME_CALL_S) return false;
   if (series.between !== undefined) series.between *= BETWEEN_KEPT_SHARE;
