@@ -92,13 +92,17 @@ test('clients of long connections who come back to a restarted server are no flo
   expect(await answersTo(restart(30e6, false))).toEqual(['ddos: rate_limit']);
 });
 
-/** A few pages a second, each on a connection of its own, and after two minutes many more for ten seconds. */
+/** A few pages a second, each on a connection of its own, and after two minutes many more for `rushS`. */
 const sale =
-  (header: string, ttls: readonly [number, ...number[]], perSecond = 400) =>
+  (header: string, ttls: readonly [number, ...number[]], perSecond = 400, rushS = 10) =>
   (scene: Scene) => {
     const { rng, beganUs, packets } = scene;
     const ends = { client: scene.inside(5), server: scene.inside(9), port: 8080, tripUs: 400 };
-    for (let atUs = 0; atUs < 130e6; atUs += atUs < 120e6 ? 500_000 : 1e6 / perSecond) {
+    for (
+      let atUs = 0;
+      atUs < (120 + rushS) * 1e6;
+      atUs += atUs < 120e6 ? 500_000 : 1e6 / perSecond
+    ) {
       const from = packets.length;
       const line = talk(scene, { ...ends, atUs: beganUs + atUs });
       line.open();
@@ -120,6 +124,10 @@ test('a rush that no rule reports is no reason for a drop, and costs a balancer 
   expect(await answersTo(sale('', [64], 20))).toEqual([]);
   expect(await answersTo(sale('', [64], 150))).toEqual(['dos: rate_limit']);
   expect(await answersTo(sale('X-Forwarded-For: 203.0.113.7\r\n', [64], 80))).toEqual([]);
+});
+
+test('nobody is dropped for a second of a rush', async () => {
+  expect(await answersTo(sale('', [64], 40, 1))).not.toContain('dos: drop');
 });
 
 /** For twenty seconds one public address fetches pictures, ten in each connection. Its machines are of so many systems. */
