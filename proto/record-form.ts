@@ -6,7 +6,10 @@
 import { FEATURE_NAMES, FLOW, PACKET, WINDOW } from './flow-batch.ts';
 import { THREATS } from './threats.ts';
 
-/** These lie in bytes that earlier releases leave at 0 and do not read, and with 0 the rules judge as they did then. So such nodes may still meet. */
+/**
+ * These lie in bytes that earlier releases leave at 0 and do not read, and 0 accuses nobody. So such nodes may still meet. Without
+ * `unfinished`, a slow request shows only when its client adds to it.
+ */
 const IN_SPARE_BYTES: ReadonlySet<string> = new Set([
   'unfinished',
   'freshSynPercent',
