@@ -23,6 +23,7 @@ export { QUESTION } from './questions.ts';
 export { bytesOf, floatsOf, recordsOf } from './record-layout.ts';
 export {
   isServedByMany,
+  LOGIN_DOUBT,
   REPEATS_MAX,
   REPEATS_UNIT,
   repeatedRequests,

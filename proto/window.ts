@@ -132,7 +132,7 @@ export const WINDOW = layoutOf({
   side: 'u8',
   /** Different hop limits with which the address completed connections, and two at least of a proxy or of readers: several machines are behind it. */
   clientKinds: 'u8',
-  /** 1 where authSessions are known by the sizes of flows, or by a log: nobody has heard the refusals. */
+  /** Of LOGIN_DOUBT: why authSessions may be no guesses. */
   presumedLogins: 'u8',
   /** 1 where handshakes may be known by the sizes of flows alone: then they prove nobody's address. */
   presumedFlags: 'u8',
@@ -169,3 +169,11 @@ export const isServedByMany = (view: DataView, row: number): boolean => {
   if (get.handshakes(view, row) < SERVED_BY_MIN) return false;
   return get.distinctPeers(view, row) - get.failedPeers(view, row) >= SERVED_BY_MIN;
 };
+
+export const LOGIN_DOUBT = {
+  none: 0,
+  /** They are known by the sizes of flows, or by a log: nobody has heard the refusals. */
+  inferred: 1,
+  /** Each was of an internal client at a service that has let it in within the hour, so its password may have been changed. */
+  outdated: 2,
+} as const;

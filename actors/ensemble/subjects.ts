@@ -8,6 +8,7 @@ import {
   flowFirstMs,
   flowHandshake,
   flowLastMs,
+  LOGIN_DOUBT,
   vectorAt,
   WINDOW,
   windowSide,
@@ -44,7 +45,7 @@ export type Subject = {
   readonly hasOtherPeers?: boolean;
   /** Of a window: it has echo replies that are larger than their requests, as an ICMP tunnel does. */
   readonly hasSwollenEchoes?: boolean;
-  /** Its logins only look as if they had failed, as the short ones of programs do. */
+  /** Its logins only look as if they had failed, as the short ones of programs do, or may have failed by an outdated password. */
   readonly isPresumed?: boolean;
   /** Several clients use the source's address: a NAT, a proxy, a resolver. */
   readonly isShared?: boolean;
@@ -245,7 +246,7 @@ export const windowSubject = (view: DataView, row: number): Subject => {
     isByDatagram: get.datagramLogins(view, row) === 1,
     hasOtherPeers: peers > 1,
     hasSwollenEchoes: get.swollenEchoes(view, row) > 0,
-    isPresumed: get.presumedLogins(view, row) === 1,
+    isPresumed: get.presumedLogins(view, row) !== LOGIN_DOUBT.none,
     isShared: get.sharedSource(view, row) === 1,
     isForgeable: get.forgeableSource(view, row) === 1,
     protocol,

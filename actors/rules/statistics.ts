@@ -264,6 +264,11 @@ const derived: { readonly [name: string]: WindowStatistic } = {
   /** Of the SYN, those of clients that wait for a service they know. */
   retryShare: (view, row) => retries(view, row) / atLeastOne(get.synOnly(view, row)),
   synPerHandshake: (view, row) => asked(view, row) / atLeastOne(completed(view, row)),
+  /** Of the connections that were not completed, those that their server accepted. */
+  openShare: (view, row) => {
+    const made = get.handshakes(view, row);
+    return Math.max(0, get.synAck(view, row) - made) / atLeastOne(get.synOnly(view, row) - made);
+  },
   failedPortsPerPeer: (view, row) =>
     get.failedPairs(view, row) / atLeastOne(get.failedPeers(view, row)),
   /** Conversations with a web service that went beyond a SYN. */

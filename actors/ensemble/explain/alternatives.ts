@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { crypto } from '#native/crypto.ts';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
+import { LOGIN_DOUBT } from '#proto/flow-batch.ts';
 import type { Json } from '#proto/json.ts';
 import { derivePolicy } from '#proto/policy-derivation.ts';
 import { THREATS } from '#proto/threats.ts';
@@ -111,14 +112,21 @@ const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
   return accusers.length < ACCUSERS_MIN ? ', or fewer than two engines flagged it' : '';
 };
 
-const presumed = z.object({ subject: z.object({ presumedLogins: z.literal(1) }) });
+const presumed = z.object({ subject: z.object({ presumedLogins: z.number() }) });
+
+const LOGIN_DOUBTS: ReadonlyMap<number | undefined, string> = new Map([
+  [LOGIN_DOUBT.inferred, 'the failed logins are only inferred from flow sizes or logs'],
+  [
+    LOGIN_DOUBT.outdated,
+    'it has logged in there within the hour, so its password or key may be outdated',
+  ],
+]);
 
 const flagless = z.object({ subject: z.object({ presumedFlags: z.literal(1) }) });
 
 const doubtOf = (payload: AnomalyPayload, evidence: Json): string => {
-  if (payload.type === 'brute_force' && presumed.safeParse(evidence).success) {
-    return 'the failed logins are only inferred from flow sizes or logs';
-  }
+  const ofLogins = LOGIN_DOUBTS.get(presumed.safeParse(evidence).data?.subject.presumedLogins);
+  if (payload.type === 'brute_force' && ofLogins !== undefined) return ofLogins;
   return flagless.safeParse(evidence).success
     ? 'flows without TCP flags do not show whether its address was spoofed'
     : `its address may be spoofed or shared${furtherDoubt(payload, evidence)}`;

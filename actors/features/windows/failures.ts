@@ -185,6 +185,9 @@ const isAmongSharers = (
 const isSuccess = (turn: Turn, protocol: number): boolean =>
   turn.completed || turn.settled || (turn.answered && (protocol !== TCP || turn.fromInitiator));
 
+/** A health check needs no more than the server's SYN-ACK. */
+export const isPassedCheck = (turn: Turn): boolean => turn.withdrawn && turn.isRoutine;
+
 /** Somebody from outside, who has no reason to know all servers of a network. */
 const isVisitor = ({ segment }: Windows, view: DataView, turn: Turn): boolean => {
   const { sourceAt, destinationAt } = segment;
@@ -264,7 +267,7 @@ export const countFailure = (
   const { second, protocol } = windows.segment;
   if (turn.attempt && (isExcused(windows, host) || expectsNoAnswer(windows, view))) return;
   if (turn.attempt || turn.refused) {
-    if (isCut || isServed(windows, turn, peerHash, port)) return;
+    if (isCut || turn.isRoutine || isServed(windows, turn, peerHash, port)) return;
     if (isCalledByName(windows, view, turn)) return;
     if (isHalfOfOrdinary(windows.border, windows.segment, view)) return;
     if ((peerHash >>> 0) % OF_USE_KEPT !== 0) {
@@ -274,7 +277,11 @@ export const countFailure = (
     markFailure(host, peerHash, hashOfPort(protocol, port), protocol === TCP, second);
     // A flow is told when it is over.
     if (!windows.isOfFlows) addFresh(host, windows.moment.timeUs, turn.refused ? -1 : 1);
-  } else if (isSuccess(turn, protocol) || goesOnUnheard(windows, view, turn)) {
+  } else if (
+    isSuccess(turn, protocol) ||
+    isPassedCheck(turn) ||
+    goesOnUnheard(windows, view, turn)
+  ) {
     unmarkFailure(host, peerHash, hashOfPort(protocol, port), protocol === TCP);
   }
 };

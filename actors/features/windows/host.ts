@@ -141,11 +141,15 @@ export type Host = Counted &
     authPort: number;
     /** When a login was last refused over UDP, which anybody can send in the name of others. */
     datagramLoginSecond: number;
+    /** When a login was last refused by a service that has not let its client in before. */
+    strangerSecond: number;
     /** Of the newest traceroute: its hop, and the packets to it. */
     hopTtl: number;
     hopProbes: number;
     /** Packets that it has sent in vain, for which it may be told so (reports.ts). */
     reportsDue: number;
+    /** Connections for FTP transfers that it may still open (ftp-transfers.ts). */
+    transfersDue: number;
     /** Hashes of its newest requests that were refused, and the place of the next one. */
     readonly refused: Uint32Array;
     refusedNext: number;
@@ -190,6 +194,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     isTaken: false,
     authPort: 0,
     datagramLoginSecond: 0,
+    strangerSecond: 0,
     systems: 0,
     systemsBefore: 0,
     sizes: 0,
@@ -202,6 +207,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     hopTtl: 0,
     hopProbes: 0,
     reportsDue: 0,
+    transfersDue: 0,
     refused: new Uint32Array(REFUSED_KEPT),
     refusedNext: 0,
     repeats: newRepeats(),
@@ -248,8 +254,8 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   forgetClients(host);
   forgetAnswerSizes(host);
   forgetVisits(host);
-  host.datagramLoginSecond = host.botSecond = host.fresh = host.freshUs = 0;
-  host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = 0;
+  host.datagramLoginSecond = host.strangerSecond = host.botSecond = host.fresh = host.freshUs = 0;
+  host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
   host.refused.fill(0);
   host.refusedNext = host.usualRepeats = host.usualSecond = 0;
   forgetRepeats(host.repeats);

@@ -6,7 +6,7 @@ import { type Host, isNewRefusal } from './host.ts';
 import { isProxy } from './shared-address.ts';
 import { mix, pairOfEquals } from './sketch.ts';
 import { isTold } from './told-services.ts';
-import type { Turn } from './turn.ts';
+import { isWeb, type Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
 const UDP = 17;
@@ -109,19 +109,35 @@ const LOGGED_IN_BYTES_MIN = 1_024;
 /** Instead of the hash of a port: the client has worked with a database there. */
 const workedAt = (port: number): number => mix(2 ** 20 + port);
 
-/**
- * Remembers an internal client that works with a database. When its password is changed, it tries the old one with every request, and
- * that cannot be told from guesses: each login is salted.
- */
-export const noteWork = (windows: Windows, view: DataView, turn: Turn, port: number): void => {
-  if (turn.answerBytes < LOGGED_IN_BYTES_MIN || turn.refusals > 0 || !DATABASES.has(port)) return;
-  const { sourceAt, destinationAt, sourceHash, destinationHash, second } = windows.segment;
-  if (!isOneHouse(view, sourceAt, destinationAt)) return;
-  acquaint(windows.services, pairOfEquals(sourceHash, destinationHash), workedAt(port), second);
+/** The same of any service that has let the client in, however little it did there. */
+const admittedAt = (port: number): number => mix(2 ** 21 + port);
+
+/** Web servers are left out: they answer without a login, and show whether a password is the same as before. */
+const isAdmitted = ({ settings }: Windows, turn: Turn): boolean => {
+  if (turn.speech === SPEECH.ssh) return turn.gotIn;
+  if (turn.refusals > 0 || turn.initiatorBytes === 0 || turn.answerBytes === 0) return false;
+  if (isWeb(turn) || turn.speech === SPEECH.desktop) return false;
+  return turn.closed || (turn.idleSeconds > 0 && turn.seconds > settings.authSessionSecondsMax);
 };
 
-const hasWorked = ({ services, segment: p }: Windows, port: number): boolean =>
-  areAcquainted(services, pairOfEquals(p.sourceHash, p.destinationHash), workedAt(port), p.second);
+/**
+ * Remembers an internal client that has logged in. When its password or key is changed, it tries the old one with every request, and
+ * that cannot be told from guesses: most logins are salted or encrypted.
+ */
+export const noteWork = (windows: Windows, view: DataView, turn: Turn, port: number): void => {
+  const works =
+    turn.answerBytes >= LOGGED_IN_BYTES_MIN && turn.refusals === 0 && DATABASES.has(port);
+  const isIn = isAdmitted(windows, turn) && !isFailedLogin(windows, turn, port);
+  if (!works && !isIn) return;
+  const { sourceAt, destinationAt, sourceHash, destinationHash, second } = windows.segment;
+  if (!isOneHouse(view, sourceAt, destinationAt)) return;
+  const ends = pairOfEquals(sourceHash, destinationHash);
+  if (works) acquaint(windows.services, ends, workedAt(port), second);
+  acquaint(windows.services, ends, admittedAt(port), second);
+};
+
+const isRemembered = ({ services, segment: p }: Windows, what: number): boolean =>
+  areAcquainted(services, pairOfEquals(p.sourceHash, p.destinationHash), what, p.second);
 
 /** Of a login that a proxy has passed on: its visitors together mistype as often as one machine guesses. */
 const PASSED_ON_WEIGHT = 0.1;
@@ -142,11 +158,13 @@ export const countLogins = (
   const logins = (isOld ? 0 : turn.refusedLogins) + failed + Number(isNewForm);
   if (guesses === 0 && logins === 0) return;
   const isPassedOn = turn.speech === SPEECH.webRequest && isProxy(host, windows.segment.second);
-  const isRetry = DATABASES.has(servicePort) && hasWorked(windows, servicePort);
+  const isRetry = DATABASES.has(servicePort) && isRemembered(windows, workedAt(servicePort));
   const weight = isPassedOn ? PASSED_ON_WEIGHT : isRetry ? RETRY_WEIGHT : 1;
   if (guesses > 0) plus(host, C.guesses, weight * guesses);
   if (logins === 0) return;
   plus(host, C.authSessions, weight * logins);
   host.authPort = servicePort;
+  if (logins > 0 && !isRemembered(windows, admittedAt(servicePort)))
+    host.strangerSecond = windows.segment.second;
   if (windows.segment.protocol === UDP) host.datagramLoginSecond = windows.segment.second;
 };

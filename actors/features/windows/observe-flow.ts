@@ -25,6 +25,7 @@ import { silenceWeight, watchLoggedBorder } from './one-way.ts';
 import { countPartial, creditSender } from './partial-flows.ts';
 import { countPresumedRequests, presumedRequestsOf } from './presumed-requests.ts';
 import { expectReports, unexpectedOf } from './reports.ts';
+import { followRoutine } from './routines.ts';
 import { isIcmp, type Segment } from './segment.ts';
 import { noteUnanswered } from './shared-address.ts';
 import { HISTOGRAM_BINS, weigh } from './sketch.ts';
@@ -200,6 +201,7 @@ export const observeFlow = (
   const verdict = verdictOf(windows, columns, turn, facts, requests);
   const isCut = (turn.attempt || turn.answered) && isCutOff(windows.uplink, p, turn, columns);
   noteEnds(windows, columns, turn, facts);
+  turn.isRoutine = followRoutine(windows.routines, p, columns, turn);
   const group = isGroup(columns, p.destinationAt);
   const isHeavy = facts.isExported && facts.perSecond >= windows.settings.floorPackets;
   const beginner = hostOf(windows, 'source', columns, isHeavy);

@@ -2,6 +2,7 @@
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
 import { ARP_PROTOCOL } from '#proto/ip.ts';
 import { noteAnswerSize } from './answer-sizes.ts';
+import { handshakeTurns, isBare } from './bare-sessions.ts';
 import { countBot } from './bots.ts';
 import { follow } from './connections.ts';
 import { C, plus } from './counters.ts';
@@ -19,6 +20,7 @@ import {
   noteUnprovenCall,
 } from './failures.ts';
 import { countFragment, expectFragments } from './fragments.ts';
+import { followTransfers } from './ftp-transfers.ts';
 import {
   type Host,
   isNewRefusal,
@@ -36,6 +38,7 @@ import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteVisit } from './outage.ts';
 import { noteRepeat } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
+import { followRoutine } from './routines.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
 import { noteClient, noteUnproven } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
@@ -110,18 +113,6 @@ const countPeer = (
     notePeer(host, place, view, peerAt);
 };
 
-/** The client's part of the keys, and a request without the headers and cookies of a browser. */
-const BARE_BYTES_MAX = 330;
-/** A certificate at least. */
-const KEYS_BYTES_MIN = 500;
-
-/** Keys cost a server a hundred times what they cost its client, who wants nothing else here. */
-const isBare = ({ closed, helloBytes, initiatorBytes, answerBytes }: Turn): boolean =>
-  closed &&
-  helloBytes > 0 &&
-  initiatorBytes - helloBytes <= BARE_BYTES_MAX &&
-  answerBytes >= KEYS_BYTES_MIN;
-
 /** A few more bytes of a request that does not end; who watches a film reads slowly, too, but has nothing to say. */
 const isSlowRequest = ({ segment }: Windows, turn: Turn): boolean =>
   turn.stalled &&
@@ -175,7 +166,7 @@ const countParties = (
   const group = isGroup(view, responderAt);
   // Most packets are of a conversation that goes on, and have no part in either.
   const cutOff = (turn.attempt || turn.answered) && isCutOff(windows.uplink, p, turn, view);
-  if ((p.tcpFlags & TCP_FLAG.syn) !== 0) {
+  if ((p.tcpFlags & TCP_FLAG.syn) !== 0 || turn.withdrawn) {
     countSyn(windows, beginner, target, turn, peerHash, port);
   }
   noteService(windows, view, turn, peerHash, port);
@@ -195,6 +186,9 @@ const countParties = (
     }
     if (!group) countFailure(windows, view, beginner, turn, peerHash, port, cutOff);
     if (ahead) {
+      // At a server every turn counts, which keeps TLS clients out of the rule for one request a connection.
+      const surplus = handshakeTurns(turn, p.payloadBytes);
+      if (surplus > 0) plus(beginner, C.requests, -surplus);
       expectReport(beginner, turn);
       countPeer(windows, beginner, view, responderAt, peerHash);
       if (!group) countUnasked(windows, beginner, view, turn);
@@ -311,6 +305,8 @@ const converse = (
 ): void => {
   const p = windows.segment;
   const turn = follow(windows.connections, p);
+  turn.isRoutine = followRoutine(windows.routines, p, view, turn);
+  if (sender !== undefined) followTransfers(windows, sender, turn);
   noteSharer(windows, view, turn);
   watchBorder(windows.border, p, turn, view);
   if (p.protocol === UDP) {

@@ -28,6 +28,7 @@ const onReset = (table: Connections, at: number, p: Segment): void => {
     if (state === STATE.left) turn.abandoned = -1;
     // Before its handshake is complete, a reset proves nothing: whoever owns a forged address sends it, too.
     turn.probed = state === STATE.complete && isSilent;
+    turn.withdrawn = state === STATE.answered && isSilent;
     turn.closed = state === STATE.complete;
   } else {
     turn.refused = state === STATE.begun || (state === STATE.lone && isSilent);

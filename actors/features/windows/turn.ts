@@ -18,6 +18,10 @@ export type Turn = {
   closed: boolean;
   /** The initiator completed the handshake, and reset without having sent payload. */
   probed: boolean;
+  /** The initiator reset it instead of completing the handshake, as SYN scans and some health checks do. */
+  withdrawn: boolean;
+  /** It opens or fails an attempt that the initiator makes round after round (routines.ts). */
+  isRoutine: boolean;
   /** Nobody has answered so far. */
   unanswered: boolean;
   /** A TCP segment that belongs to nothing that its receiver takes part in, as far as anybody saw. */
@@ -83,6 +87,8 @@ export const newTurn = (): Turn => ({
   refused: false,
   closed: false,
   probed: false,
+  withdrawn: false,
+  isRoutine: false,
   unanswered: false,
   stray: false,
   settled: false,
@@ -117,7 +123,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.began = turn.attempt = turn.answered = turn.completed = turn.isProven = false;
   turn.refused = turn.closed = turn.probed = turn.unanswered = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
-  turn.stalled = turn.resumed = turn.isSwollen = false;
+  turn.stalled = turn.resumed = turn.isSwollen = turn.withdrawn = turn.isRoutine = false;
   turn.gotIn = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;

@@ -4,7 +4,7 @@
  * closes in which it was active, and within a second at 32, 64, 128 ... packets, so that a flood
  * is seen while it grows.
  */
-import { WINDOW, WINDOWS_MAX, type WindowSide } from '#proto/flow-batch.ts';
+import { LOGIN_DOUBT, WINDOW, WINDOWS_MAX, type WindowSide } from '#proto/flow-batch.ts';
 import { type Acquaintances, forgetAcquaintances, newAcquaintances } from './acquaintances.ts';
 import { clearConnections, newConnections } from './connections.ts';
 import type { Connections } from './conversation.ts';
@@ -33,6 +33,7 @@ import { clearHostTable, find, forget, type HostTable, newHostTable, touch } fro
 import { describeWindow } from './initiators.ts';
 import { type Border, newBorder } from './one-way.ts';
 import { type Entropies, entropiesOf, newEntropies, withholdFresh, writeWindow } from './record.ts';
+import { forgetRoutines, newRoutines, type Routines } from './routines.ts';
 import { newSegment, type Segment } from './segment.ts';
 import type { WindowSettings } from './settings.ts';
 import { signsSince } from './signs.ts';
@@ -58,6 +59,7 @@ export type Windows = {
   readonly services: Acquaintances;
   /** The same of a name server and a name of which it has said that there is none. */
   readonly lostNames: Acquaintances;
+  readonly routines: Routines;
   readonly fragments: Fragments;
   readonly uplink: Uplink;
   readonly border: Border;
@@ -106,6 +108,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     acquaintances: newAcquaintances(),
     services: newAcquaintances(),
     lostNames: newAcquaintances(),
+    routines: newRoutines(),
     fragments: newFragments(),
     uplink: newUplink(),
     border: newBorder(),
@@ -139,6 +142,7 @@ const forgetAll = (windows: Windows): void => {
   forgetAcquaintances(windows.acquaintances);
   forgetAcquaintances(windows.services);
   forgetAcquaintances(windows.lostNames);
+  forgetRoutines(windows.routines);
   forgetFragments(windows.fragments);
   Object.assign(windows.uplink, { answeredS: 0 }).waiting.clear();
   Object.assign(windows.border, newBorder());
@@ -154,6 +158,11 @@ export const resetWindows = (windows: Windows): void => {
   windows.isInMinutes = true;
   windows.isOfFlows = false;
   windows.pendingCount = 0;
+};
+
+const loginDoubtOf = ({ isOfFlows }: Windows, host: Host, fromSecond: number): number => {
+  if (isOfFlows) return LOGIN_DOUBT.inferred;
+  return host.strangerSecond < fromSecond ? LOGIN_DOUBT.outdated : LOGIN_DOUBT.none;
 };
 
 const emitSpan = (
@@ -181,8 +190,9 @@ const emitSpan = (
     host.side === 'source' ? withholdFresh(windows.pendingView, row, host, nowUs) : 0;
   if (withheld >= WITHHELD_MIN) windows.isWithheld = true;
   describeWindow(windows, host, windows.pendingView, row);
-  const isPresumed = windows.isOfFlows && sums[C.authSessions]! > 0;
-  if (isPresumed) WINDOW.set.presumedLogins(windows.pendingView, row, 1);
+  if (sums[C.authSessions]! > 0) {
+    WINDOW.set.presumedLogins(windows.pendingView, row, loginDoubtOf(windows, host, fromSecond));
+  }
   if (windows.presumedSecond >= fromSecond) WINDOW.set.presumedFlags(windows.pendingView, row, 1);
   windows.pendingCount += 1;
 };

@@ -5,7 +5,7 @@ import { type Address, isV4 } from '#proto/ip.ts';
 export const WEB: ReadonlySet<number> = new Set([80, 443, 8080, 8443]);
 
 /**
- * Transfer of files, mail, chats, messages, telephones, databases, games, meetings and remote support: their servers ask whether the
+ * Transfer of files, mail, chats, messages, telephones, databases, games, meetings, speed tests and remote support: their servers ask whether the
  * client is still there, or bring it news.
  */
 const SERVICES: ReadonlySet<number> = new Set([
@@ -14,7 +14,7 @@ const SERVICES: ReadonlySet<number> = new Set([
   ...[1352, 1433, 1521, 1720, 1723, 1863, 1883, 1935, 2049, 2775, 3128, 3268, 3306, 3389, 3478],
   ...[4070, 5060, 5061, 5190, 5222, 5223, 5228, 5229, 5230, 5242, 5269, 5432, 5671, 5672, 5900],
   ...[3724, 4244, 4899, 5405, 5631, 5931, 6129, 6568, 6783, 7070, 8040, 8041, 8801, 8802],
-  ...[5938, 6379, 6697, 7000, 8883, 9092, 9100, 9418, 11211, 25565, 27017],
+  ...[5201, 5938, 6379, 6697, 7000, 8883, 9092, 9100, 9418, 11211, 25565, 27017],
 ]);
 /**
  * Chats (IRC), remote support, a network of games, nets in which files are shared (eDonkey, Gnutella, BitTorrent), and the nodes of

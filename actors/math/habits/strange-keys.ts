@@ -8,7 +8,7 @@ import type { Contact } from './contact.ts';
 import { type Hosts, isRare } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 import { isByTheClock, middleOf } from './orders.ts';
-import { isTlsPort } from './services.ts';
+import { isService, isTlsPort } from './services.ts';
 
 /** Of one host with one server: when their newest small talks began, s, and the payload of each, bytes. */
 type Series = { calls: number; readonly atS: number[]; readonly bytes: number[] };
@@ -54,6 +54,8 @@ export const heedKeys = (
   const { clues, isBegun, toPort, beganS, upBytes, downBytes } = contact;
   const bytes = upBytes + downBytes;
   if ((clues & CLUE.lone) === 0 || !isBegun || bytes > SMALL_TALK_BYTES) return undefined;
+  // Applications call their own mail servers and directories like that.
+  if (isInside && isService(toPort)) return undefined;
   const key = `${contact.source}${contact.target}`;
   const series = keptAt(kept, key, () => ({ calls: 0, atS: [], bytes: [] }));
   series.calls += 1;

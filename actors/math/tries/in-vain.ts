@@ -4,16 +4,24 @@
  */
 import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 import { pairDigitsAt } from '#proto/known-addresses.ts';
+import { isPrivateAt } from '#proto/private-networks.ts';
 import { isAttempt } from '../habits/attempts.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 
-/** What one host has asked of another within an hour. */
-type Asked = { sinceS: number; readonly failed: number[]; readonly served: number[] };
+/** What one host has asked of another within an hour, and the ports that it keeps trying in vain since the hour before. */
+type Asked = {
+  sinceS: number;
+  failed: number[];
+  readonly served: number[];
+  before: readonly number[];
+};
 
 export type InVain = { readonly pairs: Kept<Asked> };
 export const newInVain = (pairsMax: number): InVain => ({ pairs: newKept(pairsMax) });
 
 const HOUR_S = 3_600;
+/** Monitors check at least every five minutes. */
+const PAUSE_MAX_S = 400;
 export const PORTS_IN_VAIN = 15;
 const PORTS_KEPT = 64;
 /** Above, connections for files and calls go to ports that were agreed upon, which a firewall may not know. */
@@ -41,17 +49,29 @@ export const tryPort = (
   // Most hosts ask for nothing in vain.
   if (isServed && !pairs.settled.has(key) && !pairs.fresh.has(key)) return undefined;
   const atS = get.firstUs(view, row) / 1e6;
-  const asked = keptAt(pairs, key, (): Asked => ({ sinceS: atS, failed: [], served: [] }));
+  const asked = keptAt(
+    pairs,
+    key,
+    (): Asked => ({ sinceS: atS, failed: [], served: [], before: [] }),
+  );
   if (Math.abs(atS - asked.sinceS) > HOUR_S) {
+    asked.before = Math.abs(atS - asked.sinceS) > HOUR_S + PAUSE_MAX_S ? [] : asked.failed;
     asked.sinceS = atS;
-    asked.failed.length = asked.served.length = 0;
+    asked.failed = [];
+    asked.served.length = 0;
   }
   const ports = isServed ? asked.served : asked.failed;
-  if (ports.length < PORTS_KEPT && !ports.includes(port)) ports.push(port);
+  const isNew = ports.length < PORTS_KEPT && !ports.includes(port);
+  if (isNew) ports.push(port);
   if (isServed || asked.failed.length < 2) return undefined;
   settleAt(pairs, key);
+  // An internal monitor keeps trying the same dead ports, which tells it nothing new.
+  const isInside = isPrivateAt(view, row * size + offset.source);
+  if (isInside && !isNew) return undefined;
   // A service that is away for a while is served at other times.
-  const failed = asked.failed.filter((one) => !asked.served.includes(one)).length;
+  const failed = asked.failed.filter(
+    (one) => !asked.served.includes(one) && !(isInside && asked.before.includes(one)),
+  ).length;
   if (failed < PORTS_IN_VAIN || asked.served.length > SERVED_SHARE_MAX * failed) return undefined;
   return failed;
 };

@@ -347,14 +347,13 @@ test('it is named as a reason against a drop that no rule accuses', () => {
   expect(wordsWith(0.95)).toContain('may be spoofed or shared)');
 });
 
-test('of guesses that flows only presume, it says why nobody is dropped', () => {
+test.each([
+  [1, 'the failed logins are only inferred from flow sizes or logs'],
+  [2, 'it has logged in there within the hour, so its password or key may be outdated'],
+])('of logins that may be no guesses, it says why nobody is dropped: %d', (presumedLogins, why) => {
   const payload = payloadOf({ type: 'brute_force', src_ip: SOURCE, spoofable: true });
-  const words = JSON.stringify(
-    alternativesOf(payload, { settings, subject: { presumedLogins: 1 } }),
-  );
-  expect(words).toContain(
-    'may be innocent (the failed logins are only inferred from flow sizes or logs)',
-  );
+  const words = JSON.stringify(alternativesOf(payload, { settings, subject: { presumedLogins } }));
+  expect(words).toContain(`may be innocent (${why})`);
 });
 
 test('of flows without flags, it says why nobody is dropped', () => {

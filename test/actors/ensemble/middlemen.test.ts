@@ -174,6 +174,6 @@ const rotated =
 
 test('an application whose database password was changed guesses none', async () => {
   expect(await answersTo(rotated(3_000))).toEqual([]);
-  expect(await answersTo(rotated(80))).toEqual(['brute_force: drop']);
+  expect(await answersTo(rotated(80))).toEqual(['brute_force: rate_limit']);
   expect(await answersTo(rotated(3_000, false))).toEqual(['brute_force: drop']);
 });

@@ -110,6 +110,7 @@ test('within the network, only who hides his rhythm is led by such a server', ()
   expect(reasonsOf(talks)).toEqual([]);
   const hidden = talks.map((one, i) => ({ ...one, atS: 5 * i + i * i }));
   expect(reasonsOf(hidden)).toContain('habit.strangeKeys');
+  expect(reasonsOf(hidden.map((one) => ({ ...one, port: 993 })))).toEqual([]);
 });
 
 test('orders to a herd count where the first words were those of a chat or unknown', () => {

@@ -151,7 +151,28 @@ const trialOf = (login: Login, isGuessed: boolean): Trial => ({
   },
 });
 
+/** An internal program works with its service. Then its password is changed, and it brings the old one with every request. */
+const outdatedAt = (login: Login): Trial => ({
+  name: `rotated-${login.name}`,
+  class: 'benign',
+  programs: [login.client, ...login.service.programs],
+  prepare: async (site) => {
+    const { port } = login.service;
+    await serve(site, login.service, port);
+    const host = site.host('inside');
+    const logIn = (times: number, password: string): Promise<void> =>
+      repeat(site, { times, lanes: 3, pauseMs: 1_000 }, () =>
+        attempt(login, site, host, port, password),
+      );
+    const outdated = madeUp(site, 5, 12);
+    return async () => {
+      await logIn(12, PASSWORD);
+      await logIn(60, outdated);
+    };
+  },
+});
+
 export const LOGIN_TRIALS: readonly Trial[] = LOGINS.flatMap((login) => [
   trialOf(login, true),
-  ...(login.isClosed === true ? [] : [trialOf(login, false)]),
+  ...(login.isClosed === true ? [] : [trialOf(login, false), outdatedAt(login)]),
 ]);

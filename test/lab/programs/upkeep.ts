@@ -10,6 +10,7 @@ import {
   openssh,
   PASSWORD,
   postgres,
+  type Service,
   USER,
   vsftpd,
   write,
@@ -93,6 +94,52 @@ const files = chore('ftp-without-tls', ['curl'], [vsftpd], (site) => {
   return () => repeat(site, { times: 20, lanes: 1, pauseMs: 1_000 }, () => host.succeed(words));
 });
 
+/** A firewall lets the commands of FTP through, and refuses its transfers. */
+const blockedFiles = chore('ftp-behind-firewall', ['curl', 'nft'], [vsftpd], (site) => {
+  const host = site.host('outside');
+  const firewall = [
+    'add table ip wall',
+    'add chain ip wall coming { type filter hook input priority 0; }',
+    `add rule ip wall coming ip saddr ${host.address} tcp dport != 21 reject with tcp reset`,
+  ];
+  const words = ['curl', '-qs', `ftp://${SERVER}/prices.csv`];
+  return async () => {
+    await site.servers.succeed(['nft', firewall.join(';')]);
+    await repeat(site, { times: 30, lanes: 2, pauseMs: 400 }, () => host.run(words));
+  };
+});
+
+const CONTAINERS = 100;
+const CONTAINER_PORT = 30_000;
+/** The exit code of `timeout`. */
+const TIMED_OUT = 124;
+
+/** The first port is opened last, so all are open once it is. */
+const containers: Service = {
+  port: CONTAINER_PORT,
+  programs: [],
+  prepare: async (_site, port) => {
+    const listen = `require('node:net').createServer().listen(${port} + k, '${SERVER}')`;
+    return [process.execPath, '-e', `for (let k = ${CONTAINERS - 1}; k >= 0; k -= 1) ${listen}`];
+  },
+};
+
+/** HAProxy checks the containers of one host each second, and resets each connection instead of completing it. */
+const checks = chore('half-open-checks', ['haproxy'], [containers], (site) => {
+  const host = site.host('inside');
+  const servers = Array.from(
+    { length: CONTAINERS },
+    (_, k) => `server s${k} ${SERVER}:${CONTAINER_PORT + k} check inter 1s`,
+  );
+  const timeouts = ['connect', 'client', 'server'].map((what) => `timeout ${what} 2s`);
+  const lines = ['listen front', 'bind 127.0.0.1:80', ...timeouts, ...servers, ''];
+  const file = write(site, 'haproxy.cfg', lines.join('\n'));
+  return async () => {
+    const { code, stderr } = await host.run(['timeout', '20', programOf('haproxy')!, '-f', file]);
+    if (code !== TIMED_OUT) throw new Error(`haproxy ended early: ${stderr}`);
+  };
+});
+
 export const UPKEEP_TRIALS: readonly Trial[] = [
   keys,
   health,
@@ -101,4 +148,6 @@ export const UPKEEP_TRIALS: readonly Trial[] = [
   searchList,
   pool,
   files,
+  blockedFiles,
+  checks,
 ].map((trial) => ({ ...trial, name: `upkeep-${trial.name}` }));

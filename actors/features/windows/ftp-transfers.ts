@@ -1,0 +1,40 @@
+/**
+ * FTP opens a connection to another port for each file (RFC 959, 3.2). A firewall that does not know this makes them all fail, which
+ * looks like a scan of ports. But each of them follows a command, or in active mode the server's reply.
+ */
+import { acquaint, areAcquainted } from './acquaintances.ts';
+import type { Host } from './host.ts';
+import { hashOfPort, type Segment } from './segment.ts';
+import { pair } from './sketch.ts';
+import type { Turn } from './turn.ts';
+import type { Windows } from './windows.ts';
+
+const TCP = 6;
+const FTP = 21;
+const DATA_PORT_MIN = 1_024;
+/** A client has no more transfers under way, and a scanner that has logged in gets no more probes for free. */
+const DUE_MAX = 8;
+
+const isControl = (p: Segment, turn: Turn): boolean =>
+  turn.isProven &&
+  p.payloadBytes > 0 &&
+  (turn.fromInitiator ? p.destinationPort : p.sourcePort) === FTP;
+
+const haveSession = ({ services, segment: p }: Windows): boolean => {
+  const port = hashOfPort(TCP, FTP);
+  return (
+    areAcquainted(services, pair(p.sourceHash, p.destinationHash), port, p.second) ||
+    areAcquainted(services, pair(p.destinationHash, p.sourceHash), port, p.second)
+  );
+};
+
+/** Heeds a packet of `sender`. The port of a transfer becomes a service that it knows, so a failure there counts as an outage. */
+export const followTransfers = (windows: Windows, sender: Host, turn: Turn): void => {
+  const { services, segment: p } = windows;
+  if (isControl(p, turn)) sender.transfersDue = Math.min(DUE_MAX, sender.transfersDue + 1);
+  if (!turn.attempt || sender.transfersDue === 0) return;
+  if (p.protocol !== TCP || p.destinationPort < DATA_PORT_MIN || !haveSession(windows)) return;
+  sender.transfersDue -= 1;
+  const ends = pair(p.sourceHash, p.destinationHash);
+  acquaint(services, ends, hashOfPort(TCP, p.destinationPort), p.second);
+};

@@ -1,0 +1,100 @@
+/** What programs do with their own servers: outdated passwords, pools that are filled in advance, and a connection for each request. */
+import { expect, test } from 'vitest';
+import { incidentsOf, threatsOf } from '#test/kit/traffic/staged.ts';
+import { address, type Scene } from '#test/lab/scene.ts';
+import { type Talk, talk } from '#test/lab/talk.ts';
+
+const APPLICATION = address('10.2.0.2');
+const STRANGER = address('93.10.0.2');
+const SERVER = address('10.1.0.2');
+
+type Series = {
+  client: Uint8Array;
+  port: number;
+  count: number;
+  perSecond: number;
+  fromS?: number;
+};
+
+const connect = (scene: Scene, series: Series, use: (line: Talk) => void): void => {
+  const { client, port, count, perSecond, fromS = 0 } = series;
+  for (let k = 0; k < count; k += 1) {
+    const atUs = scene.beganUs + (fromS + k / perSecond) * 1e6;
+    const line = talk(scene, { client, server: SERVER, port, atUs, tripUs: 900 });
+    line.open();
+    use(line);
+  }
+};
+
+const MQTT = 1_883;
+const connack = (code: number) => (line: Talk) => {
+  line.say('client', 40, '\x10\x26\x00\x04MQTT');
+  line.say('server', 4, `\x20\x02\x00${String.fromCharCode(code)}`);
+  line.close('client');
+};
+
+test.each([
+  ['an internal client that has logged in there', APPLICATION, MQTT, 600, 'rate_limit'],
+  ['one that has logged in elsewhere', APPLICATION, MQTT + 1, 600, 'drop'],
+  ['one that has logged in hours ago', APPLICATION, MQTT, 7_200, 'drop'],
+  ['a stranger who has logged in there', STRANGER, MQTT, 600, 'drop'],
+])('refused logins of %s', async (_, client, port, fromS, action) => {
+  const incidents = await incidentsOf((scene) => {
+    connect(scene, { client, port, count: 3, perSecond: 1 }, connack(0));
+    connect(scene, { client, port: MQTT, count: 60, perSecond: 3, fromS }, connack(5));
+  });
+  expect(incidents.map((one) => `${one.threat} ${one.action}`)).toEqual([`brute_force ${action}`]);
+});
+
+test('an outdated password at one service excuses no guesses at another', async () => {
+  const incidents = await incidentsOf((scene) => {
+    const series = { client: APPLICATION, count: 60, perSecond: 3, fromS: 5 };
+    connect(scene, { client: APPLICATION, port: MQTT, count: 3, perSecond: 1 }, connack(0));
+    connect(scene, { ...series, port: MQTT + 1 }, connack(5));
+    connect(scene, { ...series, port: MQTT }, connack(5));
+  });
+  expect(incidents.map(({ action }) => action)).toEqual(['drop']);
+});
+
+test.each([
+  ['an internal pool', APPLICATION, 200, []],
+  ['far more', APPLICATION, 900, ['dos']],
+  ['a stranger', STRANGER, 200, ['dos']],
+])('connections that are opened and not used yet: %s', async (_, client, count, threats) => {
+  const series = { client, port: 6_379, count, perSecond: 18 };
+  expect(await threatsOf((scene) => connect(scene, series, () => {}))).toEqual(threats);
+});
+
+const DATA = '\x17\x03\x03';
+
+/** `ticketBytes`: what the server says between the client's keys and its request. */
+const postOverTls =
+  (ticketBytes: number, requestBytes = 1_200) =>
+  (line: Talk) => {
+    line.say('client', 517, '\x16\x03\x01');
+    line.say('server', 1_400, '\x16\x03\x03');
+    line.say('client', 80, DATA);
+    line.say('server', ticketBytes, DATA);
+    line.say('client', requestBytes, DATA);
+    line.say('server', 200, DATA);
+    line.close('client');
+  };
+
+test.each([
+  [50, 0, []],
+  [50, 510, []],
+  [80, 0, ['dos']],
+  [80, 510, ['dos']],
+])('%d webhooks a second over TLS count once each (tickets: %d)', async (...row) => {
+  const [perSecond, ticketBytes, threats] = row;
+  const series = { client: STRANGER, port: 443, count: 12 * perSecond, perSecond };
+  const found = await threatsOf((scene) => connect(scene, series, postOverTls(ticketBytes)));
+  expect(found).toEqual(threats);
+});
+
+test('the handshakes of a tool that sends next to nothing behind them count as requests', async () => {
+  const series = { client: STRANGER, port: 443, count: 480, perSecond: 40 };
+  expect(await threatsOf((scene) => connect(scene, series, postOverTls(258, 117)))).toEqual([
+    'dos',
+  ]);
+});
