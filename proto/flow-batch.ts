@@ -143,6 +143,9 @@ export const SPEECH = {
   error: 12,
 } as const;
 
+/** In place of the number of a datagram in its stream: it is video that has no such numbers. */
+export const UNNUMBERED_STREAM = 1;
+
 export const TCP_FLAG = {
   fin: 0x01,
   syn: 0x02,

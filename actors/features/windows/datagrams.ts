@@ -2,6 +2,7 @@
  * Datagrams without an answer are a flood, or go to a service that is away. Each counts until it is answered: a busy name
  * server owes hundreds of answers at any moment.
  */
+import { UNNUMBERED_STREAM } from '#proto/flow-batch.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import {
   ACQUAINTED_WEIGHT,
@@ -23,7 +24,7 @@ const LOST_MAX = 64;
 
 /**
  * The datagram in hand continues sound or pictures that flowed before the sensor began, so nobody here has heard who asked for them.
- * Floods do not count their packets.
+ * Floods neither count their packets nor frame them as video.
  */
 const isStreamUnderWay = (
   { connections, segment, firstSecond }: Windows,
@@ -33,6 +34,8 @@ const isStreamUnderWay = (
   if (words[at + E.firstSecond]! - firstSecond > UNDER_WAY_S) return false;
   const ahead = segment.sequence - words[at + E.expected]!;
   words[at + E.expected] = segment.sequence;
+  // Random bytes may look like it once, and hardly twice in a row.
+  if (segment.sequence === UNNUMBERED_STREAM) return ahead === 0;
   return ahead > 0 && ahead <= LOST_MAX;
 };
 

@@ -3,6 +3,7 @@
  * are shared. What is left is the own language of a program.
  */
 import { DOUBT } from '#proto/doubts.ts';
+import { UNNUMBERED_STREAM } from '#proto/flow-batch.ts';
 
 const BYTES_MIN = 12;
 /** Below this port services are known by it. */
@@ -42,9 +43,25 @@ const isKnown = (view: DataView, at: number): boolean => {
   return first <= UTP_TYPES_MAX && (first & 0x0f) === 1 && view.getUint8(at + 1) <= 2;
 };
 
-/** Of RTP, its source in the upper half, which is never 0, and its number in the lower one (RFC 3550, 5.1); 0 of anything else. */
-export const streamNumberAt = (view: DataView, at: number, end: number): number => {
-  if (end - at < BYTES_MIN || (view.getUint8(at) & 0xc0) !== RTP) return 0;
+/** Video is often sent without RTP, as seven MPEG-TS packets in a datagram. Each begins with the same byte (ISO 13818-1, 2.4.3). */
+const TS = { sync: 0x47, bytes: 188 } as const;
+
+const isTransportStream = (view: DataView, at: number, payloadBytes: number): boolean =>
+  payloadBytes % TS.bytes === 0 && view.getUint8(at) === TS.sync;
+
+/**
+ * Of RTP, its source in the upper half, which is never 0, and its number in the lower one (RFC 3550, 5.1); UNNUMBERED_STREAM of MPEG-TS;
+ * 0 of anything else. The capture has kept its payload up to `end`.
+ */
+export const streamNumberAt = (
+  view: DataView,
+  at: number,
+  end: number,
+  payloadBytes: number,
+): number => {
+  if (end - at < BYTES_MIN) return 0;
+  if (isTransportStream(view, at, payloadBytes)) return UNNUMBERED_STREAM;
+  if ((view.getUint8(at) & 0xc0) !== RTP) return 0;
   const source = view.getUint16(at + 8) ^ view.getUint16(at + 10);
   return (((source | 0x8000) << 16) | view.getUint16(at + 2)) >>> 0;
 };

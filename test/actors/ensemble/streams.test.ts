@@ -25,7 +25,7 @@ const stream = (
   const ends = { from: inside(13), to: inside(12), fromPort: 6_970, toPort: 50_000, protocol: UDP };
   for (let n = 0; n < (toS - fromS) * perSecond; n += 1) {
     const timeUs = Math.round(beganUs + (fromS + n / perSecond) * 1e6);
-    packets.push({ ...ends, timeUs, payload: 1_400, text: textOf(n) });
+    packets.push({ ...ends, timeUs, payload: 1_316, text: textOf(n) });
   }
 };
 
@@ -71,6 +71,13 @@ test('when that connection has been silent for an hour, it is one', async () => 
 
 test('pictures that already flow when the sensor begins are no flood', async () => {
   expect(await threatsOf((scene) => stream(scene, [0, 5], 700, rtp))).toEqual([]);
+});
+
+test('nor is video without RTP, unlike a flood that looks like it now and then', async () => {
+  const video = (every: number) => (scene: Scene) =>
+    stream(scene, [0, 5], 700, (n) => (n % every === 0 ? '\x47\x01\x00\x10' : ''));
+  expect(await threatsOf(video(1))).toEqual([]);
+  expect(await threatsOf(video(20))).toEqual(['dos']);
 });
 
 test('a flood that already runs is one, and so are pictures that begin unasked later', async () => {
