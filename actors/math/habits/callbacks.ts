@@ -166,15 +166,19 @@ const isMonitor = ({ polls }: Host, key: string, gapS: number, atS: number): boo
 const CLOCK_SPREAD_MAX = 0.03;
 /** Nobody has news so often that a new connection for each question is worth it. */
 const NEWS_GAP_MIN_S = 20;
+const SSH = 22;
+const isSsh = ({ doubts }: Pick<Contact, 'doubts'>): boolean => (doubts & DOUBT.shell) !== 0;
 const UNVOUCHED = CLUE.lone | CLUE.nameless;
 const ODD_PLACE = DOUBT.anybodys | DOUBT.dropPlace | DOUBT.knowsItself;
 
 /**
  * A program calls a server over TLS that has a name and a certificate like any other, or names itself on the web and says in clear
- * words what it wants.
+ * words what it wants, or uses SSH on its own port, as a build server does that polls a repository.
  */
-const isOrdinary = ({ clues, doubts, context }: Contact): boolean =>
-  ((clues & (CLUE.hello | UNVOUCHED)) === CLUE.hello || isOpen({ doubts })) &&
+const isOrdinary = ({ clues, doubts, context, toPort }: Contact): boolean =>
+  ((clues & (CLUE.hello | UNVOUCHED)) === CLUE.hello ||
+    isOpen({ doubts }) ||
+    (toPort === SSH && isSsh({ doubts }))) &&
   (doubts & ODD_PLACE) === 0 &&
   (context & (CONTEXT.cheap | CONTEXT.searched)) === 0;
 
@@ -219,7 +223,7 @@ export const listen = (
   if (isMakers) return undefined;
   const key = `${contact.source}${contact.target}${contact.toPort}`;
   const series = seriesAt(callbacks, hosts, host, key, contact);
-  if (contact.clues !== 0) series.isOrdinary = isOrdinary(contact);
+  if (contact.clues !== 0 || isSsh(contact)) series.isOrdinary = isOrdinary(contact);
   const rare = isRare(hosts, contact.target, contact.source);
   if (!add(series, contact)) return undefined;
   if (series.atS.length === 2) settleAt(callbacks.series, key);

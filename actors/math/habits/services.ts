@@ -46,9 +46,9 @@ const TLS_PORTS: ReadonlySet<number> = new Set([
 
 export const isTlsPort = (port: number): boolean => TLS_PORTS.has(port);
 
-/** Mail, files (FTP) and monitors (Zabbix, Nagios), which programs ask by the clock wherever there are any. */
+/** Mail, files (FTP), monitors (Zabbix, Nagios) and brokers for sensors (MQTT over TLS), which programs call by the clock wherever there are any. */
 const ASKED_BY_THE_CLOCK: ReadonlySet<number> = new Set([
-  21, 25, 110, 143, 465, 587, 993, 995, 5666, 10_050, 10_051,
+  21, 25, 110, 143, 465, 587, 993, 995, 5666, 8883, 10_050, 10_051,
 ]);
 
 export const isAskedByTheClock = (port: number): boolean => ASKED_BY_THE_CLOCK.has(port);

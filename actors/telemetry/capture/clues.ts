@@ -174,9 +174,12 @@ const MINES = /"method" ?: ?"(?:job|submit|mining\.(?:notify|set_difficulty|subm
 const HANDS_IN = /"method" ?: ?"(?:mining\.)?submit"/;
 const OBJECT_BEGINS = 0x7b22;
 
-/** First words of mail, messages (AMQP, XMPP, STOMP), telephones (SIP), and of people's clients of a chat, which bots never say (IRCv3). */
+/**
+ * First words of mail, messages (AMQP, XMPP, STOMP), telephones (SIP), HTTP/2 without TLS (gRPC), and of people's clients of a chat, which
+ * bots never say (IRCv3).
+ */
 const HELLOS: ReadonlySet<number> = new Set(
-  ['EHLO', 'HELO', 'AMQP', '<str', '<?xm', 'STOM', 'REGI', 'INVI', 'CAP '].map(wordOf),
+  ['EHLO', 'HELO', 'AMQP', '<str', '<?xm', 'STOM', 'REGI', 'INVI', 'PRI ', 'CAP '].map(wordOf),
 );
 /** Servers say their name with its domain, or a number; programs that send letters nobody wants make up a word. */
 const GREETINGS: ReadonlySet<number> = new Set(['HELO', 'EHLO'].map(wordOf));

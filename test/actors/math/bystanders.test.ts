@@ -62,3 +62,11 @@ test.each([
   expect(accused(beacon)).toEqual(['habit.calls both']);
   expect(accused([...others, ...beacon])).toEqual([]);
 });
+
+test('a sensor that reports to its broker and a build server that polls over SSH are no beacons', () => {
+  const ssh = { doubts: DOUBT.shell };
+  expect(accused(calls(25, 15, { port: 8_883, clues: CLUE.hello }))).toEqual([]);
+  expect(accused(calls(25, 30, { ...ssh, port: 22 }))).toEqual([]);
+  expect(accused(calls(25, 30, { ...ssh, port: 2_244 }))).toEqual(['habit.calls both']);
+  expect(accused(calls(25, 10, { ...ssh, port: 22 }))).toEqual(['habit.calls both']);
+});

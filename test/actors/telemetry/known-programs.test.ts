@@ -124,3 +124,7 @@ test('a program that draws on the screen of another machine shows the key of its
   expect(told('l\0\x0b\0\0\0\0\0\0\0\0\0').doubts).toBe(0);
   expect(told(`l\0\x0c\0\0\0\x12\0\x10\0\0\0${cookie}`).doubts).toBe(0);
 });
+
+test('HTTP/2 without TLS, as gRPC uses it, is a known protocol', () => {
+  expect(told('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n').clues).toBe(CLUE.hello);
+});
