@@ -143,6 +143,8 @@ export type Host = Counted &
     datagramLoginSecond: number;
     /** When a login was last refused by a service that has not let its client in before. */
     strangerSecond: number;
+    /** Refused logins that its successful ones account for (logins.ts). */
+    typosDue: number;
     /** Of the newest traceroute: its hop, and the packets to it. */
     hopTtl: number;
     hopProbes: number;
@@ -195,6 +197,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     authPort: 0,
     datagramLoginSecond: 0,
     strangerSecond: 0,
+    typosDue: 0,
     systems: 0,
     systemsBefore: 0,
     sizes: 0,
@@ -254,7 +257,13 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   forgetClients(host);
   forgetAnswerSizes(host);
   forgetVisits(host);
-  host.datagramLoginSecond = host.strangerSecond = host.botSecond = host.fresh = host.freshUs = 0;
+  host.datagramLoginSecond =
+    host.strangerSecond =
+    host.typosDue =
+    host.botSecond =
+    host.fresh =
+    host.freshUs =
+      0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
   host.refused.fill(0);
   host.refusedNext = host.usualRepeats = host.usualSecond = 0;

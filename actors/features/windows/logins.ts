@@ -112,6 +112,10 @@ const workedAt = (port: number): number => mix(2 ** 20 + port);
 /** The same of any service that has let the client in, however little it did there. */
 const admittedAt = (port: number): number => mix(2 ** 21 + port);
 
+/** An application that passes its users' logins on to a directory or a mail server may fail once for every two that succeed. */
+const TYPOS_PER_LOGIN = 0.5;
+const TYPOS_DUE_MAX = 10;
+
 /** Web servers are left out: they answer without a login, and show whether a password is the same as before. */
 const isAdmitted = ({ settings }: Windows, turn: Turn): boolean => {
   if (turn.speech === SPEECH.ssh) return turn.gotIn;
@@ -124,7 +128,13 @@ const isAdmitted = ({ settings }: Windows, turn: Turn): boolean => {
  * Remembers an internal client that has logged in. When its password or key is changed, it tries the old one with every request, and
  * that cannot be told from guesses: most logins are salted or encrypted.
  */
-export const noteWork = (windows: Windows, view: DataView, turn: Turn, port: number): void => {
+export const noteWork = (
+  windows: Windows,
+  view: DataView,
+  client: Host | undefined,
+  turn: Turn,
+  port: number,
+): void => {
   const works =
     turn.answerBytes >= LOGGED_IN_BYTES_MIN && turn.refusals === 0 && DATABASES.has(port);
   const isIn = isAdmitted(windows, turn) && !isFailedLogin(windows, turn, port);
@@ -134,6 +144,9 @@ export const noteWork = (windows: Windows, view: DataView, turn: Turn, port: num
   const ends = pairOfEquals(sourceHash, destinationHash);
   if (works) acquaint(windows.services, ends, workedAt(port), second);
   acquaint(windows.services, ends, admittedAt(port), second);
+  if (isIn && turn.closed && client?.authPort === port) {
+    client.typosDue = Math.min(TYPOS_DUE_MAX, client.typosDue + TYPOS_PER_LOGIN);
+  }
 };
 
 const isRemembered = ({ services, segment: p }: Windows, what: number): boolean =>
@@ -157,6 +170,11 @@ export const countLogins = (
   const isOld = turn.guess !== 0 && !isNewGuess && isForgetful(turn, servicePort);
   const logins = (isOld ? 0 : turn.refusedLogins) + failed + Number(isNewForm);
   if (guesses === 0 && logins === 0) return;
+  const isKnown = isRemembered(windows, admittedAt(servicePort));
+  if (isKnown && logins > 0 && host.typosDue >= 1) {
+    host.typosDue -= 1;
+    return;
+  }
   const isPassedOn = turn.speech === SPEECH.webRequest && isProxy(host, windows.segment.second);
   const isRetry = DATABASES.has(servicePort) && isRemembered(windows, workedAt(servicePort));
   const weight = isPassedOn ? PASSED_ON_WEIGHT : isRetry ? RETRY_WEIGHT : 1;
@@ -164,7 +182,6 @@ export const countLogins = (
   if (logins === 0) return;
   plus(host, C.authSessions, weight * logins);
   host.authPort = servicePort;
-  if (logins > 0 && !isRemembered(windows, admittedAt(servicePort)))
-    host.strangerSecond = windows.segment.second;
+  if (logins > 0 && !isKnown) host.strangerSecond = windows.segment.second;
   if (windows.segment.protocol === UDP) host.datagramLoginSecond = windows.segment.second;
 };

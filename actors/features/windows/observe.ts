@@ -175,7 +175,7 @@ const countParties = (
     if (target !== undefined) plus(target, C.unansweredUdp, turn.unheard);
   }
   const hasNews = isEventful(turn) || turn.asked || turn.stalled || turn.engaged;
-  if (turn.asked || turn.closed) noteWork(windows, view, turn, port);
+  if (turn.asked || turn.closed) noteWork(windows, view, beginner, turn, port);
   if (beginner !== undefined) {
     if (hasNews && ahead) noteClient(beginner, p, turn, view);
     if (hasNews && p.protocol === TCP) noteUnproven(beginner, p, turn);

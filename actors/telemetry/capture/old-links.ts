@@ -12,7 +12,7 @@ const APPLICATIONS = /^(?:okhttp|axios|Apache-HttpClient|Dalvik|\S{1,60} CFNetwo
 /** Whoever tries what a server has asks for pictures as well. */
 const SCANNERS = /nmap|nikto|masscan|zgrab/i;
 const STORES =
-  /^(?:Debian APT|Apache-Maven|Gradle|pip|npm|yarn|pnpm|Bundler|Composer|cargo|NuGet|libdnf|urlgrabber|docker|containerd|rclone|aws-cli|aws-sdk|Boto3|MinIO)\b/i;
+  /^(?:Debian APT|Apache-Maven|Gradle|pip|npm|yarn|pnpm|Bundler|Composer|cargo|NuGet|libdnf|urlgrabber|docker|containerd|git|rclone|aws-cli|aws-sdk|Boto3|MinIO)\b/i;
 /** A package and what belongs to it, deep in the folders of a store. */
 const PACKAGE =
   /^\w{3,4} (?:\/[^/? ]+){4,}\.(?:pom|jar|aar|module|sha1|sha256|md5|asc|xz|bz2|deb|rpm|whl|nupkg|gem|crate|tgz)(?:\?[^ ]*)? HTTP/;
@@ -27,10 +27,19 @@ const OF_STORE = /^PROPFIND |^GET [^ ]{1,400}\/@(?:v\/|latest )|\r\nAuthorizatio
 const ON_A_PAGE =
   /^(?:GET|HEAD) [^? ]{1,400}\.(?:jpe?g|png|gif|ico|svg|webp|css|js|map|woff2?|ttf|mp[34])[? ]/i;
 
+const REFERER = /\r\nReferer: ?http/i;
+/** A script in a browser calls its application. When the session has expired, dozens of such calls fail at once. */
+const BY_SCRIPT = [/\r\nAccept: ?(?:\*\/\*\r|application\/json)/i, /\r\nAccept-Language:/i];
+
+const comesFromPage = (request: string, agent: string): boolean =>
+  REFERER.test(request) &&
+  (agent.startsWith('Wget/') || BY_SCRIPT.every((header) => header.test(request)));
+
 /** Whether a miss says nothing of the one who asked. */
 export const mayBeGone = (request: string): boolean => {
   const [, agent = ''] = AGENT.exec(request) ?? [];
   if (SCANNERS.test(agent)) return false;
   if ([ON_A_PAGE, PACKAGE, HASHED, OF_STORE].some((kind) => kind.test(request))) return true;
+  if (comesFromPage(request, agent)) return true;
   return [CRAWLER, CHECKS, STORES, APPLICATIONS].some((kind) => kind.test(agent));
 };

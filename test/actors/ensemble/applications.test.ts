@@ -46,6 +46,17 @@ test.each([
   expect(incidents.map((one) => `${one.threat} ${one.action}`)).toEqual([`brute_force ${action}`]);
 });
 
+test.each([
+  ['an application whose users mistype', APPLICATION, 5, []],
+  ['one whose users mostly fail', APPLICATION, 2, ['brute_force']],
+  ['a stranger', STRANGER, 5, ['brute_force']],
+])('refused logins among successful ones: %s', async (_, client, every, threats) => {
+  let turn = 0;
+  const logIn = (line: Talk): void => connack(++turn % every === 0 ? 5 : 0)(line);
+  const series = { client, port: MQTT, count: 360, perSecond: 3 };
+  expect(await threatsOf((scene) => connect(scene, series, logIn))).toEqual(threats);
+});
+
 test('an outdated password at one service excuses no guesses at another', async () => {
   const incidents = await incidentsOf((scene) => {
     const series = { client: APPLICATION, count: 60, perSecond: 3, fromS: 5 };

@@ -5,7 +5,13 @@ import { mayBeGone } from '#actors/telemetry/capture/old-links.ts';
 const asked = (path: string, agent = 'Mozilla/5.0 (Windows NT 10.0; rv:91.0) Firefox/91.0') =>
   `GET ${path} HTTP/1.1\r\nHost: a.example\r\nUser-Agent: ${agent}\r\n\r\n`;
 
+const BROWSER = 'Mozilla/5.0 (X11; Linux x86_64) Chrome/120.0.0.0';
+const FROM_PAGE = '\r\nReferer: http://a.example/';
+
 test.each([
+  asked('/api/orders/list', `${BROWSER}\r\nAccept: */*${FROM_PAGE}\r\nAccept-Language: en`),
+  asked('/blog/old-post', `Wget/1.21.3${FROM_PAGE}`),
+  asked('/tools.git/info/refs?service=git-upload-pack', 'git/2.39.5'),
   asked('/2016/old-news', 'Mozilla/5.0 (compatible; Somebot/2.1; +http://some.example/bot.html)'),
   asked('/simple/left-pad/', 'pip/21.0 {"ci":null}'),
   asked('/releases/org/some/thing/1.2/thing-1.2.pom'),
@@ -25,6 +31,9 @@ test.each([
   asked('/phpmyadmin/index.php'),
   asked('/backup.tar.gz'),
   asked('/admin'),
+  asked('/admin', 'Wget/1.21.3'),
+  asked('/admin', `${BROWSER}\r\nAccept: */*${FROM_PAGE}`),
+  asked('/admin', `${BROWSER}\r\nAccept: text/html,*/*${FROM_PAGE}\r\nAccept-Language: en`),
   asked('/administratorpanelloginformbackup.php'),
   asked('/.env', 'curl/7.68.0'),
   asked(
