@@ -174,6 +174,6 @@ export const LOGIN_DOUBT = {
   none: 0,
   /** They are known by the sizes of flows, or by a log: nobody has heard the refusals. */
   inferred: 1,
-  /** Each was of an internal client at a service that has let it in within the hour, so its password may have been changed. */
+  /** Each was at a service that has let its client in within the hour, so its password may have been changed. */
   outdated: 2,
 } as const;

@@ -6,7 +6,7 @@ import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Connections, E, ENTRY_WORDS, STATE } from './conversation.ts';
 import { isIcmp, type Segment } from './segment.ts';
 import { isBelow, pair } from './sketch.ts';
-import { isBeforeLogin, SMALL_BYTES } from './ssh-logins.ts';
+import { isBeforeLogin, LOGIN, SMALL_BYTES } from './ssh-logins.ts';
 import { expectPayload } from './stalls.ts';
 import { followTcp } from './tcp.ts';
 import { clearTurn, newTurn, type Turn } from './turn.ts';
@@ -191,7 +191,8 @@ export const follow = (table: Connections, p: Segment): Turn => {
     turn.answerBytes = table.words[at + E.answerBytes]!;
     turn.helloBytes = table.words[at + E.hello]!;
     turn.speech = table.words[at + E.speech]!;
-    turn.gotIn = table.words[at + E.smallest] === 0;
+    turn.gotIn = table.words[at + E.smallest]! <= LOGIN.possible;
+    turn.isLoginSeen = table.words[at + E.smallest] === LOGIN.seen;
     turn.refusals = table.words[at + E.refusals]!;
     turn.isBeforeLogin = turn.closed && isBeforeLogin(table, at);
     turn.seconds = p.second - table.words[at + E.firstSecond]!;

@@ -66,7 +66,7 @@ export const E = {
   wait: 8,
   /** Logins that were refused, up to REFUSALS_MAX. */
   refusals: 9,
-  /** Of SSH, the responder's smallest segment since it has keys, up to SMALL_BYTES; 0 once somebody got in, or may have. */
+  /** Of SSH, the responder's smallest segment since it has keys, up to SMALL_BYTES; one of LOGIN once somebody got in, or may have. */
   smallest: 10,
   /** Hash of the newest web request. */
   request: 11,

@@ -4,6 +4,7 @@
  */
 import { CONTEXT } from '#proto/context.ts';
 import { FLOW, isServedByMany, WINDOW } from '#proto/flow-batch.ts';
+import { isPrivate } from '#proto/private-networks.ts';
 import { isBystander, isSpared } from './bystanders.ts';
 import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
@@ -41,11 +42,27 @@ const showsHealthChecks = (view: DataView, row: number): boolean => {
   return isLasting && probes(view, row) > Math.max(1, failedPairs(view, row));
 };
 
+const OPEN_PORTS_MIN = 10;
+const FAILED_PER_OPEN_MAX = 4;
+
+/** The first round of an internal checker, before that is known: it finds many more open ports than a scanner does. */
+const mayBeFirstChecks = ({ address }: Host, view: DataView, row: number): boolean => {
+  const probes = WINDOW.get.probes(view, row);
+  const isOftenOpen = FAILED_PER_OPEN_MAX * probes >= WINDOW.get.failedPairs(view, row);
+  return probes >= OPEN_PORTS_MIN && isOftenOpen && isPrivate(address);
+};
+
 /** Such connections prove a scanner's address. Those of a host that makes them all day say nothing about who sent the failed attempts. */
-const hasUnprovenFailures = (source: Host, second: number, view: DataView, row: number): boolean =>
-  source.checkerSecond > 0 &&
-  second - source.checkerSecond <= CHECKER_FOR_S &&
-  WINDOW.get.failedPairs(view, row) > 0;
+const hasUnprovenFailures = (
+  source: Host,
+  second: number,
+  view: DataView,
+  row: number,
+): boolean => {
+  if (WINDOW.get.failedPairs(view, row) === 0) return false;
+  const isChecker = source.checkerSecond > 0 && second - source.checkerSecond <= CHECKER_FOR_S;
+  return isChecker || mayBeFirstChecks(source, view, row);
+};
 
 const describeSource = (source: Host, second: number, view: DataView, row: number): void => {
   if (isShared(source, second)) WINDOW.set.sharedSource(view, row, 1);

@@ -118,14 +118,14 @@ const TYPOS_DUE_MAX = 10;
 
 /** Web servers are left out: they answer without a login, and show whether a password is the same as before. */
 const isAdmitted = ({ settings }: Windows, turn: Turn): boolean => {
-  if (turn.speech === SPEECH.ssh) return turn.gotIn;
+  if (turn.speech === SPEECH.ssh) return turn.isLoginSeen;
   if (turn.refusals > 0 || turn.initiatorBytes === 0 || turn.answerBytes === 0) return false;
   if (isWeb(turn) || turn.speech === SPEECH.desktop) return false;
   return turn.closed || (turn.idleSeconds > 0 && turn.seconds > settings.authSessionSecondsMax);
 };
 
 /**
- * Remembers an internal client that has logged in. When its password or key is changed, it tries the old one with every request, and
+ * Remembers a client that has logged in. When its password or key is changed, it tries the old one with every request, and
  * that cannot be told from guesses: most logins are salted or encrypted.
  */
 export const noteWork = (
@@ -135,12 +135,13 @@ export const noteWork = (
   turn: Turn,
   port: number,
 ): void => {
-  const works =
-    turn.answerBytes >= LOGGED_IN_BYTES_MIN && turn.refusals === 0 && DATABASES.has(port);
+  const isDatabase = DATABASES.has(port) && turn.speech !== SPEECH.ssh;
+  const works = isDatabase && turn.answerBytes >= LOGGED_IN_BYTES_MIN && turn.refusals === 0;
   const isIn = isAdmitted(windows, turn) && !isFailedLogin(windows, turn, port);
   if (!works && !isIn) return;
   const { sourceAt, destinationAt, sourceHash, destinationHash, second } = windows.segment;
-  if (!isOneHouse(view, sourceAt, destinationAt)) return;
+  // Of a stranger, a session without a refusal may have been anonymous. That of SSH was not.
+  if (turn.speech !== SPEECH.ssh && !isOneHouse(view, sourceAt, destinationAt)) return;
   const ends = pairOfEquals(sourceHash, destinationHash);
   if (works) acquaint(windows.services, ends, workedAt(port), second);
   acquaint(windows.services, ends, admittedAt(port), second);

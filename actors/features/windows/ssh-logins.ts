@@ -16,8 +16,11 @@ const LOGIN_BYTES_MAX = 128;
 /** A greeting for those who log in goes on in another segment from so many bytes on. */
 const FULL_BYTES_MIN = 1_200;
 
+/** In place of the smallest segment: somebody got in, or may have in words that the sensor has lost. */
+export const LOGIN = { seen: 0, possible: 1 } as const;
+
 const noteSuccess = ({ words }: Connections, at: number): void => {
-  words[at + E.smallest] = 0;
+  if (words[at + E.smallest] !== LOGIN.possible) words[at + E.smallest] = LOGIN.seen;
 };
 
 /** Some servers put an empty message before each other one, so answers of several segments are compared with each other as well. */
@@ -63,7 +66,8 @@ export const heedGap = (table: Connections, at: number, p: Segment): void => {
   const { words } = table;
   const next = words[at + E.answerNext]!;
   const gap = (p.sequence - next) | 0;
-  if (next !== 0 && gap > 0 && gap <= GAP_BYTES_MAX) noteSuccess(table, at);
+  const isLost = next !== 0 && gap > 0 && gap <= GAP_BYTES_MAX;
+  if (isLost && words[at + E.smallest] !== LOGIN.seen) words[at + E.smallest] = LOGIN.possible;
   if (next === 0 || gap + p.payloadBytes > 0)
     words[at + E.answerNext] = p.sequence + p.payloadBytes;
 };

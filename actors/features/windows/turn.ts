@@ -68,6 +68,8 @@ export type Turn = {
   helloBytes: number;
   /** Of SSH: its login succeeded. Of any: it may have, in words that the sensor has lost. */
   gotIn: boolean;
+  /** The first of these for sure. */
+  isLoginSeen: boolean;
   /** Of SSH that was closed: nobody can have tried a password, since it has ended while keys were exchanged. */
   isBeforeLogin: boolean;
   /** Logins that the conversation has had refused so far; of SSH, small answers under its keys. */
@@ -113,6 +115,7 @@ export const newTurn = (): Turn => ({
   answerBytes: 0,
   helloBytes: 0,
   gotIn: false,
+  isLoginSeen: false,
   isBeforeLogin: false,
   refusals: 0,
   speech: 0,
@@ -124,7 +127,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.refused = turn.closed = turn.probed = turn.unanswered = false;
   turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
   turn.stalled = turn.resumed = turn.isSwollen = turn.withdrawn = turn.isRoutine = false;
-  turn.gotIn = turn.isBeforeLogin = turn.isSentToLogin = false;
+  turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
   turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;

@@ -109,3 +109,44 @@ test('the handshakes of a tool that sends next to nothing behind them count as r
     'dos',
   ]);
 });
+
+test.each([
+  ['an internal program that waits for a service', APPLICATION, 90, []],
+  ['the same at a rate that no loop needs', APPLICATION, 500, ['dos']],
+  ['a stranger', STRANGER, 90, ['dos']],
+])('empty connections that are closed at once: %s', async (_, client, perSecond, threats) => {
+  const series = { client, port: 5_672, count: 15 * perSecond, perSecond };
+  const found = await threatsOf((scene) => connect(scene, series, (line) => line.close('client')));
+  expect(found).toEqual(threats);
+});
+
+/** `lastBytes`: 28 lets the client in, and 52 refuses it. */
+const overSsh = (lastBytes: number) => (line: Talk) => {
+  line.say('client', 22, 'SSH-2.0-OpenSSH');
+  line.say('server', 41, 'SSH-2.0-OpenSSH');
+  line.say('client', 900);
+  line.say('server', 1_056);
+  for (const answer of [1_092, 44, 52, lastBytes]) {
+    line.say('client', 60);
+    line.say('server', answer);
+  }
+  line.close('client');
+};
+
+test.each([
+  ['has logged in', 28, false, 'rate_limit'],
+  ['was refused before, too', 52, false, 'drop'],
+  ['was refused in words that the sensor has lost', 52, true, 'drop'],
+])('a stranger whose SSH key is refused, and who %s', async (_, lastBytes, isLost, action) => {
+  const incidents = await incidentsOf((scene) => {
+    const ends = { client: STRANGER, port: 22 };
+    connect(scene, { ...ends, count: 1, perSecond: 1 }, overSsh(lastBytes));
+    if (isLost)
+      scene.packets.splice(
+        scene.packets.findLastIndex(({ payload }) => payload === 52),
+        1,
+      );
+    connect(scene, { ...ends, count: 40, perSecond: 1, fromS: 600 }, overSsh(52));
+  });
+  expect(incidents.map((one) => one.action)).toEqual([action]);
+});

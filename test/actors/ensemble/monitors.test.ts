@@ -96,6 +96,25 @@ test.each([
   expect(await threatsOf(make)).toEqual([]);
 });
 
+test.each([
+  ['a third', 3, 'rate_limit'],
+  ['few', 20, 'drop'],
+])(
+  'the first round of checks that reset their connections finds %s open',
+  async (_, every, action) => {
+    const incidents = await incidentsOf(
+      rounds({ targets: 100, everyS: 1, forS: 1 }, (scene, k, atUs) => {
+        const ends = { client: MONITOR, server: server(10), port: 30_000 + k, atUs, tripUs: 400 };
+        if (k % every !== 0) return probe(scene, ends, 'refused');
+        const line = talk(scene, ends);
+        line.open();
+        line.reset('client');
+      }),
+    );
+    expect(incidents.map((one) => one.action)).toEqual([action]);
+  },
+);
+
 test('an internal SYN flood stays one although its sender resets each connection', async () => {
   const make = rounds({ targets: 300, everyS: 1, forS: 30 }, (scene, k, atUs) => {
     // It begins as a check does.
