@@ -63,7 +63,7 @@ export const PACKET = layoutOf({
   clientHash: 'u32',
   /**
    * TCP sequence and acknowledgement numbers. Of a DNS answer over UDP, the networks of the first two addresses in it
-   * (`networkAt`). Of RTP, the first is its number in its stream (`streamNumberAt`). 0 = none.
+   * (`networkAt`). Of RTP and WireGuard, the first is its number in its stream (`streamNumberAt`). 0 = none.
    */
   tcpSequence: 'u32',
   tcpAcknowledgement: 'u32',

@@ -9,10 +9,11 @@ import {
   areAcquainted,
   CALLED_WEIGHT,
   collectedWeight,
+  isOneHouse,
   RETRY_WEIGHT,
 } from './acquaintances.ts';
 import { E } from './conversation.ts';
-import { hasCalled, isServed } from './failures.ts';
+import { hasCalled, isServed, TFTP } from './failures.ts';
 import { silenceWeight } from './one-way.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
@@ -23,7 +24,7 @@ const UNDER_WAY_S = 1;
 const LOST_MAX = 64;
 
 /**
- * The datagram in hand continues sound or pictures that flowed before the sensor began, so nobody here has heard who asked for them.
+ * The datagram in hand continues sound, pictures or a tunnel that flowed before the sensor began, so nobody here has heard who asked for them.
  * Floods neither count their packets nor frame them as video.
  */
 const isStreamUnderWay = (
@@ -42,11 +43,15 @@ const isStreamUnderWay = (
 /** Who sends unanswered to a collector, an acquaintance or a service that has answered before, is hardly ever an attacker. */
 export const weightOfEnds = (windows: Windows, view: DataView, turn: Turn): number => {
   const { sourceHash, destinationHash, destinationPort, second } = windows.segment;
+  const { sourceAt, destinationAt } = windows.segment;
   if (windows.collectorPorts.has(destinationPort)) {
-    return collectedWeight(view, windows.segment.sourceAt, windows.segment.destinationAt);
+    return collectedWeight(view, sourceAt, destinationAt);
   }
   if (isServed(windows, turn, destinationHash, destinationPort)) return RETRY_WEIGHT;
   if (hasCalled(windows, destinationHash, sourceHash)) return CALLED_WEIGHT;
+  // A TFTP server responds from another port, and a room of machines boots at once.
+  if (destinationPort === TFTP && isOneHouse(view, sourceAt, destinationAt))
+    return ACQUAINTED_WEIGHT;
   const known = areAcquainted(windows.acquaintances, sourceHash, destinationHash, second);
   return known ? ACQUAINTED_WEIGHT : silenceWeight(windows.border, windows.segment, view);
 };

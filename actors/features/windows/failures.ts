@@ -33,7 +33,7 @@ const isLease = ({ segment }: Windows): boolean =>
   segment.sourcePort === DHCP_SERVER && segment.destinationPort === DHCP_CLIENT;
 
 /** A server of files (TFTP) answers from a port of its own (RFC 1350, 4), so that it seems to begin. */
-const TFTP = 69;
+export const TFTP = 69;
 const ASKED_FOR_FILE = mix(2 ** 19);
 
 /** Remembers that the datagram in hand may ask for a file. */

@@ -49,8 +49,17 @@ const TS = { sync: 0x47, bytes: 188 } as const;
 const isTransportStream = (view: DataView, at: number, payloadBytes: number): boolean =>
   payloadBytes % TS.bytes === 0 && view.getUint8(at) === TS.sync;
 
+/** A tunnel that carries a one-way stream is answered only by a keepalive every ten seconds. */
+const WIREGUARD_DATA = 0x04000000;
+
+/** The stream, whose identifier is at `streamAt`, in the upper half, which is never 0, and the datagram's number in the lower one. */
+const numberIn = (view: DataView, streamAt: number, number: number): number => {
+  const stream = view.getUint16(streamAt) ^ view.getUint16(streamAt + 2);
+  return (((stream | 0x8000) << 16) | number) >>> 0;
+};
+
 /**
- * Of RTP, its source in the upper half, which is never 0, and its number in the lower one (RFC 3550, 5.1); UNNUMBERED_STREAM of MPEG-TS;
+ * Which stream a datagram of RTP (RFC 3550, 5.1) or WireGuard belongs to, and its number there; UNNUMBERED_STREAM of MPEG-TS;
  * 0 of anything else. The capture has kept its payload up to `end`.
  */
 export const streamNumberAt = (
@@ -61,9 +70,9 @@ export const streamNumberAt = (
 ): number => {
   if (end - at < BYTES_MIN) return 0;
   if (isTransportStream(view, at, payloadBytes)) return UNNUMBERED_STREAM;
-  if ((view.getUint8(at) & 0xc0) !== RTP) return 0;
-  const source = view.getUint16(at + 8) ^ view.getUint16(at + 10);
-  return (((source | 0x8000) << 16) | view.getUint16(at + 2)) >>> 0;
+  if (view.getUint32(at) === WIREGUARD_DATA)
+    return numberIn(view, at + 4, view.getUint16(at + 8, true));
+  return (view.getUint8(at) & 0xc0) === RTP ? numberIn(view, at + 8, view.getUint16(at + 2)) : 0;
 };
 
 /** Bits of DOUBT for the datagram at `at`, between ports of which `lowerPort` is the lower one. */

@@ -80,6 +80,25 @@ test('nor is video without RTP, unlike a flood that looks like it now and then',
   expect(await threatsOf(video(20))).toEqual(['dos']);
 });
 
+test('nor is a WireGuard tunnel that carries such a stream', async () => {
+  const data = (n: number): string => `\x04\0\0\0peer${String.fromCharCode(n & 255, n >> 8)}\0\0`;
+  expect(await threatsOf((scene) => stream(scene, [0, 5], 700, data))).toEqual([]);
+  expect(await threatsOf((scene) => stream(scene, [0, 5], 700, () => data(7)))).toEqual(['dos']);
+});
+
+test.each([
+  [69, []],
+  [70, ['ddos']],
+])('machines that boot at once send 250 datagrams a second to port %d', async (toPort, threats) => {
+  const boot = ({ inside, beganUs, packets }: Scene): void => {
+    for (let n = 0; n < 1_000; n += 1) {
+      const ends = { from: inside(20 + (n % 80)), to: inside(2), fromPort: 40_000 + n, toPort };
+      packets.push({ ...ends, protocol: UDP, timeUs: beganUs + n * 4_000, payload: 40 });
+    }
+  };
+  expect(await threatsOf(boot)).toEqual(threats);
+});
+
 test('a flood that already runs is one, and so are pictures that begin unasked later', async () => {
   expect(await threatsOf((scene) => stream(scene, [0, 5], 700, () => rtp(7)))).toEqual(['dos']);
   const later = (scene: Scene): void => {
