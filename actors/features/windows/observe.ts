@@ -38,7 +38,7 @@ import { silenceWeight, watchBorder } from './one-way.ts';
 import { noteVisit } from './outage.ts';
 import { noteRepeat } from './repeats.ts';
 import { countReport, expectReport } from './reports.ts';
-import { followRoutine } from './routines.ts';
+import { followRoutine, noteFleet } from './routines.ts';
 import { hashOfPort, isIcmp, readSegment, type Segment } from './segment.ts';
 import { noteClient, noteUnproven } from './shared-address.ts';
 import { HISTOGRAM_BINS, pair, weigh, weightAt } from './sketch.ts';
@@ -306,6 +306,7 @@ const converse = (
   const p = windows.segment;
   const turn = follow(windows.connections, p);
   turn.isRoutine = followRoutine(windows.routines, p, view, turn);
+  noteFleet(windows, view, turn);
   if (sender !== undefined) followTransfers(windows, sender, turn);
   noteSharer(windows, view, turn);
   watchBorder(windows.border, p, turn, view);

@@ -4,7 +4,7 @@ import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { incidentsOf, threatsOf } from '#test/kit/traffic/staged.ts';
 import { TCP } from '#test/lab/packet.ts';
 import { address, ephemeral, type Scene } from '#test/lab/scene.ts';
-import { type Ends, talk } from '#test/lab/talk.ts';
+import { type Ends, type Talk, talk } from '#test/lab/talk.ts';
 
 const { syn, ack, rst } = TCP_FLAG;
 const MONITOR = address('10.2.0.2');
@@ -66,6 +66,28 @@ test('nor is it reported each hour as a slow scan of low ports', async () => {
     probe(scene, { client: MONITOR, server: server(10), port: 8_000 + k, atUs }, 'refused'),
   );
   expect(await reportedFor(make)).toBeLessThan(300);
+});
+
+/** Prometheus is running when the sensor starts. Each `every`th of its targets is up, and has its connection open already. */
+const scrapes = (every: number, deadPort: number) => (scene: Scene) => {
+  const lines = new Map<number, Talk>();
+  rounds({ targets: 200, everyS: 15, forS: 90 }, (_, k, atUs) => {
+    const ends = { client: MONITOR, server: server(10 + k), atUs, tripUs: 400 };
+    if (k % every !== 1) return probe(scene, { ...ends, port: deadPort }, 'lost');
+    const line = lines.get(k) ?? talk(scene, { ...ends, port: 9_100 });
+    lines.set(k, line);
+    line.wait(Math.max(0, atUs - line.nowUs()));
+    line.say('client', 200, 'GET /metrics HTTP/1.1');
+    line.say('server', 900, 'HTTP/1.1 200 OK');
+  })(scene);
+};
+
+test.each([
+  ['half of its targets', 2, 9_100, []],
+  ['nine in ten', 10, 9_100, ['port_scan']],
+  ['as many on another port', 2, 445, ['port_scan']],
+])('a running monitor that misses %s', async (_, every, deadPort, threats) => {
+  expect(await threatsOf(scrapes(every, deadPort))).toEqual(threats);
 });
 
 test('a stranger who repeats a scan stays reported', async () => {
