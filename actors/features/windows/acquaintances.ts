@@ -43,9 +43,13 @@ export const collectedWeight = (view: DataView, from: number, to: number): numbe
 
 export type Acquaintances = { readonly words: Uint32Array };
 
-export const newAcquaintances = (): Acquaintances => ({
-  words: new Uint32Array(SETS * SET_WORDS),
+/** `scale`: a power of two, for a table that has several entries for a pair. */
+export const newAcquaintances = (scale = 1): Acquaintances => ({
+  words: new Uint32Array(scale * SETS * SET_WORDS),
 });
+
+const setOf = (words: Uint32Array, print: number): number =>
+  Math.imul(print, SET_WORDS) & (words.length - 1);
 
 export const forgetAcquaintances = ({ words }: Acquaintances): void => {
   words.fill(0);
@@ -54,7 +58,7 @@ export const forgetAcquaintances = ({ words }: Acquaintances): void => {
 /** Both are hashes of addresses. */
 export const acquaint = ({ words }: Acquaintances, a: number, b: number, second: number): void => {
   const print = pairOfEquals(a, b);
-  const from = (print & (SETS - 1)) * SET_WORDS;
+  const from = setOf(words, print);
   let place = from;
   for (let at = from; at < from + SET_WORDS; at += ENTRY_WORDS) {
     if ((words[at]! | 0) === print) {
@@ -74,7 +78,7 @@ export const areAcquainted = (
   second: number,
 ): boolean => {
   const print = pairOfEquals(a, b);
-  const from = (print & (SETS - 1)) * SET_WORDS;
+  const from = setOf(words, print);
   for (let at = from; at < from + SET_WORDS; at += ENTRY_WORDS) {
     if ((words[at]! | 0) === print) return second - words[at + 1]! <= KEPT_S;
   }

@@ -201,7 +201,7 @@ export const observeFlow = (
   const verdict = verdictOf(windows, columns, turn, facts, requests);
   const isCut = (turn.attempt || turn.answered) && isCutOff(windows.uplink, p, turn, columns);
   noteEnds(windows, columns, turn, facts);
-  turn.isRoutine = followRoutine(windows.routines, p, columns, turn);
+  turn.isRoutine = followRoutine(windows, columns, turn);
   const group = isGroup(columns, p.destinationAt);
   const isHeavy = facts.isExported && facts.perSecond >= windows.settings.floorPackets;
   const beginner = hostOf(windows, 'source', columns, isHeavy);

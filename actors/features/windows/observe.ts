@@ -305,7 +305,7 @@ const converse = (
 ): void => {
   const p = windows.segment;
   const turn = follow(windows.connections, p);
-  turn.isRoutine = followRoutine(windows.routines, p, view, turn);
+  turn.isRoutine = followRoutine(windows, view, turn);
   noteFleet(windows, view, turn);
   if (sender !== undefined) followTransfers(windows, sender, turn);
   noteSharer(windows, view, turn);

@@ -29,7 +29,7 @@ const ATTEMPTS_MAX = 4;
 
 export type Routines = { readonly words: Uint32Array };
 
-type Fleets = {
+type Known = {
   readonly routines: Routines;
   readonly services: Acquaintances;
   readonly segment: Segment;
@@ -77,15 +77,16 @@ const EXCUSED_MAX = 256;
 /** In place of the hash of a port: this server is counted in its client's fleet. */
 const IN_FLEET = mix(2 ** 22);
 
-/** A request in a TCP connection that was completed or was already open, or the first answer to a datagram. */
+/** The first request in a TCP connection that was completed or was already open, or the first answer to a datagram. */
 const isUse = (p: Segment, turn: Turn): boolean =>
   p.protocol === UDP
     ? turn.answered
-    : (turn.asked && turn.isProven) || (turn.settled && !turn.again && turn.initiatorBytes > 0);
+    : (turn.asked && turn.isProven && turn.initiatorBytes === p.payloadBytes) ||
+      (turn.settled && !turn.again && turn.initiatorBytes > 0);
 
 /** Counts the internal servers that an internal client works with, each once. */
 export const noteFleet = (
-  { routines, services, segment: p }: Fleets,
+  { routines, services, segment: p }: Known,
   view: DataView,
   turn: Turn,
 ): void => {
@@ -120,8 +121,7 @@ const isOfFleet = (words: Uint32Array, p: Segment, view: DataView): boolean => {
  * addresses have routines: a stranger who keeps scanning must stay blocked.
  */
 export const followRoutine = (
-  { words }: Routines,
-  p: Segment,
+  { routines: { words }, services, segment: p }: Known,
   view: DataView,
   turn: Turn,
 ): boolean => {
@@ -132,10 +132,14 @@ export const followRoutine = (
   const ends = ahead
     ? pair(p.sourceHash, p.destinationHash)
     : pair(p.destinationHash, p.sourceHash);
-  const print = pair(ends, hashOfPort(p.protocol, ahead ? p.destinationPort : p.sourcePort));
+  const portHash = hashOfPort(p.protocol, ahead ? p.destinationPort : p.sourcePort);
+  // Most attempts are at a service that has answered before, whose failures are excused anyway. Only its half-open checks matter here.
+  const isServed = areAcquainted(services, ends, portHash, p.second);
+  if (isServed && !turn.withdrawn) return false;
+  const print = pair(ends, portHash);
   const at = placeOf(words, print);
-  if (turn.attempt) {
-    const isFirst = !isCurrent(words, at, print, p.second);
+  if (turn.attempt || isServed) {
+    const isFirst = !isServed && !isCurrent(words, at, print, p.second);
     countAttempt(words, at, print, p.second);
     if (isFirst && isOfFleet(words, p, view)) words[at + E.rounds] = ROUNDS_MIN;
   }

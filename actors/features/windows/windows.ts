@@ -106,7 +106,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     destinations: newHostTable('destination', settings.hostsMax),
     connections: newConnections(settings.connectionsMax),
     acquaintances: newAcquaintances(),
-    services: newAcquaintances(),
+    services: newAcquaintances(2),
     lostNames: newAcquaintances(),
     routines: newRoutines(),
     fragments: newFragments(),

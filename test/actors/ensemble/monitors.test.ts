@@ -118,6 +118,18 @@ test.each([
   expect(await threatsOf(make)).toEqual([]);
 });
 
+test('half-open health checks are no flood where real connections use the same ports', async () => {
+  const make = rounds({ targets: 100, everyS: 1, forS: 40 }, (scene, k, atUs) => {
+    const ends = { client: MONITOR, server: server(10), port: 30_000 + k, atUs };
+    if (isAfter(1, scene, atUs)) return probe(scene, ends, 'open');
+    const line = talk(scene, ends);
+    line.open();
+    line.say('client', 200);
+    line.close('client');
+  });
+  expect(await threatsOf(make)).toEqual([]);
+});
+
 test.each([
   ['a third', 3, 'rate_limit'],
   ['few', 20, 'drop'],
