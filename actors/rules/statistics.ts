@@ -151,11 +151,14 @@ const silentConnections: WindowStatistic = (view, row) => {
 
 const LOOP_WEIGHT = 0.2;
 const LOOP_SHARE_MIN = 0.9;
+const LOOP_PER_SECOND_MAX = 330;
 
 /** The same, but a fifth where one internal program closes each again: it waits for the service, or reconnects in a loop. */
 const burdeningConnections: WindowStatistic = (view, row) => {
   const silent = silentConnections(view, row);
+  const seconds = (get.lastMs(view, row) - get.firstMs(view, row)) / 1000;
   const isLoop =
+    silent < LOOP_PER_SECOND_MAX * seconds &&
     get.fin(view, row) >= LOOP_SHARE_MIN * silent &&
     get.topPeerShare(view, row) >= LOOP_SHARE_MIN &&
     isPrivate(WINDOW.address.topPeer(view, row));

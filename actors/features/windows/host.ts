@@ -257,13 +257,8 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   forgetClients(host);
   forgetAnswerSizes(host);
   forgetVisits(host);
-  host.datagramLoginSecond =
-    host.strangerSecond =
-    host.typosDue =
-    host.botSecond =
-    host.fresh =
-    host.freshUs =
-      0;
+  host.datagramLoginSecond = host.strangerSecond = host.typosDue = 0;
+  host.botSecond = host.fresh = host.freshUs = 0;
   host.authPort = host.hopTtl = host.hopProbes = host.reportsDue = host.transfersDue = 0;
   host.refused.fill(0);
   host.refusedNext = host.usualRepeats = host.usualSecond = 0;

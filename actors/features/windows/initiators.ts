@@ -44,12 +44,16 @@ const showsHealthChecks = (view: DataView, row: number): boolean => {
 
 const OPEN_PORTS_MIN = 10;
 const FAILED_PER_OPEN_MAX = 4;
+/** The counts of more ports are too rough to be subtracted. */
+const FAILED_PORTS_MAX = 300;
 
 /** The first round of an internal checker, before that is known: it finds many more open ports than a scanner does. */
 const mayBeFirstChecks = ({ address }: Host, view: DataView, row: number): boolean => {
-  const probes = WINDOW.get.probes(view, row);
-  const isOftenOpen = FAILED_PER_OPEN_MAX * probes >= WINDOW.get.failedPairs(view, row);
-  return probes >= OPEN_PORTS_MIN && isOftenOpen && isPrivate(address);
+  const { probes, distinctPorts, failedPorts, failedPairs } = WINDOW.get;
+  const failed = failedPairs(view, row);
+  const open = Math.min(probes(view, row), distinctPorts(view, row) - failedPorts(view, row));
+  if (open < OPEN_PORTS_MIN || failed > FAILED_PORTS_MAX) return false;
+  return FAILED_PER_OPEN_MAX * open >= failed && isPrivate(address);
 };
 
 /** Such connections prove a scanner's address. Those of a host that makes them all day say nothing about who sent the failed attempts. */

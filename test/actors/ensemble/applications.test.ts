@@ -120,6 +120,15 @@ test.each([
   expect(found).toEqual(threats);
 });
 
+test('an internal flood of empty connections is reported as soon as that of a stranger', async () => {
+  const alertS = async (client: Uint8Array) => {
+    const series = { client, port: 5_672, count: 3_000, perSecond: 500 };
+    const flood = (scene: Scene) => connect(scene, series, (line) => line.close('client'));
+    return (await incidentsOf(flood))[0]!.firstAlertS;
+  };
+  expect(await alertS(APPLICATION)).toBe(await alertS(STRANGER));
+});
+
 /** `lastBytes`: 28 lets the client in, and 52 refuses it. */
 const overSsh = (lastBytes: number) => (line: Talk) => {
   line.say('client', 22, 'SSH-2.0-OpenSSH');

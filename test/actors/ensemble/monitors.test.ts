@@ -131,16 +131,17 @@ test('half-open health checks are no flood where real connections use the same p
 });
 
 test.each([
-  ['a third', 3, 'rate_limit'],
-  ['few', 20, 'drop'],
+  ['a third', 3, true, 'rate_limit'],
+  ['few', 20, true, 'drop'],
+  ['the same one again and again', 3, false, 'drop'],
 ])(
   'the first round of checks that reset their connections finds %s open',
-  async (_, every, action) => {
+  async (_, every, areDistinct, action) => {
     const incidents = await incidentsOf(
       rounds({ targets: 100, everyS: 1, forS: 1 }, (scene, k, atUs) => {
         const ends = { client: MONITOR, server: server(10), port: 30_000 + k, atUs, tripUs: 400 };
         if (k % every !== 0) return probe(scene, ends, 'refused');
-        const line = talk(scene, ends);
+        const line = talk(scene, areDistinct ? ends : { ...ends, port: 80 });
         line.open();
         line.reset('client');
       }),
