@@ -149,21 +149,15 @@ const silentConnections: WindowStatistic = (view, row) => {
   return isShort && get.payloadBytes(view, row) <= SILENT_BYTES_MAX * made ? made : 0;
 };
 
-const LOOP_WEIGHT = 0.2;
 const LOOP_SHARE_MIN = 0.9;
-const LOOP_PER_SECOND_MAX = 330;
 
-/** The same, but a fifth where one internal program closes each again: it waits for the service, or reconnects in a loop. */
-const burdeningConnections: WindowStatistic = (view, row) => {
-  const silent = silentConnections(view, row);
-  const seconds = (get.lastMs(view, row) - get.firstMs(view, row)) / 1000;
-  const isLoop =
-    silent < LOOP_PER_SECOND_MAX * seconds &&
-    get.fin(view, row) >= LOOP_SHARE_MIN * silent &&
-    get.topPeerShare(view, row) >= LOOP_SHARE_MIN &&
-    isPrivate(WINDOW.address.topPeer(view, row));
-  return isLoop ? Math.floor(LOOP_WEIGHT * silent) : silent;
-};
+/** 1 where one internal program opens the connections and closes each again: it waits for the service, or reconnects in a loop. */
+const isLoop: WindowStatistic = (view, row) =>
+  Number(
+    get.fin(view, row) >= LOOP_SHARE_MIN * get.handshakes(view, row) &&
+      get.topPeerShare(view, row) >= LOOP_SHARE_MIN &&
+      isPrivate(WINDOW.address.topPeer(view, row)),
+  );
 
 /** SYN, the last ACK of the handshake, and that of a greeting. */
 const HELD_PACKETS_MAX = 3.2;
@@ -317,7 +311,7 @@ const derived: { readonly [name: string]: WindowStatistic } = {
   requestsPerConnection: (view, row) =>
     get.requests(view, row) / atLeastOne(get.handshakes(view, row)),
   silentConnections,
-  burdeningConnections,
+  isLoop,
   heldConnections,
   /** Hosts that begin to talk, for each that asks for an address (DHCP). */
   settledShare: (view, row) => get.engaged(view, row) / atLeastOne(get.distinctPeers(view, row)),

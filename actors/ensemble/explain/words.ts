@@ -58,7 +58,6 @@ const STATISTICS = lookupTable<string>({
   lostNames: 'NXDOMAIN responses for new names',
   heldConnections: 'idle connections held open without data',
   silentConnections: 'completed connections without data',
-  burdeningConnections: 'completed connections without data',
   questions: 'DNS queries',
   swollenEchoes: 'ICMP echo replies larger than their requests',
   refusedRequests: 'distinct HTTP requests that got an error response',

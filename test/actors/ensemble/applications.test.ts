@@ -120,13 +120,20 @@ test.each([
   expect(found).toEqual(threats);
 });
 
-test('an internal flood of empty connections is reported as soon as that of a stranger', async () => {
+test('an internal flood of empty connections at a server in use is reported no later than that of a stranger', async () => {
   const alertS = async (client: Uint8Array) => {
-    const series = { client, port: 5_672, count: 3_000, perSecond: 500 };
-    const flood = (scene: Scene) => connect(scene, series, (line) => line.close('client'));
+    const series = { client, port: 5_672, count: 4_000, perSecond: 500, fromS: 10 };
+    const flood = (scene: Scene): void => {
+      connect(
+        scene,
+        { client: address('10.2.0.3'), port: 5_672, count: 40, perSecond: 2 },
+        connack(0),
+      );
+      connect(scene, series, (line) => line.close('client'));
+    };
     return (await incidentsOf(flood))[0]!.firstAlertS;
   };
-  expect(await alertS(APPLICATION)).toBe(await alertS(STRANGER));
+  expect(await alertS(APPLICATION)).toBeLessThanOrEqual(await alertS(STRANGER));
 });
 
 /** `lastBytes`: 28 lets the client in, and 52 refuses it. */
