@@ -7,7 +7,7 @@ import { type Cidr, contains, parseIp } from '#proto/ip.ts';
 import type { JsonObject } from '#proto/json.ts';
 import type { EnsembleConfig } from './config.ts';
 import { countsOf } from './counts.ts';
-import { accusersOf, type Incident, isDroppable } from './incidents.ts';
+import { accusersOf, type Incident, isDroppable, sourceOf } from './incidents.ts';
 import { NAMES_MAX, soleName } from './names.ts';
 import type { Engine } from './protocol.ts';
 import type { Subject } from './subjects.ts';
@@ -94,7 +94,7 @@ export const tellingOf = (
   { incident, subject, vote, models, facts, unreached }: Decision,
   crypto: Pick<Crypto, 'sha256'>,
 ): Telling => {
-  const source = soleName(incident.sources);
+  const source = sourceOf(incident);
   const target = soleName(incident.targets);
   const withheld = [source, target].filter((name) => isProtected(networks, name));
   const shown = (name: string): string => (withheld.includes(name) ? '' : name);

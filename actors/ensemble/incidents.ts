@@ -9,7 +9,7 @@ import type { Threat } from '#proto/threats.ts';
 import type { EnsembleConfig } from './config.ts';
 import { addFlow, addWindow, type Counted, countsOf, newCounted } from './counts.ts';
 import { beganWithin } from './density.ts';
-import { addName, soleName } from './names.ts';
+import { addName, onlyName, soleName } from './names.ts';
 import { ENGINES, type Engine } from './protocol.ts';
 import { isProven, type Subject } from './subjects.ts';
 import { ACCUSES_FROM, type Vote } from './vote.ts';
@@ -213,8 +213,14 @@ const add = (incident: Incident, sighting: Sighting): void => {
   incident.severity = Math.max(incident.severity, severity);
 };
 
+/** Where several flood a target, its windows name none of them. They must not hide a source that its own windows convict. */
+export const sourceOf = (incident: Incident): string => {
+  const only = onlyName(incident.sources);
+  return isDroppable(incident, only) ? only : soleName(incident.sources);
+};
+
 const hasDroppable = (incident: Incident): boolean =>
-  incident.proven.size > 0 && isDroppable(incident, soleName(incident.sources));
+  incident.proven.size > 0 && isDroppable(incident, sourceOf(incident));
 
 const isDue = (config: EnsembleConfig, incident: Incident, subject: Subject): boolean => {
   const { packets } = countsOf(incident.counted);
@@ -333,7 +339,10 @@ const keysOf = (
     return keys;
   }
   const lone = incidents.lone.get(target);
-  return lone === undefined ? keys : { own: lone, others: keys.others };
+  const known = lone === undefined ? undefined : incidents.open.get(lone);
+  // The drop of one source does not end a flood that others take part in.
+  const hasOthers = known?.toldDroppable === true && soleName(known.sources) === '';
+  return lone === undefined || hasOthers ? keys : { own: lone, others: keys.others };
 };
 
 /** Notes that both ends are part of an incident with a name. */

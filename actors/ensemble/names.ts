@@ -24,3 +24,9 @@ export const soleName = (names: ReadonlyMap<string, number>): string => {
   }
   return most >= SOLE_SHARE * total ? best : '';
 };
+
+/** The one address that any sighting names, however many name none; '' where there are several. */
+export const onlyName = (names: ReadonlyMap<string, number>): string => {
+  if (names.size - Number(names.has('')) !== 1) return '';
+  return names.keys().find((name) => name !== '') ?? '';
+};

@@ -166,3 +166,18 @@ test.each([
   });
   expect(incidents.map((one) => one.action)).toEqual([action]);
 });
+
+test.each([
+  ['one after the other', 3],
+  ['at the same time', 0],
+])('each of two hosts that flood a server is dropped: %s', async (_, fromS) => {
+  const incidents = await incidentsOf((scene) => {
+    const series = { port: 80, count: 4_500, perSecond: 1_500 };
+    connect(scene, { ...series, client: APPLICATION }, (line) => line.close('client'));
+    connect(scene, { ...series, client: address('10.2.0.3'), count: 7_500, fromS }, (line) =>
+      line.close('client'),
+    );
+  });
+  const dropped = incidents.filter(({ action }) => action === 'drop').map(({ source }) => source);
+  expect(dropped.toSorted()).toEqual(['10.2.0.2', '10.2.0.3']);
+});
