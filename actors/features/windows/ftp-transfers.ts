@@ -5,12 +5,12 @@
 import { acquaint, areAcquainted } from './acquaintances.ts';
 import type { Host } from './host.ts';
 import { hashOfPort, type Segment } from './segment.ts';
-import { pair } from './sketch.ts';
+import { mix, pair, pairOfEquals } from './sketch.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
 const TCP = 6;
-const FTP = 21;
+export const FTP = 21;
 const DATA_PORT_MIN = 1_024;
 /** A client has no more transfers under way, and a scanner that has logged in gets no more probes for free. */
 const DUE_MAX = 8;
@@ -38,3 +38,17 @@ export const followTransfers = (windows: Windows, sender: Host, turn: Turn): voi
   const ends = pair(p.sourceHash, p.destinationHash);
   acquaint(services, ends, hashOfPort(TCP, p.destinationPort), p.second);
 };
+
+/** Instead of the hash of a port: files have passed between two hosts. */
+const TRANSFERRED = mix(2 ** 19 + 1);
+const FTP_DATA = 20;
+
+/** Remembers the flow in hand if it may be a transfer of FTP, which is told before the session that asked for it. */
+export const noteTransfer = ({ services, segment: p }: Windows, turn: Turn): void => {
+  const lower = Math.min(p.sourcePort, p.destinationPort);
+  if (!turn.completed || (lower !== FTP_DATA && lower < DATA_PORT_MIN)) return;
+  acquaint(services, pairOfEquals(p.sourceHash, p.destinationHash), TRANSFERRED, p.second);
+};
+
+export const haveTransferred = ({ services, segment: p }: Windows): boolean =>
+  areAcquainted(services, pairOfEquals(p.sourceHash, p.destinationHash), TRANSFERRED, p.second);

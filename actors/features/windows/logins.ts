@@ -2,6 +2,7 @@
 import { SPEECH } from '#proto/flow-batch.ts';
 import { acquaint, areAcquainted, isOneHouse, RETRY_WEIGHT } from './acquaintances.ts';
 import { C, plus } from './counters.ts';
+import { FTP, haveTransferred } from './ftp-transfers.ts';
 import { type Host, isNewRefusal } from './host.ts';
 import { isProxy } from './shared-address.ts';
 import { mix, pairOfEquals } from './sketch.ts';
@@ -52,22 +53,10 @@ const isFailedLogin = (windows: Windows, turn: Turn, servicePort: number): boole
 /** A client of RDP that goes on to TLS. It begins twice, since it asks its user first whether he trusts the server. */
 const TWICE_BYTES_MIN = 100;
 
-const FTP = 21;
 const SSH = 22;
 const DESKTOP = 3_389;
 /** Programs of the own network log in for one short command, and most servers let whoever has the wrong password wait for longer. */
 const PROGRAM_WEIGHT = 1 / 8;
-/** Instead of the hash of a port: files have passed between two hosts. */
-const TRANSFERRED = mix(2 ** 19 + 1);
-const FTP_DATA = 20;
-const DATA_PORT_MIN = 1_024;
-
-/** Remembers the flow in hand if it may be a transfer of FTP, which is told before the session that asked for it. */
-export const noteTransfer = ({ services, segment: p }: Windows, turn: Turn): void => {
-  const lower = Math.min(p.sourcePort, p.destinationPort);
-  if (!turn.completed || (lower !== FTP_DATA && lower < DATA_PORT_MIN)) return;
-  acquaint(services, pairOfEquals(p.sourceHash, p.destinationHash), TRANSFERRED, p.second);
-};
 
 /** Who tries a password says so much at least. A monitor reads the greeting, and takes its leave. */
 const SAID_BYTES_MIN: ReadonlyMap<number, number> = new Map([
@@ -78,15 +67,14 @@ const SAID_BYTES_MIN: ReadonlyMap<number, number> = new Map([
 
 /** Whether the flow in hand looks like a login that failed, by its sizes and times alone: how much it tells, 0..1. */
 export const failedSessions = (windows: Windows, view: DataView, turn: Turn): number => {
-  const { services, segment: p } = windows;
+  const p = windows.segment;
   const port = p.destinationPort;
   if (turn.answerBytes === 0 || !isFailedLogin(windows, turn, port)) return 0;
   if (turn.answerBytes > (port === DESKTOP ? DESKTOP_ANSWER_BYTES_MAX : SSH_ANSWER_BYTES_MAX))
     return 0;
   if (turn.initiatorBytes < (SAID_BYTES_MIN.get(port) ?? 0)) return 0;
   if (isTold(windows)) return 0;
-  const ends = pairOfEquals(p.sourceHash, p.destinationHash);
-  if (port === FTP && areAcquainted(services, ends, TRANSFERRED, p.second)) return 0;
+  if (port === FTP && haveTransferred(windows)) return 0;
   const isQuick = (port === SSH || turn.speech === SPEECH.ssh) && turn.seconds === 0;
   return isQuick && isOneHouse(view, p.sourceAt, p.destinationAt) ? PROGRAM_WEIGHT : 1;
 };

@@ -18,8 +18,9 @@ import {
   noteService,
 } from './failures.ts';
 import { type Facts, factsOf, readFlow } from './flow-facts.ts';
+import { noteTransfer } from './ftp-transfers.ts';
 import { type Host, LENGTH_CLASSES, notePeer } from './host.ts';
-import { failedSessions, noteTransfer } from './logins.ts';
+import { failedSessions } from './logins.ts';
 import { isGroup } from './observe.ts';
 import { silenceWeight, watchLoggedBorder } from './one-way.ts';
 import { countPartial, creditSender } from './partial-flows.ts';
