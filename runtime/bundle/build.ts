@@ -10,6 +10,7 @@ import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type OutputChunk, type Plugin, rolldown } from 'rolldown';
 import { entryFile } from '../own-modules.ts';
+import { chunkGroups, wholeZodFor } from './chunks.ts';
 import { noticesOf } from './notices.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -155,25 +156,33 @@ export const build = async (folder: string, purpose: Purpose): Promise<void> => 
     platform: 'node',
     input: Object.fromEntries(entries.map((entry) => [entryFile(entry), path.join(ROOT, entry)])),
     external: (specifier) => isOf([...WITH_FILES, ...SELDOM], specifier),
+    // Node is offered rxjs only as CommonJS, of which nothing unused can be left out.
+    resolve: { alias: { rxjs: path.join(ROOT, 'node_modules/rxjs/dist/esm/index.js') } },
     transform: {
       define: {
         CYBERMESH_BUNDLE: `{ entries: ${JSON.stringify(entries)}, build: '${buildOf()}', url: import.meta.url }`,
       },
     },
-    plugins: [ours(isPackage, exported), builtins],
+    plugins: [
+      ours(isPackage, exported),
+      builtins,
+      wholeZodFor(path.join(ROOT, 'runtime/library.ts')),
+    ],
     logLevel: 'warn',
   });
   const { output } = await bundle.write({
     dir: folder,
     format: 'esm',
     ...(isPackage ? { paths: OWN_COPY } : {}),
+    codeSplitting: { groups: chunkGroups(ROOT) },
     sourcemap: true,
     sourcemapExcludeSources: true,
     // Each thread keeps the text of what it runs. Names stay as they are. Under an error in a program of somebody else Node
     // prints a line of it, which should be one that can be read.
     minify: {
       ...{ compress: false, mangle: false },
-      codegen: { removeWhitespace: purpose !== 'library' },
+      // One character beyond Latin-1 makes V8 keep the whole file in two bytes a character.
+      codegen: { removeWhitespace: purpose !== 'library', asciiOnly: true },
     },
     entryFileNames: '[name]',
     chunkFileNames: '[name]-[hash].mjs',

@@ -73,6 +73,6 @@ const checked = async (actor: Actor, given: unknown, path: string): Promise<unkn
   }
   const result = actor.config.safeParse(given);
   if (result.success) return result.data;
-  const { z } = await import('zod'); // the actor has it
-  throw new TypeError(`${path}.config: ${z.prettifyError(result.error)}`);
+  const { prettifyError } = await import('zod'); // the actor has it
+  throw new TypeError(`${path}.config: ${prettifyError(result.error)}`);
 };

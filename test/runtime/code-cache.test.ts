@@ -45,7 +45,7 @@ test('the cache is full when the threads start: none of them writes to it', asyn
   const codeCache = path.join(folder, 'cache');
   const s = await start(codeCache);
   const before = filesOf(codeCache);
-  expect(before.length).toBeGreaterThan(20);
+  expect(before.length).toBeGreaterThan(10);
   expect(statSync(codeCache).mode & 0o777).toBe(0o700);
   await s.stop();
   expect(filesOf(codeCache)).toEqual(before);
