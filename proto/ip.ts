@@ -75,22 +75,31 @@ export const formatIp = (address: Address): string =>
 export const formatCidr = (cidr: Cidr): string =>
   `${formatIp(cidr.address)}/${familyOf(cidr).prefix}`;
 
+const [ZERO, DOT] = [0x30, 0x2e];
+
+/** Without a string for each part: every line of a log has two addresses. */
 const parseQuad = (text: string): number[] | undefined => {
-  const parts = text.split('.');
-  if (parts.length !== 4) return undefined;
   const octets: number[] = [];
-  for (const part of parts) {
-    if (!/^(?:0|[1-9]\d{0,2})$/.test(part) || Number(part) > 255) return undefined;
-    octets.push(Number(part));
+  let octet = -1;
+  for (let at = 0; at <= text.length; at += 1) {
+    const code = at < text.length ? text.charCodeAt(at) : DOT;
+    if (code === DOT) {
+      if (octet < 0 || octets.push(octet) > 4) return undefined;
+      octet = -1;
+    } else {
+      if (code < ZERO || code > ZERO + 9 || octet === 0) return undefined;
+      octet = 10 * Math.max(0, octet) + code - ZERO;
+      if (octet > 255) return undefined;
+    }
   }
-  return octets;
+  return octets.length === 4 ? octets : undefined;
 };
 
 const mapped = (quad: readonly number[]): Address => {
   const address = new Uint8Array(ADDRESS_BYTES);
   address[10] = 0xff;
   address[11] = 0xff;
-  address.set(quad, 12);
+  for (let i = 0; i < 4; i += 1) address[12 + i] = quad[i]!;
   return address;
 };
 

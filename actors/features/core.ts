@@ -53,6 +53,8 @@ type Fx = Effects<Self>;
 export type State = {
   readonly meter: Meter;
   readonly windows: Windows;
+  /** Whether any batch has reached the meter and the windows. */
+  isUsed: boolean;
   epoch: number;
   capture: string;
   isRecorded: boolean;
@@ -143,13 +145,17 @@ const isCurrent = (state: State, message: Batch, fx: Fx): boolean => {
     return false;
   }
   if (message.epoch > state.epoch) {
-    state.meter.reset();
-    resetWindows(state.windows);
+    // Clearing tables that were never used would make the system give memory to all of them.
+    if (state.isUsed) {
+      state.meter.reset();
+      resetWindows(state.windows);
+    }
     state.epoch = message.epoch;
     state.capture = message.capture;
     state.isRecorded = message.isRecorded === true;
     state.seq = 0;
   }
+  state.isUsed = true;
   return true;
 };
 
@@ -230,6 +236,7 @@ export const core: Core<FeaturesConfig, State, Self> = {
   init: (config) => ({
     meter: createMeter(config),
     windows: createWindows({ ...WINDOW_DEFAULTS, ...config.windows }),
+    isUsed: false,
     epoch: 0,
     capture: '',
     isRecorded: false,

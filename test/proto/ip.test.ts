@@ -42,6 +42,19 @@ test('text is an address exactly where node says so', () => {
   );
 });
 
+test('what is nearly a dotted quad is read as node reads it', () => {
+  const odd = fc.constantFrom('', '0', '00', '01', '255', '256', '1000', '1/', ' 1', '-1', '1\n');
+  const part = fc.oneof({ arbitrary: fc.nat(255).map(String), weight: 4 }, odd);
+  fc.assert(
+    fc.property(fc.array(part, { minLength: 3, maxLength: 5 }), (parts) => {
+      const text = parts.join('.');
+      const octets = parseIp(text)?.slice(12);
+      expect(octets && [...octets]).toEqual(isIPv4(text) ? parts.map(Number) : undefined);
+    }),
+    { seed: 1, numRuns: 2000 },
+  );
+});
+
 test('spellings of RFC 5952 and the mapped form are one address', () => {
   expect(formatIp(ip('2001:DB8:0:0:1:0:0:1'))).toBe('2001:db8::1:0:0:1');
   expect(formatIp(ip('0:0:0:0:0:0:0:0'))).toBe('::');

@@ -168,6 +168,12 @@ export type Host = Counted &
     signs: Signs | undefined;
   };
 
+/**
+ * Stands in the fields that will hold more than small integers, until `recycle` clears them. Otherwise V8 changes the layout of all
+ * hosts when the first such value comes, often with an attack, and compiles everything again that touches one.
+ */
+const FRACTION = 0.5;
+
 /** It is of use once it was made new for an address. */
 export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place: number): Host => {
   const block = Math.floor(place / BLOCK_HOSTS);
@@ -189,7 +195,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     rings,
     ringsAt: (place % BLOCK_HOSTS) * RING_NUMBERS,
     width: 0,
-    slowSecond: 0,
+    slowSecond: FRACTION,
     side,
     address: new Uint8Array(words.buffer, 4 * (wordsAt + OWN_ADDRESS), 4 * ADDRESS_WORDS),
     hash: 0,
@@ -217,19 +223,19 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     answerClasses: 0,
     answerSecond: 0,
     variedSecond: 0,
-    fresh: 0,
-    freshUs: 0,
+    fresh: FRACTION,
+    freshUs: FRACTION,
     botSecond: 0,
     botPagesLeft: 0,
     botConnectionsLeft: 0,
     isRepeater: false,
-    usualRepeats: 0,
+    usualRepeats: FRACTION,
     usualSecond: 0,
     visitedPort: 0,
-    visits: 0,
+    visits: FRACTION,
     visitedSecond: 0,
-    answeredUs: 0,
-    excusedLeft: 0,
+    answeredUs: FRACTION,
+    excusedLeft: FRACTION,
     excusedSecond: 0,
     signs: undefined,
     crowd: undefined,
