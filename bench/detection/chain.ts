@@ -13,7 +13,8 @@ import { config as mlConfig } from '#actors/ml/config.ts';
 import { core as ml } from '#actors/ml/core.ts';
 import { io as mlIo } from '#actors/ml/io.ts';
 import { config as rulesConfig } from '#actors/rules/config.ts';
-import { core as rules } from '#actors/rules/core.ts';
+import { type State as RulesState, core as rules } from '#actors/rules/core.ts';
+import { parseRules, type RuleSet } from '#actors/rules/table.ts';
 import { crypto } from '#native/crypto.ts';
 import { type AnomalyPayload, parseAnomalyPayload } from '#proto/anomaly-payload.ts';
 import { hex, utf8 } from '#proto/bytes.ts';
@@ -167,6 +168,17 @@ const settle = async (belt: Belt): Promise<void> => {
   }
 };
 
+let newest: { readonly text: string; readonly table: RuleSet } | undefined;
+
+/** Parsing the rules takes longer than judging a short capture, so chains share the table, which nothing changes. */
+const tableOf = (text: string): RuleSet => {
+  if (newest?.text === text) return newest.table;
+  const parsed = parseRules(text, hex(crypto.sha256(utf8(text))));
+  if (!parsed.ok) throw new Error(`the table of rules is broken: ${parsed.error}`);
+  newest = { text, table: parsed.value };
+  return parsed.value;
+};
+
 export const openChain = async (options: ChainOptions): Promise<Chain> => {
   const belt: Belt = {
     queue: [],
@@ -178,7 +190,8 @@ export const openChain = async (options: ChainOptions): Promise<Chain> => {
     ended: false,
   };
   put(belt, 'features', features, featuresConfig.parse({}));
-  put(belt, 'rules', rules, rulesConfig.parse({}));
+  const ofRules = put(belt, 'rules', rules, rulesConfig.parse({})) as RulesState;
+  ofRules.table = tableOf(options.rules);
   put(belt, 'math', math, mathConfig.parse({}));
   const settings = ensembleConfig.parse(options.ensemble ?? {});
   const state = put(belt, 'ensemble', ensembleCore(crypto), settings) as EnsembleState;
@@ -189,8 +202,6 @@ export const openChain = async (options: ChainOptions): Promise<Chain> => {
   });
   const close = await openMl(belt, options);
   belt.steps.set('signer', (message) => play(belt, message));
-  const sha256 = hex(crypto.sha256(utf8(options.rules)));
-  belt.queue.push({ to: 'rules', message: { kind: 'file', text: options.rules, sha256 } });
   await settle(belt);
   return {
     push: async (message, readUs) => {

@@ -1,5 +1,5 @@
 /** The web requests among the lab's packets, for the models of logs and for programs that read HTTP strictly. */
-import { type LabPacket, TCP } from './packet.ts';
+import { endOf, type LabPacket, TCP } from './packet.ts';
 
 /** Some scenarios write no more than the beginning of the first line. */
 const REQUEST = /^([A-Z]{3,8}) (\/.*?)(?: HTTP\/1\.[01])?(?=\r\n|$)/;
@@ -11,7 +11,7 @@ type Message = { readonly first: LabPacket; bytes: number };
 export type WebExchange = { readonly request: Message; answer?: Message };
 
 const wayOf = (from: LabPacket['from'], fromPort = 0, to: LabPacket['to'], toPort = 0): string =>
-  String.fromCharCode(...from, fromPort, ...to, toPort);
+  endOf(from, fromPort) + endOf(to, toPort);
 
 /** `packets` are in the order of their times. */
 export const webExchangesIn = (packets: readonly LabPacket[]): readonly WebExchange[] => {

@@ -51,6 +51,26 @@ const MAGIC = 0xa1b2c3d4;
 
 const isV4 = (address: Address): boolean => address[10] === 0xff && address[0] === 0;
 
+/** A text that tells an address and a port from all others. */
+export const endOf = (address: Address, port = 0): string => {
+  const two = (at: number): number => (address[at]! << 8) | address[at + 1]!;
+  return String.fromCharCode(
+    two(0),
+    two(2),
+    two(4),
+    two(6),
+    two(8),
+    two(10),
+    two(12),
+    two(14),
+    port,
+  );
+};
+
+/** The same text for both directions between two ends. */
+export const connectionKey = (protocol: number, one: string, other: string): string =>
+  one < other ? `${protocol}${one}${other}` : `${protocol}${other}${one}`;
+
 const isIcmp = (protocol: number): boolean => protocol === ICMP || protocol === ICMP6;
 
 const upperBytes = ({ protocol, fragmentAt = 0, payload = 0 }: LabPacket): number => {
@@ -89,16 +109,20 @@ const writeUpper = (view: DataView, at: number, packet: LabPacket): number => {
   return at + 20;
 };
 
+/** The last `size` bytes of an address. A view of so small an array would move it out of the heap, which takes longer than to copy it. */
+const writeAddress = (view: DataView, at: number, address: Address, size: number): void => {
+  for (let i = 0; i < size; i += 1) view.setUint8(at + i, address[address.length - size + i]!);
+};
+
 const writeIp = (view: DataView, at: number, packet: LabPacket, upper: number): number => {
   const { from, to, protocol, ttl = 64, fragmentAt = 0, moreFragments = false } = packet;
-  const bytes = new Uint8Array(view.buffer);
   if (!isV4(from)) {
     view.setUint32(at, 0x6000_0000);
     view.setUint16(at + 4, upper);
     view.setUint8(at + 6, protocol);
     view.setUint8(at + 7, ttl);
-    bytes.set(from, at + 8);
-    bytes.set(to, at + 24);
+    writeAddress(view, at + 8, from, 16);
+    writeAddress(view, at + 24, to, 16);
     return at + 40;
   }
   view.setUint8(at, 0x45);
@@ -107,8 +131,8 @@ const writeIp = (view: DataView, at: number, packet: LabPacket, upper: number): 
   view.setUint16(at + 6, (fragmentAt >> 3) | (moreFragments ? 0x2000 : 0));
   view.setUint8(at + 8, ttl);
   view.setUint8(at + 9, protocol);
-  bytes.set(from.subarray(12), at + 12);
-  bytes.set(to.subarray(12), at + 16);
+  writeAddress(view, at + 12, from, 4);
+  writeAddress(view, at + 16, to, 4);
   return at + 20;
 };
 

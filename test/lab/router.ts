@@ -1,7 +1,7 @@
 /** What a router tells of the lab's packets: each direction of a flow by itself, with its sums and flags, in whole milliseconds. */
 import type { FlowRecord } from '#actors/telemetry/exporters/record.ts';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
-import { ipBytesOf, type LabPacket, TCP } from './packet.ts';
+import { endOf, ipBytesOf, type LabPacket, TCP } from './packet.ts';
 
 /** When a flow leaves the cache of a router, in seconds after its last packet, or for `active` after its first one. */
 export type Timeouts = {
@@ -96,10 +96,8 @@ const exportOf = (entry: Entry, sampling: number, timeouts: Timeouts): Export =>
 const keyOf = (packet: LabPacket, isBack: boolean): string => {
   const { from, to, protocol, icmpType } = packet;
   const [source, destination] = portsOf(packet);
-  const ends = isBack
-    ? [...to, ...from, destination, source]
-    : [...from, ...to, source, destination];
-  return `${String.fromCharCode(...ends, protocol)}${icmpType}`;
+  const [sender, receiver] = [endOf(from, source), endOf(to, destination)];
+  return `${isBack ? receiver + sender : sender + receiver}${protocol} ${icmpType}`;
 };
 
 /** In the order in which they are sent. `sampling`: these packets are one of so many. */

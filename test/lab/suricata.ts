@@ -5,7 +5,16 @@
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { formatIp, isV4 } from '#proto/ip.ts';
 import { loggedOf, type WebExchange, webExchangesIn } from './http.ts';
-import { ICMP, ICMP6, ipBytesOf, type LabPacket, TCP, UDP } from './packet.ts';
+import {
+  connectionKey,
+  endOf,
+  ICMP,
+  ICMP6,
+  ipBytesOf,
+  type LabPacket,
+  TCP,
+  UDP,
+} from './packet.ts';
 import { jsonLines, questionIn } from './zeek.ts';
 
 const { syn, ack, fin, rst } = TCP_FLAG;
@@ -126,10 +135,8 @@ const requestOf = (exchange: WebExchange): Event => {
   return { atUs, line: { timestamp: timeOf(atUs), event_type: 'http', ...ends, http } };
 };
 
-const keyOf = ({ from, to, fromPort = 0, toPort = 0, protocol }: LabPacket): string => {
-  const ends = [String.fromCharCode(...from, fromPort), String.fromCharCode(...to, toPort)];
-  return `${protocol}${ends.sort().join('')}`;
-};
+const keyOf = ({ from, to, fromPort, toPort, protocol }: LabPacket): string =>
+  connectionKey(protocol, endOf(from, fromPort), endOf(to, toPort));
 
 /**
  * An error of ICMP over IPv4 counts as a packet of the flow that it is about. Those of the lab do not say which: it is the newest one
@@ -145,7 +152,7 @@ export const eveLogOf = (packets: readonly LabPacket[]): { readonly [file: strin
     if ((whole.fragmentAt ?? 0) > 0) continue;
     const packet = { ...whole, timeUs: Math.round(whole.timeUs) };
     const { from, to, timeUs, protocol } = packet;
-    const about = isError(packet) ? newest.get(String.fromCharCode(...to, ...from)) : undefined;
+    const about = isError(packet) ? newest.get(endOf(to) + endOf(from)) : undefined;
     let flow = about ?? open.get(keyOf(packet));
     if (flow === undefined || timeUs >= expiryOf(flow)) {
       const nothing = { packets: 0, bytes: 0, flags: 0 };
@@ -154,7 +161,7 @@ export const eveLogOf = (packets: readonly LabPacket[]): { readonly [file: strin
         ...{ state: 'new', isFollowed: false, isShell: false },
       };
       open.set(keyOf(packet), flow);
-      if (protocol === UDP && isV4(from)) newest.set(String.fromCharCode(...from, ...to), flow);
+      if (protocol === UDP && isV4(from)) newest.set(endOf(from) + endOf(to), flow);
       flows.push(flow);
     }
     add(flow, packet);

@@ -45,7 +45,11 @@ export const talk = (scene: Scene, ends: Ends): Talk => {
       to: isClient ? server : client,
       fromPort: isClient ? clientPort : port,
       toPort: isClient ? port : clientPort,
-      ...{ protocol: TCP, flags, payload, text, sequence: next[side] },
+      protocol: TCP,
+      flags,
+      payload,
+      text,
+      sequence: next[side],
       acknowledgement: (flags & ack) === 0 ? 0 : next[other],
     });
     next[side] = (next[side] + payload + ((flags & (syn | fin)) === 0 ? 0 : 1)) % 2 ** 32;

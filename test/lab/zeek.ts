@@ -5,7 +5,17 @@
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { formatIp } from '#proto/ip.ts';
 import { loggedOf, type WebExchange, webExchangesIn } from './http.ts';
-import { type Address, ICMP, ICMP6, ipBytesOf, type LabPacket, TCP, UDP } from './packet.ts';
+import {
+  type Address,
+  connectionKey,
+  endOf,
+  ICMP,
+  ICMP6,
+  ipBytesOf,
+  type LabPacket,
+  TCP,
+  UDP,
+} from './packet.ts';
 
 const { syn, ack, fin, rst } = TCP_FLAG;
 
@@ -142,11 +152,7 @@ export const questionIn = ({ protocol, fromPort, text = '' }: LabPacket) => {
 
 const keyOf = (packet: LabPacket): string => {
   const [fromPort, toPort] = portsOf(packet);
-  const ends = [
-    String.fromCharCode(...packet.from, fromPort),
-    String.fromCharCode(...packet.to, toPort),
-  ];
-  return `${packet.protocol}${ends.sort().join('')}`;
+  return connectionKey(packet.protocol, endOf(packet.from, fromPort), endOf(packet.to, toPort));
 };
 
 const requestOf = (exchange: WebExchange): object => {

@@ -76,18 +76,21 @@ const messagesOf = function* (
 
 export type Steps = AsyncIterable<Step> | Iterable<Step>;
 
-/** `labels` grows while the steps of a table are read. */
+/** `labels` grows while the steps of a table are read. Without it, only incidents are wanted, and no vote on each row. */
 export const judge = async (
   steps: Steps,
   input: Input,
-  labels: readonly string[] = [],
+  labels?: readonly string[],
 ): Promise<Run & { readonly told: readonly Told[] }> => {
   const flows = flowVotes();
-  const chain = await openChain({ ...input, rules: RULES, watch: flows.watch });
+  let rows = 0;
+  const watch = (message: Tell): void => {
+    if (rows > 0 && labels !== undefined) flows.watch(message);
+  };
+  const chain = await openChain({ ...input, rules: RULES, watch });
   const clock = newClock();
   const watchedUs: number[] = [];
   let seq = 0;
-  let rows = 0;
   const accounts: Account[] = [];
   for await (const { batch, fileEnd, account } of steps) {
     if (account !== undefined) accounts.push(account);
@@ -107,8 +110,8 @@ export const judge = async (
     told: chain.told,
     hours: clock.watchedUs / 3.6e9,
     incidents: incidentsOf(chain.told, watchedUs),
-    flows: rows > 0 ? flows.votes : [],
-    labels,
+    flows: flows.votes,
+    labels: labels ?? [],
     abstained: all === 0 ? undefined : 1 - scored / all,
   };
 };

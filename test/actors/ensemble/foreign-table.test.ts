@@ -15,7 +15,7 @@ test('of ordinary flows in a table of the original CICFlowMeter, at most one in 
       fileEnd: k === tables.length - 1,
     }),
   );
-  const { flows, incidents, abstained } = await judge(steps, { ml: true });
+  const { flows, incidents, abstained } = await judge(steps, { ml: true }, []);
   expect(flows.length).toBeGreaterThan(1_000);
   const accused = flows.filter((flow) => flow.accused || isNamed(flow, incidents));
   expect(accused.length / flows.length).toBeLessThan(0.005);
