@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
+import { importable } from '../own-modules.ts';
 import { packageVersion } from '../package-version.ts';
 import type { Sending } from './thread.ts';
 import { type Boot, bootThread } from './threads.ts';
@@ -17,9 +18,9 @@ const FILL_MS = 60_000;
 /** Where Node looks: the variable wins, as it does for the threads (threads.ts). */
 export const folderOf = (given: string): string => process.env.NODE_COMPILE_CACHE || given;
 
-/** Name of the file that says that the code of these modules is there. */
-const markOf = (modules: readonly string[]): string => {
-  const compiled = [process.version, packageVersion(), ...modules].join('\n');
+/** Name of the file that says that the code of a module is there. Each has its own, because topologies share most of their actors. */
+const markOf = (version: string, module: string): string => {
+  const compiled = [process.version, version, importable(module)].join('\n');
   return `filled-${createHash('sha256').update(compiled).digest('hex').slice(0, 16)}`;
 };
 
@@ -49,8 +50,9 @@ export const fillCodeCache = async (
   asked?: Boot['asked'],
 ): Promise<readonly Sending[] | undefined> => {
   if (folder === undefined || process.env.NODE_DISABLE_COMPILE_CACHE) return undefined;
-  const mark = join(folderOf(folder), markOf(modules));
-  if (existsSync(mark)) return undefined;
+  const version = packageVersion();
+  const marks = modules.map((module) => join(folderOf(folder), markOf(version, module)));
+  if (marks.every((mark) => existsSync(mark))) return undefined;
   try {
     mkdirSync(folderOf(folder), { recursive: true, mode: 0o700 });
   } catch {
@@ -67,7 +69,7 @@ export const fillCodeCache = async (
   await worker.terminate();
   if (answer === false) return undefined;
   try {
-    writeFileSync(mark, '');
+    for (const mark of marks) writeFileSync(mark, '');
   } catch {
     // No room for it: the next start looks whether there is.
   }

@@ -51,7 +51,7 @@ test('the cache is full when the threads start: none of them writes to it', asyn
   expect(filesOf(codeCache)).toEqual(before);
 });
 
-test('it is filled once for the same modules, and again for others', async () => {
+test('it is filled once for the same modules or some of them, and again for others', async () => {
   const codeCache = path.join(folder, 'cache');
   const count = `import { appendFileSync } from 'node:fs';
     appendFileSync(${JSON.stringify(path.join(folder, 'loads'))}, 'x');`;
@@ -61,6 +61,8 @@ test('it is filled once for the same modules, and again for others', async () =>
   await fillCodeCache(codeCache, [a], undefined);
   expect(loads()).toBe(1);
   await fillCodeCache(codeCache, [a, b], undefined);
+  expect(loads()).toBe(3);
+  await fillCodeCache(codeCache, [b], undefined);
   expect(loads()).toBe(3);
 });
 
