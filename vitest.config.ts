@@ -1,25 +1,27 @@
+import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
 import { LongestFirst } from './test/kit/test-run/longest-first.ts';
 import { PATIENCE_MS } from './test/kit/test-run/patience.ts';
 
 /**
- * Tests on real firewalls, databases, clusters and disks, without a whole node: they wait more than they work, and what they
+ * Tests on real firewalls, databases and disks, without a whole node: they wait more than they work, and what they
  * look at would be late beside whole nodes.
  */
 const SERVICES = [
   'firewall/*',
-  'kubernetes/{agent,backend,faults,refusals,scale}',
   'persistence/{contract,dialect,lease,outages,rebuild}',
   '{exporters,lab,suricata}',
   '{failing-disk,full-disk-servers,full-disk-stores,flow-table}',
   '{kafka-faults,kafka-flows,redis-faults,lifecycle-redis,shared-nonces}',
 ].map((names) => `test/integration/${names}.test.ts`);
 
-/** Tests that compute, wait for nothing and start hardly a thread: detection, consensus in the simulator, pure functions. */
+/** Tests that compute, hardly wait and start few threads: single actors, detection, consensus in the simulator, pure functions. */
 const COMPUTING = [
-  'actors/{ensemble,features,math,rules,telemetry}',
-  '{bench,lab,mutants,proto,simulation,supervisors}',
-].map((folders) => `test/${folders}/**/*.test.ts`);
+  'actors/!(dashboard)/**/*',
+  '{bench,config,docs,lab,mutants,proto,simulation,supervisors}/**/*',
+  'runtime/{bus,live,topology}/**/*',
+  'integration/kubernetes/{agent,backend,faults,refusals,scale}',
+].map((names) => `test/${names}.test.ts`);
 
 /** A process keeps the modules of all its files, which V8 would mark again and again. `setup.ts` takes the flag back. */
 const LARGE_HEAP = '--initial-old-space-size=512';
@@ -57,13 +59,13 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     projects: [
       {
-        // Each process compiles the same code for speed, so there are no more of them than can work.
+        // Each process compiles the same code for speed, and needs a second core for that and for collecting garbage.
         test: {
           ...COMMON,
           name: 'computing',
           include: COMPUTING,
           execArgv: ROOMY_HEAP,
-          maxWorkers: 2,
+          maxWorkers: Math.ceil(availableParallelism() / 2),
         },
       },
       {
@@ -83,7 +85,7 @@ export default defineConfig({
           ...COMMON,
           name: 'nodes',
           include: ['test/integration/**/*.test.ts'],
-          exclude: SERVICES,
+          exclude: [...SERVICES, ...COMPUTING],
           sequence: { groupOrder: 2 },
           // Three whole systems at once keep each other waiting for longer than their deadlines on a slow machine.
           maxWorkers: 2,

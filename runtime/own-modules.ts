@@ -125,8 +125,12 @@ const bundledModule = (specifier: string, parent: string | undefined): ResolvedM
   return contentOf(source) === undefined ? own : { url: HANDED + source, format: 'module' };
 };
 
-/** For what this thread imports from now on. */
+let isHooked = false;
+
+/** For what this thread imports from now on. Only the first call does anything. */
 export const findOwnModules = (): void => {
+  if (isHooked) return;
+  isHooked = true;
   const find: (specifier: string, parent: string | undefined) => ResolvedModule = isBundled
     ? bundledModule
     : ownModule;

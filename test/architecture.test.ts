@@ -123,7 +123,12 @@ test('what is imported from npm is a dependency whose reason stands in ARCHITECT
   };
   // The published package has a copy of that one, which would download more than is needed (packing.ts).
   const declared = [...Object.keys(manifest.dependencies), 'onnxruntime-node'];
-  const tools = ['proto/generate.ts', 'runtime/bundle/build.ts', 'runtime/bundle/page-making.ts'];
+  const tools = [
+    'proto/generate.ts',
+    'runtime/bundle/build.ts',
+    'runtime/bundle/chunks.ts',
+    'runtime/bundle/page-making.ts',
+  ];
   const shipped = product.filter((one) => !tools.includes(one.path));
   const reasons = read('ARCHITECTURE.md').text;
   const [pages, others] = [shipped.filter(isPage), shipped.filter((one) => !isPage(one))];

@@ -1,7 +1,9 @@
+import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import { launch, NODE, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { runChecks } from '#test/kit/test-run/checks.ts';
+import { compiledFolder } from '#test/kit/test-run/compiled.ts';
 import { type FileOutcome, provesAll, type TestOutcome } from '#test/kit/test-run/report.ts';
 
 const FIXTURES = path.join(ROOT, 'test/kit/test-run/fixtures');
@@ -65,4 +67,13 @@ test('a check of the sources that fails is named, with all that its program says
     expect.stringMatching(/^a wrong type\nFAIL wrong \(\d+\.\d s\)$/),
     expect.stringMatching(/^ok {3}sound \(\d+\.\d s\)$/),
   ]);
+});
+
+test('compiled code is kept for the next run, until there is too much of it', () => {
+  const cache = compiledFolder(path.join(folder.path, 'compiled'), 1);
+  const kept = ['a', 'b'].map((entry) => {
+    writeFileSync(path.join(cache, entry), '');
+    return existsSync(path.join(compiledFolder(cache, 1), 'a'));
+  });
+  expect(kept).toEqual([true, false]);
 });

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { F, FEATURE_COUNT, FLOW } from '#proto/flow-batch.ts';
+import { BUNDLED } from '#test/kit/node/bundled.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 import { NEW_KEY } from '#test/kit/servers/certificates.ts';
 import {
@@ -57,7 +58,9 @@ type Line = { from?: number; to?: number; sha?: string; settled?: boolean; end?:
 /** One run of a reading process, killed with kill -9 after so many batches (0: never). */
 const run = async (segmentRows: number, killAfter: number): Promise<readonly Line[]> => {
   const args = [PROCESS, folder, server.url, 'flows', String(segmentRows)];
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, [...BUNDLED, ...args], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const lines: Line[] = [];
   let batches = 0;
   for await (const text of createInterface({ input: child.stdout })) {

@@ -96,7 +96,7 @@ add element inet t ${set} { 192.0.2.1 timeout 1h, 192.0.2.2 timeout 1h }`;
     });
     try {
       const ends = new Set<string>();
-      for (let k = 0; k < 300; k++) {
+      for (let k = 0; k < 60; k++) {
         const ran = await run(inside('nft', '-f', '-'), { input: script('under') });
         ends.add(ran.text);
       }

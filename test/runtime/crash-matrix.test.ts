@@ -13,7 +13,7 @@ import { type Driver, fixture, openDriver } from './driver.ts';
 
 const STRATEGIES: readonly Strategy[] = ['one_for_one', 'one_for_all', 'rest_for_one'];
 const TYPES: readonly RestartType[] = ['permanent', 'transient', 'temporary'];
-const WAYS = ['throw', 'reject', 'exit', 'exhaust', 'loop', 'grow', 'kill', 'end'] as const;
+const WAYS = ['throw', 'reject', 'exit', 'exhaust', 'hang', 'grow', 'kill', 'end'] as const;
 type Way = (typeof WAYS)[number];
 const victimOf = (name: string): string => `${name}-victim`;
 
@@ -52,7 +52,7 @@ const groupOf = (strategy: Strategy, restart: RestartType, how: Way) => {
   );
 };
 /** They cost most, and what ends a thread by them is all that they have of their own. */
-const DEAR: readonly Way[] = ['exhaust', 'loop', 'grow'];
+const DEAR: readonly Way[] = ['exhaust', 'hang', 'grow'];
 
 /** For the other ways to die, each strategy and each type is there once. */
 const groupsOf = (how: Way) => {

@@ -137,7 +137,7 @@ test.each(['throw', 'exit', 'exhaust', 'loop'])(
     expect([poisons(s), deaths(s)]).toEqual([0, 1]);
     if (how === 'loop') expect(s.seen.find((e) => e.kind === 'crash')).toMatchObject(LOOP);
 
-    d.run(die(how, ''), note('behind it'));
+    d.run(die(how === 'loop' ? 'hang' : how, ''), note('behind it'));
     await s.until(() => s.fact('mortal', 'notes') === '1 behind it');
     expect([poisons(s), deaths(s)]).toEqual([1, 3]);
     expect(s.deadLetters().newest.find((l) => l.reason === 'poison')).toMatchObject({

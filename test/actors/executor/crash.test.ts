@@ -25,6 +25,7 @@ import {
   freshFolder,
 } from '#test/kit/chain/executor-host.ts';
 import { anomalyTx } from '#test/kit/chain/messages.ts';
+import { BUNDLED } from '#test/kit/node/bundled.ts';
 
 const SEED = 20_261_121;
 const genesis = testGenesis();
@@ -92,7 +93,7 @@ test('whatever crashes when, the chain is the one of an executor that never does
 /** Kills a process after it has said so many heights; the last one that it has said. */
 const killAfter = async (folder: string, heights: number): Promise<number> => {
   const program = join(import.meta.dirname, '../../kit/chain/committing-process.ts');
-  const child = spawn(process.execPath, [program, folder], {
+  const child = spawn(process.execPath, [...BUNDLED, program, folder], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const ended = once(child, 'exit');

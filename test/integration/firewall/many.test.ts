@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ATTACKER, arrivals, type Scene, scene, VICTIM } from '#test/kit/machine/namespaces.ts';
+import { BUNDLED } from '#test/kit/node/bundled.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 import { bring, entryOf, inForce, KINDS, manyHosts } from './backends.ts';
 
@@ -24,7 +25,9 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
     };
     const hold = async (): Promise<void> => {
       const args = ['--no-warnings', HOLDER, name, world.victim.name, String(COUNT)];
-      const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+      const child = spawn(process.execPath, [...BUNDLED, ...args], {
+        stdio: ['ignore', 'pipe', 'inherit'],
+      });
       const ended = new Promise((resolve) => child.once('close', resolve));
       await Promise.race([new Promise((resolve) => child.stdout.once('data', resolve)), ended]);
       child.kill('SIGKILL');

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { ATTACKER, arrivals, type Scene, scene, VICTIM } from '#test/kit/machine/namespaces.ts';
+import { BUNDLED } from '#test/kit/node/bundled.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { bring, entryOf, hasNft, inForce, KINDS } from './backends.ts';
 
@@ -158,10 +159,14 @@ for (const { name, has, needs, backend: backendIn, shown } of KINDS) {
     test('an agent killed in the midst of its batches leaves what a restart makes equal', async () => {
       const script = path.join(ROOT, 'test/integration/firewall/writer.ts');
       for (const killMs of [150, 300, 450]) {
-        const child = spawn(process.execPath, ['--no-warnings', script, name, world.victim.name], {
-          stdio: ['ignore', 'pipe', 'inherit'],
-          detached: true,
-        });
+        const child = spawn(
+          process.execPath,
+          [...BUNDLED, '--no-warnings', script, name, world.victim.name],
+          {
+            stdio: ['ignore', 'pipe', 'inherit'],
+            detached: true,
+          },
+        );
         const ended = new Promise((resolve) => child.on('close', resolve));
         await new Promise((resolve) => child.stdout.once('data', resolve));
         await pause(killMs);

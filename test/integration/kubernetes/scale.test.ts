@@ -4,6 +4,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { isDryRun } from '#test/kit/kubernetes/server.ts';
+import { BUNDLED } from '#test/kit/node/bundled.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 import { entryOf, inForce } from '../firewall/backends.ts';
 import { codes, type Setting, setting } from './setting.ts';
@@ -69,7 +70,7 @@ test('an agent killed at any write shuts nobody else out, and a restart makes ev
   const kubeconfig = api.kubeconfig(world.folder);
   const flows = (['in', 'out'] as const).map((direction) => ({ direction }));
   for (const fatal of [2, 9]) {
-    const child = spawn(process.execPath, ['--no-warnings', script, kubeconfig], {
+    const child = spawn(process.execPath, [...BUNDLED, '--no-warnings', script, kubeconfig], {
       stdio: ['ignore', 'ignore', 'inherit'],
     });
     const ended = new Promise((resolve) => child.on('close', resolve));

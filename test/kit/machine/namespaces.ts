@@ -26,7 +26,7 @@ export const configure = (namespace: string, ...commands: readonly string[]): vo
 /** A namespace with an agent in it that sends and receives packets. */
 export class Namespace {
   readonly name: string;
-  readonly #agent: ChildProcess;
+  #agent: ChildProcess | undefined;
   readonly #waiting: ((line: string) => void)[] = [];
 
   constructor(name: string) {
@@ -40,11 +40,14 @@ export class Namespace {
       // The listeners' backlog may be as long as they ask for.
       'core/somaxconn': 65_535,
     });
-    const words = ['netns', 'exec', name, process.execPath, '--no-warnings', AGENT];
-    this.#agent = spawn('ip', words, { stdio: ['pipe', 'pipe', 'inherit'] });
-    createInterface({ input: this.#agent.stdout! }).on('line', (line) =>
-      this.#waiting.shift()?.(line),
-    );
+  }
+
+  /** At the first question: many namespaces only forward, or run other programs. */
+  #startAgent(): ChildProcess {
+    const words = ['netns', 'exec', this.name, process.execPath, '--no-warnings', AGENT];
+    const agent = spawn('ip', words, { stdio: ['pipe', 'pipe', 'inherit'] });
+    createInterface({ input: agent.stdout }).on('line', (line) => this.#waiting.shift()?.(line));
+    return agent;
   }
 
   /** Runs a program inside to its end; its output. Throws when it fails. */
@@ -73,6 +76,7 @@ export class Namespace {
         clearTimeout(timer);
         resolve(JSON.parse(line) as string | number);
       });
+      this.#agent ??= this.#startAgent();
       this.#agent.stdin!.write(`${JSON.stringify(command)}\n`);
     });
   }
@@ -94,7 +98,7 @@ export class Namespace {
   }
 
   remove(): void {
-    this.#agent.kill('SIGKILL');
+    this.#agent?.kill('SIGKILL');
     run('ip', 'netns', 'del', this.name);
   }
 }

@@ -1,9 +1,9 @@
 /** A disk of its own for a test, small enough to be filled: a tmpfs. Needs root, as mounting does. */
-import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, rmSync, writeSync } from 'node:fs';
 import path from 'node:path';
 import { temporaryFolder } from '../node/processes.ts';
 import { isRoot } from './namespaces.ts';
+import { run } from './shell.ts';
 
 /** For the name of a test that needs it. */
 export const NEEDS_ROOT = '(needs root)';
@@ -41,9 +41,7 @@ export const fillWith = (ballast: string): void => {
   }
 };
 
-const mount = (...args: readonly string[]): void => {
-  execFileSync('mount', args, { stdio: 'pipe' });
-};
+const mount = (...args: readonly string[]): void => void run('mount', ...args);
 
 export const smallDisk = (bytes: number): SmallDisk => {
   const folder = temporaryFolder('cybermesh-disk-');
@@ -56,7 +54,7 @@ export const smallDisk = (bytes: number): SmallDisk => {
     free: () => rmSync(ballast, { force: true }),
     readOnly: (isSo) => mount('-o', `remount,${isSo ? 'ro' : 'rw'}`, folder.path),
     remove: () => {
-      execFileSync('umount', ['-l', folder.path], { stdio: 'pipe' });
+      run('umount', '-l', folder.path);
       folder.remove();
     },
   };

@@ -11,6 +11,7 @@ import pg from 'pg';
 import type { DatabaseSettings } from '#actors/persistence/database.ts';
 import { freePort } from '../machine/ports.ts';
 import { programOf } from '../machine/programs.ts';
+import { run } from '../machine/shell.ts';
 import { madeOnce } from '../test-run/once.ts';
 import { PATIENCE_MS } from '../test-run/patience.ts';
 import { NEW_KEY } from './certificates.ts';
@@ -80,7 +81,7 @@ const newCluster = (as: Owner): Promise<string> =>
 const makeCluster = async (folder: string, as: Owner): Promise<void> => {
   const data = join(folder, 'data');
   // With owners and modes as they are: the server is strict.
-  execFileSync('cp', ['-a', join(await newCluster(as), 'data'), data]);
+  run('cp', '-a', join(await newCluster(as), 'data'), data);
   if (as.uid !== undefined) chownSync(folder, as.uid, as.gid!);
   execFileSync('openssl', SELF_SIGNED, { ...as, cwd: data, stdio: 'pipe' });
 };

@@ -5,11 +5,13 @@
 import { flushCompileCache } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 import { afterAll, expect } from 'vitest';
+import { findOwnModules } from '#runtime/own-modules.ts';
 import { COSTS_FILE, noteCost, spentS } from './processor-time.ts';
 import { takeFolder } from './temporary.ts';
 
 // The heap of this thread has been made. Those of others are made as in a node.
 setFlagsFromString('--initial-old-space-size=0');
+findOwnModules();
 takeFolder(expect.getState().testPath ?? '');
 afterAll(() => {
   // The embedded database turns these off. While any flag differs, V8 refuses the compiled code of Node in every new thread.

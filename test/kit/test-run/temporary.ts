@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { freemem, tmpdir } from 'node:os';
 import path from 'node:path';
+import { compiledFolder } from './compiled.ts';
 
 /** Short: a socket's path has 107 bytes. Others may look in: servers that refuse to be root run as somebody else. */
 const MODE = 0o755;
@@ -70,7 +71,7 @@ export const setup = (): (() => void) => {
   const memory = isFast ? make(SHARED_MEMORY) : disk;
   Object.assign(process.env, { TMPDIR: disk, [DISK]: disk, [MEMORY]: memory });
   // Every node that a test starts compiles what the one before it has compiled; one cache for all of them.
-  process.env.NODE_COMPILE_CACHE ??= path.join(disk, 'compiled');
+  process.env.NODE_COMPILE_CACHE ??= compiledFolder();
   return () => {
     if (before === undefined) delete process.env.TMPDIR;
     else process.env.TMPDIR = before;

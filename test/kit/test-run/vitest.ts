@@ -13,6 +13,9 @@ const REPORTER = path.join(ROOT, 'test/kit/test-run/reporter.ts');
 /** When more files than this fail, it is not for want of processor time, and nobody wants to wait for all of them again. */
 const AGAIN_MAX = 12;
 
+/** Each process of Node has four threads that help V8, unless it is told to go by the number of cores. On two they only contend. */
+const NODE_OPTIONS = `--v8-pool-size=0 ${process.env.NODE_OPTIONS ?? ''}`;
+
 export type TestRun = RunReport & {
   /** Files that failed beside others and passed alone; their outcome is that of the second run. */
   readonly passedAlone: readonly string[];
@@ -23,7 +26,12 @@ export type TestRun = RunReport & {
 const runOnce = async (folder: string, args: readonly string[]): Promise<RunReport> => {
   const file = path.join(folder, 'report.json');
   rmSync(file, { force: true });
-  const env = { ...process.env, [REPORT_FILE]: file, [COSTS_FILE]: path.join(folder, 'costs') };
+  const env = {
+    ...process.env,
+    NODE_OPTIONS,
+    [REPORT_FILE]: file,
+    [COSTS_FILE]: path.join(folder, 'costs'),
+  };
   const reporters = ['--reporter=default', `--reporter=${REPORTER}`];
   const vitest = path.join(ROOT, 'node_modules', '.bin', 'vitest');
   const options = { cwd: ROOT, env, stdio: 'inherit' } as const;

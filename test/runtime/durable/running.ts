@@ -5,6 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
+import { BUNDLED } from '#test/kit/node/bundled.ts';
 import type { Given } from './program.ts';
 import { lengthOf } from './sender.ts';
 
@@ -18,9 +19,13 @@ export type Run = {
 };
 
 export const begin = (given: Given): Run => {
-  const child: ChildProcess = spawn(process.execPath, [program, JSON.stringify(given)], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
+  const child: ChildProcess = spawn(
+    process.execPath,
+    [...BUNDLED, program, JSON.stringify(given)],
+    {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    },
+  );
   const lines = new Map([
     ['ready', Promise.withResolvers<void>()],
     ['kept', Promise.withResolvers<void>()],

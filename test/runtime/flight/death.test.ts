@@ -1,7 +1,7 @@
 /** What is told of a thread that died as a whole, of which nobody is left. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { command as replay } from '#runtime/cli/replay.ts';
 import { terminal } from '#runtime/cli/terminal.ts';
 import { crashFolder } from '#runtime/flight/crash-files.ts';
@@ -12,6 +12,7 @@ import type { SystemSpec } from '#runtime/spec.ts';
 import { deathOf } from '#runtime/system/death.ts';
 import type { Member } from '#runtime/system/member.ts';
 import { actor, type TestSystem, testSystem } from '#test/kit/actors/system.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Driver, fixture, openDriver } from '../driver.ts';
 
 let system: TestSystem | undefined;
@@ -49,7 +50,9 @@ test.each([
 ] as const)(
   '%s: the report names the actor that did it, and holds the message, its sender and its trace',
   async (how, error, limits) => {
-    const message = { kind: 'die', how, times: 1, file: '', tells: false };
+    const deaths = temporaryFolder();
+    onTestFinished(deaths.remove);
+    const message = { kind: 'die', how, times: 1, file: `${deaths.path}/once`, tells: false };
     const { file, report } = await tellSecond(message, limits);
     expect(report).toMatchObject({ path: 'second', kind: 'die' });
     expect(report.error).toContain(error);

@@ -10,6 +10,7 @@ import { writeKeyPair } from '#native/crypto.ts';
 import { type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
+import { BUNDLED } from '#test/kit/node/bundled.ts';
 import { random } from '#test/kit/simulator/random.ts';
 import { archive } from './archive.ts';
 import { author } from './author.ts';
@@ -34,7 +35,7 @@ const startAway = async (thread = given.thread): Promise<void> => {
     'away',
     JSON.stringify({ ...given, thread }),
   ];
-  away = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  away = spawn(process.execPath, [...BUNDLED, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
   await once(away.stdout!, 'data');
 };
 const endAway = async (signal: NodeJS.Signals): Promise<void> => {
