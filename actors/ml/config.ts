@@ -1,3 +1,4 @@
+import './privacy.ts';
 import { z } from 'zod';
 
 export const config = z.strictObject({

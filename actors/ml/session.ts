@@ -1,4 +1,5 @@
 /** A model on disk, checked against its manifest before it may score anything. */
+import './privacy.ts';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

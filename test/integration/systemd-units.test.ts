@@ -1,5 +1,5 @@
 /** The shipped units start under their own restrictions, and can do there what they are for. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#test/kit/actors/system.ts';
@@ -36,6 +36,12 @@ test('each restriction of the units is one that the tests apply, or are known no
     expect(unknown.filter((name) => !NOT_APPLIED.has(name))).toEqual([]);
   }
 });
+
+/** ONNX Runtime keeps an id of the device, and the events that it has yet to upload, in the home folder. */
+const reportsIn = (home: string): readonly string[] =>
+  readdirSync(home, { recursive: true, encoding: 'utf8' }).filter((name) =>
+    /onnxruntime/.test(name),
+  );
 
 const canRun =
   isRoot && hasPrograms('ip', 'unshare', 'setpriv', 'systemd-analyze', 'iptables', 'ipset');
@@ -113,11 +119,26 @@ describe.skipIf(!canRun)(`under its own restrictions ${needs}`, () => {
     }
   };
 
-  test('a detector listens on an interface', async () => {
+  test('a detector listens on an interface, and reports nothing to the makers of its libraries', async () => {
     const source = '{ kind: live, interface: lo }';
-    const node = begin('detector', { CYBERMESH_DETECTION__TELEMETRY__CONFIG__SOURCE: source });
+    const HOME = path.join(folder.path, 'detector');
+    const node = begin('detector', {
+      HOME,
+      CYBERMESH_DETECTION__TELEMETRY__CONFIG__SOURCE: source,
+    });
+    await node.saw(/every actor runs/);
     // The kernel lists each socket that hears packets, below a headline.
     await whileRunning(node, 9441, () => /\n\S/.test(inside('cat', '/proc/net/packet')));
+    expect(reportsIn(HOME)).toEqual([]);
+  });
+
+  test('nor does a program that opens a model without a node, as the evaluation does', () => {
+    const home = path.join(folder.path, 'home');
+    mkdirSync(home);
+    const program = `const { openModel, OWN_MODELS } = await import('${ROOT}/actors/ml/session.ts');
+await (await openModel(OWN_MODELS, 'ddos')).close();`;
+    inside('env', '-i', `HOME=${home}`, NODE, '--input-type=module', '-e', program);
+    expect(reportsIn(home)).toEqual([]);
   });
 
   test('a validator listens for the others', async () => {

@@ -7,9 +7,13 @@ Trains, calibrates, evaluates and exports the `ddos` model: same data, seed and 
 import argparse
 import hashlib
 import json
+import os
 import platform
 from importlib.metadata import version
 from pathlib import Path
+
+# ONNX Runtime reports its use to Microsoft unless this is set before it starts.
+os.environ["ORT_DISABLE_TELEMETRY"] = "1"
 
 import numpy as np
 import onnxruntime
