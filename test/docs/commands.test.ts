@@ -124,6 +124,9 @@ const kubectlFault = (words: readonly string[]): string => {
 /** Programs of others, of which nothing is known here. */
 const OTHERS = new Set(['(umask', 'python3', '../venv/bin/pip', '../venv/bin/python', 'systemctl']);
 
+/** They install the package, which test/integration/package.test.ts does by the same lines. */
+const INSTALLING = new Set(['mkdir', 'tar', 'cp']);
+
 const faultOf = async ({ words }: ShellCommand): Promise<string> => {
   const [program = '', ...args] = words.filter((word, k) => k > 0 || !/^[A-Z_\d]+=/.test(word));
   if (program === 'node' || program === 'node_modules/.bin/node') return nodeFault(args);
@@ -131,7 +134,7 @@ const faultOf = async ({ words }: ShellCommand): Promise<string> => {
   if (program === 'npm') return npmFault(args);
   if (program === 'curl') return curlFault(args);
   if (program === 'kubectl') return kubectlFault(args);
-  return OTHERS.has(program) ? '' : `nobody knows what ${program} is`;
+  return OTHERS.has(program) || INSTALLING.has(program) ? '' : `nobody knows what ${program} is`;
 };
 
 test('every command in the documents is understood, and names what exists', async () => {

@@ -16,7 +16,14 @@ import { type Finished, launch, NODE, ROOT, temporaryFolder } from '#test/kit/no
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const FOLDERS = ['proto', 'native', 'supervisors', 'runtime', 'actors', 'config', 'docs'];
-const FILES = ['package.json', 'tsconfig.json', 'tsconfig.package.json', '.npmrc', 'LICENSE'];
+const FILES = [
+  'package.json',
+  'tsconfig.json',
+  'tsconfig.package.json',
+  'package-lock.json',
+  '.npmrc',
+  'LICENSE',
+];
 const DOCUMENTS = ['README.md'];
 const EXAMPLE_LINES_MAX = 30;
 /** The actor runtime by itself. */
@@ -152,6 +159,22 @@ test('nothing that is installed with it downloads anything of its own', () => {
   // koffi's script looks whether its library is there, which is a package.
   const scripted = dependencies.filter(([, one]) => one.hasInstallScript);
   expect(scripted.map(([folder]) => folder)).toEqual(['node_modules/koffi']);
+});
+
+test('the steps for servers put there what the systemd units start, and the page', () => {
+  const deploy = path.join(ROOT, 'config', 'deploy');
+  const target = path.join(folder.path, 'opt');
+  const textOf = (...names: readonly string[]): string =>
+    readFileSync(path.join(deploy, ...names), 'utf8').replaceAll('/opt/cybermesh', target);
+  const [, steps] = /^```sh\nnpm pack .*\n([^`]*)/m.exec(textOf('README.md'))!;
+  const env = { ...process.env, npm_config_dry_run: 'true', npm_config_offline: 'true' };
+  execFileSync('sh', ['-ec', steps!], { cwd: copy, env, stdio: 'pipe' });
+  const named = readdirSync(path.join(deploy, 'systemd'))
+    .flatMap((unit) => /^ExecStart=\S+ (.*)/m.exec(textOf('systemd', unit))![1]!.split(' '))
+    .filter((word) => word.startsWith(target));
+  expect(named).toContain(path.join(target, 'runtime', 'index.js'));
+  const needed = [...named, path.join(target, 'dist', 'page', 'index.html.gz')];
+  expect(needed.filter((file) => !existsSync(file))).toEqual([]);
 });
 
 test('packing leaves nothing behind', () => {
