@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { F, FEATURE_COUNT, FLOW } from '#proto/flow-batch.ts';
 import { BUNDLED } from '#test/kit/node/bundled.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
-import { NEW_KEY } from '#test/kit/servers/certificates.ts';
+import { selfSigned } from '#test/kit/servers/certificates.ts';
 import {
   hasPostgres,
   NEEDS_POSTGRES,
@@ -43,14 +43,6 @@ const readAll = async (source: object, dataDir = folder) => {
   });
   await reader.adapter.close?.();
   return { ...reader, numbers };
-};
-
-/** `<name>.crt` and `<name>.key` for this machine, of no authority that anybody trusts. */
-const selfSigned = (place: string, name: string): void => {
-  const how = ['req', '-x509', ...NEW_KEY, '-days', '2', '-subj'];
-  const files = ['-keyout', `${name}.key`, '-out', `${name}.crt`];
-  const host = ['/CN=localhost', '-addext', 'subjectAltName=DNS:localhost'];
-  execFileSync('openssl', [...how, ...host, ...files], { cwd: place, stdio: 'pipe' });
 };
 
 type Line = { from?: number; to?: number; sha?: string; settled?: boolean; end?: boolean };
@@ -306,7 +298,7 @@ describe.skipIf(!hasPostgres)(`a table of flows ${NEEDS_POSTGRES}`, () => {
 
     const pair = ['server.crt', 'server.key'];
     for (const name of pair) copyFileSync(join(data, name), join(folder, name));
-    selfSigned(folder, 'other');
+    execFileSync('openssl', selfSigned('other'), { cwd: folder, stdio: 'pipe' });
     for (const [k, name] of ['other.crt', 'other.key'].entries()) {
       writeFileSync(join(data, pair[k]!), readFileSync(join(folder, name)));
     }

@@ -9,6 +9,12 @@ const DAYS = '30';
 /** Words of openssl for the key of a new certificate. Of a curve: to find the primes of an RSA key takes longer than many a test. */
 export const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-noenc'];
 
+/** Words of openssl that make `<name>.crt` and `<name>.key` for this machine, of no authority that anybody trusts. */
+export const selfSigned = (name: string): readonly string[] => [
+  ...['req', '-x509', ...NEW_KEY, '-days', '2', '-subj', '/CN=localhost'],
+  ...['-addext', 'subjectAltName=DNS:localhost', '-keyout', `${name}.key`, '-out', `${name}.crt`],
+];
+
 export type Certificates = {
   /** Certificate of the authority, PEM file. */
   readonly ca: string;

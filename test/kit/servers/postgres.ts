@@ -14,7 +14,7 @@ import { programOf } from '../machine/programs.ts';
 import { run } from '../machine/shell.ts';
 import { madeOnce } from '../test-run/once.ts';
 import { PATIENCE_MS } from '../test-run/patience.ts';
-import { NEW_KEY } from './certificates.ts';
+import { selfSigned } from './certificates.ts';
 
 /** For the name of a test that needs it. */
 export const NEEDS_POSTGRES = '(needs postgres)';
@@ -58,11 +58,6 @@ const owner = (): Owner => {
   return { uid: Number(uid), gid: Number(gid) };
 };
 
-const SELF_SIGNED = [
-  ...['req', '-x509', ...NEW_KEY, '-days', '2', '-subj', '/CN=localhost'],
-  ...['-addext', 'subjectAltName=DNS:localhost', '-keyout', 'server.key', '-out', 'server.crt'],
-];
-
 const PASSWORD = 'p w#1';
 
 /** What initdb makes, made once for all servers of a run. */
@@ -83,7 +78,7 @@ const makeCluster = async (folder: string, as: Owner): Promise<void> => {
   // With owners and modes as they are: the server is strict.
   run('cp', '-a', join(await newCluster(as), 'data'), data);
   if (as.uid !== undefined) chownSync(folder, as.uid, as.gid!);
-  execFileSync('openssl', SELF_SIGNED, { ...as, cwd: data, stdio: 'pipe' });
+  execFileSync('openssl', selfSigned('server'), { ...as, cwd: data, stdio: 'pipe' });
 };
 
 const ended = (child: ChildProcess): Promise<unknown> =>
