@@ -1,4 +1,4 @@
-/** Programs that tests start get the product's modules from the bundle, as users' programs do. That halves what their start costs. */
+/** Programs that tests start get the product's modules from the bundle, as users' programs do. They start for less than from the sources. */
 import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { madeBundle } from '#runtime/bundle/folder.js';
