@@ -127,14 +127,15 @@ const OTHERS = new Set(['(umask', 'python3', '../venv/bin/pip', '../venv/bin/pyt
 /** They install the package, which test/integration/package.test.ts does by the same lines. */
 const INSTALLING = new Set(['mkdir', 'tar', 'cp']);
 
-const faultOf = async ({ words }: ShellCommand): Promise<string> => {
+const faultOf = async ({ words, where }: ShellCommand): Promise<string> => {
   const [program = '', ...args] = words.filter((word, k) => k > 0 || !/^[A-Z_\d]+=/.test(word));
   if (program === 'node' || program === 'node_modules/.bin/node') return nodeFault(args);
   if (program === 'npx' && args[0] === 'cybermesh') return ownFault(args.slice(1));
   if (program === 'npm') return npmFault(args);
   if (program === 'curl') return curlFault(args);
   if (program === 'kubectl') return kubectlFault(args);
-  return OTHERS.has(program) || INSTALLING.has(program) ? '' : `nobody knows what ${program} is`;
+  if (INSTALLING.has(program) && where.startsWith('config/deploy/README.md')) return '';
+  return OTHERS.has(program) ? '' : `nobody knows what ${program} is`;
 };
 
 test('every command in the documents is understood, and names what exists', async () => {

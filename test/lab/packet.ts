@@ -145,8 +145,8 @@ const writeText = (view: DataView, at: number, end: number, text: string): void 
 const writeArp = (frame: DataView, { from, to, protocol }: LabPacket): void => {
   const bytes = new Uint8Array(frame.buffer);
   bytes.set([8, 6, 0, 1, 8, 0, 6, 4, 0, protocol === ARP.question ? 1 : 2], 12);
-  bytes.set(from.subarray(12), ETHERNET_BYTES + 14);
-  bytes.set(to.subarray(12), ETHERNET_BYTES + 24);
+  writeAddress(frame, ETHERNET_BYTES + 14, from, 4);
+  writeAddress(frame, ETHERNET_BYTES + 24, to, 4);
 };
 
 const writeDatagram = (frame: DataView, packet: LabPacket, kept: number): void => {
