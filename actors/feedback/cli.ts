@@ -21,12 +21,14 @@ A second word replaces the first. explain and the API show it; the audit log has
 const detection: Command = {
   summary: summaries.detection,
   usage: `detection thresholds <topology> [-o json]
+detection calibration <topology> [-o json]
 detection accept <topology> <threat> [-o json]
 detection revert <topology> <change> [-o json]
 
 thresholds shows those in force, what an engine alone needs, each change with its number and its cause, and what
 agents' figures propose. accept makes a proposed change. revert takes a change back; what was said by judge until then
 moves that threshold no more. A running node obeys within a minute.
+calibration shows how often the incidents of each threat and confidence were judged right.
   --set path=value   set anything in the tree, as at the start of the node`,
   changes: ([action]) => (action === 'accept' || action === 'revert' ? action : undefined),
   run: async (args, io) => (await import('./learning/command.ts')).run(args, io, detection),

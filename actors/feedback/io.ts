@@ -7,7 +7,9 @@ import type { Io } from '#runtime/actor.ts';
 import { type ReadMarks, readMarks } from '#runtime/bus/read-marks.ts';
 import type { FeedbackConfig } from './config.ts';
 import { type Judgements, openJudgements } from './judging/judgements.ts';
+import { bandAt, calibrationOf } from './learning/calibration.ts';
 import { openChanges, type Thresholds } from './learning/changes.ts';
+import { evidenceIn } from './learning/evidence.ts';
 import {
   type AgentWord,
   type Changes,
@@ -117,6 +119,19 @@ const judged = (anomaly: Anomaly, judgements: Judgements): AnomalyView => {
   return { ...viewOf(anomaly), ...(judgement && { judgement }) };
 };
 
+/** Finds one anomaly, as JSON. Verdicts are read each time, because the command `judge` writes them from another process. */
+const finder = (store: Store, judgements: Judgements) => {
+  const one = store.statement<[string], Body>('SELECT body FROM anomalies WHERE id = ?');
+  const evidence = evidenceIn(store);
+  return (id: string): Uint8Array | undefined => {
+    const row = one.get(id);
+    if (row === undefined) return undefined;
+    const view = judged(JSON.parse(row.body) as Anomaly, judgements);
+    const calibration = bandAt(calibrationOf(evidence.verdicts(view.type)), view.confidence);
+    return encoder.encode(JSON.stringify({ ...view, calibration }));
+  };
+};
+
 type List = Commands['list'];
 const lister = (store: Store, judgements: Judgements) => {
   const where = `(?1 = '' OR state = ?1) AND severity >= ?2 AND (?3 = 0 OR at_ms < ?3)`;
@@ -146,7 +161,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
   const judgements = openJudgements(store);
   const changes = openChanges(store);
   const list = lister(store, judgements);
-  const one = store.statement<[string], Body>('SELECT body FROM anomalies WHERE id = ?');
+  const find = finder(store, judgements);
   const acks = store.statement<[string, number], Body>(
     'SELECT body FROM acks WHERE policy = ? ORDER BY heard_ms DESC LIMIT ?',
   );
@@ -166,12 +181,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
         mirror.flush();
       },
       list: (question) => deliver({ kind: 'listed', replyTo: question.replyTo, ...list(question) }),
-      one: ({ id, replyTo }) => {
-        const row = one.get(id);
-        const view = row && judged(JSON.parse(row.body) as Anomaly, judgements);
-        const anomaly = view === undefined ? undefined : encoder.encode(JSON.stringify(view));
-        deliver({ kind: 'found', replyTo, anomaly });
-      },
+      one: ({ id, replyTo }) => deliver({ kind: 'found', replyTo, anomaly: find(id) }),
       judge: ({ question: { id, replyTo, word, by, reason }, atMs }) => {
         const found = judgements.judge(id, { word, by, reason, atMs });
         deliver({ kind: 'judged', replyTo, found });

@@ -2,6 +2,7 @@
  * The life of an anomaly in seven states, as pure functions. A state
  * that validators report counts only when f+1 distinct ones say the same: one validator moves nothing.
  */
+import type { Band } from './learning/calibration.ts';
 import type { Judgement, LifecycleState } from './protocol.ts';
 
 const NEXT: { readonly [S in LifecycleState]: readonly LifecycleState[] } = {
@@ -52,6 +53,8 @@ export type AnomalyView = Omit<Anomaly, 'admittedBy' | 'rejectedBy' | 'committed
   };
   /** Absent while nobody has said anything of it. */
   readonly judgement?: Judgement;
+  /** How often such incidents were right. Absent in lists, and while too few have been judged. */
+  readonly calibration?: Band;
 };
 
 export const viewOf = (anomaly: Anomaly): AnomalyView => {

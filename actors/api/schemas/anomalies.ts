@@ -42,6 +42,16 @@ const validators = z
   .strictObject({ admitted: count, rejected: count, committed: count })
   .describe('How many validators have reported each outcome');
 
+export const calibration = z.strictObject({
+  from: z.number().describe('The lowest confidence of the incidents that it is compared with'),
+  to: z.number().describe('The upper bound of their confidence'),
+  judged: count.describe(
+    'How many such incidents of this threat were judged, one for each address',
+  ),
+  right: count.describe('How many of those were right or expected'),
+  probability: z.number().min(0).max(1).describe('The calibrated confidence'),
+});
+
 export const anomaly = z.strictObject({ ...anomalyFields, validators }).meta({ id: 'Anomaly' });
 
 export const anomalyList = z
@@ -78,6 +88,9 @@ export const anomalyDetail = z
       .describe(
         'How many validators have reported each outcome; absent if this node does not track that',
       ),
+    calibration: calibration
+      .optional()
+      .describe('How often such incidents were right; absent while too few have been judged'),
     chain: anomalyOnChain.optional().describe('Present once the anomaly is committed'),
   })
   .meta({ id: 'AnomalyDetail' });

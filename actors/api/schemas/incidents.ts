@@ -1,5 +1,6 @@
 /** An incident as people ask for it: why, and how it went. */
 import { z } from 'zod';
+import { calibration } from './anomalies.ts';
 import { count, timeMs } from './values.ts';
 
 const lines = z.array(z.string());
@@ -81,6 +82,10 @@ const explanation = z
     ),
     confidence: z.number().nullable(),
     threshold: z.number().nullable().describe('The confidence that was needed to report it'),
+    calibration: calibration
+      .extend({ text: z.string() })
+      .nullable()
+      .describe('How often such incidents were right; null while too few have been judged'),
     alternatives: lines.describe('What would have changed the decision'),
     committee: lines.describe('What the validators decided'),
     agents: lines.describe('What the firewall agents did'),

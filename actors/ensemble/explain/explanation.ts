@@ -6,7 +6,7 @@ import { agentsOf } from './agents.ts';
 import { accusersIn, alternativesOf } from './alternatives.ts';
 import { committeeOf } from './committee.ts';
 import { endWords } from './ends.ts';
-import { figure, lasting, moment } from './figures.ts';
+import { figure, lasting, moment, percent } from './figures.ts';
 import type { Known, KnownAnomaly } from './known.ts';
 import { type Packets, packetsOf } from './packets.ts';
 import { isArpStorm, isStorm, STORM_ADVICE } from './storms.ts';
@@ -52,6 +52,10 @@ export type Explanation = {
   /** How sure it was, and how sure it had to be; null where that is not known. */
   readonly confidence: number | null;
   readonly threshold: number | null;
+  /** How often such incidents were right on this network; null while too few have been judged. */
+  readonly calibration:
+    | (NonNullable<KnownAnomaly['calibration']> & { readonly text: string })
+    | null;
   readonly alternatives: readonly string[];
   readonly committee: readonly string[];
   readonly agents: readonly string[];
@@ -144,6 +148,13 @@ const judgementOf = (anomaly: KnownAnomaly | undefined): readonly string[] => {
   return [`${by} judged it ${word} (${moment(atMs)})${reason === '' ? '' : `: ${reason}`}`];
 };
 
+const calibrationOf = (anomaly: KnownAnomaly | undefined): Explanation['calibration'] => {
+  if (anomaly?.calibration === undefined) return null;
+  const { right, judged, probability } = anomaly.calibration;
+  const text = `Calibrated by operators' verdicts, the confidence is ${percent(probability)}: ${right} of ${judged} comparable incidents were right.`;
+  return { ...anomaly.calibration, text };
+};
+
 /** `site`: what the node was started with, for the commands. */
 export const explain = (known: Known, site: Site | undefined): Explanation => {
   const { id, kind, anomaly, policy } = known;
@@ -165,6 +176,7 @@ export const explain = (known: Known, site: Site | undefined): Explanation => {
     engines: payload === undefined ? [] : judgementsOf(payload),
     confidence: payload?.confidence ?? anomaly?.confidence ?? null,
     threshold: payload?.thresholds.confidence ?? null,
+    calibration: calibrationOf(anomaly),
     alternatives: alternatives.texts,
     committee: committeeOf(known, payload),
     agents: agentsOf(known),

@@ -38,6 +38,9 @@ export const anomalySchema = z.object({
   state: z.string(),
   transitions: z.array(z.object({ state: z.string(), atMs: count, cause: z.string() })),
   chain: onChain.optional(),
+  calibration: z
+    .object({ from: count, to: count, judged: count, right: count, probability: count })
+    .optional(),
   judgement: z
     .object({ word: z.string(), by: z.string(), reason: z.string(), atMs: count })
     .optional(),

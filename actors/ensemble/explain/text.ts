@@ -35,7 +35,7 @@ const section = (title: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  ${line}`)];
 
 export const explanationText = (of: Explanation): string => {
-  const { confidence, threshold } = of;
+  const { confidence, threshold, calibration } = of;
   const sure =
     confidence === null || threshold === null
       ? []
@@ -46,7 +46,11 @@ export const explanationText = (of: Explanation): string => {
     ...section('What was seen', of.seen?.text ?? []),
     ...section('Which packets show it', of.packets === null ? [] : packetLines(of.packets)),
     ...section('What the engines said', of.engines.flatMap(judgementLines)),
-    ...section('What decided it', [...sure, ...of.alternatives]),
+    ...section('What decided it', [
+      ...sure,
+      ...(calibration ? [calibration.text] : []),
+      ...of.alternatives,
+    ]),
     ...section('What the committee decided', of.committee),
     ...section('What the agents did', of.agents),
     ...section("Operator's verdict", of.judgement),

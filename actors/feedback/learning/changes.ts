@@ -2,7 +2,8 @@
 import type { Store } from '#native/store.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { THREATS, type Threat } from '#proto/threats.ts';
-import { type Judged, nextRaise, PAUSE_MS, RAISE_MAX, raisedBy } from './raise.ts';
+import { evidenceIn } from './evidence.ts';
+import { nextRaise, PAUSE_MS, RAISE_MAX, raisedBy } from './raise.ts';
 
 export const CHANGES_TABLE = `
   CREATE TABLE threshold_changes (id INTEGER PRIMARY KEY AUTOINCREMENT, at_ms INTEGER NOT NULL,
@@ -25,30 +26,6 @@ export type Change = {
   readonly reverts: number | null;
 };
 export type Thresholds = { readonly [T in Threat]: number };
-
-/** Of each threat, so many of the incidents that were judged last. */
-const JUDGED_MAX = 500;
-
-/** The newest word on each address: who is reported a thousand times is one piece of evidence. */
-const JUDGED = `
-  SELECT json_extract(a.body, '$.confidence') AS confidence, j.word AS word, max(j.at_ms) AS atMs,
-    coalesce(nullif(json_extract(a.body, '$.srcIp'), ''), json_extract(a.body, '$.dstIp')) AS address
-  FROM judgements j JOIN anomalies a ON a.id = j.anomaly
-  WHERE json_extract(a.body, '$.type') = ? AND j.word <> 'expected' AND j.at_ms > ?
-  GROUP BY address ORDER BY atMs DESC LIMIT ?`;
-
-type Row = { readonly confidence: number; readonly address: string };
-type JudgedRow = Row & { readonly word: string };
-type Evidence = Judged & Row;
-
-/** Of each address the newest harm, where no person has judged the incident. */
-const HARMED = `
-  SELECT json_extract(a.body, '$.confidence') AS confidence, max(h.at_ms) AS atMs,
-    coalesce(nullif(json_extract(a.body, '$.srcIp'), ''), json_extract(a.body, '$.dstIp')) AS address
-  FROM harms h JOIN anomalies a ON a.id = h.anomaly
-  WHERE json_extract(a.body, '$.type') = ? AND h.at_ms > ?
-    AND NOT EXISTS (SELECT 1 FROM judgements j WHERE j.anomaly = a.id)
-  GROUP BY address ORDER BY atMs DESC LIMIT ?`;
 
 /** A step that agents' figures speak for, and that only a person can take; in hundredths, as in a change. */
 export type Proposal = Pick<Change, 'threat' | 'before' | 'after' | 'cause'>;
@@ -73,25 +50,6 @@ export const inForceBy = (changes: readonly Change[], configured: Thresholds): T
   return Object.fromEntries(
     THREATS.map((threat) => [threat, raisedBy(configured[threat], raises.get(threat) ?? 0)]),
   ) as Thresholds;
-};
-
-/** What speaks for a change: confidences of the newest incidents, each of another address. */
-const evidenceIn = (store: Pick<Store, 'statement'>) => {
-  const judged = store.statement<[string, number, number], JudgedRow>(JUDGED);
-  const harmed = store.statement<[string, number, number], Row>(HARMED);
-  return {
-    said: (threat: Threat, sinceMs: number): readonly Evidence[] =>
-      judged.all(threat, sinceMs, JUDGED_MAX).map(({ confidence, address, word }) => ({
-        confidence,
-        address,
-        isRight: word === 'right',
-      })),
-    /** As if people had called them wrong. */
-    hurt: (threat: Threat, sinceMs: number): readonly Evidence[] =>
-      harmed
-        .all(threat, sinceMs, JUDGED_MAX)
-        .map(({ confidence, address }) => ({ confidence, address, isRight: false })),
-  };
 };
 
 export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Changes => {

@@ -11,6 +11,7 @@ import { quoted } from '#runtime/cli/shell-words.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import { MIGRATIONS, STORE_FILE } from '../store.ts';
+import { calibrationOf, VERDICTS_MIN } from './calibration.ts';
 import {
   type Change,
   type Changes,
@@ -19,10 +20,11 @@ import {
   type Proposal,
   type Thresholds,
 } from './changes.ts';
+import { type Evidence, evidenceIn } from './evidence.ts';
 import { raisedBy } from './raise.ts';
 
 const OPTIONS = { set: { type: 'string', multiple: true } } as const;
-export const ACTIONS = ['thresholds', 'accept', 'revert'] as const;
+export const ACTIONS = ['thresholds', 'calibration', 'accept', 'revert'] as const;
 /** What an action takes behind the topology file. */
 const OBJECTS = new Map([
   ['accept', 'the threat'],
@@ -31,6 +33,7 @@ const OBJECTS = new Map([
 
 type Site = {
   readonly changes: Changes;
+  readonly evidence: Evidence;
   readonly configured: Thresholds;
   /** What an engine needs at least where all others abstain. */
   readonly loneThreshold: number;
@@ -71,6 +74,25 @@ const show = (io: CliIo, { changes, configured, loneThreshold }: Site, file: str
   return EXIT.ok;
 };
 
+const showCalibration = (io: CliIo, { evidence }: Site): number => {
+  const calibration = THREATS.flatMap((threat) =>
+    calibrationOf(evidence.verdicts(threat)).map((band) => ({ threat, ...band })),
+  );
+  if (io.json) io.out(JSON.stringify({ calibration }));
+  else if (calibration.length === 0) {
+    io.out(
+      `nothing is calibrated yet: use \`judge\` on incidents of ${VERDICTS_MIN} addresses, with the same threat and a similar confidence`,
+    );
+  } else {
+    for (const { threat, from, to, judged, right, probability } of calibration) {
+      const band = `confidence ${from.toFixed(2)} to ${to.toFixed(2)}`;
+      const share = `${right} of ${judged} were right`;
+      io.out(`${threat.padEnd(12)} ${band}: calibrated ${probability.toFixed(2)}, ${share}`);
+    }
+  }
+  return EXIT.ok;
+};
+
 const tell = (io: CliIo, made: Result<Change, string>, configured: Thresholds): number => {
   if (!made.ok) return failure(io, `${made.error}; see \`detection thresholds\``);
   io.out(
@@ -95,7 +117,12 @@ const withSite = (io: CliIo, topology: TopologyView, act: (site: Site) => number
   try {
     const store = openStore(file, { migrations: MIGRATIONS, checked: false });
     try {
-      return act({ changes: openChanges(store), configured, loneThreshold });
+      return act({
+        changes: openChanges(store),
+        evidence: evidenceIn(store),
+        configured,
+        loneThreshold,
+      });
     } finally {
       store.close();
     }
@@ -126,6 +153,7 @@ export const run = async (
   const topology = await io.topology(file, parsed.value.options.set);
   if (topology === undefined) return EXIT.configuration;
   return withSite(io, topology, (site) => {
+    if (action === 'calibration') return showCalibration(io, site);
     const { changes, configured } = site;
     const by = operatorName();
     if (action === 'revert') {

@@ -46,9 +46,10 @@ export const open = async (folder: string, ...anomalies: ReturnType<typeof store
     });
     mailbox.length = 0;
   };
-  const saidOf = async (id: string) => {
+  const viewOf = async (id: string) => {
     const { anomaly } = await ask({ kind: 'one', id });
-    return (JSON.parse(new TextDecoder().decode(anomaly as Uint8Array)) as AnomalyView).judgement;
+    return JSON.parse(new TextDecoder().decode(anomaly as Uint8Array)) as AnomalyView;
   };
-  return { ask, hurt, saidOf, close: async () => adapter.close?.() };
+  const saidOf = async (id: string) => (await viewOf(id)).judgement;
+  return { ask, hurt, viewOf, saidOf, close: async () => adapter.close?.() };
 };

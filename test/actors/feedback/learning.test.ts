@@ -1,7 +1,11 @@
 /** Thresholds move by the words in the store: each change is an event that can be taken back. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { anomalyDetail } from '#actors/api/schemas/anomalies.ts';
 import { config } from '#actors/ensemble/config.ts';
+import { explain } from '#actors/ensemble/explain/explanation.ts';
+import { anomalySchema } from '#actors/ensemble/explain/known.ts';
+import { explanationText } from '#actors/ensemble/explain/text.ts';
 import { commands } from '#actors/feedback/cli.ts';
 import { terminal } from '#runtime/cli/terminal.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
@@ -64,6 +68,7 @@ test('a thousand reports of one address are one incident, and what is expected m
   const storm = await detector(freshFolder(), incidents(100, true));
   await storm.say('wrong', 1);
   expect(await storm.scanAt(2)).toBe(0.7);
+  expect(await storm.viewOf('i0')).not.toHaveProperty('calibration');
   await storm.close();
   const known = await detector(freshFolder(), incidents(20));
   await known.say('expected', 1);
@@ -159,4 +164,30 @@ test('an address counts once in a proposal, though one of its incidents was judg
 test('an action that is not known is named, whatever it is called', async () => {
   const { code, said } = await detection(freshFolder(), 'constructor', 'x.yaml');
   expect([code, said]).toEqual([2, expect.stringContaining('unknown: constructor')]);
+});
+
+test('verdicts calibrate other incidents of that threat and confidence, in the API, explain and the command', async () => {
+  const folder = freshFolder();
+  const alike = stored('alike', '203.0.113.1', 0.78);
+  const others = [
+    { ...alike, id: 'surer', confidence: 0.99 },
+    { ...alike, id: 'flood', type: 'dos' },
+  ];
+  await (await open(join(folder, 'feedback'), alike, ...others)).close();
+  const host = await detector(folder, incidents(8));
+  const shown = async () => (await detection(folder, 'calibration', 'x.yaml')).said;
+  expect(await shown()).toContain('nothing is calibrated yet');
+  await host.say('wrong', 1);
+  expect(await shown()).toBe(
+    'port_scan    confidence 0.70 to 0.80: calibrated 0.15, 0 of 8 were right\n',
+  );
+  for (const { id } of others) expect(await host.viewOf(id)).not.toHaveProperty('calibration');
+
+  await host.say('expected', 2);
+  const anomaly = anomalySchema.parse(anomalyDetail.parse(await host.viewOf('alike')));
+  const rest = { policy: undefined, enforcement: undefined, missing: [] };
+  const why = explain({ id: 'alike', kind: 'anomaly', atMs: 3, anomaly, ...rest }, undefined);
+  expect(why).toMatchObject({ confidence: 0.78, calibration: { probability: 0.95 } });
+  expect(explanationText(why)).toContain('is 95 %: 8 of 8 comparable incidents were right.');
+  await host.close();
 });

@@ -51,6 +51,7 @@ const Why = ({ anomaly, policy }: { anomaly: WholeAnomaly; policy: WholePolicy |
               report it.
             </li>
           )}
+          {why.calibration && <li>{why.calibration.text}</li>}
           {why.alternatives.map((text) => (
             <li key={text}>{text}</li>
           ))}

@@ -1,0 +1,52 @@
+/** What the store of feedback knows about the outcome of incidents. An address counts once, however often it was reported. */
+import type { Store } from '#native/store.ts';
+import type { Judged } from './raise.ts';
+
+/** For each threat, this many of the addresses that were judged last count. */
+const ADDRESSES_MAX = 500;
+
+const INCIDENT = `json_extract(a.body, '$.confidence') AS confidence,
+  coalesce(nullif(json_extract(a.body, '$.srcIp'), ''), json_extract(a.body, '$.dstIp')) AS address`;
+
+/** The newest verdict on each address. CROSS JOIN keeps SQLite from reading all anomalies in search of the few with a verdict. */
+const JUDGED = `
+  SELECT ${INCIDENT}, j.word AS word, max(j.at_ms) AS atMs
+  FROM judgements j CROSS JOIN anomalies a ON a.id = j.anomaly
+  WHERE json_extract(a.body, '$.type') = ? AND j.word IS NOT ? AND j.at_ms > ?
+  GROUP BY address ORDER BY atMs DESC LIMIT ${ADDRESSES_MAX}`;
+
+/** The newest harm of each address, where no person has judged the incident. */
+const HARMED = `
+  SELECT ${INCIDENT}, 'wrong' AS word, max(h.at_ms) AS atMs
+  FROM harms h CROSS JOIN anomalies a ON a.id = h.anomaly
+  WHERE json_extract(a.body, '$.type') = ? AND h.at_ms > ?
+    AND NOT EXISTS (SELECT 1 FROM judgements j WHERE j.anomaly = a.id)
+  GROUP BY address ORDER BY atMs DESC LIMIT ${ADDRESSES_MAX}`;
+
+type Row = { readonly confidence: number; readonly address: string; readonly word: string };
+type Outcome = Judged & { readonly address: string };
+
+export type Evidence = {
+  /** The verdicts that move a threshold: `right` and `wrong`. */
+  said(threat: string, sinceMs: number): readonly Outcome[];
+  /** All verdicts. An incident that was `expected` was identified correctly, so it is right. */
+  verdicts(threat: string): readonly Outcome[];
+  /** Incidents whose policies hurt ordinary clients, as if people had called them wrong. */
+  hurt(threat: string, sinceMs: number): readonly Outcome[];
+};
+
+const outcomeOf = ({ confidence, address, word }: Row): Outcome => ({
+  confidence,
+  address,
+  isRight: word !== 'wrong',
+});
+
+export const evidenceIn = (store: Pick<Store, 'statement'>): Evidence => {
+  const judged = store.statement<[string, without: string | null, number], Row>(JUDGED);
+  const harmed = store.statement<[string, number], Row>(HARMED);
+  return {
+    said: (threat, sinceMs) => judged.all(threat, 'expected', sinceMs).map(outcomeOf),
+    verdicts: (threat) => judged.all(threat, null, 0).map(outcomeOf),
+    hurt: (threat, sinceMs) => harmed.all(threat, sinceMs).map(outcomeOf),
+  };
+};
