@@ -97,6 +97,16 @@ const HABITS = lookupTable<Words>({
       `${figure(n)} short sessions of nearly the same size, which suggests failed logins`,
     limit: figure,
   },
+  loginSurge: {
+    text: (n) =>
+      `${figure(n)} failed logins of many clients within a minute, far more than this server usually has`,
+    limit: figure,
+  },
+  slowSurge: {
+    text: (n) =>
+      `${figure(n)} slow requests of many clients within a minute, far more than this server usually has`,
+    limit: figure,
+  },
   herdLogins: { text: (n) => `${figure(n)} failed logins within an hour`, limit: figure },
   herdMembers: {
     text: (n) => `at least ${figure(n)} external hosts connected to that login port`,

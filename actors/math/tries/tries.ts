@@ -26,6 +26,7 @@ import {
 import { type InVain, newInVain, PORTS_IN_VAIN, tryPort } from './in-vain.ts';
 import { LOOKED_AT, type Looks, look, newLooks } from './looks.ts';
 import { besiege, callLogin, HERD_LOGINS, HERD_MIN, type Refused } from './refused.ts';
+import { judgeSurge, type Surges } from './surges.ts';
 
 export type Tries = {
   readonly alike: Alike;
@@ -36,6 +37,7 @@ export type Tries = {
   readonly domain: Domain;
   readonly colleagues: Colleagues;
   readonly chains: Chains;
+  readonly surges: Surges;
 };
 
 export const newTries = ({ habitHostsMax, habitPairsMax }: MathConfig): Tries => ({
@@ -47,6 +49,7 @@ export const newTries = ({ habitHostsMax, habitPairsMax }: MathConfig): Tries =>
   domain: newDomain(),
   colleagues: new Map(),
   chains: [],
+  surges: new Map(),
 });
 
 type Batch = {
@@ -146,6 +149,7 @@ const judgeLogins = (
   row: number,
   hostsMax: number,
 ): Judged | undefined => {
+  if (WINDOW.get.authSessions(view, row) === 0) return undefined;
   if (windowSide(view, row) === 'source') {
     const logins = persist(tries.colleagues, view, row, hostsMax);
     if (logins === undefined) return undefined;
@@ -171,8 +175,8 @@ export const judgeTries = (
   const accusations = judgeFlows(tries, home, batch);
   const view = recordsOf(batch.aggregates);
   for (let row = 0; row < batch.windows; row += 1) {
-    if (WINDOW.get.authSessions(view, row) === 0) continue;
-    const judged = judgeLogins(tries, view, row, habitHostsMax);
+    const surge = judgeSurge(tries.surges, home, view, row);
+    const judged = judgeLogins(tries, view, row, habitHostsMax) ?? surge;
     if (judged !== undefined) accusations.push({ subject: batch.flows + row, ...judged });
   }
   return accusations;
