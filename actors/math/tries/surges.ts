@@ -7,6 +7,7 @@ import { renew } from '#proto/bounded-map.ts';
 import { LOGIN_DOUBT, WINDOW, windowSide } from '#proto/flow-batch.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
 import { WEB_PORTS } from '#proto/service-ports.ts';
+import type { Contact } from '../habits/contact.ts';
 import type { Accusation } from '../habits/habits.ts';
 import { type Home, isHome } from '../habits/home.ts';
 
@@ -78,6 +79,10 @@ type Server = {
   minuteBeganMs: number;
   /** The mean of its connections in a minute; 0 in its first minute. */
   usualVisits: number;
+  /** Finished connections of external clients in this minute. */
+  externalVisits: number;
+  /** Most connections of its last minute were external. */
+  isPublic: boolean;
 };
 
 /** By address. */
@@ -94,9 +99,17 @@ const newServer = (atMs: number): Server => ({
   })),
   minuteBeganMs: atMs,
   usualVisits: 0,
+  externalVisits: 0,
+  isPublic: false,
 });
 
-/** Internal clients do not count at all: a changed password makes all of them fail at once. */
+/** Windows do not show where a server's many clients are, so its flows are counted. */
+export const noteExternalVisit = (surges: Surges, { target }: Contact): void => {
+  const server = surges.get(target);
+  if (server !== undefined) server.externalVisits += 1;
+};
+
+/** An internal client that keeps failing does not count at all: a changed password makes all of them fail at once. */
 const noteClient = (surges: Surges, home: Home, view: DataView, row: number): void => {
   if (get.authSessions(view, row) + get.slowRequests(view, row) === 0) return;
   const server = surges.get(digitsAt(view, row * size + offset.topPeer));
@@ -126,6 +139,8 @@ const closeMinute = (server: Server, visits: number, atMs: number): void => {
     level.current = 0;
   }
   server.usualVisits += (isFirst ? 1 : 1 - KEPT_PER_MINUTE) * (visits - server.usualVisits);
+  server.isPublic = server.externalVisits >= visits / 2;
+  server.externalVisits = 0;
   server.minuteBeganMs = atMs;
 };
 
@@ -135,15 +150,15 @@ const judgeServer = (server: Server, view: DataView, row: number): Surge | undef
   const atMs = get.lastMs(view, row);
   const visits = get.handshakes(view, row);
   if (atMs - server.minuteBeganMs >= MINUTE_MS) closeMinute(server, visits, atMs);
-  // A crowd brings more failures with it. In the first minute nothing is usual yet, so the limit is infinite.
-  const crowd = Math.max(1, visits / server.usualVisits);
+  // A crowd brings more failures with it.
+  const crowd = Math.max(1, visits / Math.max(1, server.usualVisits));
   let surge: Surge | undefined;
   for (const level of server.levels) {
     const { threat, feature, countOf, margin } = level.symptom;
     const value = countOf(view, row) - surplusAt(level, atMs);
     const limit = Math.round(margin + SURGE_FACTOR * crowd * Math.max(1, level.usual));
     level.current = Math.max(level.current, value);
-    if (value < limit) level.calmMs = atMs;
+    if (value < limit || !server.isPublic) level.calmMs = atMs;
     else if (atMs - level.calmMs >= CONFIRMED_AFTER_MS) {
       surge = { threat, about: 'both', reasons: [{ feature, value, limit }] };
     }
@@ -164,7 +179,7 @@ export const judgeSurge = (
     return undefined;
   }
   const isBusy = Math.min(get.distinctPeers(view, row), get.handshakes(view, row)) >= CLIENTS_MIN;
-  if (!isBusy || isHome(home, address.topPeer(view, row))) return undefined;
+  if (!isBusy) return undefined;
   const key = digitsAt(view, row * size + offset.address);
   const atMs = get.lastMs(view, row);
   const known = surges.get(key);

@@ -26,7 +26,7 @@ import {
 import { type InVain, newInVain, PORTS_IN_VAIN, tryPort } from './in-vain.ts';
 import { LOOKED_AT, type Looks, look, newLooks } from './looks.ts';
 import { besiege, callLogin, HERD_LOGINS, HERD_MIN, type Refused } from './refused.ts';
-import { judgeSurge, type Surges } from './surges.ts';
+import { judgeSurge, noteExternalVisit, type Surges } from './surges.ts';
 
 export type Tries = {
   readonly alike: Alike;
@@ -94,7 +94,10 @@ const judgeDomain = (
 
 const judgeContact = (tries: Tries, home: Home, contact: Contact): Judged | undefined => {
   const isStranger = !isHome(home, contact.from) && isHome(home, contact.to);
-  if (isStranger) callLogin(tries.refused, contact);
+  if (isStranger) {
+    callLogin(tries.refused, contact);
+    noteExternalVisit(tries.surges, contact);
+  }
   const looked = isStranger ? look(tries.looks, contact) : undefined;
   if (looked !== undefined) {
     return accused('port_scan', 'source', reason('lookedAt', looked, LOOKED_AT));

@@ -68,10 +68,15 @@ test('internal hosts whose password was changed are no botnet', async () => {
   expect(await reported(USERS, { ...BOTS, client })).toEqual([]);
 });
 
+test('nor are the users of an internal server who each mistype once', async () => {
+  const client = (scene: Scene, k: number) => scene.inside(10 + (k % 240));
+  expect(await reported({ ...USERS, client }, { ...BOTS, client })).toEqual([]);
+});
+
 test('slow requests of many clients are found among visitors, none of whom is named', async () => {
   const incidents = await incidentsOf((scene) => {
     const site = { server: scene.inside(3), port: 80 };
-    visitors(scene, site, 15, scene.beganUs, scene.beganUs + 85e6);
+    visitors(scene, site, 20, scene.beganUs, scene.beganUs + 85e6);
     for (let k = 0; k < 150; k += 1) {
       const atUs = scene.beganUs + 65e6 + k * 20_000;
       const line = talk(scene, { ...site, client: scene.outside(), atUs });
