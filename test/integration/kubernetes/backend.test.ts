@@ -273,6 +273,18 @@ test('policies of others are as they were, after everything that we do', async (
   expect(await backend.clear()).toEqual({ ok: true, value: undefined });
 });
 
+test('an object of ours that was restored from a backup is removed, and a renamed copy is not', async () => {
+  const { policies } = world.api;
+  await bring(backend, blocked());
+  const { metadata, spec } = policies.list()[0]!;
+  policies.clear();
+  for (const name of [metadata.name, `${metadata.name}-copy`]) {
+    policies.put('web', name, { metadata: { labels: metadata.labels }, spec }, 'kubectl');
+  }
+  expect(await backend.clear()).toEqual({ ok: true, value: undefined });
+  expect(world.names()).toEqual([`${metadata.name}-copy`]);
+});
+
 test('an object of somebody else that has the name of one of ours is named, not overwritten', async () => {
   await bring(backend, blocked());
   const [name = ''] = world.names();

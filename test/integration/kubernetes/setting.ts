@@ -12,6 +12,20 @@ export const WEB = { namespace: 'web', labels: { app: 'web', tier: 'front' } };
 export const CLUSTER_NETWORKS = ['10.244.0.0/16', '10.96.0.0/12', '192.168.77.0/24', 'fd00::/8'];
 export const FAILSAFE_PORT = 2222;
 
+export const OPTIONS: Omit<KubernetesOptions, 'kubeconfig'> = {
+  context: '',
+  timeoutMs: 20_000,
+  owner: 'agent-1',
+  podLabels: { app: 'web' },
+  failsafe: [{ protocol: 'tcp', from: FAILSAFE_PORT, to: FAILSAFE_PORT }],
+  namespaces: ['web'],
+  clusterNetworks: CLUSTER_NETWORKS,
+  cniEnforces: false,
+  sourcesPreserved: false,
+  exceptionsMax: 20_000,
+  now: () => Date.now(),
+};
+
 export type Setting = {
   readonly api: FakeApi;
   readonly folder: string;
@@ -33,17 +47,7 @@ export const setting = async (options: FakeOptions = {}): Promise<Setting> => {
     backend: (over = {}) => {
       const made = kubernetesBackend({
         kubeconfig: over.kubeconfig ?? api.kubeconfig(folder),
-        context: '',
-        timeoutMs: 20_000,
-        owner: 'agent-1',
-        podLabels: { app: 'web' },
-        failsafe: [{ protocol: 'tcp', from: FAILSAFE_PORT, to: FAILSAFE_PORT }],
-        namespaces: ['web'],
-        clusterNetworks: CLUSTER_NETWORKS,
-        cniEnforces: false,
-        sourcesPreserved: false,
-        exceptionsMax: 20_000,
-        now: () => Date.now(),
+        ...OPTIONS,
         ...over,
       });
       opened.push(made);

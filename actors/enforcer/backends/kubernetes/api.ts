@@ -113,6 +113,16 @@ export type Writing = {
   readonly over: Seen | undefined;
 };
 
+/** An apply keeps the fields of other managers that it does not mention, so rules that are not wanted must be emptied by name. */
+const replacing = (body: Body, over: Seen | undefined): Body => ({
+  ...body,
+  spec: {
+    ...(over?.spec.ingress && { ingress: [] }),
+    ...(over?.spec.egress && { egress: [] }),
+    ...body.spec,
+  },
+});
+
 export const policyApi = (connection: Connection, owner: string) => {
   const { call } = connection;
   const patch = (body: Body, dryRun: boolean, forced: Seen | undefined) => {
@@ -137,7 +147,8 @@ export const policyApi = (connection: Connection, owner: string) => {
      * Applies an object. Fields that another manager owns are taken from it only where `over` is an object of ours, and
      * only while that very object stands there.
      */
-    apply: async (body: Body, { dryRun, over }: Writing): Promise<Result<void, ApiFault>> => {
+    apply: async (wanted: Body, { dryRun, over }: Writing): Promise<Result<void, ApiFault>> => {
+      const body = replacing(wanted, over);
       const done = await patch(body, dryRun, undefined);
       if (done.ok) return ok(undefined);
       if (!done.error.isOwned || over === undefined) return done;

@@ -79,7 +79,7 @@ const short = (text: string): string => hex(crypto.sha256(utf8(text))).slice(0, 
 export const agentLabel = (owner: string): string =>
   LABEL.test(owner) ? owner : `agent-${short(owner)}`;
 
-const labelsOf = ({ owner }: Pick<Site, 'owner'>): Labels => ({
+export const labelsOf = ({ owner }: Pick<Site, 'owner'>): Labels => ({
   [MANAGED_BY]: MANAGER,
   [AGENT]: agentLabel(owner),
 });
@@ -87,7 +87,7 @@ const labelsOf = ({ owner }: Pick<Site, 'owner'>): Labels => ({
 /** The name of the field manager for server-side apply. Each agent has its own. */
 export const fieldManager = (owner: string): string => `${MANAGER}-${agentLabel(owner)}`;
 
-export const namePrefix = (owner: string): string => `${MANAGER}-${short(owner)}-`;
+const namePrefix = (owner: string): string => `${MANAGER}-${short(owner)}-`;
 
 /** The name depends on the selected pods, because an object never changes which pods it selects. */
 export const groupName = ({ podLabels }: Site, direction: Direction): string =>
@@ -101,6 +101,14 @@ export const baseName = (site: Site, group: string): string => `${namePrefix(sit
 
 const shardName = (base: string, { family, low, prefix }: Network): string =>
   `${base}-v${family}-${low.toString(16).padStart(family === 4 ? 8 : 32, '0')}-${prefix}`;
+
+const GROUP_AND_SHARD = /^(?:in|out)-[0-9a-f]+(?:-v[46]-[0-9a-f]+-\d+)?$/;
+
+/** Whether `baseName` or `shardName` can make this name for the agent. */
+export const isOwnName = (name: string, owner: string): boolean => {
+  const prefix = namePrefix(owner);
+  return name.startsWith(prefix) && GROUP_AND_SHARD.test(name.slice(prefix.length));
+};
 
 const bodyOf = (
   site: Site,

@@ -29,7 +29,7 @@ export const isAsAsked = (seen: Seen, { metadata, spec }: Body): boolean =>
   holds(seen.labels, metadata.labels) &&
   holds(seen.annotations, metadata.annotations);
 
-const holds = (all: Labels, some: Labels): boolean =>
+export const holds = (all: Labels, some: Labels): boolean =>
   Object.entries(some).every(([key, value]) => all[key] === value);
 
 /**

@@ -11,11 +11,12 @@ import {
   fieldManager,
   type Group,
   groupName,
-  namePrefix,
+  isOwnName,
+  labelsOf,
   openBody,
   type Site,
 } from './objects.ts';
-import { groupsOf, isAsAsked, type Seen, type Step, stepsOf } from './steps.ts';
+import { groupsOf, holds, isAsAsked, type Seen, type Step, stepsOf } from './steps.ts';
 import { groupsFor, type Others } from './wanted.ts';
 
 /** Every policy of the namespaces that are served. */
@@ -27,9 +28,13 @@ export type Wanted = (group: Group) => readonly Body[];
 /** How often others may change what we write while we write it. */
 const ROUNDS_MAX = 4;
 
-/** By its name, and by who applied it. Labels anybody can give or take. */
-const isOurs = ({ name, managers }: Seen, { owner }: Site): boolean =>
-  name.startsWith(namePrefix(owner)) && managers.includes(fieldManager(owner));
+/**
+ * An object that was restored from a backup has lost its field managers, and would otherwise deny its addresses for ever. Anybody can
+ * set or copy labels, so they count only together with a name that this agent would give.
+ */
+const isOurs = ({ name, managers, labels }: Seen, { owner }: Site): boolean =>
+  isOwnName(name, owner) &&
+  (managers.includes(fieldManager(owner)) || holds(labels, labelsOf({ owner })));
 
 export const readAll = async (
   api: PolicyApi,
