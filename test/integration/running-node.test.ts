@@ -225,6 +225,13 @@ const WAY = [
   ['feedback', 'fetched'],
 ] as const;
 
+test('each metric that is worth an alert is there before anything goes wrong', async () => {
+  const page = readFileSync(`${ROOT}/docs/observability.md`, 'utf8');
+  const text = await (await fetch(`${base()}/metrics`)).text();
+  const names = page.match(/(?<=^\| `)cybermesh_\w+/gm)!;
+  expect(names.filter((name) => !text.includes(`\n${name}{`))).toEqual([]);
+});
+
 test('the detector has the thresholds that feedback has learned', async () => {
   const inForce = /^cybermesh_ensemble_threshold_port_scan\{[^}]*\} 0\.7$/m;
   await until(async () => inForce.test(await (await fetch(`${base()}/metrics`)).text()));
