@@ -9,7 +9,7 @@ import { PATIENCE_MS } from './test/kit/test-run/patience.ts';
  */
 const SERVICES = [
   'firewall/*',
-  'persistence/{contract,dialect,lease,outages,rebuild}',
+  'persistence/{contract,dialect,lease,outages,pgbouncer,rebuild}',
   '{exporters,lab,suricata}',
   '{failing-disk,full-disk-servers,full-disk-stores,flow-table}',
   '{kafka-faults,kafka-flows,redis-faults,lifecycle-redis,shared-nonces}',

@@ -6,7 +6,7 @@ import { connectionTo, explainFault, type Remedies } from '#native/postgres.ts';
 import type { PostgresConfig } from '../config.ts';
 import { type Columns, columnsOf } from '../flows/columns.ts';
 import type { Reporter } from '../step.ts';
-import { keyQuestion, pageOf, SESSION } from './query.ts';
+import { BEGIN_READING, keyQuestion, pageOf, STATEMENT_MS } from './query.ts';
 
 export type Page = {
   /** Texts in the order of the table's columns. */
@@ -24,17 +24,27 @@ export type Pages = {
 
 const RETRY_FIRST_MS = 100;
 const RETRY_LAST_MS = 10_000;
-const STATEMENT_MS = 60_000;
 /** A long outage is said again after so many attempts. */
 const SAID_EVERY = 30;
 
 /** Every type as the text that the server sends. */
 const TEXTS: pg.CustomTypesConfig = { getTypeParser: () => (value: unknown) => value };
 
+/** There is no rollback, because a connection is closed after any failure. */
+const read = async (
+  client: pg.Client,
+  query: pg.QueryConfig | pg.QueryArrayConfig,
+): Promise<pg.QueryResult> => {
+  await client.query(BEGIN_READING.join('; '));
+  const result = await client.query(query);
+  await client.query('COMMIT');
+  return result;
+};
+
 /** Without an index a page is a scan of the table; with equal keys rows would be left out. */
 const checkKey = async (client: pg.Client, source: PostgresConfig): Promise<void> => {
   const { text, values } = keyQuestion(source);
-  const { rows } = await client.query(text, [...values]);
+  const { rows } = await read(client, { text, values: [...values] });
   const { kind, is_unique } = rows[0] as { readonly kind: string; readonly is_unique: boolean };
   if (is_unique || !['r', 'p'].includes(kind)) return;
   throw new Error(
@@ -52,13 +62,11 @@ const connect = async (
     keepAlive: true,
     connectionTimeoutMillis: STATEMENT_MS,
     query_timeout: STATEMENT_MS,
-    statement_timeout: STATEMENT_MS,
     application_name: 'cybermesh',
   });
   client.on('error', () => lost(client));
   try {
     await client.connect();
-    for (const statement of SESSION) await client.query(statement);
     await checkKey(client, source);
     return client;
   } catch (fault) {
@@ -114,9 +122,7 @@ export const openPages = (source: PostgresConfig, report: Reporter): Pages => {
   const page = async (after: string | undefined, rowsMax: number): Promise<Page> => {
     open ??= await connect(source, drop);
     const { text, values } = pageOf(source, after, rowsMax);
-    const result = await open.query({
-      ...{ text, values: [...values], rowMode: 'array', types: TEXTS },
-    });
+    const result = await read(open, { text, values: [...values], rowMode: 'array', types: TEXTS });
     const header = headerOf(result.fields);
     if (failures > 0) report.log('info', 'the table of flows is read again', { failures });
     failures = 0;

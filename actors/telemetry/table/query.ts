@@ -42,9 +42,16 @@ export const keyQuestion = ({ table, key }: TablePlace): Question => ({
   values: [quoted(table), key],
 });
 
-/** Texts come in a form that does not depend on the settings of the server; nothing can be written. */
-export const SESSION = [
-  "SET TIME ZONE 'UTC'",
-  "SET datestyle = 'ISO'",
-  'SET default_transaction_read_only = on',
+export const STATEMENT_MS = 60_000;
+
+/**
+ * Begins a transaction that cannot write, and whose texts do not depend on the settings of the server. Nothing is set for the session,
+ * because a pooler such as PgBouncer hands that to other programs.
+ */
+export const BEGIN_READING = [
+  'BEGIN READ ONLY',
+  "SET LOCAL timezone = 'UTC'",
+  "SET LOCAL datestyle = 'ISO'",
+  `SET LOCAL statement_timeout = ${STATEMENT_MS}`,
+  `SET LOCAL idle_in_transaction_session_timeout = ${STATEMENT_MS}`,
 ] as const;

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { rebuild } from '#actors/persistence/rebuild.ts';
-import { keyQuestion, pageOf, SESSION } from '#actors/telemetry/table/query.ts';
+import { BEGIN_READING, keyQuestion, pageOf } from '#actors/telemetry/table/query.ts';
 import { CHAIN_FILE } from '#native/chain-file.ts';
 import { keys } from '#test/kit/chain/chain-genesis.ts';
 import type { CommittedChain } from '#test/kit/chain/committed-chain.ts';
@@ -70,7 +70,7 @@ test("CockroachDB's own parser takes every statement that persistence sends", as
 test('it takes what telemetry asks a table of flows', () => {
   const place = { table: 'lab.flows', key: 'id' };
   const asked = [pageOf(place, undefined, 9), pageOf(place, '7', 9), keyQuestion(place)];
-  const statements = [...SESSION, ...asked.map(({ text }) => text)];
+  const statements = [...BEGIN_READING, ...asked.map(({ text }) => text)];
   expect(verdictsOn(statements)).toEqual(statements.map(() => 'takes'));
 });
 
