@@ -22,6 +22,7 @@ import {
   withHeaders,
 } from './http/conventions.ts';
 import { csvOf } from './http/csv.ts';
+import { openEventStream } from './http/event-stream.ts';
 import { refuseForgeries } from './http/forgery.ts';
 import { rememberChanges } from './http/idempotency.ts';
 import { follow, liveFrames } from './http/live.ts';
@@ -217,13 +218,7 @@ const addOverview = (
     }
     clients += 1;
     port.gauge('live_clients', clients);
-    reply.hijack();
-    for (const [name, value] of Object.entries(reply.getHeaders())) {
-      if (value !== undefined) reply.raw.setHeader(name, value);
-    }
-    reply.raw.writeHead(200, { 'content-type': 'text/event-stream' });
-    reply.raw.flushHeaders();
-    follow(frames, reply.raw, () => {
+    follow(frames, openEventStream(reply), () => {
       clients -= 1;
       port.gauge('live_clients', clients);
     });

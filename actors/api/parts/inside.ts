@@ -2,11 +2,13 @@
  * Looks into the running node and intervenes, as the commands `top`, `trace`, `suspend`, `resume` and `restart` do: over
  * the control socket of the node, which only its owner can open.
  */
+
 import type { ServerResponse } from 'node:http';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import { pause } from '#native/pause.ts';
 import type { ControlClient } from '#runtime/control/control.ts';
 import { ProblemError } from '../http/conventions.ts';
+import { openEventStream } from '../http/event-stream.ts';
 import { SENT, serve } from '../http/serving.ts';
 import type { ResourcePath } from '../requests/parameters.ts';
 
@@ -178,14 +180,7 @@ const followMessages = async (
   const tap = await control.call((node) =>
     node.openTap({ ...wanted, ...kinds, perSecondMax: rate }),
   );
-  reply.hijack();
-  const { raw } = reply;
-  for (const [name, value] of Object.entries(reply.getHeaders())) {
-    if (value !== undefined) raw.setHeader(name, value);
-  }
-  raw.writeHead(200, { 'content-type': 'text/event-stream' });
-  raw.flushHeaders();
-  void pass(control, tap, raw);
+  void pass(control, tap, openEventStream(reply));
   return SENT;
 };
 

@@ -48,6 +48,7 @@ test('every listener gets the same overview, which is composed once', async () =
   const one = await host({ settings: { liveMs: 10_000 } });
   const [a, b] = [await follower(one), await follower(one)];
   expect(a.response.headers.get('content-type')).toBe('text/event-stream');
+  expect(a.response.headers.get('x-accel-buffering')).toBe('no');
   expect(a.response.headers.get('x-content-type-options')).toBe('nosniff');
   expect(await a.next()).toEqual({ height: 1 });
   expect(await b.next()).toEqual({ height: 1 });
