@@ -7,9 +7,8 @@ import type { Io } from '#runtime/actor.ts';
 import { type ReadMarks, readMarks } from '#runtime/bus/read-marks.ts';
 import type { FeedbackConfig } from './config.ts';
 import { type Judgements, openJudgements } from './judging/judgements.ts';
-import { bandAt, calibrationOf } from './learning/calibration.ts';
+import { type Calibrator, openCalibrator } from './learning/calibrator.ts';
 import { openChanges, type Thresholds } from './learning/changes.ts';
-import { evidenceIn } from './learning/evidence.ts';
 import {
   type AgentWord,
   type Changes,
@@ -119,15 +118,14 @@ const judged = (anomaly: Anomaly, judgements: Judgements): AnomalyView => {
   return { ...viewOf(anomaly), ...(judgement && { judgement }) };
 };
 
-/** Finds one anomaly, as JSON. Verdicts are read each time, because the command `judge` writes them from another process. */
-const finder = (store: Store, judgements: Judgements) => {
+/** Finds one anomaly, as JSON. */
+const finder = (store: Store, judgements: Judgements, calibrator: Calibrator) => {
   const one = store.statement<[string], Body>('SELECT body FROM anomalies WHERE id = ?');
-  const evidence = evidenceIn(store);
   return (id: string): Uint8Array | undefined => {
     const row = one.get(id);
     if (row === undefined) return undefined;
     const view = judged(JSON.parse(row.body) as Anomaly, judgements);
-    const calibration = bandAt(calibrationOf(evidence.verdicts(view.type)), view.confidence);
+    const calibration = calibrator.bandOf(view.type, view.confidence);
     return encoder.encode(JSON.stringify({ ...view, calibration }));
   };
 };
@@ -161,7 +159,8 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
   const judgements = openJudgements(store);
   const changes = openChanges(store);
   const list = lister(store, judgements);
-  const find = finder(store, judgements);
+  const calibrator = openCalibrator(store);
+  const find = finder(store, judgements, calibrator);
   const acks = store.statement<[string, number], Body>(
     'SELECT body FROM acks WHERE policy = ? ORDER BY heard_ms DESC LIMIT ?',
   );
@@ -184,6 +183,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
       one: ({ id, replyTo }) => deliver({ kind: 'found', replyTo, anomaly: find(id) }),
       judge: ({ question: { id, replyTo, word, by, reason }, atMs }) => {
         const found = judgements.judge(id, { word, by, reason, atMs });
+        calibrator.forget();
         deliver({ kind: 'judged', replyTo, found });
       },
       learn: ({ question: { configured, replyTo }, atMs }) => {

@@ -189,5 +189,11 @@ test('verdicts calibrate other incidents of that threat and confidence, in the A
   const why = explain({ id: 'alike', kind: 'anomaly', atMs: 3, anomaly, ...rest }, undefined);
   expect(why).toMatchObject({ confidence: 0.78, calibration: { probability: 0.95 } });
   expect(explanationText(why)).toContain('is 95 %: 8 of 8 comparable incidents were right.');
+
+  // The command `judge` writes through a connection of its own, as this one does.
+  const beside = await detector(folder, incidents(3));
+  await beside.say('wrong', 3);
+  await beside.close();
+  expect((await host.viewOf('alike')).calibration).toMatchObject({ right: 5, judged: 8 });
   await host.close();
 });
