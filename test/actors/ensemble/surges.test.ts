@@ -1,11 +1,10 @@
 /** Distributed attacks that are a small part of a server's traffic, and the ordinary failures that look like them. */
 import { expect, test } from 'vitest';
+import { incidentsOf } from '#test/kit/traffic/staged.ts';
 import { visitors } from '#test/lab/busy-server.ts';
 import type { Address } from '#test/lab/packet.ts';
-import { scenarioNamed } from '#test/lab/scenarios.ts';
 import { address, type Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
-import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 type Logins = {
   readonly perSecond: number;
@@ -30,11 +29,6 @@ const logIn = (scene: Scene, { perSecond, fromS = 0, fails, client }: Logins): v
     line.say('server', 40, fails ? 'a1 NO [AUTHENTICATIONFAILED]' : 'a1 OK Logged in');
     line.close('client');
   }
-};
-
-const incidentsOf = async (make: (scene: Scene) => void) => {
-  const scenario = { ...scenarioNamed('coffee-break'), make };
-  return (await judgeVariant(scenario, 'development', 1, false)).incidents;
 };
 
 /** The incidents at a mail server, as their threat and whether they name a source. */

@@ -1,13 +1,14 @@
 /** Kubernetes' own API server with its etcd, on the loopback interface. It has no nodes, so no pod ever runs. */
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { freePorts } from '../machine/ports.ts';
 import { hasPrograms } from '../machine/programs.ts';
 import { runWith } from '../machine/shell.ts';
 import { launch, temporaryFolder } from '../node/processes.ts';
 import { selfSigned } from '../servers/certificates.ts';
+import { kubeconfigWriter } from './server.ts';
 
 export const hasControlPlane = hasPrograms('kube-apiserver', 'etcd', 'kubectl', 'openssl');
 export const NEEDS_CONTROL_PLANE = '(needs kube-apiserver, etcd, kubectl and openssl)';
@@ -18,21 +19,6 @@ export type ControlPlane = {
   /** Writes a kubeconfig for the owner of this token, and returns its path. */
   readonly kubeconfigOf: (token: string) => string;
   readonly close: () => Promise<void>;
-};
-
-const writeKubeconfig = (folder: string, server: string, token: string): string => {
-  const file = path.join(folder, `${randomUUID()}.json`);
-  const cluster = { server, 'certificate-authority': path.join(folder, 'server.crt') };
-  const config = {
-    apiVersion: 'v1',
-    kind: 'Config',
-    clusters: [{ name: 'test', cluster }],
-    users: [{ name: 'test', user: { token } }],
-    contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
-    'current-context': 'test',
-  };
-  writeFileSync(file, JSON.stringify(config), { mode: 0o600 });
-  return file;
 };
 
 export const startControlPlane = async (): Promise<ControlPlane> => {
@@ -83,8 +69,10 @@ export const startControlPlane = async (): Promise<ControlPlane> => {
     await close();
     throw fault;
   });
+  const url = `https://localhost:${port}`;
+  const write = kubeconfigWriter({ url, token }, { ca: path.join(cwd, 'server.crt') });
   const kubeconfigOf = (of: string): string =>
-    writeKubeconfig(cwd, `https://localhost:${port}`, of);
+    write(mkdtempSync(path.join(cwd, 'user-')), { token: of });
   const asAdmin = [`--kubeconfig=${kubeconfigOf(token)}`, `--cache-dir=${cwd}`];
   return {
     kubectl: (args, input = '') => runWith(input, 'kubectl', ...asAdmin, ...args),

@@ -312,8 +312,8 @@ const answer = (api: FakeApi, request: IncomingMessage, body: string, response: 
   );
 };
 
-const kubeconfigOf =
-  (api: FakeApi, options: FakeOptions) =>
+export const kubeconfigWriter =
+  (api: Pick<FakeApi, 'url' | 'token'>, options: FakeOptions) =>
   (folder: string, over: KubeconfigOver = {}): string => {
     const file = path.join(folder, 'kubeconfig.yaml');
     const ca = over.ca ?? options.ca;
@@ -367,7 +367,7 @@ export const startFakeApi = async (options: FakeOptions = {}): Promise<FakeApi> 
     before: () => undefined,
     may: () => true,
     token: 'token-of-the-agent',
-    kubeconfig: (folder, over) => kubeconfigOf(api, options)(folder, over),
+    kubeconfig: (folder, over) => kubeconfigWriter(api, options)(folder, over),
     connections: () => connections,
     close: async () => {
       server.closeAllConnections();
