@@ -80,7 +80,7 @@ const REMEDIES: Remedies = {
 const WORDS: readonly (readonly [RegExp, string])[] = [
   [
     /unsupported startup parameter/i,
-    'PgBouncer needs `ignore_startup_parameters = statement_timeout, idle_in_transaction_session_timeout`; set both for this user with ALTER ROLE instead',
+    'PgBouncer needs `ignore_startup_parameters = statement_timeout, idle_in_transaction_session_timeout`; then set both timeouts for this user with ALTER ROLE',
   ],
   [/timeout/i, 'the server does not answer in time: look at host, port, firewalls and its load'],
   [/does not support SSL/i, 'it offers no TLS: turn ssl on there, or give sslmode=disable'],
