@@ -278,11 +278,11 @@ test('an object of ours that was restored from a backup is removed, and a rename
   await bring(backend, blocked());
   const { metadata, spec } = policies.list()[0]!;
   policies.clear();
-  for (const name of [metadata.name, `${metadata.name}-copy`]) {
+  for (const name of [metadata.name, `${metadata.name}-copy`, `${metadata.name}2`]) {
     policies.put('web', name, { metadata: { labels: metadata.labels }, spec }, 'kubectl');
   }
   expect(await backend.clear()).toEqual({ ok: true, value: undefined });
-  expect(world.names()).toEqual([`${metadata.name}-copy`]);
+  expect(world.names()).toEqual([`${metadata.name}-copy`, `${metadata.name}2`]);
 });
 
 test('an object of somebody else that has the name of one of ours is named, not overwritten', async () => {

@@ -102,7 +102,9 @@ export const baseName = (site: Site, group: string): string => `${namePrefix(sit
 const shardName = (base: string, { family, low, prefix }: Network): string =>
   `${base}-v${family}-${low.toString(16).padStart(family === 4 ? 8 : 32, '0')}-${prefix}`;
 
-const GROUP_AND_SHARD = /^(?:in|out)-[0-9a-f]+(?:-v[46]-[0-9a-f]+-\d+)?$/;
+const GROUP_AND_SHARD = new RegExp(
+  `^(?:in|out)-[0-9a-f]{${HASH_CHARS}}(?:-v[46]-[0-9a-f]+-\\d+)?$`,
+);
 
 /** Whether `baseName` or `shardName` can make this name for the agent. */
 export const isOwnName = (name: string, owner: string): boolean => {
