@@ -62,13 +62,22 @@ export class Hand {
   }
 
   /**
-   * Called before a step. Plain stores are enough: the values are read by the same thread, or after
+   * Called before steps in a row, and again after one that handled a delivery. `span0` is the first half of their spans.
+   */
+  begin(span0: number): void {
+    this.words[SPAN] = span0;
+    this.numbers[DELIVERY] = 0;
+  }
+
+  /**
+   * A step begins whose message is in a lane. Plain stores are enough: the values are read by the same thread, or after
    * the thread has ended.
    */
-  take(from: number, position: number): void {
-    this.words[INPUT] = from + 1;
-    this.words[POSITION] = position;
-    this.numbers[DELIVERY] = 0;
+  take(from: number, position: number, span1: number): void {
+    const { words } = this;
+    words[SPAN + 1] = span1;
+    words[POSITION] = position;
+    words[INPUT] = from + 1;
   }
 
   /** The number of the last message of the program whose step has begun. */
@@ -80,14 +89,14 @@ export class Hand {
     this.numbers[TOLD] = n;
   }
 
-  /** A step begins or ends whose message came from a timer, its io or the program. */
+  /** Steps begin or end whose messages came from a timer, its io or the program. */
   ownStep(isUnderWay: boolean): void {
     this.words[OWN_STEP] = Number(isUnderWay);
   }
 
   /** The message is a stashed delivery with this number. It is not in a lane any more. */
-  takeAgain(from: number, n: number): void {
-    this.take(from, 0);
+  takeAgain(from: number, n: number, span1: number): void {
+    this.take(from, 0, span1);
     this.delivers(n);
   }
 
@@ -96,9 +105,8 @@ export class Hand {
     this.numbers[DELIVERY] = n;
   }
 
-  /** The step begins. Everything that it writes carries this span. */
-  step(span0: number, span1: number): void {
-    this.words[SPAN] = span0;
+  /** Any other step begins. Everything that it writes carries this span. */
+  step(span1: number): void {
     this.words[SPAN + 1] = span1;
   }
 
@@ -127,10 +135,12 @@ export class Hand {
   /** The step has completed. If the actor dies from now on, this message was not the cause. */
   done(): void {
     const { words } = this;
-    if (words[DEATHS] !== 0 && this.asideAt !== words[SPAN + 1] && this.holdsSuspect()) {
-      words[DEATHS] = 0;
-    }
+    if (words[DEATHS] !== 0) this.survived();
     words[INPUT] = 0;
+  }
+
+  private survived(): void {
+    if (this.asideAt !== this.words[SPAN + 1] && this.holdsSuspect()) this.words[DEATHS] = 0;
   }
 
   /**

@@ -3,30 +3,18 @@
  * single producer and a single consumer. It belongs to the supervisor, so it survives the crash of
  * either side.
  *
- * Control words, each group on cache lines of its own:
- *
- *   HEAD, TAKEN     written by the consumer in batches: words and messages that are free again
- *   CURSOR          written by the consumer before each step: where its next incarnation goes on
- *   TAIL, SENT      written by the producer: words and messages that the consumer may read
- *   STALLED         the producer is waiting for room, with a message or with an answer
- *   WRITTEN         written by the producer after each record: what its next incarnation has to publish
- *
  * A record is an even number of words: a header (14 words) and a body. Positions only grow, and
  * wrap around as int32.
  */
-import { oncePer } from '#proto/once-per.ts';
-import { type Envelope, REPLY, type StepSpan, type TextBuffer } from './record.ts';
+import * as laneMemory from './lane-memory.ts';
+import type { Envelope, StepSpan, TextBuffer } from './record.ts';
+import * as record from './record.ts';
 import type { SlabPool } from './slab.ts';
 import type { Wakers } from './wakers.ts';
 
-const HEAD = 0;
-const TAKEN = 1;
-const CURSOR = 32;
-const TAIL = 64;
-const SENT = 65;
-const STALLED = 96;
-const WRITTEN = 128;
-const CONTROL_WORDS = 160;
+// V8 reads an imported constant anew at each use, and compiles a local one in.
+const { HEAD, TAKEN, CURSOR, TAIL, SENT, STALLED, WRITTEN } = laneMemory;
+const { REPLY } = record;
 
 /** Values of STALLED while the producer is waiting. */
 const WITH_MESSAGE = 1;
@@ -34,50 +22,6 @@ const WITH_ANSWER = 2;
 
 /** In the place of a length: the next record is at the beginning of the ring. */
 export const WRAP = -1;
-
-export const laneBytes = (words: number): number => (CONTROL_WORDS + words) * 4;
-
-/**
- * The memory of a lane as typed arrays. They are made once for each thread and used by every
- * incarnation on it.
- */
-const opened = oncePer((memory: SharedArrayBuffer) => {
-  const start = CONTROL_WORDS * 4;
-  return {
-    control: new Int32Array(memory, 0, CONTROL_WORDS),
-    i32: new Int32Array(memory, start),
-    f64: new Float64Array(memory, start),
-    i64: new BigInt64Array(memory, start),
-    u8: new Uint8Array(memory, start),
-    u16: new Uint16Array(memory, start),
-    text: Buffer.from(memory, start) as TextBuffer,
-  };
-});
-
-/** The control words and raw words of a lane, for those who look at it from outside. */
-export const laneView = (memory: SharedArrayBuffer) => {
-  const { control, i32: words } = opened(memory);
-  return {
-    words,
-    head: () => Atomics.load(control, HEAD),
-    cursor: () => Atomics.load(control, CURSOR),
-    tail: () => Atomics.load(control, TAIL),
-    /** The end of the last complete record, whether it is published or not. */
-    written: () => Atomics.load(control, WRITTEN),
-    /** Messages that are published and have not been read. Answers do not count. */
-    depth: () => Math.max(0, (Atomics.load(control, SENT) - Atomics.load(control, TAKEN)) | 0),
-    /**
-     * Lets the next consumer begin with this record again. Only allowed while there is no consumer.
-     * Returns false when the room of the record has been given back, because it may have been
-     * overwritten.
-     */
-    rewind: (position: number): boolean => {
-      if (((position - Atomics.load(control, HEAD)) | 0) < 0) return false;
-      Atomics.store(control, CURSOR, position);
-      return true;
-    },
-  };
-};
 
 /**
  * Its fields are declared where the constructor sets them, as in the other classes that each message passes: a field that is
@@ -137,7 +81,7 @@ export class Lane {
     slabs?: SlabPool,
     depthMax = 0x7fffffff,
   ) {
-    const views = opened(memory);
+    const views = laneMemory.opened(memory);
     this.control = views.control;
     this.i32 = views.i32;
     this.f64 = views.f64;
@@ -209,7 +153,15 @@ export class Lane {
    */
   reserve(words: number, room: number): number {
     this.starved = false;
-    const offset = this.tail & this.mask;
+    const { tail, capacity } = this;
+    const offset = tail & this.mask;
+    const used = (tail - this.seenHead) | 0;
+    const fits = offset + words <= capacity && used + words + room <= capacity;
+    return fits ? offset : this.reserveFurther(offset, words, room);
+  }
+
+  /** The record does not fit before the end of the ring, or into the room that was seen last. */
+  private reserveFurther(offset: number, words: number, room: number): number {
     const end = this.capacity - offset;
     const need = end < words ? end + words : words;
     if (((this.tail + need - this.seenHead) | 0) > this.capacity - room) {
@@ -243,7 +195,7 @@ export class Lane {
     i[at + 1] = tag;
     i[at + 2] = this.sequence;
     i[at + 3] = e.incarnation;
-    i[at + 4] = ask;
+    i[at + 4] = ask | 0;
     i[at + 5] = echo;
     this.f64[(at + 6) >> 1] = e.deadline;
     if (e.traced) {
@@ -332,6 +284,12 @@ export class Lane {
 
   /** Returns the offset of the next record, or -1. */
   peek(): number {
+    const offset = this.head & this.mask;
+    return this.head !== this.seenTail && this.i32[offset]! > 0 ? offset : this.lookFurther();
+  }
+
+  /** All that was seen has been read, or the next record is at the beginning of the ring. */
+  private lookFurther(): number {
     for (;;) {
       if (this.head === this.seenTail) {
         if (this.twin?.dirty) this.twin.publish();
@@ -355,12 +313,13 @@ export class Lane {
 
   /** The same, of a record whose header has been read: its first word and its third. */
   pass(words: number, sequence: number): void {
-    this.head = (this.head + words) | 0;
+    const head = (this.head + words) | 0;
+    this.head = head;
     this.taken = sequence;
     // A plain store: it is read after this thread has died, and by the sweep, to which an older
     // position only shows more records.
-    this.control[CURSOR] = this.head;
-    if (((this.head - this.released) | 0) >= this.quarter) this.late = true;
+    this.control[CURSOR] = head;
+    if (((head - this.released) | 0) >= this.quarter) this.late = true;
   }
 
   /**

@@ -18,7 +18,7 @@ import {
   type ReplyTo,
 } from './fields.ts';
 import type { Lane } from './lane.ts';
-import { DELIVERY, type Envelope, HEADER_WORDS, QUESTION, REPLY } from './record.ts';
+import { DELIVERY, type Envelope, HEADER_WORDS, OFFSET_MASK, QUESTION, REPLY } from './record.ts';
 
 type Message = { readonly kind: string };
 
@@ -185,7 +185,13 @@ const textFields = (w: Writer, fields: Fields, names: readonly string[], heads: 
   );
 };
 
-const VIEWS = 'const i=l.i32,f=l.f64,g=l.i64,u=l.u8,s=l.u16,b=o<<2,q=o>>1;';
+const VIEWS = { i: 'i32', f: 'f64', g: 'i64', u: 'u8', s: 'u16' } as const;
+
+/** Puts the views of the lane's memory before the code that uses them. V8 would load the others, too. */
+const withViews = (code: string): string => {
+  const used = Object.entries(VIEWS).filter(([name]) => code.includes(`${name}[`));
+  return `const ${used.map(([name, view]) => `${name}=l.${view},`).join('')}b=o<<2,q=o>>1;${code}`;
+};
 
 const plan = (kind: string, fields: Fields, items: unknown[], tag: string, ask: string): Plan => {
   const names = Object.keys(fields);
@@ -218,11 +224,15 @@ const plan = (kind: string, fields: Fields, items: unknown[], tag: string, ask: 
   const write =
     `${w.before.join('')}const n=${HEADER_WORDS}+${words};` +
     `if(n>l.quarter)H.tooLarge(${JSON.stringify(kind)},n,l);` +
-    `const a=l.reserve(n,e.room);if(a<0)return false;const o=a+${HEADER_WORDS};${VIEWS}` +
-    `${w.write.join('')}${large.length > 0 ? 'if(l.slabs!==undefined)l.slabs.commit();' : ''}` +
+    `const r=l.reserve(n,e.room);if(r<0)return false;` +
+    `const a=r&${OFFSET_MASK},o=a+${HEADER_WORDS};${withViews(w.write.join(''))}` +
+    `${large.length > 0 ? 'if(l.slabs!==undefined)l.slabs.commit();' : ''}` +
     `l.commit(a,${HEADER_WORDS}+${used},${tag},${ask},e);return true;`;
-  const body = names.map((n) => `${n}:${w.read.get(n)}`).join(',');
-  const read = (head: string): string => `${w.setup.join('')}return{${head}${body}};`;
+  // All values are read before the message is made, so that V8 writes each of its fields only once.
+  const values = names.map((n) => `const V$${n}=${w.read.get(n)};`).join('');
+  const body = names.map((n) => `${n}:V$${n}`).join(',');
+  const read = (head: string): string =>
+    withViews(`${w.setup.join('')}${values}return{${head}${body}};`);
   return { write, read, words: fixed >> 2, size: sizeOf(w, fixed, heads, large.length === 0) };
 };
 
@@ -246,7 +256,7 @@ const DELIVERED = `delivery:{from:l.index,n:f[(o-${HEADER_WORDS - 6})>>1],gap:i[
 const generate = (declaration: Declaration): Protocol => {
   const kinds = Object.keys(declaration);
   const items: unknown[] = [];
-  const cases = { send: '', receive: '', reply: '', receiveReply: '', measure: '' };
+  const cases = { number: '', send: '', receive: '', reply: '', receiveReply: '', measure: '' };
   const isPlain: boolean[] = [];
   let answerWords = 0;
   kinds.forEach((kind, k) => {
@@ -257,10 +267,11 @@ const generate = (declaration: Declaration): Protocol => {
     const tag = asks ? k | QUESTION : delivers ? k | DELIVERY : k;
     const from = asks ? REPLY_TO(k) : delivers ? DELIVERED : '';
     const body = plan(kind, fieldsOf(declared), items, `${tag}`, 'ask,0');
-    cases.send += `case ${id}:{${body.write}}`;
+    cases.number += `case ${id}:k=${k};break;`;
+    cases.send += `case ${k}:{${body.write}}`;
     cases.receive += `case ${k}:{${body.read(`kind:${id},${from}`)}}`;
     isPlain.push(!asks && !delivers && body.size !== undefined);
-    if (isPlain[k]) cases.measure += `case ${k}:return ${body.size};`;
+    if (isPlain[k]) cases.measure += `case ${k}:{${withViews(`return ${body.size};`)}}`;
     if (!asks) return;
     const answer = plan(
       `${kind}.answer`,
@@ -273,23 +284,26 @@ const generate = (declaration: Declaration): Protocol => {
     cases.reply += `case ${k}:{${answer.write}}`;
     cases.receiveReply += `case ${k}:{${answer.read('')}}`;
   });
-  const make = (signature: string, head: string, on: string, body: string) =>
+  const make = (signature: string, head: string, on: string, body: string, named = on) =>
     new Function(
       'H',
       'F',
       `'use strict';return (${signature})=>{${head}switch(${on}){${body}` +
-        `default:throw new TypeError('no message '+${on}+' of this actor')}}`,
+        `default:throw new TypeError('no message '+${named}+' of this actor')}}`,
     )(codecs, items);
+  // With a switch over `m.kind` itself, V8 would read the fields of one kind as if the message might be of any other.
+  const numbering = `const c=m.kind;let k=-1;switch(c){${cases.number}}`;
+  const masking = `o&=${OFFSET_MASK};`;
   return {
     kinds,
     kindOf: new Map(kinds.map((kind, k) => [kind, k])),
     answerWords,
-    send: make('l,m,e,ask', '', 'm.kind', cases.send),
+    send: make('l,m,e,ask', numbering, 'k', cases.send, 'c'),
     sendReply: make('l,m,e,t', '', 't.kind', cases.reply),
-    receive: make('l,o,k', VIEWS, 'k', cases.receive),
-    receiveReply: make('l,o,k', VIEWS, 'k', cases.receiveReply),
+    receive: make('l,o,k', masking, 'k', cases.receive),
+    receiveReply: make('l,o,k', masking, 'k', cases.receiveReply),
     isPlain,
-    measure: make('l,o,k', VIEWS, 'k', cases.measure),
+    measure: make('l,o,k', masking, 'k', cases.measure),
   };
 };
 

@@ -6,6 +6,11 @@
  * words) | trace id (4) | span id (2).
  */
 export const HEADER_WORDS = 14;
+/**
+ * No offset in a lane is larger. An offset that was masked with this is the same number, but V8 then knows that adding to it
+ * cannot overflow, and leaves out a check for each word.
+ */
+export const OFFSET_MASK = 0x1fffffff;
 export const KIND_MASK = 0xffff;
 export const QUESTION = 0x20000;
 export const REPLY = 0x40000;

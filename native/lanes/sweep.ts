@@ -5,7 +5,7 @@
  * the same count, and fewer references than the count says. A slab that somebody still uses never
  * passes both, because its count changes when it is released.
  */
-import { laneView } from './lane.ts';
+import { laneView } from './lane-memory.ts';
 import { arenaTable, feedStarved, HANDLE_INDEX, HANDLE_MARK, type SlabArena } from './slab.ts';
 import type { Wakers } from './wakers.ts';
 

@@ -93,15 +93,15 @@ export class FlightRecorder {
     return this.earlier + this.at;
   }
 
-  /**
-   * Keeps the message of the next step. `isPassing`: it refers to memory that is taken back after
-   * the step.
-   */
-  keep(message: Message, state: unknown, atMs: number, isPassing: boolean): void {
+  /** The steps that follow run at this Unix time. */
+  time(atMs: number): void {
     if (atMs !== this.atMs) this.tick(atMs);
+  }
+
+  /** Keeps the message of the next step. */
+  keep(message: Message, state: unknown): void {
     if (this.at === this.until && !this.prepare(state)) return;
     this.page[this.at++] = message;
-    if (isPassing) this.pass();
   }
 
   /** Does what is due before the next message is kept. Returns false when none are kept. */
@@ -115,8 +115,11 @@ export class FlightRecorder {
     return true;
   }
 
-  /** The newest message cannot be run again, so the state is copied before the next one, if possible. */
-  private pass(): void {
+  /**
+   * The newest message refers to memory that is taken back after its step. It cannot be run again, so the state is copied
+   * before the next one, if possible.
+   */
+  pass(): void {
     this.isPassing = true;
     this.due = this.total;
     this.until = this.at;
@@ -141,7 +144,8 @@ export class FlightRecorder {
 
   /** `start` and `drain` change the state, too, so they are kept like messages. */
   keepPhase(phase: 'start' | 'drain', state: unknown, atMs: number): void {
-    this.keep(PHASES[phase], state, atMs, false);
+    this.time(atMs);
+    this.keep(PHASES[phase], state);
   }
 
   /** All kept messages, oldest first. The last one is the message that is being handled. */

@@ -2,7 +2,8 @@
  * The `fx` of a replay. It records effects. Messages are also written through the same layout as in
  * production, so that a value that does not fit throws here as it did there.
  */
-import { Lane, laneBytes } from '#native/lanes/lane.ts';
+import { Lane } from '#native/lanes/lane.ts';
+import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { createArena, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';

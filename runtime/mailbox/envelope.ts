@@ -94,7 +94,10 @@ export class OutEnvelope implements Envelope {
   }
 
   /** Each step is a span of its own. */
-  nextSpan(): void {
-    this.span1 = ++this.spans;
+  nextSpan(): number {
+    const span = (this.spans + 1) | 0;
+    this.spans = span;
+    this.span1 = span;
+    return span;
   }
 }

@@ -5,7 +5,7 @@
  * is poison: it becomes a dead letter, and the actor goes on with the next one.
  */
 import type { Hand } from '#native/lanes/hand.ts';
-import { laneView } from '#native/lanes/lane.ts';
+import { laneView } from '#native/lanes/lane-memory.ts';
 import { HEADER_WORDS, KIND_MASK, REPLY } from '#native/lanes/record.ts';
 import type { SlabPool } from '#native/lanes/slab.ts';
 import type { Crash } from '../events.ts';
@@ -51,7 +51,7 @@ export const cutShort = (
   }
   mailbox.held.drop();
   mailbox.fx.starting.retract();
-  mailbox.release();
+  mailbox.steps.release();
   mailbox.close(true);
 };
 

@@ -29,7 +29,7 @@ export class Inbox {
   declare private readonly host: Host;
   declare private readonly protocol: Protocol;
   /** Which of the actor's messages it has opened last. */
-  private opened = 0;
+  opened = 0;
   private clockMs = 0;
   private clockAtMs = -1;
 
@@ -46,16 +46,8 @@ export class Inbox {
 
   /** Takes the record at `at` out of the lane. Returns undefined when it became a dead letter. */
   open(lane: Lane, at: number): Message | undefined {
-    const { i32 } = lane;
-    const tag = i32[at + 1]!;
-    this.mailbox.out.readTrace(i32, at);
-    if (tag > KIND_MASK) return this.openOther(lane, at, tag);
-    this.opened = tag;
-    return this.decode(lane, at, tag, this.protocol.receive) as Message | undefined;
-  }
-
-  /** What is not just told. */
-  private openOther(lane: Lane, at: number, tag: number): Message | undefined {
+    const tag = lane.i32[at + 1]!;
+    this.mailbox.out.readTrace(lane.i32, at);
     const kind = tag & KIND_MASK;
     if (tag & REPLY) return this.openReply(lane, at, kind);
     this.opened = kind;
@@ -147,11 +139,15 @@ export class Inbox {
     try {
       return read(lane, at + HEADER_WORDS, kind);
     } catch (error) {
-      this.dead('undecodable', lane, String(error));
+      this.undecodable(lane, error);
       return undefined;
     } finally {
       lane.pass(words, sequence);
     }
+  }
+
+  undecodable(lane: Lane, error: unknown): void {
+    this.dead('undecodable', lane, String(error));
   }
 
   private dead(reason: DeadReason, lane: Lane, kind: string): void {

@@ -2,7 +2,8 @@
  * Questions to an actor that has ended. The register tells of an end at once, while the answer that the actor gave before may
  * still be unread. So these questions fail only when everything that it had written has been read.
  */
-import { type Lane, laneView } from '#native/lanes/lane.ts';
+import type { Lane } from '#native/lanes/lane.ts';
+import { laneView } from '#native/lanes/lane-memory.ts';
 import type { OpenAsk } from './asks.ts';
 import { lanesOf } from './unheard.ts';
 

@@ -2,7 +2,8 @@
  * Copies messages through the layout that they have in a lane. What has no place in it throws a RangeError that names the field,
  * and the copy has nothing in common with the original.
  */
-import { Lane, laneBytes } from '#native/lanes/lane.ts';
+import { Lane } from '#native/lanes/lane.ts';
+import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { HEADER_WORDS, KIND_MASK } from '#native/lanes/record.ts';
 import { createArena, SlabPool } from '#native/lanes/slab.ts';

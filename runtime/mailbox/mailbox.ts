@@ -1,8 +1,9 @@
 /**
- * One actor on its thread. It reads the actor's lanes, runs its steps, and holds the parts that
+ * One actor on its thread. It holds the parts that read the actor's messages, run its steps, and
  * carry out what the core says to `fx`:
  *
  * - `inbox` reads records, `local` queues the actor's own messages (timers, answers, io);
+ * - `steps` hands both to the core;
  * - `fx` is what the core speaks to, and `held` keeps what did not fit into a lane;
  * - `asking`, `deadlines` and `cancellations` belong to questions, `deliveries` and `receipts` to
  *   at-least-once messages, `watches` and `services` to knowing who is alive.
@@ -19,7 +20,7 @@ import { Account } from '../metrics/account.ts';
 import type { MetricsWriter } from '../metrics/metrics.ts';
 import { parseTraceparent } from '../trace/context.ts';
 import { CAUSE } from '../trace/ring.ts';
-import { commandTrace, SWITCHES } from '../trace/sight.ts';
+import { commandTrace } from '../trace/sight.ts';
 import type { ActorContext } from './actor-context.ts';
 import { Asking } from './asking.ts';
 import { Cancellations } from './cancellations.ts';
@@ -38,6 +39,7 @@ import type { Routes } from './routes.ts';
 import { Services } from './services.ts';
 import { Sink } from './sink.ts';
 import { Stash } from './stash.ts';
+import { Steps } from './steps.ts';
 import { Timers } from './timers.ts';
 import { Watches } from './watches.ts';
 
@@ -100,7 +102,8 @@ export class Mailbox implements ActorContext {
   ending: { readonly reason: 'normal' | 'halt'; readonly text: string } | undefined;
   declare readonly protocol: Protocol;
   declare readonly fx: Sink;
-  /** Promises of the io calls that the current step has started. */
+  declare readonly steps: Steps;
+  /** Promises of the io calls that the current step has started while it looks at slabs. */
   calls: Promise<void>[] = [];
   /**
    * The current step is a start or was caused by a timer. Timers that it sets begin new traces,
@@ -108,12 +111,9 @@ export class Mailbox implements ActorContext {
    */
   rootless = true;
   declare private readonly host: Host;
-  declare private readonly core: Actor['core'];
-  declare private readonly switches: Int32Array;
   declare private readonly inbox: Inbox;
-  declare private readonly pool: Host['pool'];
   /** What is being handled, where it is not told to it by another actor. */
-  private named: string | undefined;
+  named: string | undefined;
 
   constructor(host: Host, who: Identity, actor: Actor, state: unknown) {
     this.host = host;
@@ -127,9 +127,6 @@ export class Mailbox implements ActorContext {
     this.actor = actor;
     this.module = who.module;
     this.config = who.config;
-    this.core = actor.core;
-    this.switches = host.sight.switches;
-    this.pool = host.pool;
     this.state = state;
     this.flight = new FlightRecorder(actor, who.config, host.flightMessages);
     this.protocol = compile(actor.self.declaration);
@@ -150,6 +147,7 @@ export class Mailbox implements ActorContext {
     this.cancellations = new Cancellations((to) => host.waits(to), control);
     this.services = new Services(who, who.directory, control);
     this.fx = new Sink(this, host);
+    this.steps = new Steps(this, host, this.inbox);
   }
 
   /**
@@ -170,7 +168,7 @@ export class Mailbox implements ActorContext {
     }
     if (!this.deliverable) return false;
     const trace = traceparent === undefined ? commandTrace() : parseTraceparent(traceparent);
-    this.own({ message, trace, cause: CAUSE.io });
+    this.own({ message, trace, cause: CAUSE.io, isPlain: true });
     return true;
   }
 
@@ -194,6 +192,11 @@ export class Mailbox implements ActorContext {
   get interrupted(): boolean {
     const { held, ending, local, inputs } = this;
     return held.length > 0 || ending !== undefined || local.ahead > 0 || inputs.length === 0;
+  }
+
+  /** The actor may take no step now. */
+  get halted(): boolean {
+    return this.held.length > 0 || this.ending !== undefined || this.suspended;
   }
 
   /** There is a message to handle. */
@@ -224,57 +227,6 @@ export class Mailbox implements ActorContext {
     return this.adapter === undefined && this.rest === 'awake' && !this.timers.dueWithin(spanMs);
   }
 
-  /** Handles the record at `at` of an input. */
-  handle(lane: Lane, at: number): void {
-    const isWatched = this.switches[SWITCHES] !== 0;
-    this.rootless = false;
-    this.named = undefined;
-    this.deadlines.clear();
-    this.out.nextSpan();
-    this.hand.take(lane.index, lane.head);
-    this.hand.step(this.out.span0, this.out.span1);
-    if (isWatched) this.inbox.readOrigin(lane, at);
-    const message = this.inbox.open(lane, at);
-    if (message !== undefined) this.step(message, isWatched);
-    else if (this.receipts.unpublished) this.receipts.publish(this.host, this.held);
-    this.hand.done();
-    if (this.pool.isUsed) this.pool.releaseCopied();
-  }
-
-  /** Handles the next message of the actor's own queue. */
-  stepLocal(): void {
-    const own = this.local.shift();
-    const { message, trace, allowance, ticket, bytes = 0, asked, delivered } = own;
-    if (bytes > 0) this.evacuation.handled(bytes);
-    if (ticket?.withdrawn) return;
-    this.rootless = own.cause === CAUSE.timer;
-    if (trace === undefined) this.out.newTrace();
-    else this.out.setTrace(trace);
-    this.out.from = own.from ?? -1;
-    this.out.cause = own.cause;
-    this.deadlines.inherit(allowance);
-    if (asked !== undefined) {
-      const over = asked.dueMs < monotonicMs();
-      if (over || asked.givenUp()) {
-        this.host.dead(this, over ? 'expired' : 'cancelled', this.path, message.kind);
-        return ticket?.skipped?.();
-      }
-      this.deadlines.begin(asked.dueMs);
-    }
-    ticket?.begun?.();
-    if (delivered !== undefined) this.hand.takeAgain(delivered.from, delivered.n);
-    const newest: Received = ticket?.message?.() ?? message;
-    if (asked !== undefined) this.deadlines.handle(newest.replyTo);
-    this.kind = newest.kind;
-    this.out.nextSpan();
-    this.hand.step(this.out.span0, this.out.span1);
-    this.hand.ownStep(true);
-    this.step(newest, this.switches[SWITCHES] !== 0);
-    this.hand.ownStep(false);
-    if (delivered !== undefined) this.hand.done();
-    ticket?.handled?.();
-  }
-
   /** What has to be stored with a message that will be handled in a later step. */
   contextOf(message: Received): Partial<Own> {
     const { replyTo, delivery } = message;
@@ -295,7 +247,7 @@ export class Mailbox implements ActorContext {
     this.kind = kind;
     if (kind === 'start' || kind === 'drain') this.flight.keepPhase(kind, this.state, this.atMs);
     part();
-    this.endStep();
+    this.steps.end();
   }
 
   /** Actors have started or ended: everything that depends on who is alive is checked again. */
@@ -353,41 +305,6 @@ export class Mailbox implements ActorContext {
   /** Makes sure that deadlines are checked at this time. */
   wakeAt(dueMs: number): void {
     this.timers.wakeAt(dueMs);
-  }
-
-  private step(message: Received, isWatched: boolean): void {
-    const { pool, state, atMs } = this;
-    this.flight.keep(message, state, atMs, pool.isUsed && pool.viewed.length > 0);
-    if (isWatched) this.host.sight.step(this, message);
-    else this.core.step(state, message, this.fx, atMs);
-    this.endStep();
-  }
-
-  /** The step has completed, so the deliveries that it confirmed count as handled. */
-  private endStep(): void {
-    this.release();
-    if (this.receipts.unpublished) this.receipts.publish(this.host, this.held);
-  }
-
-  /** Gives back the slabs that the step used. Also called for a step that was cut short by a crash. */
-  release(): void {
-    const { pool } = this;
-    if (pool.isUsed) {
-      pool.endStep();
-      if (pool.viewed.length > 0) this.releaseViews(pool.takeViewed());
-    }
-    if (this.calls.length > 0) this.calls = [];
-  }
-
-  /** Gives viewed slabs back when the step and its io calls have ended, and what it wrote has left. */
-  private releaseViews(views: readonly number[]): void {
-    const { pool } = this;
-    const drop = (): void => {
-      for (const index of views) pool.drop(index);
-    };
-    const waits = this.held.length > 0 ? [...this.calls, this.held.flushed()] : this.calls;
-    if (waits.length === 0) drop();
-    else void Promise.allSettled(waits).then(drop);
   }
 
   private expire(): void {

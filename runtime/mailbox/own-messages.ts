@@ -31,6 +31,8 @@ export type Own = {
    */
   readonly cause: number;
   readonly from?: number;
+  /** Set for a message of the actor's io, which has no sender and none of the fields below. */
+  readonly isPlain?: true;
   /** The time that is left for the question that the message belongs to. */
   readonly allowance?: Allowance | undefined;
   readonly ticket?: Ticket;

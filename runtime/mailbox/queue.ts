@@ -1,44 +1,63 @@
 /**
- * A queue in a ring buffer that only grows. A plain array would free and allocate its storage again
- * and again.
+ * A queue in a chain of small pages. A page is young for as long as its items are, and storing into a young array costs V8 a
+ * tenth of storing into an old one. The memory of a burst is given back, too.
  */
+const PAGE = 64;
+
+type Page<T> = { readonly items: (T | undefined)[]; next: Page<T> | undefined };
+
+const pageBefore = <T>(next: Page<T> | undefined): Page<T> => ({ items: new Array(PAGE), next });
+
 export class Queue<T> {
   length = 0;
-  private items: (T | undefined)[] = new Array<T | undefined>(64).fill(undefined);
-  private mask = 63;
+  /** The page with the oldest item, and where in it that is. */
+  private first = pageBefore<T>(undefined);
   private head = 0;
+  /** The page for the next item, and where in it that goes. */
+  private last = this.first;
+  private tail = 0;
 
   push(item: T): void {
-    if (this.length > this.mask) this.grow();
-    this.items[(this.head + this.length++) & this.mask] = item;
+    this.last.items[this.tail] = item;
+    this.length++;
+    if (++this.tail === PAGE) this.addPage();
   }
 
   /** Adds an item at the front. */
   unshift(item: T): void {
-    if (this.length > this.mask) this.grow();
-    this.head = (this.head - 1) & this.mask;
-    this.items[this.head] = item;
+    if (this.head === 0) {
+      this.first = pageBefore(this.first);
+      this.head = PAGE;
+    }
+    this.first.items[--this.head] = item;
     this.length++;
   }
 
   /** Takes the oldest item. The queue must not be empty. */
   shift(): T {
-    const item = this.items[this.head] as T;
-    this.items[this.head] = undefined;
-    this.head = (this.head + 1) & this.mask;
+    const { items } = this.first;
+    const item = items[this.head] as T;
+    items[this.head] = undefined;
     this.length--;
+    if (++this.head === PAGE) this.dropPage();
     return item;
   }
 
   peek(): T | undefined {
-    return this.length === 0 ? undefined : this.items[this.head];
+    return this.first.items[this.head];
   }
 
-  private grow(): void {
-    const grown = new Array<T | undefined>(this.items.length * 2).fill(undefined);
-    for (let k = 0; k < this.length; k++) grown[k] = this.items[(this.head + k) & this.mask];
-    this.items = grown;
-    this.mask = grown.length - 1;
+  private addPage(): void {
+    this.last.next = pageBefore(undefined);
+    this.last = this.last.next;
+    this.tail = 0;
+  }
+
+  private dropPage(): void {
+    const dropped = this.first;
+    this.first = dropped.next!;
     this.head = 0;
+    // A page that has grown old would otherwise keep all later ones alive until the next full collection.
+    dropped.next = undefined;
   }
 }

@@ -69,6 +69,8 @@ class Receipt implements Publishable {
 }
 
 export class Receipts {
+  /** The current step has confirmed something. */
+  unpublished = false;
   private readonly bySender = new Map<number, Receipt>();
   private fresh: Receipt[] = [];
 
@@ -109,12 +111,9 @@ export class Receipts {
 
   confirm({ from, n }: Delivered): void {
     const receipt = this.bySender.get(from);
-    if (receipt?.confirm(n) && !this.fresh.includes(receipt)) this.fresh.push(receipt);
-  }
-
-  /** The current step has confirmed something. */
-  get unpublished(): boolean {
-    return this.fresh.length > 0;
+    if (!receipt?.confirm(n) || this.fresh.includes(receipt)) return;
+    this.fresh.push(receipt);
+    this.unpublished = true;
   }
 
   /** Makes what has been confirmed visible, after the messages that the step wrote. */
@@ -124,6 +123,7 @@ export class Receipts {
   ): void {
     const fresh = this.fresh.map((receipt) => ({ receipt, upTo: receipt.confirmed }));
     this.fresh = [];
+    this.unpublished = false;
     const publish = (): void => {
       for (const { receipt, upTo } of fresh) {
         receipt.told = upTo;

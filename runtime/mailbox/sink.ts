@@ -223,7 +223,7 @@ export class Sink {
       throw new TypeError(`${this.mailbox.path} has no io command ${command}`);
     const promise = this.host.sight.command(this.mailbox, call, argument);
     if (promise === undefined) return;
-    this.mailbox.calls.push(promise);
+    if (this.host.pool.viewed.length > 0) this.mailbox.calls.push(promise);
     promise.catch((error: unknown) => this.host.crash(this.mailbox, `io ${command}`, error));
   }
 

@@ -1,7 +1,7 @@
 /** The thread on which the stand-ins of other nodes live, as the connections to those nodes see it. */
 import { unixMs } from '#native/clock.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
-import { laneView } from '#native/lanes/lane.ts';
+import { laneView } from '#native/lanes/lane-memory.ts';
 import type { EndReason } from '#native/lanes/register.ts';
 import type { Result } from '#proto/result.ts';
 import type { Actor, Address, LogLevel } from '../actor.ts';

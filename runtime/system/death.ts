@@ -4,7 +4,8 @@
  */
 import type { Declaration } from '#native/lanes/fields.ts';
 import type { Suspect } from '#native/lanes/hand.ts';
-import { Lane, laneView } from '#native/lanes/lane.ts';
+import { Lane } from '#native/lanes/lane.ts';
+import { laneView } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { HEADER_WORDS, KIND_MASK, REPLY } from '#native/lanes/record.ts';
 import type { SlabPool } from '#native/lanes/slab.ts';

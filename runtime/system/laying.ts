@@ -1,5 +1,5 @@
 /** Which lanes a system needs: exactly those of `sends`, and the ways back of their answers. */
-import { laneBytes } from '#native/lanes/lane.ts';
+import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { confirmationsBytes } from '../mailbox/confirmations.ts';
 import type { ActorSpec, LaneSettings } from '../spec.ts';
 import { type ActorPlace, nearestOf, resolve } from './directory.ts';

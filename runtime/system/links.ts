@@ -3,7 +3,8 @@
  * and by the actors themselves for whom they meet later. They belong to the supervisor, so they survive both ends.
  */
 import { giveUpMemory } from '#native/lanes/ballast.ts';
-import { laneView, WRAP } from '#native/lanes/lane.ts';
+import { WRAP } from '#native/lanes/lane.ts';
+import { laneView } from '#native/lanes/lane-memory.ts';
 import { KIND_MASK } from '#native/lanes/record.ts';
 import type { Register } from '#native/lanes/register.ts';
 import type { SlabArena } from '#native/lanes/slab.ts';

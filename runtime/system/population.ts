@@ -5,7 +5,7 @@
 import { availableParallelism } from 'node:os';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { Hand } from '#native/lanes/hand.ts';
-import { laneView } from '#native/lanes/lane.ts';
+import { laneView } from '#native/lanes/lane-memory.ts';
 import { type EndReason, openRegister, type Register } from '#native/lanes/register.ts';
 import { arenaTable, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, type Wakers } from '#native/lanes/wakers.ts';

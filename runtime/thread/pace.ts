@@ -6,7 +6,6 @@ const QUANTUM = 64;
 const QUANTUM_FIRST = 16;
 /** The same as time, where steps are long: timers, and an actor's own messages, wait for no more than a few of these. */
 export const TURN_MS = 1;
-const PUBLISH_EVERY_MAX = 16;
 
 export class Pace {
   quantum = QUANTUM_FIRST;
@@ -20,6 +19,7 @@ export class Pace {
     const us = (elapsedMs * 1000) / handled;
     this.stepUs = us < this.stepUs ? us : this.stepUs + (us - this.stepUs) / 8;
     this.quantum = Math.max(1, Math.min(QUANTUM, Math.floor((TURN_MS * 1000) / this.stepUs)));
-    this.publishEvery = this.stepUs < 2 ? PUBLISH_EVERY_MAX : this.stepUs < 20 ? 4 : 1;
+    const { stepUs } = this;
+    this.publishEvery = stepUs < 0.5 ? 64 : stepUs < 2 ? 16 : stepUs < 20 ? 4 : 1;
   }
 }

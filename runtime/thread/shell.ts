@@ -237,10 +237,14 @@ export class Shell {
     if (this.machine.pool.unsettled) this.machine.pool.settle();
   }
 
-  private group(): void {
-    if (this.dirty.length === 0) return;
-    if (this.pace.publishEvery === 1) this.flush();
+  /** Publishes what so many steps have written, if they are enough. Returns how many steps still wait for that. */
+  private group(steps: number): number {
+    const { publishEvery } = this.pace;
+    if (steps < publishEvery) return steps;
+    if (this.dirty.length === 0) return 0;
+    if (publishEvery === 1) this.flush();
     else this.publish();
+    return 0;
   }
 
   /** One message is timed by itself, without what it takes to wake its receivers. */
@@ -255,22 +259,17 @@ export class Shell {
     let n = 0;
     let since = 0;
     const { quantum, publishEvery } = this.pace;
-    const { account } = mailbox;
-    while (n < quantum) {
-      const at = lane.peek();
-      if (at < 0) break;
-      if (account.each) {
-        const beganMs = performance.now();
-        mailbox.handle(lane, at);
-        this.lap(account, beganMs);
-      } else mailbox.handle(lane, at);
+    const { account, steps } = mailbox;
+    while (n < quantum && lane.peek() >= 0) {
       // Whoever the first one is passed on to wakes up while the rest is handled.
-      if (n++ === 0 && lane.twin === undefined) this.flush();
-      else if (++since >= publishEvery) {
-        this.group();
-        since = 0;
-      }
-      if (lane.late) lane.release();
+      const isFirst = n === 0 && lane.twin === undefined;
+      const beganMs = account.each ? performance.now() : 0;
+      const most = isFirst || beganMs > 0 ? 1 : Math.min(quantum - n, publishEvery - since);
+      const handled = steps.fromLane(lane, most, mailbox.atMs);
+      if (beganMs > 0) this.lap(account, beganMs);
+      n += handled;
+      if (isFirst) this.flush();
+      else since = this.group(since + handled);
       if (mailbox.interrupted || this.lappedMs >= TURN_MS) break;
     }
     if (n > 0) {
@@ -283,18 +282,15 @@ export class Shell {
   private drainLocal(mailbox: Mailbox): number {
     let n = 0;
     let since = 0;
-    const { pace } = this;
-    const { local, account } = mailbox;
-    while (local.length > 0 && n < pace.quantum) {
-      if (mailbox.held.length > 0 || mailbox.ending !== undefined || mailbox.suspended) break;
+    const { quantum, publishEvery } = this.pace;
+    const { local, account, steps } = mailbox;
+    while (local.length > 0 && n < quantum && !mailbox.halted) {
       const beganMs = account.each ? performance.now() : 0;
-      mailbox.stepLocal();
+      const most = beganMs > 0 ? 1 : Math.min(quantum - n, publishEvery - since);
+      const handled = steps.fromOwnQueue(most, mailbox.atMs);
       if (beganMs > 0) this.lap(account, beganMs);
-      n++;
-      if (++since >= pace.publishEvery) {
-        this.group();
-        since = 0;
-      }
+      n += handled;
+      since = this.group(since + handled);
       if (this.lappedMs >= TURN_MS) break;
     }
     return n;

@@ -5,7 +5,7 @@
  */
 import { giveUpMemory } from '#native/lanes/ballast.ts';
 import { type Declaration, isDelivery } from '#native/lanes/fields.ts';
-import { laneBytes } from '#native/lanes/lane.ts';
+import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { confirmationsBytes } from '../mailbox/confirmations.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Directory } from '../mailbox/services.ts';

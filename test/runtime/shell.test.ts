@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { Lane } from '#native/lanes/lane.ts';
 import { openRegister, registerBytes } from '#native/lanes/register.ts';
 import { createArena, SlabPool } from '#native/lanes/slab.ts';
 import { openWakers, type Wakers, wakersBytes } from '#native/lanes/wakers.ts';
@@ -27,11 +28,29 @@ const CALLBACKS = {
 /** An account that nobody reads. */
 const UNCOUNTED = { waiting: () => {}, time: () => {}, settle: () => {} };
 
-/** A mailbox of which every message is handled by `step`. */
-const mailboxOf = (step: () => void, given: object) =>
+const inRow = (most: number, hasMore: () => boolean, step: () => void): number => {
+  let n = 0;
+  for (; n < most && hasMore(); n++) step();
+  return n;
+};
+
+/** A mailbox whose own messages are handled by `step`, and those of its lanes by `handle`. */
+const mailboxOf = (
+  step: () => void,
+  { handle, ...given }: { handle?: (lane: Lane) => void; [part: string]: unknown },
+  local = new Queue<number>(),
+) =>
   ({
-    ...{ inputs: [], nextInput: 0, held: { length: 0, first: () => undefined } },
-    ...{ local: new Queue<number>(), stepLocal: step },
+    ...{ inputs: [], nextInput: 0, held: { length: 0, first: () => undefined }, local },
+    steps: {
+      fromOwnQueue: (most: number) => inRow(most, () => local.length > 0, step),
+      fromLane: (lane: Lane, most: number) =>
+        inRow(
+          most,
+          () => lane.peek() >= 0,
+          () => handle!(lane),
+        ),
+    },
     ...{
       lives: () => {},
       rest: 'awake',

@@ -1,7 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { expect, test } from 'vitest';
-import { Lane, laneBytes, laneView } from '#native/lanes/lane.ts';
+import { Lane } from '#native/lanes/lane.ts';
+import { laneBytes, laneView } from '#native/lanes/lane-memory.ts';
 import { arenaTable, createArena } from '#native/lanes/slab.ts';
 import { openSweep } from '#native/lanes/sweep.ts';
 import { openWakers, wakersBytes } from '#native/lanes/wakers.ts';

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { blob, type Declaration, question, u32 } from '#native/lanes/fields.ts';
-import { Lane, laneBytes, laneView } from '#native/lanes/lane.ts';
+import { Lane } from '#native/lanes/lane.ts';
+import { laneBytes, laneView } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { type Envelope, HEADER_WORDS, KIND_MASK } from '#native/lanes/record.ts';
 import { openWakers, type Wakers, wakersBytes } from '#native/lanes/wakers.ts';

@@ -18,7 +18,8 @@ import {
   struct,
   u32,
 } from '#native/lanes/fields.ts';
-import { Lane, laneBytes } from '#native/lanes/lane.ts';
+import { Lane } from '#native/lanes/lane.ts';
+import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { type Envelope, HEADER_WORDS, KIND_MASK, REPLY } from '#native/lanes/record.ts';
 import { createArena, SlabPool } from '#native/lanes/slab.ts';

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { blob, shared } from '#native/lanes/fields.ts';
-import { Lane, laneBytes } from '#native/lanes/lane.ts';
+import { Lane } from '#native/lanes/lane.ts';
+import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { type Envelope, HEADER_WORDS, KIND_MASK } from '#native/lanes/record.ts';
 import { arenaTable, createArena, SlabPool } from '#native/lanes/slab.ts';

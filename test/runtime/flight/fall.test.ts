@@ -115,7 +115,8 @@ test('bytes that the message in hand only looked at are in the report as they we
   const bytes = new Uint8Array(arena.memory, 0, 4).fill(7);
   const flight = new FlightRecorder(fragile, {}, 8);
   const message = { kind: 'keep', bytes };
-  flight.keep(message, undefined, 0, true);
+  flight.keep(message, undefined);
+  flight.pass();
   const out = { incarnation: 0, traceId: () => '' };
   const who = { index: 0, path: 'fragile', actor: fragile, module: '', config: {}, kind: 'keep' };
   const mailbox = { ...who, out, flight, state: {}, atMs: 0, closed: false } as unknown as Mailbox;

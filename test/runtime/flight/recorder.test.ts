@@ -22,7 +22,9 @@ const flown = (
   const before: unknown[] = [];
   for (const [k, n] of adds.entries()) {
     before.push(structuredClone(state));
-    flight.keep(add(n), state, k, k === given.passing);
+    flight.time(k);
+    flight.keep(add(n), state);
+    if (k === given.passing) flight.pass();
     actor.core.step(state, add(n), fx, k);
   }
   return { flight, before, state };
@@ -97,12 +99,16 @@ test('a state hidden in closures is not copied: it is made again from the beginn
   const flight = new FlightRecorder(closed, config, 8, free);
   const state = closed.core.init(config);
   for (let n = 1; n <= 5; n++) {
-    flight.keep(add(n), state, n, false);
+    flight.time(n);
+    flight.keep(add(n), state);
     if (n < 5) state.add(n);
   }
   const before = flight.before();
   expect(before.known && (before.state as { sum(): number }).sum()).toBe(10);
-  for (let n = 6; n <= 20; n++) flight.keep(add(n), state, n, false);
+  for (let n = 6; n <= 20; n++) {
+    flight.time(n);
+    flight.keep(add(n), state);
+  }
   expect(flight.before()).toEqual({
     known: false,
     why: 'it cannot be copied: hidden in functions',

@@ -1,6 +1,7 @@
 /** Messages as they lie in one lane, on their way into another one on another node. */
 import { expect, test } from 'vitest';
-import { Lane, laneBytes } from '#native/lanes/lane.ts';
+import { Lane } from '#native/lanes/lane.ts';
+import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { HEADER_WORDS, KIND_MASK } from '#native/lanes/record.ts';
 import { openWakers } from '#native/lanes/wakers.ts';

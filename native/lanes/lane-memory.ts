@@ -1,0 +1,66 @@
+/**
+ * The shared memory of a lane: control words, and behind them the ring of records.
+ *
+ * Control words, each group on cache lines of its own:
+ *
+ *   HEAD, TAKEN     written by the consumer in batches: words and messages that are free again
+ *   CURSOR          written by the consumer before each step: where its next incarnation goes on
+ *   TAIL, SENT      written by the producer: words and messages that the consumer may read
+ *   STALLED         the producer is waiting for room, with a message or with an answer
+ *   WRITTEN         written by the producer after each record: what its next incarnation has to publish
+ */
+import { oncePer } from '#proto/once-per.ts';
+import type { TextBuffer } from './record.ts';
+
+export const HEAD = 0;
+export const TAKEN = 1;
+export const CURSOR = 32;
+export const TAIL = 64;
+export const SENT = 65;
+export const STALLED = 96;
+export const WRITTEN = 128;
+const CONTROL_WORDS = 160;
+
+export const laneBytes = (words: number): number => (CONTROL_WORDS + words) * 4;
+
+/**
+ * The memory of a lane as typed arrays. They are made once for each thread and used by every
+ * incarnation on it.
+ */
+export const opened = oncePer((memory: SharedArrayBuffer) => {
+  const start = CONTROL_WORDS * 4;
+  return {
+    control: new Int32Array(memory, 0, CONTROL_WORDS),
+    i32: new Int32Array(memory, start),
+    f64: new Float64Array(memory, start),
+    i64: new BigInt64Array(memory, start),
+    u8: new Uint8Array(memory, start),
+    u16: new Uint16Array(memory, start),
+    text: Buffer.from(memory, start) as TextBuffer,
+  };
+});
+
+/** The control words and raw words of a lane, for those who look at it from outside. */
+export const laneView = (memory: SharedArrayBuffer) => {
+  const { control, i32: words } = opened(memory);
+  return {
+    words,
+    head: () => Atomics.load(control, HEAD),
+    cursor: () => Atomics.load(control, CURSOR),
+    tail: () => Atomics.load(control, TAIL),
+    /** The end of the last complete record, whether it is published or not. */
+    written: () => Atomics.load(control, WRITTEN),
+    /** Messages that are published and have not been read. Answers do not count. */
+    depth: () => Math.max(0, (Atomics.load(control, SENT) - Atomics.load(control, TAKEN)) | 0),
+    /**
+     * Lets the next consumer begin with this record again. Only allowed while there is no consumer.
+     * Returns false when the room of the record has been given back, because it may have been
+     * overwritten.
+     */
+    rewind: (position: number): boolean => {
+      if (((position - Atomics.load(control, HEAD)) | 0) < 0) return false;
+      Atomics.store(control, CURSOR, position);
+      return true;
+    },
+  };
+};
