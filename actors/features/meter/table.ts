@@ -147,9 +147,9 @@ export const insert = (table: FlowTable, bucket: number): number => {
     if (table.used === table.chain.length) grow(table);
     slot = table.used++;
   }
-  // `fill` and `set` leave compiled code, which takes longer than to write so few.
   const { slab, keys, key } = table;
-  for (let i = slot * ROW; i < (slot + 1) * ROW; i++) slab[i] = 0;
+  slab.fill(0, slot * ROW, (slot + 1) * ROW);
+  // `set` leaves compiled code, which takes longer than to write so few.
   for (let i = 0; i < KEY; i++) keys[slot * KEY + i] = key[i]!;
   table.chain[slot] = table.buckets[bucket]!;
   table.buckets[bucket] = slot;

@@ -92,7 +92,7 @@ const followHandshake = (
     const control = (bits & TCP_FLAG.syn ? 1 : 0) + (bits & TCP_FLAG.fin ? 1 : 0);
     if (bits & TCP_FLAG.rst || payloadBytes + control === 0) return;
     const next = view.getUint32(at + P.tcpSequence, true) + payloadBytes + control;
-    slab[base + S.bwdNextSequence] = next % 4_294_967_296;
+    slab[base + S.bwdNextSequence] = next >>> 0;
     return;
   }
   if (bits & TCP_FLAG.syn && slab[base + S.handshake] === 0) slab[base + S.handshake] = SYN_SEEN;

@@ -190,7 +190,7 @@ export const observeFlow = (
     ? toldTimeOf(windows, columns, row)
     : FLOW.get.firstUs(columns, row);
   windows.isOfFlows = true;
-  if (timeUs % MINUTE_US !== 0) windows.isInMinutes = false;
+  if (windows.isInMinutes && timeUs % MINUTE_US !== 0) windows.isInMinutes = false;
   if (!advance(windows, timeUs)) return;
   const { segment: p, moment } = windows;
   const { turn } = windows.connections;

@@ -73,7 +73,7 @@ export type Windows = {
   readonly dirty: Host[];
   /** The host whose records are being made has attempts that are too fresh to count as failed. */
   isWithheld: boolean;
-  /** Records not yet taken. */
+  /** Records not yet taken, and zeros behind them. */
   readonly pending: Uint8Array<ArrayBuffer>;
   readonly pendingView: DataView;
   pendingCount: number;
@@ -157,6 +157,7 @@ export const resetWindows = (windows: Windows): void => {
   forgetAll(windows);
   windows.isInMinutes = true;
   windows.isOfFlows = false;
+  windows.pending.fill(0, 0, windows.pendingCount * WINDOW.size);
   windows.pendingCount = 0;
 };
 
@@ -182,9 +183,6 @@ const emitSpan = (
   const unit = ring === FINE ? 1 : COARSE_SECONDS;
   sumRing(host, ring, fromSecond / unit, Math.floor(second / unit), sums);
   if (!entropies.isKnown) entropiesOf(host, entropies);
-  for (let at = row * WINDOW.size; at < (row + 1) * WINDOW.size; at += 8) {
-    windows.pendingView.setFloat64(at, 0);
-  }
   writeWindow(windows.pendingView, row, host, sums, entropies, spanMs, fromSecond);
   const withheld =
     host.side === 'source' ? withholdFresh(windows.pendingView, row, host, nowUs) : 0;
@@ -339,7 +337,8 @@ export const pendingWindows = (windows: Windows): number => windows.pendingCount
 export const takeWindows = (windows: Windows, countMax: number): Uint8Array<ArrayBuffer> => {
   const count = Math.min(countMax, windows.pendingCount);
   const taken = windows.pending.slice(0, count * WINDOW.size);
-  windows.pending.copyWithin(0, count * WINDOW.size, windows.pendingCount * WINDOW.size);
+  const end = windows.pendingCount * WINDOW.size;
+  windows.pending.copyWithin(0, taken.length, end).fill(0, end - taken.length, end);
   windows.pendingCount -= count;
   return taken;
 };

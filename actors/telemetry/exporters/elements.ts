@@ -3,6 +3,7 @@
  * same up to 127. Everything else in a record is skipped by its length.
  */
 import { isV4 } from '#proto/ip.ts';
+import { ADDRESSES_BYTES } from './record.ts';
 
 /** Places of the numbers of a record; NaN where it does not have them. */
 export const N = {
@@ -58,32 +59,40 @@ export const N = {
 } as const;
 const NUMBERS = Object.keys(N).length;
 
-/** What one record says. */
-export type Cells = { readonly numbers: Float64Array; readonly addresses: Uint8Array };
-export const newCells = (): Cells => ({
-  numbers: new Float64Array(NUMBERS),
-  addresses: new Uint8Array(32),
-});
-
-export const clearCells = ({ numbers, addresses }: Cells): void => {
-  // `fill` leaves compiled code, which takes longer than to write so few.
-  for (let i = 0; i < NUMBERS; i++) numbers[i] = Number.NaN;
-  for (let i = 0; i < addresses.length; i++) addresses[i] = 0;
+/** What one record says. All fields are views of `memory`, which one copy clears. */
+export type Cells = {
+  readonly memory: Uint8Array;
+  readonly numbers: Float64Array;
+  readonly addresses: Uint8Array;
+  readonly addressView: DataView;
+};
+export const newCells = (): Cells => {
+  const buffer = new ArrayBuffer(ADDRESSES_BYTES + 8 * NUMBERS);
+  return {
+    memory: new Uint8Array(buffer),
+    numbers: new Float64Array(buffer, ADDRESSES_BYTES).fill(Number.NaN),
+    addresses: new Uint8Array(buffer, 0, ADDRESSES_BYTES),
+    addressView: new DataView(buffer, 0, ADDRESSES_BYTES),
+  };
 };
 
-const putAddress4 = (addresses: Uint8Array, from: number, address: number): void => {
+const NOTHING_SAID = newCells().memory;
+export const clearCells = ({ memory }: Cells): void => memory.set(NOTHING_SAID);
+
+const putAddress4 = (addresses: DataView, from: number, address: number): void => {
   if (Number.isNaN(address)) return;
-  for (let i = 0; i < 10; i++) addresses[from + i] = 0;
-  addresses[from + 10] = addresses[from + 11] = 0xff;
-  for (let i = 0; i < 4; i++) addresses[from + 15 - i] = address >>> (8 * i);
+  addresses.setFloat64(from, 0);
+  addresses.setUint32(from + 8, 0xffff);
+  addresses.setUint32(from + 12, address);
 };
 
 /** A template may have both families in any order, the one that does not count being 0. */
-export const chooseFamily = ({ numbers, addresses }: Cells): void => {
-  const [source, destination] = [numbers[N.source4]!, numbers[N.destination4]!];
+export const chooseFamily = ({ numbers, addressView }: Cells): void => {
+  const source = numbers[N.source4]!;
+  const destination = numbers[N.destination4]!;
   if (!source && !destination && (numbers[N.source6] || numbers[N.destination6])) return;
-  putAddress4(addresses, 0, source);
-  putAddress4(addresses, 16, destination);
+  putAddress4(addressView, 0, source);
+  putAddress4(addressView, 16, destination);
 };
 
 /** Records of switches may have the addresses of Ethernet alone, and aggregated ones a single end. */
@@ -95,10 +104,10 @@ export const hasBothEnds = ({ numbers }: Cells): boolean =>
  * A router that is the NAT names each packet as it came in, so answers go to its public address and belong to no question. The
  * source before the translation and the destination after it are the two real ends, in both directions.
  */
-export const translate = ({ numbers, addresses }: Cells): void => {
+export const translate = ({ numbers, addresses, addressView }: Cells): void => {
   const address = numbers[N.translatedAddress]!;
   if (!(address > 0 && address <= 0xffff_ffff) || !isV4(addresses)) return;
-  putAddress4(addresses, 16, address);
+  putAddress4(addressView, 16, address);
   numbers[N.destinationPort] = numbers[N.translatedPort] || numbers[N.destinationPort]!;
 };
 

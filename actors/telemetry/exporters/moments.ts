@@ -67,7 +67,8 @@ const momentOf = (
 export const timesOf = (numbers: Float64Array, clock: Clock, bootUs: number | undefined): Times => {
   const { sentUs, offUs } = clock;
   const start = Number.isNaN(numbers[N.bootUs]) ? (bootUs ?? Number.NaN) : numbers[N.bootUs]!;
-  const [firstUptime, lastUptime] = [numbers[N.firstUptime]!, numbers[N.lastUptime]!];
+  const firstUptime = numbers[N.firstUptime]!;
+  const lastUptime = numbers[N.lastUptime]!;
   const last = momentOf(numbers[N.lastUs]!, numbers[N.lastAgoUs]!, lastUptime, clock, start);
   const first = momentOf(numbers[N.firstUs]!, numbers[N.firstAgoUs]!, firstUptime, clock, start);
   if (!Number.isNaN(first) && !Number.isNaN(last)) {

@@ -60,27 +60,27 @@ const sizesOf = (way: Way, protocol: number, eachIpHeader: number): Sizes => {
 };
 
 const FLAGS = [
-  [F.fin_flag_cnt, TCP_FLAG.fin],
-  [F.syn_flag_cnt, TCP_FLAG.syn],
-  [F.rst_flag_cnt, TCP_FLAG.rst],
-  [F.psh_flag_cnt, TCP_FLAG.psh],
-  [F.ack_flag_cnt, TCP_FLAG.ack],
-  [F.urg_flag_cnt, TCP_FLAG.urg],
-  [F.ece_flag_cnt, TCP_FLAG.ece],
-  [F.cwe_flag_count, TCP_FLAG.cwr],
+  { feature: F.fin_flag_cnt, flag: TCP_FLAG.fin },
+  { feature: F.syn_flag_cnt, flag: TCP_FLAG.syn },
+  { feature: F.rst_flag_cnt, flag: TCP_FLAG.rst },
+  { feature: F.psh_flag_cnt, flag: TCP_FLAG.psh },
+  { feature: F.ack_flag_cnt, flag: TCP_FLAG.ack },
+  { feature: F.urg_flag_cnt, flag: TCP_FLAG.urg },
+  { feature: F.ece_flag_cnt, flag: TCP_FLAG.ece },
+  { feature: F.cwe_flag_count, flag: TCP_FLAG.cwr },
 ] as const;
 
 /** Of all packets of a direction together it is told whether one had a flag: so it counts once for each direction, at least. */
 const putFlags = (vectors: Float32Array, o: number, record: FlowRecord): void => {
   const { protocol, sampling, forward, backward, flagsTold = 0xff } = record;
   if (protocol !== TCP) {
-    for (const [feature] of FLAGS) vectors[o + feature] = 0;
+    for (let k = 0; k < FLAGS.length; k += 1) vectors[o + FLAGS[k]!.feature] = 0;
     return;
   }
   // Of a sample nobody knows what the other packets had.
   if (sampling > 1 || forward.flags === undefined) return;
   const back = backward?.flags ?? 0;
-  for (const [feature, flag] of FLAGS) {
+  for (const { feature, flag } of FLAGS) {
     if ((flagsTold & flag) === 0) continue;
     vectors[o + feature] = ((forward.flags & flag) === 0 ? 0 : 1) + ((back & flag) === 0 ? 0 : 1);
   }
@@ -88,7 +88,7 @@ const putFlags = (vectors: Float32Array, o: number, record: FlowRecord): void =>
 
 const per = (value: number, by: number): number => (by > 0 ? value / by : 0);
 
-/** The vector of the record begins at `o` of `vectors`. */
+/** The vector of the record begins at `o` of `vectors`, and is all NaN so far. */
 const putVector = (
   vectors: Float32Array,
   o: number,
@@ -98,8 +98,6 @@ const putVector = (
   const { forward, backward, protocol } = record;
   const durationUs = record.lastUs - record.firstUs;
   const seconds = durationUs / 1e6;
-  // `fill` leaves compiled code, which takes longer than to write so few.
-  for (let i = o; i < o + FEATURE_COUNT; i += 1) vectors[i] = Number.NaN;
   vectors[o + F.src_port] = record.sourcePort;
   vectors[o + F.dst_port] = record.destinationPort;
   vectors[o + F.protocol] = protocol;
@@ -183,11 +181,8 @@ const putColumns = (
   const { set, size, offset } = FLOW;
   const { addresses, forward, backward } = record;
   const o = row * FEATURE_COUNT;
-  const [source, destination] = [row * size + offset.source, row * size + offset.destination];
-  for (let i = 0; i < 16; i += 1) {
-    columns[source + i] = addresses[i]!;
-    columns[destination + i] = addresses[16 + i]!;
-  }
+  // The destination stands right behind the source.
+  columns.set(addresses, row * size + offset.source);
   set.firstUs(view, row, record.firstUs);
   set.lastUs(view, row, record.lastUs);
   set.bytes(view, row, forward.bytes + (backward?.bytes ?? 0));
@@ -220,7 +215,7 @@ export type RecordWriter = {
 
 /** Rows are written into the same memory again and again, and leave it as copies of their own size. */
 export const recordWriter = (countMax: number): RecordWriter => {
-  const vectors = new Float32Array(countMax * FEATURE_COUNT);
+  const vectors = new Float32Array(countMax * FEATURE_COUNT).fill(Number.NaN);
   const columns = new Uint8Array(countMax * FLOW.size);
   const view = new DataView(columns.buffer);
   let count = 0;
@@ -238,6 +233,7 @@ export const recordWriter = (countMax: number): RecordWriter => {
         vectors: vectors.slice(0, count * FEATURE_COUNT),
         columns: columns.slice(0, count * FLOW.size),
       };
+      vectors.fill(Number.NaN, 0, count * FEATURE_COUNT);
       columns.fill(0, 0, count * FLOW.size);
       count = 0;
       return batch;

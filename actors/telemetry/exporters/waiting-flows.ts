@@ -32,7 +32,8 @@ const PORTS = 18;
 const KIND = 19;
 /** Of both directions, 16 bits each. */
 const FLAGS = 20;
-const ADDRESSES = 4 * 21;
+const ADDRESSES = 21;
+const ADDRESSES_WORDS = ADDRESSES_BYTES / 4;
 
 const MARK = { isTimeUnknown: 1, isSample: 2, isBackward: 4 } as const;
 const FLAGS_UNKNOWN = 0xffff;
@@ -58,7 +59,8 @@ const marksOf = ({ isTimeUnknown, isSample, backward }: FlowRecord): number =>
 
 const putRecord = ({ doubles, words, bytes }: Block, row: number, record: FlowRecord): void => {
   const { addresses, forward, backward, protocol, icmpType, icmpCode } = record;
-  const [double, word] = [row * DOUBLES, row * WORDS];
+  const double = row * DOUBLES;
+  const word = row * WORDS;
   doubles[double + D.firstUs] = record.firstUs;
   doubles[double + D.lastUs] = record.lastUs;
   doubles[double + D.sampling] = record.sampling;
@@ -73,8 +75,7 @@ const putRecord = ({ doubles, words, bytes }: Block, row: number, record: FlowRe
   words[word + PORTS] = record.sourcePort | (record.destinationPort << 16);
   words[word + KIND] = protocol | (icmpType << 8) | (icmpCode << 16) | (marksOf(record) << 24);
   words[word + FLAGS] = flags;
-  const at = row * ROW_BYTES + ADDRESSES;
-  for (let i = 0; i < ADDRESSES_BYTES; i += 1) bytes[at + i] = addresses[i]!;
+  bytes.set(addresses, 4 * (word + ADDRESSES));
 };
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
@@ -83,16 +84,20 @@ type Newest = {
   readonly record: Mutable<FlowRecord>;
   readonly forward: Mutable<Way>;
   readonly backward: Mutable<Way>;
+  /** The memory of the record's addresses. */
+  readonly addressWords: Uint32Array;
 };
 
 const newNewest = (): Newest => {
   // V8 lays out all objects of this shape alike. If it learns only later that these are doubles, it converts each new one.
   const forward: Way = { packets: Number.NaN, bytes: Number.NaN, flags: undefined };
+  const addressWords = new Uint32Array(ADDRESSES_WORDS);
   return {
+    addressWords,
     forward,
     backward: { ...forward },
     record: {
-      addresses: new Uint8Array(ADDRESSES_BYTES),
+      addresses: new Uint8Array(addressWords.buffer),
       ...{ sourcePort: 0, destinationPort: 0, protocol: 0, icmpType: 0, icmpCode: 0 },
       ...{ firstUs: 0, lastUs: 0, isTimeUnknown: false, sampling: 1, isSample: false },
       ...{ flagsTold: undefined, forward, backward: undefined, question: undefined },
@@ -103,15 +108,17 @@ const newNewest = (): Newest => {
 const flagsIn = (bits: number): number | undefined => (bits === FLAGS_UNKNOWN ? undefined : bits);
 
 const readRecord = (
-  { doubles, words, bytes }: Block,
+  { doubles, words }: Block,
   row: number,
-  { record, forward, backward }: Newest,
+  { record, forward, backward, addressWords }: Newest,
 ): FlowRecord => {
-  const [double, word] = [row * DOUBLES, row * WORDS];
-  const [ports, kind, flags] = [words[word + PORTS]!, words[word + KIND]!, words[word + FLAGS]!];
+  const double = row * DOUBLES;
+  const word = row * WORDS;
+  const ports = words[word + PORTS]!;
+  const kind = words[word + KIND]!;
+  const flags = words[word + FLAGS]!;
   const marks = kind >>> 24;
-  const at = row * ROW_BYTES + ADDRESSES;
-  for (let i = 0; i < ADDRESSES_BYTES; i += 1) record.addresses[i] = bytes[at + i]!;
+  for (let i = 0; i < ADDRESSES_WORDS; i += 1) addressWords[i] = words[word + ADDRESSES + i]!;
   record.sourcePort = ports & 0xffff;
   record.destinationPort = ports >>> 16;
   record.protocol = kind & 0xff;
