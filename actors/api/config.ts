@@ -42,6 +42,10 @@ const oidc = z.strictObject({
     .min(1)
     .optional()
     .describe('File whose first line is the secret that the provider gave'),
+  clientAuth: z
+    .enum(['client_secret_post', 'client_secret_basic'])
+    .default('client_secret_post')
+    .describe('How the secret is sent; as the client is registered at the provider'),
   scope: z
     .string()
     .min(1)
@@ -52,7 +56,11 @@ const oidc = z.strictObject({
     .min(1)
     .default('preferred_username')
     .describe('Claim with the name that users have here'),
-  rolesClaim: z.string().min(1).default('groups').describe('Claim from which their role comes'),
+  rolesClaim: z
+    .string()
+    .min(1)
+    .default('groups')
+    .describe('Claim from which their role comes; dots lead into a claim'),
   roles: roles.describe('Role by the value of that claim; who has none of them gets no access'),
 });
 export type OidcSettings = z.output<typeof oidc>;

@@ -10,11 +10,11 @@ import type { OidcSettings } from '../config.ts';
 import { ProblemError } from '../http/conventions.ts';
 import { PREFIX } from '../http/routes.ts';
 import { cookieOf, giveCookie, takeCookie } from './cookies.ts';
-import { type Identity, ROLES, type Role } from './identity.ts';
+import type { Identity } from './identity.ts';
+import { type Claims, claimOf, identityOf } from './oidc-claims.ts';
 
 export const CALLBACK = `${PREFIX}/login/oidc/callback`;
 const TIMEOUT_S = 5;
-const NAME_CHARACTERS_MAX = 64;
 
 export type Oidc = {
   /** Gives the address of the provider's page. */
@@ -23,31 +23,59 @@ export type Oidc = {
   readonly finish: (request: FastifyRequest, reply: FastifyReply) => Promise<Identity>;
 };
 
-/** Where the provider sends the browser back to: the address by which it called. */
-const returnOf = ({ protocol, headers: { host } }: FastifyRequest): string =>
-  `${protocol}://${host}${CALLBACK}`;
+/** Where the provider sends the browser back to: the address by which it called, also behind a trusted proxy. */
+const returnOf = ({ protocol, host }: FastifyRequest): string => `${protocol}://${host}${CALLBACK}`;
 
-/** The highest of the roles that the values of the claim stand for. */
-const roleOf = (values: unknown, { roles }: OidcSettings): Role | undefined => {
-  const mine = [values].flat().map((value) => {
-    const known = typeof value === 'string' && Object.hasOwn(roles, value);
-    return known ? roles[value] : undefined;
-  });
-  return ROLES.findLast((role) => mine.includes(role));
+/** The library's own message says only which kind of thing went wrong. */
+const reasonOf = (fault: unknown): string => {
+  if (
+    fault instanceof openid.ResponseBodyError ||
+    fault instanceof openid.AuthorizationResponseError
+  ) {
+    return plain(`the provider says ${fault.error} ${fault.error_description ?? ''}`);
+  }
+  if (fault instanceof openid.WWWAuthenticateChallengeError) {
+    return plain(
+      `the provider answers ${fault.status} ${fault.response.headers.get('www-authenticate')}`,
+    );
+  }
+  const { message, cause, code } = fault as NodeJS.ErrnoException;
+  if (cause instanceof Response) return plain(`${message}: ${cause.status} from ${cause.url}`);
+  if (cause instanceof Error) return plain(`${message}: ${reasonOf(cause)}`);
+  const issuer = (cause as { readonly body?: { readonly issuer?: unknown } })?.body?.issuer;
+  if (typeof issuer === 'string') return plain(`the provider calls itself ${issuer}`);
+  return plain(message || String(code));
+};
+
+/** In the code flow a provider need not put more than `sub` into the ID token (OpenID Connect Core, 5.4). */
+const claimsOf = async (
+  configuration: openid.Configuration,
+  tokens: Awaited<ReturnType<typeof openid.authorizationCodeGrant>>,
+  { rolesClaim }: OidcSettings,
+): Promise<Claims> => {
+  const claims = tokens.claims()!;
+  const hasMore = configuration.serverMetadata().userinfo_endpoint !== undefined;
+  if (!hasMore || claimOf(claims, rolesClaim) !== undefined) return claims;
+  return {
+    ...(await openid.fetchUserInfo(configuration, tokens.access_token, claims.sub)),
+    ...claims,
+  };
 };
 
 export const openOidc = (
   settings: OidcSettings,
   log: (fault: string, detail: string) => void,
 ): Oidc => {
-  const { issuer, clientId, clientSecretFile, scope, nameClaim, rolesClaim } = settings;
+  const { issuer, clientId, clientSecretFile, clientAuth, scope } = settings;
   let found: Promise<openid.Configuration> | undefined;
   const discover = async (): Promise<openid.Configuration> => {
     const secret = clientSecretFile === undefined ? undefined : passwordIn(clientSecretFile);
     // The settings take http for a provider on this machine only.
     const execute = issuer.startsWith('http:') ? [openid.allowInsecureRequests] : [];
     const options = { timeout: TIMEOUT_S, execute };
-    return openid.discovery(new URL(issuer), clientId, secret, undefined, options);
+    const isBasic = secret !== undefined && clientAuth === 'client_secret_basic';
+    const authentication = isBasic ? openid.ClientSecretBasic(secret) : undefined;
+    return openid.discovery(new URL(issuer), clientId, secret, authentication, options);
   };
   /** Asked once it is needed, and again as long as it does not answer. */
   const provider = async (): Promise<openid.Configuration> => {
@@ -56,8 +84,8 @@ export const openOidc = (
       return await found;
     } catch (fault) {
       found = undefined;
-      log('the provider of OpenID Connect does not answer', String(fault));
-      throw new ProblemError('unavailable', `${issuer} does not answer; the log says more`);
+      log('the provider of OpenID Connect cannot be used', reasonOf(fault));
+      throw new ProblemError('unavailable', `${issuer} cannot be used; the log says more`);
     }
   };
   return {
@@ -84,18 +112,17 @@ export const openOidc = (
       const configuration = await provider();
       const url = new URL(request.url, returnOf(request));
       const checks = { expectedState, expectedNonce, pkceCodeVerifier };
-      const tokens = await openid
+      const claims = await openid
         .authorizationCodeGrant(configuration, url, checks)
+        .then((tokens) => claimsOf(configuration, tokens, settings))
         .catch((fault: unknown) => {
-          log('a login at the provider of OpenID Connect has failed', String(fault));
-          throw new ProblemError('unauthorized', 'the provider does not confirm who you are');
+          log('a login at the provider of OpenID Connect has failed', reasonOf(fault));
+          throw new ProblemError(
+            'unauthorized',
+            'the provider does not confirm who you are; the log says why',
+          );
         });
-      const claims = tokens.claims()!;
-      const name = plain(String(claims[nameClaim] ?? claims.sub), NAME_CHARACTERS_MAX);
-      const role = roleOf(claims[rolesClaim], settings);
-      if (role !== undefined) return { name, role, by: 'oidc' };
-      const detail = `${name} has no role here: api.accounts.oidc.roles gives one by ${rolesClaim}`;
-      throw new ProblemError('forbidden', detail);
+      return identityOf(claims, settings);
     },
   };
 };

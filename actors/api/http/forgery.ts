@@ -7,10 +7,10 @@ import { ProblemError } from './conventions.ts';
 import { READING } from './methods.ts';
 
 /** Programs send neither header; browsers from before 2023 only the second. */
-const isOfOtherPage = ({ headers }: FastifyRequest): boolean => {
+const isOfOtherPage = ({ headers, host }: FastifyRequest): boolean => {
   const site = headers['sec-fetch-site'];
   if (site !== undefined) return site !== 'same-origin' && site !== 'none';
-  const { origin, host } = headers;
+  const { origin } = headers;
   return origin !== undefined && (!URL.canParse(origin) || new URL(origin).host !== host);
 };
 

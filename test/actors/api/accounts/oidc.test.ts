@@ -1,7 +1,11 @@
 /** Logging in at a provider of OpenID Connect, which runs in this test, as a browser does it. */
-import { Events, type MutableToken, OAuth2Server } from 'oauth2-mock-server';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { writeFileSync } from 'node:fs';
+import { Events, type MutableResponse, type MutableToken, OAuth2Server } from 'oauth2-mock-server';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { claimOf } from '#actors/api/accounts/oidc-claims.ts';
 import { hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
+import { freePort } from '#test/kit/machine/ports.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type AccountsHost, cookiesOf, openAccounts } from './host.ts';
 
 const provider = new OAuth2Server();
@@ -25,16 +29,16 @@ afterAll(async () => {
 });
 
 /** To the provider and back; `change` is what somebody does to the address on the way. */
-const logIn = async (change = (url: URL): void => void url, cookie?: string) => {
-  const begun = await host.send('/login/oidc', { headers: { 'sec-fetch-site': 'none' } });
+const logIn = async (change = (url: URL): void => void url, cookie?: string, at = host) => {
+  const begun = await at.send('/login/oidc', { headers: { 'sec-fetch-site': 'none' } });
   expect(begun.status).toBe(302);
   const asked = new URL(begun.headers.get('location')!);
   expect(asked.searchParams.get('code_challenge_method')).toBe('S256');
   const sent = await fetch(asked, { redirect: 'manual' });
   const back = new URL(sent.headers.get('location')!);
-  expect(back.origin).toBe(new URL(host.base).origin);
+  expect(back.origin).toBe(new URL(at.base).origin);
   change(back);
-  return host.send(back.pathname.replace('/api/v1', '') + back.search, {
+  return at.send(back.pathname.replace('/api/v1', '') + back.search, {
     cookie: cookie ?? cookiesOf(begun),
     headers: { 'sec-fetch-site': 'cross-site' },
   });
@@ -80,6 +84,82 @@ test('what another browser has begun, or was altered on the way, logs in nobody'
   expect((await logIn()).status).toBe(401);
   claims = { groups: ['staff'] };
   expect((await logIn()).status).toBe(302);
+});
+
+test('somebody without a role is told what the provider has sent', async () => {
+  claims = { groups: ['/staff'] };
+  expect(await (await logIn()).text()).toContain('has none of their groups: /staff');
+  claims = { teams: ['staff'] };
+  expect(await (await logIn()).text()).toMatch(/sends no groups. Its claims are .*teams/);
+});
+
+test('groups that the ID token lacks come from UserInfo, if that is about the same user', async () => {
+  const statusWith = async (info: object) => {
+    provider.service.once(Events.BeforeUserinfo, ({ body }: MutableResponse) =>
+      Object.assign(body, info),
+    );
+    return (await logIn()).status;
+  };
+  claims = {};
+  expect(await statusWith({ groups: ['staff'] })).toBe(302);
+  expect(await statusWith({ groups: ['staff'], sub: 'somebody else' })).toBe(401);
+});
+
+test('dots lead into a claim, unless one has them in its name', () => {
+  const told = { sub: 'a', realm_access: { roles: ['x'] }, 'https://a.example/roles': ['y'] };
+  const names = [
+    'realm_access.roles',
+    'https://a.example/roles',
+    'sub.length',
+    'realm_access.constructor',
+  ];
+  expect(names.map((name) => claimOf(told, name))).toEqual([['x'], ['y'], undefined, undefined]);
+});
+
+test('behind a proxy, the provider sends the browser back to the proxy', async () => {
+  const headers = { 'x-forwarded-host': 'mesh.example:444', 'x-forwarded-proto': 'https' };
+  const asked = new URL((await host.send('/login/oidc', { headers })).headers.get('location')!);
+  expect(asked.searchParams.get('redirect_uri')).toBe(
+    'https://mesh.example:444/api/v1/login/oidc/callback',
+  );
+});
+
+/** Another API, with these settings for the provider. */
+const apiWith = async (given: object): Promise<AccountsHost> => {
+  const oidc = { issuer: provider.issuer.url, clientId: 'cybermesh', roles: {}, ...given };
+  const other = await openAccounts({ settings: { accounts: { oidc } } });
+  onTestFinished(other.close);
+  return other;
+};
+
+test('the secret is sent as the settings say, and the log has the reason of a provider that refuses it', async () => {
+  const folder = temporaryFolder();
+  onTestFinished(folder.remove);
+  const clientSecretFile = `${folder.path}/secret`;
+  writeFileSync(clientSecretFile, 'hush\n', { mode: 0o600 });
+  const other = await apiWith({ clientSecretFile, clientAuth: 'client_secret_basic' });
+  let authorization: unknown;
+  provider.service.once(Events.BeforeResponse, (response: MutableResponse, { headers }) => {
+    authorization = headers.authorization;
+    response.statusCode = 401;
+    response.body = { error: 'invalid_client', error_description: 'wrong\nsecret' };
+  });
+  expect((await logIn(undefined, undefined, other)).status).toBe(401);
+  expect(authorization).toBe(`Basic ${btoa('cybermesh:hush')}`);
+  expect(JSON.stringify(other.log)).toContain('the provider says invalid_client wrong secret');
+});
+
+test('the log says what is wrong with the address of a provider', async () => {
+  const url = provider.issuer.url!;
+  for (const [issuer, reason] of [
+    [`${url}/realms/x`, `404 from ${url}/realms/x/.well-known`],
+    [url.replace('localhost', '127.0.0.1'), `calls itself ${url}`],
+    [`http://127.0.0.1:${await freePort()}`, 'ECONNREFUSED'],
+  ]) {
+    const other = await apiWith({ issuer });
+    expect((await other.send('/login/oidc')).status).toBe(503);
+    expect(JSON.stringify(other.log)).toContain(reason);
+  }
 });
 
 test.skipIf(!hasBrowser)(

@@ -1,0 +1,34 @@
+/** What the claims of a provider of OpenID Connect mean here. */
+import { plain } from '#proto/text.ts';
+import type { OidcSettings } from '../config.ts';
+import { ProblemError } from '../http/conventions.ts';
+import { type Identity, ROLES } from './identity.ts';
+
+const NAME_CHARACTERS_MAX = 64;
+
+export type Claims = { readonly sub: string; readonly [claim: string]: unknown };
+
+const fieldOf = (value: unknown, name: string): unknown =>
+  typeof value === 'object' && value !== null && Object.hasOwn(value, name)
+    ? Reflect.get(value, name)
+    : undefined;
+
+/** The claim of this name, which may be a URL with dots; else the dots lead into a claim, as in Keycloak's `realm_access.roles`. */
+export const claimOf = (claims: Claims, name: string): unknown =>
+  fieldOf(claims, name) ?? name.split('.').reduce<unknown>(fieldOf, claims);
+
+/** With the highest role that the values of the claim stand for. Throws what somebody without one is told. */
+export const identityOf = (
+  claims: Claims,
+  { nameClaim, rolesClaim, roles }: OidcSettings,
+): Identity => {
+  const name = plain(String(claimOf(claims, nameClaim) ?? claims.sub), NAME_CHARACTERS_MAX);
+  const values = [claimOf(claims, rolesClaim)].flat().filter((value) => typeof value === 'string');
+  const role = ROLES.findLast((one) => values.some((value) => fieldOf(roles, value) === one));
+  if (role !== undefined) return { name, role, by: 'oidc' };
+  const why =
+    values.length > 0
+      ? `api.accounts.oidc.roles has none of their ${rolesClaim}: ${plain(values.join(', '))}`
+      : `the provider sends no ${rolesClaim}. Its claims are ${plain(Object.keys(claims).join(', '))}`;
+  throw new ProblemError('forbidden', `${name} has no role here: ${why}`);
+};
