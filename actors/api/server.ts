@@ -4,9 +4,11 @@ import { Server as TlsServer } from 'node:https';
 import fastify, { type FastifyInstance, type FastifyRequest } from 'fastify';
 import type { IoPort } from '#runtime/actor.ts';
 import { builtPage } from '#runtime/bundle/page.ts';
+import { apiSocket } from '#runtime/control/api-socket.ts';
 import { packageVersion } from '#runtime/package-version.ts';
 import { admitBy, type Door, localDoor, type ServedRoute } from './accounts/admission.ts';
 import { authorityOf } from './accounts/operator-token.ts';
+import { serveOwner, withOwner } from './accounts/owner-socket.ts';
 import { addSessionRoutes } from './accounts/session-routes.ts';
 import { addAuditLog } from './audit/audit-log.ts';
 import { type ApiCall, followCalls } from './audit/calls.ts';
@@ -283,7 +285,7 @@ export const buildServer = async (
   rememberChanges(app, port.now);
   shareAnswers(app, port.now);
   const door = await doorOf(app, config, port);
-  const routes = admitBy(app, door.admission, config.liveMs);
+  const routes = admitBy(app, withOwner(door.admission), config.liveMs);
   addSystemRoutes(app, port);
   addOverview(app, config, port, ask);
   for (const resource of RESOURCES) addResource(app, resource, ask);
@@ -313,8 +315,20 @@ export const openServer = async (
     const text = `the API cannot listen on ${config.host}:${config.port}: ${remedy} (${setting})`;
     throw new Error(text, { cause });
   }
+  const isOpen = config.tls === undefined && config.accounts === undefined;
+  const owner = isOpen
+    ? undefined
+    : await serveOwner(app, apiSocket(port.node.dataDir, port.path)).catch(
+        (fault: Error) =>
+          void port.log('warn', 'commands and probes cannot read the API', {
+            fault: fault.message,
+          }),
+      );
   return {
     url: addressOf(app.server, config.host, config.tls === undefined ? 'http' : 'https'),
-    close: () => app.close(),
+    close: async () => {
+      await owner?.close();
+      await app.close();
+    },
   };
 };

@@ -1,8 +1,20 @@
 /**
- * `node probe.js <url>`: exit 0 when the answer is 2xx, else 1. For probes of a container whose API listens on the
- * loopback only; plain JavaScript, so that it starts at once.
+ * `node probe.js <url>`: exit 0 when the answer is 2xx, else 1. For probes from inside a container; plain JavaScript, so that it
+ * starts at once. An API with TLS or accounts is asked through its socket in the data folder.
  */
-const answer = await fetch(process.argv[2], { signal: AbortSignal.timeout(4000) }).catch(
-  () => undefined,
-);
-process.exit(answer?.ok ? 0 : 1);
+import { get } from 'node:http';
+
+const url = new URL(process.argv[2]);
+const signal = AbortSignal.timeout(4000);
+const dataDir = process.env.CYBERMESH_NODE__DATADIR;
+
+/** The status, or undefined where nobody answers. */
+const bySocket = () =>
+  new Promise((answered) => {
+    const asked = { socketPath: `${dataDir}/api.sock`, path: url.pathname + url.search, signal };
+    get(asked, ({ statusCode }) => answered(statusCode)).on('error', () => answered(undefined));
+  });
+const byAddress = async () => (await fetch(url, { signal }).catch(() => undefined))?.status;
+
+const status = (dataDir && (await bySocket())) || (await byAddress());
+process.exit(status >= 200 && status < 300 ? 0 : 1);

@@ -4,7 +4,7 @@
  * a structured clone.
  */
 import { chmod, mkdir, rm } from 'node:fs/promises';
-import { connect, createServer, type Socket } from 'node:net';
+import { connect, createServer, type Server, type Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { type Endpoint, expose, type Remote, wrap } from 'comlink';
@@ -70,18 +70,17 @@ const socketEndpoint = (socket: Socket): Endpoint => {
 export type CallServer = { close(): Promise<void> };
 
 /**
- * Serves an object of async functions. Replaces a socket that nobody listens on. The caller must
+ * Listens on a Unix socket that only its owner can open. Replaces a socket that nobody listens on. The caller must
  * hold the lock on the folder.
  */
-export const serveCalls = async (path: string, calls: object): Promise<CallServer> => {
+export const listenForOwner = async (server: Server, path: string): Promise<CallServer> => {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await rm(path, { force: true });
   const sockets = new Set<Socket>();
-  const server = createServer((socket) => {
+  server.on('connection', (socket) => {
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
-    expose(calls, socketEndpoint(socket));
   });
   server.maxConnections = CONNECTIONS_MAX;
   await new Promise<void>((listening, failed) => {
@@ -101,6 +100,13 @@ export const serveCalls = async (path: string, calls: object): Promise<CallServe
     },
   };
 };
+
+/** Serves an object of async functions. */
+export const serveCalls = (path: string, calls: object): Promise<CallServer> =>
+  listenForOwner(
+    createServer((socket) => expose(calls, socketEndpoint(socket))),
+    path,
+  );
 
 export type CallClient<Calls> = {
   readonly remote: Remote<Calls>;

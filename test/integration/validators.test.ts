@@ -92,7 +92,9 @@ test('four processes begin only with a quorum of one configuration, refuse anoth
     }, PATIENCE_MS);
 
   const ready = async (): Promise<readonly ValidatorName[]> => {
-    const asked = VALIDATORS.map((name) => isReady({ apiPort: at.api[name] }));
+    const asked = VALIDATORS.map((name) =>
+      isReady({ apiPort: at.api[name], dataDir: dataOf(at, name) }),
+    );
     const answers = await Promise.all(asked);
     return VALIDATORS.filter((_, k) => answers[k]);
   };

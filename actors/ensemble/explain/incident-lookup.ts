@@ -4,10 +4,11 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { connectNode, dataDirOf, failure, faultText } from '#runtime/cli/running-node.ts';
+import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
 import type { Site } from './actions.ts';
-import { type Get, gather } from './asking.ts';
+import { gather } from './asking.ts';
 import type { Known } from './known.ts';
 import { plain } from './text.ts';
 
@@ -16,15 +17,18 @@ const ID_BYTES_MAX = 128;
 const ANSWER_MS = 20_000;
 const TOPOLOGY = /\.(?:ya?ml|json)$/;
 
+type Api = { readonly url: string; readonly socket: string };
+
 /** Where the API of the node on this data folder listens; it says so itself. */
-const apiOf = async (dataDir: string): Promise<Result<string, string>> => {
+const apiOf = async (dataDir: string): Promise<Result<Api, string>> => {
   const connected = await connectNode(dataDir);
   if (!connected.ok) return connected;
   const node = connected.value;
   try {
     const apis = actorNodes(await node.tree()).filter(({ actor }) => actor === 'api');
-    const url = apis.map(({ facts }) => facts?.url).find((one) => one !== undefined);
-    if (url !== undefined) return ok(url);
+    for (const { path, facts } of apis) {
+      if (facts?.url !== undefined) return ok({ url: facts.url, socket: apiSocket(dataDir, path) });
+    }
     return err(
       apis.length === 0
         ? 'the node does not run the actor api, which provides incidents; use a node that does'
@@ -37,16 +41,9 @@ const apiOf = async (dataDir: string): Promise<Result<string, string>> => {
   }
 };
 
-const getFrom =
-  (url: string): Get =>
-  async (path) => {
-    const answer = await fetch(url + path, { signal: AbortSignal.timeout(ANSWER_MS) });
-    return { status: answer.status, body: await answer.json() };
-  };
-
-const ask = async (url: string, id: string): Promise<Result<Known, string>> => {
+const ask = async ({ url, socket }: Api, id: string): Promise<Result<Known, string>> => {
   try {
-    return await gather(getFrom(url), id, Date.now());
+    return await gather((path) => readApi(socket, url + path, ANSWER_MS), id, Date.now());
   } catch (fault) {
     return err(`the API at ${url} does not answer: ${(fault as Error).message}`);
   }

@@ -1,6 +1,7 @@
 /** How the processes of a cluster are, asked over their APIs; and how one of them is restarted. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { err, ok, type Result } from '#proto/result.ts';
+import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
 import { connectControl } from '#runtime/control/control.ts';
 import type { Member } from './plan.ts';
 
@@ -9,31 +10,30 @@ const LOOK_MS = 250;
 export const READY_MS = 120_000;
 
 type RunningMember = Pick<Member, 'name' | 'topology' | 'dataDir' | 'apiPort'>;
+type Api = Pick<Member, 'dataDir' | 'apiPort'>;
 
 /** The body of a 200; undefined for anything else. */
-const get = async (port: number, route: string): Promise<unknown> => {
+const get = async ({ apiPort, dataDir }: Api, route: string): Promise<unknown> => {
   try {
-    const answer = await fetch(`http://127.0.0.1:${port}/api/v1/${route}`, {
-      signal: AbortSignal.timeout(ANSWER_MS),
-    });
-    if (answer.ok) return (await answer.json()) as unknown;
-    await answer.body?.cancel();
+    const url = `http://127.0.0.1:${apiPort}/api/v1/${route}`;
+    const { status, body } = await readApi(apiSocket(dataDir), url, ANSWER_MS);
+    if (status === 200) return body;
   } catch {
     // Not there yet, or not any more: that is what is being asked.
   }
   return undefined;
 };
 
-export const isReady = async ({ apiPort }: Pick<RunningMember, 'apiPort'>): Promise<boolean> =>
-  (await get(apiPort, 'ready')) !== undefined;
+export const isReady = async (place: Api): Promise<boolean> =>
+  (await get(place, 'ready')) !== undefined;
 
 type Consensus = {
   readonly committee: readonly { readonly connected: boolean }[];
 };
 
 /** A validator is ready with a quorum; here all are meant to run, and the next one may be whichever. */
-const hasAllOthers = async ({ apiPort }: RunningMember): Promise<boolean> => {
-  const consensus = (await get(apiPort, 'consensus/overview')) as Consensus | undefined;
+const hasAllOthers = async (place: RunningMember): Promise<boolean> => {
+  const consensus = (await get(place, 'consensus/overview')) as Consensus | undefined;
   return consensus?.committee.every((one) => one.connected) ?? false;
 };
 

@@ -13,7 +13,9 @@ import type { TreeNode } from '#runtime/actor.ts';
 import type { Command } from '#runtime/cli/command.ts';
 import { command as replay } from '#runtime/cli/replay.ts';
 import { terminal } from '#runtime/cli/terminal.ts';
+import { apiSocket } from '#runtime/control/api-socket.ts';
 import { type ControlServer, type Shown, serveControl } from '#runtime/control/control.ts';
+import { listenForOwner } from '#runtime/control/local-calls.ts';
 import { actorNode } from '#test/kit/actors/snapshots.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { anomalyOf } from './explained-incidents.ts';
@@ -108,6 +110,14 @@ test('the node is found by its data folder, and its API by what it says of itsel
     expect(code).toBe(0);
     expect(out).toContain(`decisions delete ${topology} --set ${set} `);
   }
+});
+
+test('an API with a socket in the data folder is asked there', async () => {
+  listening(1);
+  const server = createServer((...call) => api.emit('request', ...call));
+  const socket = await listenForOwner(server, apiSocket(folder.path));
+  const told = await typed([policy.id, ...data]).finally(socket.close);
+  expect(told).toMatchObject({ code: 0, err: '' });
 });
 
 test('a decision is calculated again, and what cannot be is refused with its reason', async () => {

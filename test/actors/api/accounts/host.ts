@@ -43,6 +43,7 @@ export const openAccounts = async (given: Given = {}) => {
   }));
   const { accounts, ...settings } = (given.settings ?? {}) as { readonly accounts?: object };
   const host = await openHttp({
+    dataDir: folder.path,
     ...given,
     settings: { trustedProxies: ['127.0.0.1'], accounts: { file, ...accounts }, ...settings },
   });
@@ -64,6 +65,7 @@ export const openAccounts = async (given: Given = {}) => {
     send('/login', { method: 'POST', body: { name, password: typed }, ...sent });
   return {
     ...host,
+    dataDir: folder.path,
     file,
     send,
     logIn,

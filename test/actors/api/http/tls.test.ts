@@ -4,6 +4,7 @@ import { Agent, request } from 'node:https';
 import path from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { makeCertificates } from '#test/kit/servers/certificates.ts';
 import { type HttpHost, openHttp } from '../http-host.ts';
@@ -18,6 +19,7 @@ beforeAll(async () => {
   copyFileSync(at('server.crt'), tls.cert);
   copyFileSync(at('server.key'), tls.key);
   host = await openHttp({
+    dataDir: folder.path,
     settings: {
       tls,
       accounts: { file: at('accounts.json'), certificates: { cybermesh: 'operator' } },
@@ -88,4 +90,9 @@ test('files that are no certificate end the start by name', async () => {
   await expect(openHttp({ settings })).rejects.toThrow(
     /api.tls \(.*\) one cannot be used: ENOENT.*absent.key/,
   );
+});
+
+test('commands of this machine read it, although they do not trust its certificate', async () => {
+  const answer = await readApi(apiSocket(folder.path), `${host.base}/health`, 60_000);
+  expect(answer).toMatchObject({ status: 200, body: { status: 'ok' } });
 });

@@ -1,0 +1,34 @@
+/** How commands read the HTTP API of a node on this machine. */
+import { once } from 'node:events';
+import { get, type IncomingMessage } from 'node:http';
+import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+
+/** An API with TLS or accounts also answers here, in plain HTTP and without a login. `actor` is its path in the tree. */
+export const apiSocket = (dataDir: string, actor = 'api'): string =>
+  join(dataDir, actor === 'api' ? 'api.sock' : `api-${actor}.sock`);
+
+export type ApiAnswer = { readonly status: number; readonly body: unknown };
+
+/** There is no socket, or only the file that a killed node has left behind, or the path is too long for one. */
+const UNSERVED: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ECONNREFUSED', 'EINVAL']);
+
+/** Asks through the socket where the API has one, and otherwise at the address of `url`. */
+export const readApi = async (
+  socketPath: string,
+  url: string,
+  deadlineMs: number,
+): Promise<ApiAnswer> => {
+  const signal = AbortSignal.timeout(deadlineMs);
+  const { pathname, search } = new URL(url);
+  try {
+    const request = get({ socketPath, path: pathname + search, signal, agent: false });
+    const [response] = (await once(request, 'response')) as [IncomingMessage];
+    request.on('error', (fault) => response.destroy(fault));
+    return { status: response.statusCode!, body: await json(response) };
+  } catch (fault) {
+    if (!UNSERVED.has((fault as NodeJS.ErrnoException).code)) throw fault;
+  }
+  const response = await fetch(url, { signal });
+  return { status: response.status, body: await response.json() };
+};
