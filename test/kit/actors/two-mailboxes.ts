@@ -24,8 +24,8 @@ const places: readonly ActorPlace[] = ['shop', 'store'].map((name, index) => {
   return { index, path: name, name, actor: name, thread: index };
 });
 
-/** What never forgets: shared memory, the sender's count of what is confirmed, the receiver's effects. */
-export const openWorld = (words: number, depthMax: number) => {
+/** The memory that outlives both ends, and how an end is opened on it. */
+const sharedBy = (shell: Shell, words: number, depthMax: number) => {
   const wakers = openWakers(new SharedArrayBuffer(wakersBytes(2)));
   const register = openRegister(new SharedArrayBuffer(registerBytes(2)));
   const hands = new SharedArrayBuffer(handsBytes(2));
@@ -34,15 +34,6 @@ export const openWorld = (words: number, depthMax: number) => {
   const lane = new SharedArrayBuffer(laneBytes(words));
   const word = new Confirmations(new SharedArrayBuffer(confirmationsBytes));
   const metrics = new SharedArrayBuffer(metricsBytes());
-  const dirty: [number, Publishable][] = [];
-  let moving = SHOP;
-  const shell = {
-    touch: (what: Publishable) => {
-      if (!what.dirty) dirty.push([moving, what]);
-      what.dirty = true;
-    },
-    soon: () => {},
-  } as Shell;
   const tree = { start: () => new Promise<never>(() => {}), stop: async () => {} };
   const outside = { post: () => {}, fallen: () => {}, tree };
   const given = { places, seed: [1, 2, 3, 4], openAsks } as const;
@@ -87,6 +78,20 @@ export const openWorld = (words: number, depthMax: number) => {
     register.begin(index);
     return mailbox;
   };
+  return { open, word, sight, register };
+};
+
+export const openWorld = (words: number, depthMax: number) => {
+  const dirty: [number, Publishable][] = [];
+  let moving = SHOP;
+  const shell = {
+    touch: (what: Publishable) => {
+      if (!what.dirty) dirty.push([moving, what]);
+      what.dirty = true;
+    },
+    soon: () => {},
+  } as Shell;
+  const { open, word, sight, register } = sharedBy(shell, words, depthMax);
   /** Makes visible what one end has written. */
   const publish = (index: number): void => {
     const own = dirty.filter(([from]) => from === index);
