@@ -125,10 +125,14 @@ export const readingsOf = ({ members }: Population): Snapshot['readings'] =>
     metrics: readMetrics(metrics),
   }));
 
+/** A group has no `at` either where its actors are spread over several other nodes. */
+const runsHere = ({ at, children }: TreeNode): boolean =>
+  children?.some(runsHere) ?? at === undefined;
+
 /** Of those that run on this node, unless all of them run elsewhere. */
 const stateOf = (children: readonly TreeNode[]): TreeNode['state'] => {
   const order = ['failed', 'starting', 'stopping', 'running', 'stopped'] as const;
-  const here = children.filter(({ at }) => at === undefined);
+  const here = children.filter(runsHere);
   const counted = here.length > 0 ? here : children;
   return order.find((state) => counted.some((c) => c.state === state)) ?? 'running';
 };

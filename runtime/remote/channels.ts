@@ -202,8 +202,10 @@ class Channel {
   }
 
   beat(): void {
+    // Beats for a node that is away would fill its queue, and each further one would be logged as dropped.
+    if (!this.isMet) return;
     this.show(this.silentBeats > 0);
-    if (++this.silentBeats <= BEATS || !this.isMet) return;
+    if (++this.silentBeats <= BEATS) return;
     if (this.socket !== undefined) this.lose();
     else if (this.begins) this.begin();
   }

@@ -56,6 +56,7 @@ const asked = async (command: 'status' | 'tree', name: NodeName): Promise<string
   (await commandLine(command, '--data', path.join(folder.path, name), '-o', 'json')).out;
 const statusOf = async (name: NodeName) =>
   JSON.parse(await asked('status', name)) as {
+    readonly state: string;
     readonly others: object;
     readonly actors: readonly { readonly path: string; readonly restarts: number }[];
   };
@@ -115,6 +116,7 @@ describe.skipIf(!isRoot || !hasPrograms('ip', 'nft'))(
       const before = output('north').length;
       await way.leave();
       await until(() => output('north').slice(before).includes('center is unreachable'));
+      expect((await statusOf('north')).state).toBe('running');
       const batches = await batchesRead('north');
       // Nobody judges what the north sees; the south finds its attacker, and can tell nobody.
       const [unseen, found] = await Promise.all([

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { keyPairFromSeed } from '#native/crypto.ts';
 import { openChannels } from '#runtime/remote/channels.ts';
 import { until } from '#test/kit/actors/system.ts';
@@ -28,4 +28,21 @@ test('a node that beats slowly answers a neighbour that would take it for unreac
     onTestFinished(channels.close);
   }
   await expect(until(() => hasty.beats >= 2)).resolves.toBe(true);
+});
+
+test('no beats pile up for a node that is away', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const address = async () => `/ip4/127.0.0.1/tcp/${await freePort()}`;
+  const { publicKey } = keyPairFromSeed(randomBytes(32));
+  const onDropped = vi.fn();
+  const channels = await openChannels({
+    ...{ seed: randomBytes(32), listen: await address(), protocol: '', silenceMs: 10_000 },
+    ...{ frameBytesMax: 1024, queueFramesMax: 0, queueBytesMax: 0 },
+    peers: [{ id: 'other', address: await address(), publicKey }],
+    ...{ onFrame: () => true, onRead: () => {}, onPeer: () => {}, onDropped },
+  });
+  vi.advanceTimersByTime(600_000);
+  await channels.close();
+  expect(onDropped).not.toHaveBeenCalled();
 });
