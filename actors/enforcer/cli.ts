@@ -83,7 +83,7 @@ const pull = (io: CliIo, dataDir: string, order: BrakeFile): boolean => {
 
 const panic: Command = {
   summary: summaries.panic,
-  usage: `panic <topology.yaml> [--for 1h] [--reason text] [--end] [--set path=value]
+  usage: `panic <topology.yaml> [--for 1h] [--reason text] [--end] [--node name] [--set path=value]
 
 Removes what the agents of this node have put into its firewall and keeps them from enforcing for a time
 (at most 24h, then they go on by themselves). Works whether the node runs or not. Until then policies
@@ -112,6 +112,7 @@ are acknowledged as failed with the code panic; they come into force when it end
     const { dataDir } = topology.node;
     if (!existsSync(dataDir)) {
       io.err(`there is no data folder ${dataDir}: this node has never run here`);
+      io.err('if a service runs it on another one, name that: --set node.dataDir=<folder>');
       return EXIT.failure;
     }
     const atMs = Date.now();

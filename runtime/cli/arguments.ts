@@ -22,17 +22,27 @@ export type Parsed<O extends OptionKinds> = {
   readonly positionals: readonly string[];
 };
 
-/** `positionals` names what has to be there; more than these and `optional` further ones is an error, too. */
+type Values = { readonly node?: string; readonly set?: readonly string[] };
+
+const withNodeSet = ({ node, ...rest }: Values): Values =>
+  node === undefined ? rest : { ...rest, set: [...(rest.set ?? []), `node.name=${node}`] };
+
+/**
+ * `positionals` names what has to be there; more than these and `optional` further ones is an error, too. A command that takes
+ * `--set` reads a topology, which may have several nodes, so it takes `--node` as well.
+ */
 export const readArguments = <const O extends OptionKinds>(
   args: readonly string[],
   kinds: O,
   positionals: readonly string[],
   optional = 0,
 ): Result<Parsed<O>, string> => {
+  const addsNode = 'set' in kinds && !('node' in kinds);
+  const known: OptionKinds = addsNode ? { ...kinds, node: { type: 'string' } } : kinds;
   try {
     const parsed = parseArgs({
       args: [...args],
-      options: kinds,
+      options: known,
       allowPositionals: true,
       strict: true,
     });
@@ -40,12 +50,13 @@ export const readArguments = <const O extends OptionKinds>(
     if (missing !== undefined) return err(`${missing} is missing`);
     const extra = parsed.positionals[positionals.length + optional];
     if (extra !== undefined) return err(`unexpected argument ${extra}`);
-    return ok({ options: parsed.values as Parsed<O>['options'], positionals: parsed.positionals });
+    const options = addsNode ? withNodeSet(parsed.values as Values) : parsed.values;
+    return ok({ options: options as Parsed<O>['options'], positionals: parsed.positionals });
   } catch (fault) {
     const { code, message } = fault as NodeJS.ErrnoException;
     if (!code?.startsWith('ERR_PARSE_ARGS')) throw fault;
     const option = /'(?:-\w, )?(--?[\w-]+)/.exec(message)?.[1];
-    const near = option && closest(option.replace(/^-+/, ''), Object.keys(kinds));
+    const near = option && closest(option.replace(/^-+/, ''), Object.keys(known));
     if (code === 'ERR_PARSE_ARGS_UNKNOWN_OPTION') {
       return err(`unknown option ${option}${near ? `; did you mean --${near}?` : ''}`);
     }

@@ -22,3 +22,32 @@ test('--node means the subfolder of that node, also without a topology', async (
   expect(await asked('status', '--data', made.path, '--node', 'north')).toBe(north);
   expect(await asked('status', '--data', north, '--node', 'north')).toBe(north);
 });
+
+test('every command that reads a topology of several nodes takes --node', async () => {
+  const file = path.join(ROOT, 'config/sites.yaml');
+  const commands = [
+    ...[
+      ['panic', file],
+      ['decisions', 'list', file],
+      ['explain', 'x', file],
+      ['judge', file, 'x', 'right'],
+    ],
+    ...[
+      ['detection', 'thresholds', file],
+      ['audit', 'verify', file],
+      ['rebuild-sql', file],
+    ],
+  ];
+  for (const [k, words] of commands.entries()) {
+    const folder = path.join(made.path, `${k}`);
+    const { out, err } = await commandLine(
+      ...words,
+      '--node',
+      'center',
+      '--set',
+      `node.dataDir=${folder}`,
+    );
+    expect(out + err, words[0]).not.toMatch(/unknown option|Say it with --node/);
+    if (k === 0) expect(err).toContain(path.join(folder, 'center'));
+  }
+});
