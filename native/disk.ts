@@ -4,6 +4,7 @@ import {
   closeSync,
   constants,
   existsSync,
+  fsyncSync,
   openSync,
   renameSync,
   rmSync,
@@ -20,6 +21,7 @@ import {
   DiskRefusal,
   FULL,
 } from './disk-refusal.ts';
+import { handOver, otherOwnerOf } from './ownership.ts';
 
 export { DiskFullError, DiskReadOnlyError, DiskRefusal, isDiskRefusal } from './disk-refusal.ts';
 
@@ -100,11 +102,27 @@ export const isReadOnly = (error: unknown, path: string): boolean => {
   return isAbsent && !isWritable(path);
 };
 
-/** Whole or not at all: neither a crash nor a full disk leaves half a file. Throws as writeFileSync, or DiskRefusal. */
-export const writeWhole = (file: string, bytes: Uint8Array | string, mode = 0o644): void => {
+/**
+ * Whole or not at all: neither a crash nor a full disk leaves half a file. What root writes belongs to the owner of the folder.
+ * Throws as writeFileSync, or DiskRefusal.
+ */
+export const writeWhole = (
+  file: string,
+  bytes: Uint8Array | string,
+  mode = 0o644,
+  owner = otherOwnerOf(dirname(file)),
+): void => {
   const made = `${file}.new`;
   try {
-    writeFileSync(made, bytes, { flush: true, mode });
+    if (owner !== undefined) rmSync(made, { force: true });
+    const descriptor = openSync(made, owner === undefined ? 'w' : 'wx', mode);
+    try {
+      handOver(descriptor, owner);
+      writeFileSync(descriptor, bytes);
+      fsyncSync(descriptor);
+    } finally {
+      closeSync(descriptor);
+    }
     renameSync(made, file);
   } catch (cause) {
     const fault = diskFault(cause, file);

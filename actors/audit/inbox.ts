@@ -2,18 +2,11 @@
  * What people do by commands, whether the node runs or not: a file for each, which the actor takes up into its log. It is
  * there before the command acts, and again with the outcome.
  */
-import {
-  chownSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { writeWhole } from '#native/disk.ts';
+import { handOverAll, otherOwnerOf } from '#native/ownership.ts';
 import { bornAt, isRunning } from '#native/processes.ts';
 import type { Intervention } from '#runtime/intervention.ts';
 import type { Deed } from './entry.ts';
@@ -25,23 +18,16 @@ const NAME = /^(\d{15}-[\w-]{1,64})\.json$/;
 
 export const inboxOf = (folder: string): string => join(folder, 'inbox');
 
-/** What root writes belongs to whoever runs the node, who has to read it. */
-const giveTo = (owned: string, file: string): void => {
-  const { uid, gid } = statSync(owned);
-  if (process.getuid?.() === 0 && uid !== 0) chownSync(file, uid, gid);
-};
-
 /** Returns when it is on the disk. */
 export const post = (dataDir: string, folder: string, what: Intervention): void => {
   const inbox = inboxOf(folder);
   if (!existsSync(inbox)) {
-    mkdirSync(inbox, { recursive: true, mode: 0o700 });
-    for (const made of [folder, inbox]) giveTo(dataDir, made);
+    const made = mkdirSync(inbox, { recursive: true, mode: 0o700 });
+    if (made !== undefined) handOverAll(made, otherOwnerOf(dataDir));
   }
   const file = join(inbox, `${String(what.atMs).padStart(15, '0')}-${what.id}.json`);
   const { pid } = process;
   writeWhole(file, JSON.stringify({ ...what, pid, born: bornAt(pid) }), PRIVATE);
-  giveTo(dataDir, file);
 };
 
 const posted = z.object({

@@ -1,8 +1,9 @@
 /** `rebuild-sql`: the SQL projection made anew from the chain, while the node is stopped. */
 import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { CHAIN_FILE, DamagedChainError } from '#native/chain-file.ts';
 import { readGenesis } from '#native/genesis-file.ts';
+import { handOverAll, otherOwnerOf } from '#native/ownership.ts';
 import { explainFault } from '#native/postgres.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
@@ -79,6 +80,10 @@ const run = async (topology: TopologyView, force: boolean): Promise<Result<Rebui
     );
   } catch (fault) {
     return err(isOurs(fault) ? fault.message : explainFault(fault, url));
+  } finally {
+    const { dataDir } = topology.node;
+    // From the first folder below the data folder on, so that no link on the way is followed.
+    handOverAll(join(dataDir, relative(dataDir, folder).split(sep)[0]!), otherOwnerOf(dataDir));
   }
 };
 

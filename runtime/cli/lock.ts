@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { abandon } from '#native/disk.ts';
+import { handOver, otherOwnerOf } from '#native/ownership.ts';
 import { bornAt, isRunning } from '#native/processes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 
@@ -51,6 +52,7 @@ const create = (file: string, content: string): boolean => {
     throw fault;
   }
   try {
+    handOver(made, otherOwnerOf(path.dirname(file)));
     writeFileSync(made, content);
     return true;
   } catch (fault) {

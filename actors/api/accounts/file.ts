@@ -1,15 +1,5 @@
 /** The file of accounts: who may log in, and which programs have a token. Passwords and tokens are in it as hashes only. */
-import {
-  closeSync,
-  fstatSync,
-  lchownSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from 'node:fs';
+import { closeSync, fstatSync, mkdirSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
 import { writeWhole } from '#native/disk.ts';
@@ -91,13 +81,8 @@ export const readAccounts = (file: string): Accounts => {
 };
 
 /** Only its owner can read the file, so root must not take it from the user who runs the node. A new one goes to the owner of its folder. */
-const replace = (file: string, text: string): void => {
-  const { uid, gid } = statSync(file, { throwIfNoEntry: false }) ?? statSync(path.dirname(file));
-  const next = `${file}.next`;
-  writeWhole(next, text, OWNER_ONLY);
-  if (process.getuid?.() === 0 && uid !== 0) lchownSync(next, uid, gid);
-  renameSync(next, file);
-};
+const replace = (file: string, text: string): void =>
+  writeWhole(file, text, OWNER_ONLY, statSync(file, { throwIfNoEntry: false }));
 
 /**
  * Replaces the file by what `change` makes of it; a crash leaves the old one or the new one. Two at a time are refused, or one

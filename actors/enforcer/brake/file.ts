@@ -2,10 +2,11 @@
  * The brake file, `panic.json` in the data folder of a node: while it is there and its time is not over, no agent of
  * the node enforces anything. Each use of the brake is written to `panic.log`.
  */
-import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { DiskFullError, diskFault, writeWhole } from '#native/disk.ts';
+import { appendForOwner } from '#native/ownership.ts';
 
 const panic = z.object({
   atMs: z.number(),
@@ -91,7 +92,7 @@ export const audit = (dataDir: string, event: string, details: object): void => 
   const line = JSON.stringify({ event, ...details });
   const file = auditFile(dataDir);
   try {
-    appendFileSync(file, `${line}\n`, { mode: PRIVATE });
+    appendForOwner(file, `${line}\n`, PRIVATE);
   } catch (cause) {
     throw diskFault(cause, file);
   }

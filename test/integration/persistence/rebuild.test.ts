@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { chownSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -28,6 +28,7 @@ import { anomalyTx } from '#test/kit/chain/messages.ts';
 import { ackRecord, dumpOf, genesis, sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
 import { hasPostgres, NEEDS_POSTGRES, postgresServer } from '#test/kit/servers/postgres.ts';
 import { type SqlServer, sqlServer } from '#test/kit/servers/sql-server.ts';
+import { isRoot } from '#test/kit/test-run/skips.ts';
 
 const LEASE = { holder: 'this node', leaseMs: 60_000 };
 const roles = roleBook(genesis);
@@ -150,12 +151,18 @@ test('rebuild-sql fills the embedded database of a stopped node and prints the c
   const damaged = join(dataDir, 'persistence', 'pglite');
   mkdirSync(damaged, { recursive: true });
   writeFileSync(join(damaged, 'PG_VERSION'), 'no version');
+  // Root rebuilds for the user who runs the node, who has to be able to open the database.
+  if (isRoot) chownSync(dataDir, 61_001, 61_001);
   const { code, out, err } = await run('rebuild-sql', topology, '-o', 'json');
   expect([code, err]).toEqual([0, '']);
   expect(JSON.parse(out)).toMatchObject({
     ...{ ok: true, height: 2, blocks: 2 },
     tables: { blocks: 2, transactions: 1, anomalies: 1, policies: 1, validators: 4 },
   });
+  const owners = readdirSync(damaged, { recursive: true }).map(
+    (name) => statSync(`${damaged}/${name}`).uid,
+  );
+  expect(new Set(owners)).toEqual(new Set([statSync(dataDir).uid]));
 });
 
 test('rebuild-sql copies nothing of a chain in which one letter was altered', async () => {

@@ -1,0 +1,76 @@
+/**
+ * What root writes into the data folder of another user has to belong to that user, or the node cannot read it. That user may have
+ * put links there, so a file is handed over by its descriptor, and only if it has no other name.
+ */
+import {
+  appendFileSync,
+  closeSync,
+  constants,
+  fchownSync,
+  fstatSync,
+  openSync,
+  readdirSync,
+  statSync,
+} from 'node:fs';
+import { dirname } from 'node:path';
+
+const { O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
+
+export type Owner = { readonly uid: number; readonly gid: number };
+
+/** The owner of a file or folder, if this process is root and that is somebody else. */
+export const otherOwnerOf = (path: string): Owner | undefined => {
+  if (process.geteuid?.() !== 0) return undefined;
+  const found = statSync(path, { throwIfNoEntry: false });
+  return found?.uid === 0 ? undefined : found;
+};
+
+export const handOver = (descriptor: number, owner: Owner | undefined): void => {
+  if (owner === undefined) return;
+  const found = fstatSync(descriptor);
+  if (found.uid !== 0 || (!found.isDirectory() && found.nlink > 1)) return;
+  try {
+    fchownSync(descriptor, owner.uid, owner.gid);
+  } catch (fault) {
+    // Root in a container may lack the right. It runs the node itself there, and can read its own files.
+    const { code } = fault as NodeJS.ErrnoException;
+    if (code !== 'EPERM' && code !== 'EINVAL') throw fault;
+  }
+};
+
+/** Appends to a file that belongs to the owner of its folder. */
+export const appendForOwner = (file: string, text: string, mode: number): void => {
+  const owner = otherOwnerOf(dirname(file));
+  const care = owner === undefined ? 0 : O_NOFOLLOW | O_NONBLOCK;
+  const descriptor = openSync(file, O_WRONLY | O_APPEND | O_CREAT | care, mode);
+  try {
+    handOver(descriptor, owner);
+    appendFileSync(descriptor, text);
+  } finally {
+    closeSync(descriptor);
+  }
+};
+
+/** What is gone, a symbolic link, or a socket. */
+const PASSED_OVER: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ELOOP', 'ENXIO']);
+
+/** Hands over a file, or a folder with all that is in it. */
+export const handOverAll = (path: string, owner: Owner | undefined): void => {
+  if (owner === undefined) return;
+  let descriptor: number;
+  try {
+    descriptor = openSync(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+  } catch (fault) {
+    if (PASSED_OVER.has((fault as NodeJS.ErrnoException).code)) return;
+    throw fault;
+  }
+  try {
+    // By this name it stays the same folder, whatever is renamed meanwhile.
+    const opened = process.platform === 'linux' ? `/proc/self/fd/${descriptor}` : path;
+    const names = fstatSync(descriptor).isDirectory() ? readdirSync(opened) : [];
+    for (const name of names) handOverAll(`${opened}/${name}`, owner);
+    handOver(descriptor, owner);
+  } finally {
+    closeSync(descriptor);
+  }
+};

@@ -1,0 +1,60 @@
+/** Root gives commands to a node that runs as another user, as under systemd. */
+import {
+  chownSync,
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { approve } from '#actors/enforcer/guardrails/approvals.ts';
+import { writeWhole } from '#native/disk.ts';
+import { appendForOwner, handOverAll, otherOwnerOf } from '#native/ownership.ts';
+import { takeLock } from '#runtime/cli/lock.ts';
+import { commandLine } from '#test/kit/node/command-line.ts';
+import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
+import { isRoot } from '#test/kit/test-run/skips.ts';
+
+const USER = 61_001;
+
+const dataFolder = (): string => {
+  const made = temporaryFolder();
+  onTestFinished(made.remove);
+  const folder = join(made.path, 'data');
+  mkdirSync(folder);
+  chownSync(folder, USER, USER);
+  return folder;
+};
+
+describe.skipIf(!isRoot)("in another user's data folder (needs root)", () => {
+  test('the brake, approvals, the lock and what is told to the audit log belong to that user', async () => {
+    const folder = dataFolder();
+    const topology = [join(ROOT, 'config/enforcer.yaml'), '--set', `node.dataDir=${folder}`];
+    expect(await commandLine('panic', ...topology)).toMatchObject({ code: 0 });
+    approve(folder, [{ id: 'p', untilMs: 2, held: '' }], 'root', '', 1);
+    takeLock(folder, 1);
+    const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+    const expected = ['panic.json', 'panic.log', 'approvals.json', 'node.lock', 'audit/inbox'];
+    expect(names).toEqual(expect.arrayContaining(expected));
+    expect(names.filter((name) => lstatSync(join(folder, name)).uid !== USER)).toEqual([]);
+  });
+
+  test("links there do not make root change or give away a file of root's", () => {
+    const folder = dataFolder();
+    const [linked, twice] = [join(folder, '../linked'), join(folder, '../twice')];
+    for (const file of [linked, twice]) writeFileSync(file, 'secret');
+    for (const name of ['log', 'whole.new']) symlinkSync(linked, join(folder, name));
+    symlinkSync('..', join(folder, 'up'));
+    linkSync(twice, join(folder, 'second-name'));
+    expect(() => appendForOwner(join(folder, 'log'), 'more', 0o600)).toThrow('ELOOP');
+    writeWhole(join(folder, 'whole'), 'other');
+    handOverAll(folder, otherOwnerOf(folder));
+    for (const file of [linked, twice]) {
+      expect([lstatSync(file).uid, readFileSync(file, 'utf8')]).toEqual([0, 'secret']);
+    }
+  });
+});
