@@ -11,7 +11,7 @@ export const TALKER_MS = 600_000;
 export const REGULAR_MS = 300_000;
 /** Who was silent for longer only looks as if it had been there all the time. */
 const SILENT_MS = 60_000;
-const CLIENT_MS = 3_600_000;
+export const CLIENT_MS = 3_600_000;
 
 export const regulars = () => {
   /** Since when each talker has been there, Unix ms. */

@@ -6,9 +6,9 @@
  */
 
 import type { Family } from '../firewall-rules.ts';
-import { TALKER_MS } from '../regulars.ts';
+import { CLIENT_MS, TALKER_MS } from '../regulars.ts';
 import type { Element } from '../set-elements.ts';
-import { addElements, addressField, addressType, FAMILIES, OURS } from './table.ts';
+import { addressField, addressType, FAMILIES, OURS, timeoutText } from './table.ts';
 
 /** A full set learns nobody new until others have expired. The agent reads all of them at each comparison. */
 const ADDRESSES_MAX = 16_384;
@@ -23,7 +23,7 @@ export const clientSets = (): readonly string[] =>
     [clientsOf, talkersOf, hitsOf, strangersOf].map(
       (nameOf) =>
         `add set ${OURS} ${nameOf(family)} { type ${addressType(family)}; ` +
-        `size ${ADDRESSES_MAX}; flags dynamic,timeout; timeout ${nameOf === talkersOf ? TALKER_MS / 1000 : 3600}s; }`,
+        `size ${ADDRESSES_MAX}; flags dynamic,timeout; timeout ${(nameOf === talkersOf ? TALKER_MS : CLIENT_MS) / 1000}s; }`,
     ),
   );
 
@@ -46,11 +46,21 @@ export const COUNTING_HITS: readonly string[] = FAMILIES.map((family) => {
   return `${source} @${clientsOf(family)} update @${hitsOf(family)} { ${source} counter }`;
 });
 
+/**
+ * The client's next packet renews it for the full time. With a shorter timeout of its own it would then expire after that timeout,
+ * and nft refuses a saved ruleset with such an element as a whole.
+ */
+const clientText = ({ key, expiresMs }: Element, atMs: number): string =>
+  expiresMs - atMs >= CLIENT_MS
+    ? key
+    : `${key} timeout ${CLIENT_MS / 1000}s expires ${timeoutText(expiresMs - atMs)}`;
+
 /** Adds clients, as those that the table held before it was replaced. */
 export const rememberClients = (clients: readonly Element[], atMs: number): readonly string[] =>
   FAMILIES.flatMap((family) => {
     const own = clients.filter(
       ({ key, expiresMs }) => key.includes(':') === (family === 6) && expiresMs > atMs,
     );
-    return own.length === 0 ? [] : [addElements(clientsOf(family), own, atMs)];
+    const texts = own.map((client) => clientText(client, atMs)).join(', ');
+    return own.length === 0 ? [] : [`add element ${OURS} ${clientsOf(family)} { ${texts} }`];
   });

@@ -41,7 +41,7 @@ export const matchOf = (set: SetSpec, side: 'saddr' | 'daddr'): string => {
   return protocol === undefined ? match : `meta l4proto ${protocol} ${match}`;
 };
 
-const timeoutText = (ms: number): string =>
+export const timeoutText = (ms: number): string =>
   `${Math.floor(ms / MS_PER_S)}s${Math.max(1, Math.floor(ms % MS_PER_S))}ms`;
 
 export const addElements = (set: string, elements: readonly Element[], atMs: number): string => {
