@@ -16,6 +16,7 @@ import {
 } from './brake/file.ts';
 import { config, type EnforcerConfig } from './config.ts';
 import { decisions } from './decisions/command.ts';
+import { warnOfNoAgent } from './decisions/no-agent.ts';
 import { summaries } from './summaries.ts';
 
 const SET = { set: { type: 'string', multiple: true } } as const;
@@ -118,6 +119,7 @@ are acknowledged as failed with the code panic; they come into force when it end
     const atMs = Date.now();
     if (options.end === true) {
       tellUnsaid(io, releaseBrake(dataDir, operatorName(), atMs));
+      if (warnOfNoAgent(io, topology)) return EXIT.ok;
       io.out('enforcing again; a running agent restores what is committed within seconds');
       return EXIT.ok;
     }
@@ -126,6 +128,7 @@ are acknowledged as failed with the code panic; they come into force when it end
     const isPulled = pull(io, dataDir, order);
     const isCleared = await clearAll(topology, io);
     if (!isPulled) return EXIT.failure;
+    if (warnOfNoAgent(io, topology)) return EXIT.ok;
     const { untilMs } = readBrake(dataDir, atMs) ?? order;
     const until = Number.isFinite(untilMs)
       ? `until ${new Date(untilMs).toISOString()}`

@@ -10,6 +10,7 @@ import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import { type Approved, approve } from '../guardrails/approvals.ts';
 import { isHeld } from '../policies/registry.ts';
 import { stored } from './list.ts';
+import { warnOfNoAgent } from './no-agent.ts';
 import { failure } from './report.ts';
 
 const MOST = 1000;
@@ -51,6 +52,7 @@ left of its time. Addresses that must never be blocked stay so. Approvals are wr
     }
     const topology = await io.topology(file!, options.set);
     if (topology === undefined) return EXIT.configuration;
+    warnOfNoAgent(io, topology);
     const { dataDir } = topology.node;
     if (!existsSync(dataDir)) return failure(io, `there is no data folder ${dataDir}`);
     const nowMs = Date.now();

@@ -8,6 +8,7 @@ import { type ActorView, actorsOf } from '#runtime/topology/view.ts';
 import { readBrake } from '../brake/file.ts';
 import { desired, type Entry, isHeld, type PolicyView, viewOf } from '../policies/registry.ts';
 import { entryOf } from '../store/agent-store.ts';
+import { warnOfNoAgent } from './no-agent.ts';
 
 const MS_PER_S = 1000;
 
@@ -51,6 +52,7 @@ Reads the stores of the agents, running or not. --all shows those that have ende
     const [file] = parsed.value.positionals;
     const topology = await io.topology(file!, parsed.value.options.set);
     if (topology === undefined) return EXIT.configuration;
+    warnOfNoAgent(io, topology);
     const { dataDir } = topology.node;
     const nowMs = Date.now();
     const all: (PolicyView & { readonly agent: string })[] = [];

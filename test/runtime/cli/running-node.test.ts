@@ -51,3 +51,19 @@ test('every command that reads a topology of several nodes takes --node', async 
     if (k === 0) expect(err).toContain(path.join(folder, 'center'));
   }
 });
+
+test('at a node without an agent, commands do not speak as if they had reached one', async () => {
+  mkdirSync(path.join(made.path, 'center'));
+  const center = [
+    path.join(ROOT, 'config/sites.yaml'),
+    '--node',
+    'center',
+    '--set',
+    `node.dataDir=${made.path}`,
+  ];
+  for (const words of ['panic', 'panic --end', 'decisions list', 'decisions approve --all']) {
+    const { out, err } = await commandLine(...words.split(' '), ...center);
+    expect(err, words).toContain('the node center has no agent');
+    expect(out).not.toContain('enforc');
+  }
+});
