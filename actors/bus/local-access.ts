@@ -4,7 +4,8 @@
  */
 import { join } from 'node:path';
 import type { Bus, FetchOutcome } from '#runtime/bus/driver.ts';
-import { type CallServer, connectCalls, serveCalls } from '#runtime/control/local-calls.ts';
+import { connectCalls, serveCalls } from '#runtime/control/local-calls.ts';
+import type { OwnerSocket } from '#runtime/control/owner-socket.ts';
 
 const CALL_DEADLINE_MS = 5000;
 const RECORDS_MAX = 4096;
@@ -18,7 +19,7 @@ export const serveBus = (
   dataDir: string,
   driver: Bus,
   appended: (topic: string) => void,
-): Promise<CallServer> => {
+): Promise<OwnerSocket> => {
   const calls: BusCalls = {
     publish: async (batch) => {
       const outcomes = await driver.publish(batch);

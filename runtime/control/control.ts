@@ -10,8 +10,9 @@ import type { RecordIntervention } from '../intervention.ts';
 import type { Facts } from '../system/record.ts';
 import { INSIDE_CALLS, type Inside } from './inside.ts';
 import { isIntervention, recorded } from './interventions.ts';
-import { type CallServer, connectCalls, serveCalls } from './local-calls.ts';
+import { connectCalls, serveCalls } from './local-calls.ts';
 import { operatorName } from './operator-name.ts';
+import type { OwnerSocket } from './owner-socket.ts';
 
 /** People ask how a node is when its machine is busiest, so it gets some time to answer. */
 const CALL_DEADLINE_MS = 5000;
@@ -41,7 +42,7 @@ export type Shown = {
   readonly inside: Inside;
 };
 
-export type ControlServer = CallServer;
+export type ControlServer = OwnerSocket;
 
 /**
  * Serves a system. Replaces a socket that nobody listens on. The caller must hold the lock on

@@ -3,16 +3,13 @@
  * comlink, and each call has a deadline. A frame is its length (4 bytes, little endian) followed by
  * a structured clone.
  */
-import { chmod, mkdir, rm } from 'node:fs/promises';
-import { connect, createServer, type Server, type Socket } from 'node:net';
-import { dirname } from 'node:path';
+import { connect, createServer, type Socket } from 'node:net';
 import { deserialize, serialize } from 'node:v8';
 import { type Endpoint, expose, type Remote, wrap } from 'comlink';
-import { abandon } from '#native/disk.ts';
 import { withDeadline } from '../thread/port.ts';
+import { listenForOwner, type OwnerSocket } from './owner-socket.ts';
 
 const FRAME_BYTES_MAX = 16 * 1024 * 1024;
-const CONNECTIONS_MAX = 16;
 const CONNECT_DEADLINE_MS = 2000;
 
 type Listener = (event: { readonly data: unknown }) => void;
@@ -67,42 +64,8 @@ const socketEndpoint = (socket: Socket): Endpoint => {
   };
 };
 
-export type CallServer = { close(): Promise<void> };
-
-/**
- * Listens on a Unix socket that only its owner can open. Replaces a socket that nobody listens on. The caller must
- * hold the lock on the folder.
- */
-export const listenForOwner = async (server: Server, path: string): Promise<CallServer> => {
-  await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-  await rm(path, { force: true });
-  const sockets = new Set<Socket>();
-  server.on('connection', (socket) => {
-    sockets.add(socket);
-    socket.on('close', () => sockets.delete(socket));
-    socket.on('error', () => socket.destroy());
-  });
-  server.maxConnections = CONNECTIONS_MAX;
-  await new Promise<void>((listening, failed) => {
-    server.once('error', (fault: NodeJS.ErrnoException) => {
-      const remedy = `the path ${path} is too long for a Unix socket: give a shorter node.dataDir`;
-      failed(fault.code === 'EINVAL' ? new Error(remedy, { cause: fault }) : fault);
-    });
-    server.listen(path, listening);
-  });
-  await chmod(path, 0o600);
-  return {
-    close: async () => {
-      const closed = new Promise<void>((done) => server.close(() => done()));
-      for (const socket of sockets) socket.destroy();
-      await closed;
-      abandon(path);
-    },
-  };
-};
-
 /** Serves an object of async functions. */
-export const serveCalls = (path: string, calls: object): Promise<CallServer> =>
+export const serveCalls = (path: string, calls: object): Promise<OwnerSocket> =>
   listenForOwner(
     createServer((socket) => expose(calls, socketEndpoint(socket))),
     path,

@@ -5,7 +5,7 @@
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
-import { type CallServer, listenForOwner } from '#runtime/control/local-calls.ts';
+import { listenForOwner, type OwnerSocket } from '#runtime/control/owner-socket.ts';
 import { type Admission, LOCAL } from './admission.ts';
 
 const ofOwner = new WeakSet<Socket>();
@@ -18,7 +18,7 @@ export const withOwner =
       ? { kind: 'identity', identity: LOCAL }
       : admission(request, needed, isUse);
 
-export const serveOwner = (app: FastifyInstance, path: string): Promise<CallServer> => {
+export const serveOwner = (app: FastifyInstance, path: string): Promise<OwnerSocket> => {
   const server = createServer(app.routing);
   server.on('connection', (socket: Socket) => {
     ofOwner.add(socket);

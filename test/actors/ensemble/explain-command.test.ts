@@ -15,7 +15,7 @@ import { command as replay } from '#runtime/cli/replay.ts';
 import { terminal } from '#runtime/cli/terminal.ts';
 import { apiSocket } from '#runtime/control/api-socket.ts';
 import { type ControlServer, type Shown, serveControl } from '#runtime/control/control.ts';
-import { listenForOwner } from '#runtime/control/local-calls.ts';
+import { listenForOwner } from '#runtime/control/owner-socket.ts';
 import { actorNode } from '#test/kit/actors/snapshots.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { anomalyOf } from './explained-incidents.ts';
