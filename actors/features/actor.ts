@@ -5,10 +5,12 @@ import { rules } from '#actors/rules/protocol.ts';
 import { telemetry } from '#actors/telemetry/protocol.ts';
 import { defineActor } from '#runtime/actor.ts';
 import { core } from './core.ts';
+import { io } from './io.ts';
 import { features } from './protocol.ts';
 
 export default defineActor({
   self: features,
   core,
+  io,
   sends: [ensemble, rules, math, ml, telemetry],
 });

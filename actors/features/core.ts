@@ -1,6 +1,6 @@
 /**
- * Packets to flows to vectors, and beside them the windows. A function of the batches of one epoch
- * alone: no clock, no timer, so reading again gives the same bytes again. Output batches have their
+ * Packets to flows to vectors, and beside them the windows. For a recording, a function of the batches of one epoch alone, so reading
+ * it again gives the same bytes again. A network that is watched goes on with the relations between its hosts. Output batches have their
  * own numbers; `passed` tells telemetry how far an input batch went.
  */
 import { ensemble } from '#actors/ensemble/protocol.ts';
@@ -19,6 +19,7 @@ import {
   FLOW_MARK,
   floatsOf,
   isVector,
+  PACKET,
   recordsOf,
   vectorAt,
   WINDOW,
@@ -34,6 +35,7 @@ import { describeInitiators } from './windows/initiators.ts';
 import { observePacket } from './windows/observe.ts';
 import { observeExchange } from './windows/observe-exchange.ts';
 import { observeFlow } from './windows/observe-flow.ts';
+import { type Relations, relationsOf, resumeRelations } from './windows/relations.ts';
 import { WINDOW_DEFAULTS } from './windows/settings.ts';
 import {
   createWindows,
@@ -44,11 +46,18 @@ import {
   type Windows,
 } from './windows/windows.ts';
 
-export type Self = MessagesTo<typeof features>;
+export type Self =
+  | MessagesTo<typeof features>
+  | { readonly kind: 'recalled'; readonly relations: Relations | undefined }
+  | { readonly kind: 'saveDue' }
+  | { readonly kind: 'saved' };
+
+export type Commands = { recall: null; save: Relations };
+
 type Packets = Extract<Self, { kind: 'packets' }>;
 type Rows = Extract<Self, { kind: 'rows' }>;
 type Batch = Packets | Rows;
-type Fx = Effects<Self>;
+type Fx = Effects<Self, Commands>;
 
 export type State = {
   readonly meter: Meter;
@@ -65,7 +74,15 @@ export type State = {
   late: number;
   /** Whether the log has said that only one direction is heard. */
   isOneWay: boolean;
+  /** The second at which this epoch began to watch a network; 0 before its first traffic, and for a recording. */
+  watchedSecond: number;
+  /** Of the life or the epoch before, until the traffic goes on. */
+  inherited: Relations | undefined;
+  isEnding: boolean;
 };
+
+/** A crash costs the relations that have begun within so long. */
+const SAVE_EVERY_MS = 600_000;
 
 const NOTHING: FlowBatch = { count: 0, vectors: new Float32Array(0), columns: new Uint8Array(0) };
 
@@ -138,6 +155,24 @@ const handOut = (state: State, flows: readonly FlowBatch[], ending: Ending, fx: 
   }
 };
 
+/** Undefined where there is nothing that a later epoch could go on with, or nothing new. */
+const learnt = ({ windows, watchedSecond, inherited }: State): Relations | undefined =>
+  watchedSecond === 0 || inherited !== undefined ? undefined : relationsOf(windows, watchedSecond);
+
+const firstUsOf = (batch: Batch): number =>
+  batch.kind === 'packets'
+    ? PACKET.get.timeUs(recordsOf(batch.packets), 0)
+    : FLOW.get.lastUs(recordsOf(batch.columns), 0);
+
+/** Recordings and generated traffic neither use nor replace what is known of the network. */
+const followNetwork = (state: State, batch: Batch): void => {
+  if (state.isRecorded || state.capture === 'synthetic' || batch.count === 0) return;
+  const second = Math.floor(firstUsOf(batch) / 1e6);
+  state.watchedSecond ||= second;
+  if (state.inherited !== undefined) resumeRelations(state.windows, state.inherited, second);
+  state.inherited = undefined;
+};
+
 /** Begins anew where the message is of a newer epoch; false where it is of an older one. */
 const isCurrent = (state: State, message: Batch, fx: Fx): boolean => {
   if (message.epoch < state.epoch) {
@@ -145,6 +180,8 @@ const isCurrent = (state: State, message: Batch, fx: Fx): boolean => {
     return false;
   }
   if (message.epoch > state.epoch) {
+    state.inherited ??= learnt(state);
+    state.watchedSecond = 0;
     // Clearing tables that were never used would make the system give memory to all of them.
     if (state.isUsed) {
       state.meter.reset();
@@ -232,7 +269,24 @@ const onRows = (state: State, message: Rows, fx: Fx): void => {
   if (message.count > 0 && isOfLog(view, 0)) tellDirections(state, fx);
 };
 
-export const core: Core<FeaturesConfig, State, Self> = {
+const onBatch = (state: State, batch: Batch, fx: Fx): void => {
+  if (!isCurrent(state, batch, fx)) return;
+  followNetwork(state, batch);
+  if (batch.kind === 'packets') onPackets(state, batch, fx);
+  else onRows(state, batch, fx);
+  passed(state, batch, fx);
+};
+
+const onSaved = ({ isEnding }: State, fx: Fx): void =>
+  isEnding ? fx.stop('normal') : fx.after(SAVE_EVERY_MS, { kind: 'saveDue' }, 'save');
+
+const save = (state: State, fx: Fx): void => {
+  const relations = learnt(state);
+  if (relations === undefined) onSaved(state, fx);
+  else fx.io('save', relations);
+};
+
+export const core: Core<FeaturesConfig, State, Self, Commands> = {
   init: (config) => ({
     meter: createMeter(config),
     windows: createWindows({ ...WINDOW_DEFAULTS, ...config.windows }),
@@ -244,25 +298,35 @@ export const core: Core<FeaturesConfig, State, Self> = {
     dropped: 0,
     late: 0,
     isOneWay: false,
+    watchedSecond: 0,
+    inherited: undefined,
+    isEnding: false,
   }),
-  start: (_state, fx) => fx.signal({ kind: 'ready' }),
+  start: (_state, fx) => fx.io('recall', null),
   step: (state, message, fx) => {
-    if (message.kind === 'traffic') {
-      const { replyTo, ...asked } = message;
-      const traffic = trafficIn(state.windows.history, asked);
-      return fx.reply(replyTo, { json: utf8(JSON.stringify(traffic)) });
-    }
-    if (!isCurrent(state, message, fx)) return;
     switch (message.kind) {
       case 'packets':
-        onPackets(state, message, fx);
-        break;
       case 'rows':
-        onRows(state, message, fx);
-        break;
+        return onBatch(state, message, fx);
+      case 'traffic': {
+        const { replyTo, ...asked } = message;
+        const traffic = trafficIn(state.windows.history, asked);
+        return fx.reply(replyTo, { json: utf8(JSON.stringify(traffic)) });
+      }
+      case 'recalled':
+        state.inherited = message.relations;
+        onSaved(state, fx);
+        return fx.signal({ kind: 'ready' });
+      case 'saveDue':
+        return save(state, fx);
+      case 'saved':
+        return onSaved(state, fx);
       default:
         return unreachable(message);
     }
-    passed(state, message, fx);
+  },
+  drain: (state, fx) => {
+    state.isEnding = true;
+    save(state, fx);
   },
 };

@@ -7,6 +7,7 @@ import { config as ensembleConfig } from '#actors/ensemble/config.ts';
 import { type State as EnsembleState, ensembleCore } from '#actors/ensemble/core.ts';
 import { config as featuresConfig } from '#actors/features/config.ts';
 import { core as features } from '#actors/features/core.ts';
+import { io as featuresIo } from '#actors/features/io.ts';
 import { config as mathConfig } from '#actors/math/config.ts';
 import { core as math } from '#actors/math/core.ts';
 import { config as mlConfig } from '#actors/ml/config.ts';
@@ -52,6 +53,8 @@ export type ChainOptions = {
   readonly model?: string | undefined;
   /** Settings of the ensemble. */
   readonly ensemble?: { readonly [setting: string]: unknown };
+  /** Where features keeps the relations between hosts for the next chain. Without it they are not kept. */
+  readonly dataDir?: string;
   /** Sees each message to the ensemble before it does. */
   readonly watch?: (message: Tell) => void;
 };
@@ -138,6 +141,25 @@ const put = (
   return state;
 };
 
+const portOf = (belt: Belt, name: string, dataDir?: string): IoPort<never> =>
+  ({
+    deliver: (message: Tell) => belt.queue.push({ to: name, message }) > 0,
+    native: <T>(call: () => Promise<T>) => call(),
+    now: () => 0,
+    log: nothing,
+    emit: nothing,
+    dataDir,
+  }) as unknown as IoPort<never>;
+
+const openFeatures = async (belt: Belt, { dataDir }: ChainOptions): Promise<void> => {
+  const settings = featuresConfig.parse({});
+  const adapter =
+    dataDir === undefined
+      ? undefined
+      : await featuresIo(settings, portOf(belt, 'features', dataDir));
+  put(belt, 'features', features, settings, adapter?.commands);
+};
+
 const openMl = async (
   belt: Belt,
   { ml: isWanted, model }: ChainOptions,
@@ -147,15 +169,8 @@ const openMl = async (
     belt.queue.length = 0;
     return undefined;
   }
-  const port = {
-    deliver: (message: Tell) => belt.queue.push({ to: 'ml', message }) > 0,
-    native: <T>(call: () => Promise<T>) => call(),
-    now: () => 0,
-    log: nothing,
-    emit: nothing,
-  } as unknown as IoPort<never>;
   const settings = mlConfig.parse(model === undefined ? {} : { model, evaluation: true });
-  const adapter = await mlIo(settings, port);
+  const adapter = await mlIo(settings, portOf(belt, 'ml'));
   put(belt, 'ml', ml, settings, adapter.commands as unknown as IoFunctions);
   return async () => adapter.close?.();
 };
@@ -189,7 +204,6 @@ export const openChain = async (options: ChainOptions): Promise<Chain> => {
     readUs: 0,
     ended: false,
   };
-  put(belt, 'features', features, featuresConfig.parse({}));
   const ofRules = put(belt, 'rules', rules, rulesConfig.parse({})) as RulesState;
   ofRules.table = tableOf(options.rules);
   put(belt, 'math', math, mathConfig.parse({}));
@@ -201,6 +215,7 @@ export const openChain = async (options: ChainOptions): Promise<Chain> => {
     decide?.(message);
   });
   const close = await openMl(belt, options);
+  await openFeatures(belt, options);
   belt.steps.set('signer', (message) => play(belt, message));
   await settle(belt);
   return {
@@ -214,6 +229,9 @@ export const openChain = async (options: ChainOptions): Promise<Chain> => {
     told: belt.told,
     counters: belt.counters,
     isEnded: () => belt.ended,
-    close: async () => close?.(),
+    close: async () => {
+      if (options.dataDir !== undefined) belt.steps.get('features')?.({ kind: 'saveDue' });
+      await close?.();
+    },
   };
 };

@@ -55,6 +55,13 @@ export const forgetAcquaintances = ({ words }: Acquaintances): void => {
   words.fill(0);
 };
 
+/** The sensor was away for so long, which does not count towards the hour. */
+export const resumeAcquaintances = ({ words }: Acquaintances, pauseS: number): void => {
+  for (let at = 1; at < words.length; at += ENTRY_WORDS) {
+    if (words[at] !== 0) words[at] = words[at]! + pauseS;
+  }
+};
+
 /** Both are hashes of addresses. */
 export const acquaint = ({ words }: Acquaintances, a: number, b: number, second: number): void => {
   const print = pairOfEquals(a, b);

@@ -41,6 +41,18 @@ export const forgetRoutines = ({ words }: Routines): void => {
   words.fill(0);
 };
 
+/**
+ * The sensor was away from `lastSecond` to `second`, and may have missed a round of each routine. Attempts that were no routine yet are
+ * forgotten, or restarts would add up scans that are hours apart.
+ */
+export const resumeRoutines = ({ words }: Routines, lastSecond: number, second: number): void => {
+  for (let at = 0; at < words.length; at += ENTRY_WORDS) {
+    const isKept =
+      words[at + E.rounds]! >= ROUNDS_MIN && lastSecond - words[at + E.second]! <= PAUSE_MAX_S;
+    words[at + E.second] = isKept ? second - 1 : 0;
+  }
+};
+
 /** Where the entry is, or else the one that would give way to it. */
 const placeOf = (words: Uint32Array, print: number): number => {
   const from = (print & (SETS - 1)) * SET_WORDS;

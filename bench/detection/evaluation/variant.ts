@@ -143,7 +143,7 @@ const loggedSteps = async function* (
   }
 };
 
-const stepsTo = (scenario: Scenario, packets: readonly LabPacket[]): Steps => {
+export const stepsTo = (scenario: Scenario, packets: readonly LabPacket[]): Steps => {
   const { toldBy } = scenario;
   if (toldBy === undefined) return stepsOf(packets);
   const routed = packets.filter((packet) => !isArp(packet));

@@ -1,0 +1,59 @@
+/**
+ * Who works with whom: the tables that excuse cameras, monitors and the clients of a service that is down. They take up to an hour to
+ * learn, so a sensor that watches a network keeps them across its restarts.
+ */
+import { resumeAcquaintances } from './acquaintances.ts';
+import { resumeRoutines } from './routines.ts';
+import type { Windows } from './windows.ts';
+
+export type Relations = {
+  /** Capture times of the first and the newest traffic of the epoch that they come from, s. */
+  readonly firstSecond: number;
+  readonly lastSecond: number;
+  /** The tables, one after the other. They hold hashes, and no addresses or names. */
+  readonly words: Uint32Array;
+};
+
+/** A source of flows resumes a little before its newest one, because flows are not quite in order. */
+const OVERLAP_MAX_S = 60;
+/** After a longer pause, addresses may belong to other machines. */
+const PAUSE_MAX_S = 86_400;
+
+const acquaintancesOf = ({ acquaintances, services, lostNames }: Windows) =>
+  [acquaintances, services, lostNames] as const;
+
+const tablesOf = (windows: Windows): readonly Uint32Array[] =>
+  [...acquaintancesOf(windows), windows.routines].map(({ words }) => words);
+
+const lengthOf = (tables: readonly Uint32Array[]): number =>
+  tables.reduce((sum, { length }) => sum + length, 0);
+
+export const relationsOf = (windows: Windows, firstSecond: number): Relations => {
+  const tables = tablesOf(windows);
+  const words = new Uint32Array(lengthOf(tables));
+  let at = 0;
+  for (const table of tables) {
+    words.set(table, at);
+    at += table.length;
+  }
+  return { firstSecond, lastSecond: windows.second, words };
+};
+
+/**
+ * Takes them over for traffic that begins at `second`, as if the sensor had not been away. Traffic of another time, or the same traffic
+ * once more, begins without them.
+ */
+export const resumeRelations = (windows: Windows, relations: Relations, second: number): void => {
+  const { firstSecond, lastSecond, words } = relations;
+  const pauseS = second - lastSecond;
+  const tables = tablesOf(windows);
+  if (second <= firstSecond || pauseS < -OVERLAP_MAX_S || pauseS > PAUSE_MAX_S) return;
+  if (words.length !== lengthOf(tables)) return;
+  let at = 0;
+  for (const table of tables) {
+    table.set(words.subarray(at, at + table.length));
+    at += table.length;
+  }
+  for (const table of acquaintancesOf(windows)) resumeAcquaintances(table, Math.max(0, pauseS));
+  resumeRoutines(windows.routines, lastSecond, second);
+};
