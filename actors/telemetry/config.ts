@@ -209,7 +209,7 @@ const dns = z
     flowsMax: log.flowsMax,
   })
   .describe(
-    'The query log of dnsmasq, Unbound or BIND, as its own file or within syslog, while it grows and is rotated',
+    'The query log of dnsmasq, Unbound, BIND or CoreDNS, as its own file or within syslog, while it grows and is rotated',
   );
 
 const kafka = z

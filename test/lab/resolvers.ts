@@ -74,6 +74,10 @@ export const RESOLVER_LOGS = {
   BIND: ({ at, client, port, name, type }) => [
     `${at.toISOString()} client @0x7f520b0cf098 ${client}#${port} (${name}): query: ${name} IN ${type} +E(0)K (${resolverOf(client)})`,
   ],
+  'CoreDNS in a pod': ({ at, client, port, name, type, isLost }, number) => [
+    `${at.toISOString()} stdout F [INFO] ${client.includes(':') ? `[${client}]` : client}:${port} - ${number % 65_536} ` +
+      `"${type} IN ${name}. udp 56 false 1232" ${isLost ? 'NXDOMAIN' : 'NOERROR'} qr,rd,ra 64 0.000736649s`,
+  ],
 } satisfies { readonly [log: string]: (one: Lookup, number: number) => readonly string[] };
 
 export type ResolverLog = keyof typeof RESOLVER_LOGS;

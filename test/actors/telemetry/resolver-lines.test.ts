@@ -1,6 +1,6 @@
 /**
- * Lines that dnsmasq 2.90, Unbound 1.17 and BIND 9.18 have written when dig asked them: into their own files, through the syslog
- * of BusyBox, and through journalctl.
+ * Lines that dnsmasq 2.90, Unbound 1.17, BIND 9.18 and CoreDNS 1.8 have written when dig asked them: into their own files, through
+ * the syslog of BusyBox, and through journalctl. The prefix of CoreDNS's lines follows the log format of Kubernetes (CRI).
  */
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -78,6 +78,19 @@ const BIND = bind(
   'fd00::20#38920 (six.example.org): view inner: query: six.example.org IN A +E(0)K (fd00::53)',
 );
 
+const COREDNS = [
+  'CoreDNS-1.8.4',
+  '[INFO] 10.0.0.20:35632 - 34731 "A IN www.example.org. udp 56 false 1232" NOERROR qr,aa,rd,ra 64 0.000736649s',
+  '[INFO] 10.0.0.20:45005 - 34106 "TXT IN t.example.org. tcp 54 false 65535" NOERROR qr,rd,ra 31 0.00105722s',
+  '[INFO] 10.0.0.20:50959 - 35434 "A IN nope.example.org. udp 57 false 1232" NXDOMAIN qr,rd,ra 34 0.000307707s',
+  String.raw`[INFO] 10.0.0.20:52774 - 7471 "A IN a\ b\.c\010d\200\"x\\.example.org. udp 64 false 1232" NOERROR qr,aa,rd,ra 80 0.000291315s`,
+  '[INFO] 10.0.0.20:47725 - 8240 "TXT CH version.bind. udp 53 false 1232" NOERROR qr,aa,rd,ra 67 0.000473507s',
+  '[INFO] 10.0.0.20:40638 - 36145 "A IN a.dead.example.net. udp 59 false 1232" NOERROR - 0 1.014557661s',
+  '[ERROR] plugin/errors: 2 a.dead.example.net. A: read udp 10.0.0.54:43858->10.0.0.54:54: read: connection refused',
+  '[INFO] 10.0.0.20:43925 - 57364 "A IN n.example.org. udp 31 false 512" NOERROR qr,aa,ra 60 0.000252673s',
+  '[INFO] [fd00::20]:58107 - 50266 "A IN six.example.org. udp 56 false 1232" NOERROR qr,aa,rd,ra 64 0.000599082s',
+].map((one) => `2026-12-27T00:33:37.403764123Z stdout F ${one}`);
+
 describe('a log tells who asked for what, and no port or server that it does not name', () => {
   test('dnsmasq', () => {
     expect(said(DNSMASQ)).toEqual([
@@ -115,6 +128,17 @@ describe('a log tells who asked for what, and no port or server that it does not
       'fd00::20:38920 > fd00::53:53 4+example.org',
     ]);
   });
+
+  test('CoreDNS', () => {
+    expect(said(COREDNS)).toEqual([
+      '10.0.0.20:35632 > :::53 4+example.org',
+      '10.0.0.20:45005 > :::53 2+example.org tcp unusual',
+      '10.0.0.20:50959 > :::53 5+example.org lost',
+      '10.0.0.20:52774 > :::53 12+example.org',
+      '10.0.0.20:40638 > :::53 7+example.net',
+      'fd00::20:58107 > :::53 4+example.org',
+    ]);
+  });
 });
 
 test('an answer of dnsmasq is that of all who wait for the name, whatever stands between', () => {
@@ -148,8 +172,8 @@ test('what would accuse nobody, or somebody else, is left out', () => {
   expect(said(dnsmasq('query[A] a from 10.0.0.1 b.example.org from 10.0.0.20'))).toEqual([
     '10.0.0.20:0 > :::53 18+example.org',
   ]);
-  const quoting = [DNSMASQ[1]!, UNBOUND[1]!, BIND[0]!].flatMap((line) =>
-    [line, line.replace(/^.*?(?=dnsmasq|unbound|client)/, '')].flatMap((inner) => [
+  const quoting = [DNSMASQ[1]!, UNBOUND[1]!, BIND[0]!, COREDNS[1]!].flatMap((line) =>
+    [line, line.replace(/^.*?(?=dnsmasq|unbound|client|\[INFO)/, '')].flatMap((inner) => [
       `Dec 27 00:33:30 gw sshd[7]: ${inner}`,
       `Dec 27 00:33:30 sshd: ${inner}`,
       ...dnsmasq(`reply t.example.org is ${inner}`),
@@ -172,6 +196,7 @@ describe('times', () => {
   const D = 'dnsmasq[463]: query[A] nope.example.org from 10.0.0.53';
   const U = '10.0.0.20 nope.example.org. A IN NXDOMAIN 0.000566 0 89';
   const B = BIND[0]!.slice(BIND[0]!.indexOf('client'));
+  const C = COREDNS[1]!.slice(COREDNS[1]!.indexOf('[INFO]'));
   const secondsOf = (lines: readonly string[], nowS?: number) =>
     read(lines, nowS).map((told) => (isFlow(told) ? told.lastUs / 1e6 : wordsOf(told)));
   const HOUR_S = 3_600;
@@ -193,6 +218,9 @@ describe('times', () => {
     [`27-Dec-2026 01:33:37.416 ${B}`, 0.416],
     [`2026-12-27T01:33:37.416 queries: info: ${B}`, 0.416],
     [`2026-12-27T00:33:37.416Z ${B}`, 0.416],
+    [`2026-12-27T01:33:37.403764123+01:00 stdout F ${C}`, 0.403764],
+    [`2026-12-27T00:33:37.403764123Z ${C}`, 0.403764],
+    [`2026-12-27T00:33:37+0000 vm coredns[7]: ${C}`, 0.5],
   ])('without a zone they are those of this machine: %s', (line, afterS) => {
     inZone('Europe/Berlin');
     expect(secondsOf([line])).toEqual([expect.closeTo(WRITTEN_S + afterS, 5)]);
@@ -223,8 +251,9 @@ describe('times', () => {
   });
 
   test('a question without one that can be read is left out, with the remedy', () => {
-    expect(secondsOf([B, `Dez 27 00:33:37 ${D}`, `Feb 30 00:33:37 ${D}`])).toEqual([
+    expect(secondsOf([B, C, `Dez 27 00:33:37 ${D}`, `Feb 30 00:33:37 ${D}`])).toEqual([
       expect.stringContaining('print-time'),
+      expect.stringContaining('kubectl logs --timestamps'),
       'its time is "Dez 27 00:33:37", which cannot be read',
       'its time is "Feb 30 00:33:37", which cannot be read',
     ]);
@@ -236,7 +265,7 @@ test('whatever is put into a line, it is a question, a short fault of one line, 
     fc.string({ unit: anyCharacter, maxLength: 80 }),
     fc.constantFrom('..', '\\', '\\999', ' is ', ' from ', '9'.repeat(30), 'a '.repeat(1_900)),
   );
-  const lines = fc.constantFrom(...DNSMASQ, ...UNBOUND, ...BIND);
+  const lines = fc.constantFrom(...DNSMASQ, ...UNBOUND, ...BIND, ...COREDNS);
   const format = resolverFormat(() => WRITTEN_S * 1e3);
   fc.assert(
     fc.property(lines, fc.nat(), fc.nat(4), piece, (line, place, cut, text) => {

@@ -22,7 +22,10 @@ const UNTOLD = '::';
 const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
 
 const UNTIMED =
-  'it begins with no time: set print-time in the channel of BIND, or give journalctl -o short-iso';
+  'it begins with no time: set print-time in the channel of BIND, or use journalctl -o short-iso or kubectl logs --timestamps';
+const NO_QUERIES =
+  'it has no queries in a known format: set log-queries in dnsmasq, log-replies in Unbound, querylog in BIND, or log in CoreDNS. ' +
+  'Other resolvers, such as PowerDNS Recursor, and lines in JSON or in the syslog format of RFC 5424 are not read';
 const NAMELESS = 'dnsmasq does not write names with unprintable characters';
 const OWN = "the resolver's own machine has asked, by an address that names no host (loopback)";
 
@@ -98,7 +101,7 @@ export const resolverFormat = (now: () => number): LogFormat => {
           return told;
         }
         case 'reply':
-          if (answerOne(open, said.key, said.isLost)) return 'other';
+          if (said.key !== undefined && answerOne(open, said.key, said.isLost)) return 'other';
           return tell(said.query, time, said.isLost);
         case 'record':
           answerAll(open, said);
@@ -107,8 +110,7 @@ export const resolverFormat = (now: () => number): LogFormat => {
           return unreachable(said);
       }
     },
-    remedy:
-      'it has no questions for domains: set log-queries in dnsmasq, log-replies in Unbound, or querylog in BIND',
+    remedy: NO_QUERIES,
     outlastsFile: true,
   };
 };

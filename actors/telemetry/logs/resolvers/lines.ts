@@ -1,5 +1,5 @@
 /**
- * What the lines of dnsmasq, Unbound and BIND say behind their time. Strangers choose names, and in syslog they choose parts of other
+ * What the lines of dnsmasq, Unbound, BIND and CoreDNS say behind their time. Strangers choose names, and in syslog they choose parts of other
  * programs' lines as well: so each pattern holds from the first character to the last, and nothing is searched for within a line.
  */
 
@@ -17,11 +17,11 @@ export type Query = {
 export type Said =
   /** `key`: by which its answer is known; undefined where none is ever logged. */
   | { readonly kind: 'query'; readonly query: Query; readonly key: string | undefined }
-  /** Unbound's, which repeats one question. */
+  /** It repeats one question. `key`: undefined where the question has no line of its own. */
   | {
       readonly kind: 'reply';
       readonly query: Query;
-      readonly key: string;
+      readonly key: string | undefined;
       readonly isLost: boolean;
     }
   /** One record of dnsmasq's, for all who wait for that name. Behind an alias, that process goes on with the name that it stands for. */
@@ -105,6 +105,26 @@ const bind = (text: string): Said | undefined => {
   return { kind: 'query', query: { client, port, server, ...asked }, key: undefined };
 };
 
+/**
+ * The default format of the plugin `log`, as a container runtime (CRI), `kubectl logs --timestamps` or syslog passes it on. A space
+ * or a quotation mark in a name has a backslash before it.
+ */
+const COREDNS = new RegExp(
+  String.raw`^(?:stdout F |${HOST}coredns(?:\[\d+\])?: )?\[INFO\] \[?(?<client>${ADDRESS})${SCOPE}\]?:(?<port>\d+) - \d+ ` +
+    String.raw`"(?<type>[\w-]+) IN (?<name>(?:\\.|[^\\ ])+) (?<protocol>udp|tcp) \d+ (?:true|false) \d+" ` +
+    String.raw`(?<code>[\w-]+) (?<flags>[a-z,]+|-) \d+ [\d.]+s$`,
+);
+
+const coredns = (text: string): Said | undefined => {
+  const { client, port, name, type, protocol, code, flags = '' } = COREDNS.exec(text)?.groups ?? {};
+  if (client === undefined || name === undefined || type === undefined) return undefined;
+  // As with BIND, only recursive queries count. A query that no server has answered is logged without flags.
+  if (flags !== '-' && !flags.split(',').includes('rd')) return undefined;
+  const asked = { name: fromZoneText(name), type: typeOf(type), isTcp: protocol === 'tcp' };
+  const query = { client, port, ...asked };
+  return { kind: 'reply', query, key: undefined, isLost: code === NO_SUCH_NAME };
+};
+
 /** Undefined for a line of another program, or about something else. */
 export const saidIn = (text: string): Said | undefined =>
-  dnsmasq(text) ?? unbound(text) ?? bind(text);
+  dnsmasq(text) ?? unbound(text) ?? bind(text) ?? coredns(text);
