@@ -19,6 +19,9 @@ export const reasonsOf = (reasons: readonly Reason[]): string =>
     .map(([count, words]) => `${count} ${words}`)
     .join(', ');
 
+/** A source without an end has no final account. It warns when it has read so many rows, none of which tells of a flow. */
+export const OTHER_ROWS_MIN = 100;
+
 /** Different reasons that are counted. */
 const REASONS_MAX = 64;
 const REASONS_SHOWN = 3;

@@ -3,7 +3,7 @@
  * behind the durable position, whatever still waits.
  */
 import { bytesOf } from '#proto/flow-batch.ts';
-import { type Account, leftOutIn, mostOf } from '../account.ts';
+import { type Account, leftOutIn, mostOf, OTHER_ROWS_MIN } from '../account.ts';
 import type { LogConfig, TelemetryConfig } from '../config.ts';
 import { rowsOf } from '../exporters/rows.ts';
 import type { TableMark } from '../position.ts';
@@ -34,6 +34,8 @@ type Work = {
   newsMs: number;
   /** The log has been read to an end behind which nothing comes. */
   isOver: boolean;
+  /** The node has warned that no line so far tells of a flow. */
+  isLackTold: boolean;
 };
 
 const stepOf = (work: Work, flows: readonly LoggedFlow[]): Step => {
@@ -76,6 +78,17 @@ const quietUs = (work: Work): number => {
 const lackOf = ({ lines, other }: Counts, { isLast, format }: Log): string | undefined => {
   if (lines === 0) return isLast ? 'it is empty' : undefined;
   return lines === other ? format.remedy : undefined;
+};
+
+/** A log that grows may not end for a week, so it is also judged whenever it has been read to its present end. */
+const tellLack = (work: Work): void => {
+  const { entries, log } = work;
+  const { counts, flows, report } = entries;
+  if (work.isLackTold || flows > 0 || counts.lines < OTHER_ROWS_MIN) return;
+  const lack = lackOf(counts, log);
+  if (lack === undefined) return;
+  work.isLackTold = true;
+  report.log('warn', `${log.path}: so far ${lack}`, { lines: counts.lines });
 };
 
 /** Tells what became of the file that has ended, and counts anew for the next one. */
@@ -159,6 +172,7 @@ async function* steps(work: Work, how: Following): AsyncGenerator<Step> {
       } else {
         // Names that were read far ahead of their connections would make all of those late.
         if (!isMissing) await take(work, [], true);
+        tellLack(work);
         yield* due(work, quietUs(work));
       }
     }
@@ -198,6 +212,7 @@ export const logReading = (
   };
   const work: Work = {
     ...{ entries, batchMax, now, out: [], told: 0, judgedUs: 0, newsMs: now(), isOver: false },
+    isLackTold: false,
     log: logOf(how, source.path, positions),
     besides: besidesOf(entries, positions, how),
   };

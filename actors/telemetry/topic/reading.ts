@@ -6,7 +6,7 @@ import { pause } from '#native/pause.ts';
 import { bytesOf, FEATURE_COUNT, FLOW } from '#proto/flow-batch.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { KafkaRefusal } from '#runtime/bus/kafka/faults.ts';
-import { countReason, type Reasons } from '../account.ts';
+import { countReason, OTHER_ROWS_MIN, type Reasons } from '../account.ts';
 import type { TelemetryConfig, TopicConfig } from '../config.ts';
 import { isTlsHandshake } from '../logs/format.ts';
 import { type Order, orderOf } from '../logs/order.ts';
@@ -46,6 +46,8 @@ type Work = {
   next: readonly number[];
   /** Records before `from` and those of this run. */
   rows: number;
+  /** Records of this run that tell of something else; undefined once a flow has come, or the node has warned that none does. */
+  others: number | undefined;
 };
 
 /** More than one answer of the brokers has: what they sent together is merged together. */
@@ -60,6 +62,16 @@ const leaveOut = (work: Work, why: string, partition: number, offset: number): v
   if (!countReason(reasons, why)) return;
   const { topic } = source;
   report.log('warn', 'records of the topic are left out', { topic, why, partition, offset });
+};
+
+const NO_FLOWS =
+  "so far the topic has no flows: have its producers write Zeek's conn.log, or Suricata's events of type flow";
+
+const tellLack = (work: Work): void => {
+  const { others = 0, report, source } = work;
+  if (others < OTHER_ROWS_MIN) return;
+  work.others = undefined;
+  report.log('warn', NO_FLOWS, { topic: source.topic, records: others });
 };
 
 /** The earliest go first, unless a partition may still have earlier ones. `isAll`: too many wait for that. */
@@ -101,12 +113,14 @@ const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched):
       awaitConnection(work.handshakes, told, source.flowsMax);
     } else if ('fault' in told) leaveOut(work, told.fault, partition, offset);
     else {
+      work.others = undefined;
       open[partition]!.add(offset);
       queues[partition]!.push({ ...told, partition, offset });
     }
   }
   work.next = page.positions;
   work.rows += count;
+  if (work.others !== undefined) work.others += other;
   if (count > 0) report.emit('rows_read', count);
   if (other > 0) report.emit('rows_other', other);
   const waiting = queues.reduce((sum, queue) => sum + queue.length, 0);
@@ -166,6 +180,7 @@ async function* steps(
       if (isNews) newsMs = now();
       quietMs = isNews ? 0 : now() - newsMs;
       if (isNews) continue;
+      tellLack(work);
     }
     await pause(settings.batchDelayMs, signal);
   }
@@ -185,7 +200,7 @@ export const topicReading = (
 ): Reading => {
   const from = parseTopicPlace(mark.after);
   const work: Work = {
-    ...{ source, settings, report, from, next: from.next, rows: mark.rows },
+    ...{ source, settings, report, from, next: from.next, rows: mark.rows, others: 0 },
     ...{ queues: [], ends: [], open: [], out: [], reasons: new Map(), anew: new Set() },
     order: orderOf(source.waitS, source.flowsMax),
     handshakes: new Map(),

@@ -2,11 +2,13 @@
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { config, type LogConfig } from '#actors/telemetry/config.ts';
+import { logReading } from '#actors/telemetry/logs/reading.ts';
 import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { isRoot } from '#test/kit/test-run/skips.ts';
-import { judgedLog, logFolder } from '#test/kit/traffic/judged-log.ts';
+import { judgedLog, logFolder, writeLogs } from '#test/kit/traffic/judged-log.ts';
 import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
 import { nameChannel, nameFlood, nameLookups, nameSearch } from '#test/lab/names.ts';
 import {
@@ -65,6 +67,21 @@ test('a log without questions says what to turn on', async () => {
     syslog: 'Dec 27 00:33:29 dnsmasq[98]: cleared cache\n',
   });
   expect(log).toContainEqual(expect.stringMatching(/^warn .*set log-queries in dnsmasq/));
+});
+
+test('a growing log without questions says so once, and does not wait for its rotation', async () => {
+  const file = writeLogs(logFolder(), { syslog: 'Dec 27 00:33:29 msg="Question"\n'.repeat(100) });
+  const settings = config.parse({ source: { kind: 'dns', path: file }, batchDelayMs: 10 });
+  const warnings: string[] = [];
+  const log = (level: string, text: string) => void (level === 'warn' && warnings.push(text));
+  const report = { emit: () => undefined, log };
+  const now = vi.fn(Date.now);
+  const reading = logReading(settings.source as LogConfig, { rows: 0 }, settings, report, now);
+  void reading.next();
+  // Each look at the log reads the clock twice, and each line not at all.
+  await vi.waitUntil(() => now.mock.calls.length > 10, { timeout: 10_000 });
+  await reading.close();
+  expect(warnings).toEqual([expect.stringContaining('such as PowerDNS Recursor')]);
 });
 
 test('each question counts once and with its answer, over a rotation between the two and a restart', async () => {

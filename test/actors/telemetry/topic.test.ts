@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { asksOf } from '#actors/math/habits/asks.ts';
 import { config, type TopicConfig } from '#actors/telemetry/config.ts';
 import { isDone, parseTopicPlace, startsOf, topicPlaceOf } from '#actors/telemetry/topic/place.ts';
@@ -219,6 +219,23 @@ test('a handshake of TLS in one partition is added to its connection in another'
   if (batch.shape !== 'rows') throw new Error('packets');
   const clues = [0, 1].map((row) => FLOW.get.clues(recordsOf(batch.columns), row));
   expect(clues).toEqual([CLUE.hello | CLUE.nameless, 0]);
+});
+
+test('a topic whose records all tell of something else says so once', async () => {
+  const source = { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' };
+  const settings = config.parse({ source, batchDelayMs: 10 });
+  const bus = topicOf([Array(100).fill({ timestamp: '', event_type: 'alert' })], 40);
+  const fetch = vi.fn(bus.fetch);
+  const report = { emit: () => undefined, log: vi.fn() };
+  const open = async () => ({ ...bus, fetch });
+  const topic = settings.source as TopicConfig;
+  const reading = topicReading(topic, { rows: 0 }, settings, report, Date.now, open);
+  void reading.next();
+  await vi.waitUntil(() => fetch.mock.calls.length > 6, { timeout: 10_000 });
+  await reading.close();
+  expect(report.log.mock.calls).toEqual([
+    ['warn', expect.stringContaining('events of type flow'), { topic: 'flows', records: 100 }],
+  ]);
 });
 
 test('a refusal of the brokers ends the reading with its cause and remedy', async () => {
