@@ -71,6 +71,9 @@ const SIDE = {
   label: ['label', 'attack', 'class'],
 } as const;
 
+/** Filebeat and Logstash add when they read a row. That is its time only if it has no other. */
+const SHIPPED_AT = '@timestamp';
+
 /** Index of the column of each feature, and of the side columns; -1 where a file has none. */
 export type Columns = {
   readonly features: readonly number[];
@@ -96,7 +99,7 @@ export const knownIn = (header: readonly string[]): number =>
 export const columnsOf = (header: readonly string[]): Result<Columns, string> => {
   const places = new Map<string, number>();
   header.forEach((name, index) => {
-    const key = normalised(name);
+    const key = name === SHIPPED_AT ? name : normalised(name);
     if (!places.has(key)) places.set(key, index);
   });
   const place = (names: readonly string[]): number => {
@@ -118,11 +121,12 @@ export const columnsOf = (header: readonly string[]): Result<Columns, string> =>
         '; the columns must be those of CICFlowMeter',
     );
   }
+  const timestamp = place(SIDE.timestamp);
   return ok({
     features,
     source: place(SIDE.source),
     destination: place(SIDE.destination),
-    timestamp: place(SIDE.timestamp),
+    timestamp: timestamp === -1 ? (places.get(SHIPPED_AT) ?? -1) : timestamp,
     label: place(SIDE.label),
     // Behind the last name there may be a separator.
     count: header.findLastIndex((name) => name.trim() !== '') + 1,

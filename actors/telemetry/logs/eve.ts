@@ -56,6 +56,8 @@ const READ: ReadonlyMap<unknown, (event: Fields) => Told> = new Map([
   ...EXCHANGE_EVENTS,
 ]);
 
+export const eveEventOf = (event: Fields): Told => READ.get(event.event_type)?.(event) ?? 'other';
+
 export const eveFormat = (): LogFormat => {
   let isOfCapture = false;
   return {
@@ -68,7 +70,7 @@ export const eveFormat = (): LogFormat => {
       }
       // Only packets of a file have numbers.
       isOfCapture ||= event.pcap_cnt !== undefined;
-      return READ.get(event.event_type)?.(event) ?? 'other';
+      return eveEventOf(event);
     },
     remedy: 'it has no events of type flow: add flow to the types of eve-log in suricata.yaml',
     isUnordered: () => isOfCapture,

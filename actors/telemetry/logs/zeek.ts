@@ -184,6 +184,9 @@ const pathOf = (fields: Fields): string => {
   return fields.established === undefined ? 'conn' : 'ssl';
 };
 
+/** A line of JSON that has been parsed. */
+export const zeekLineOf = (fields: Fields): Told => LOGS.get(pathOf(fields))?.(fields) ?? 'other';
+
 export const zeekFormat = (): LogFormat => {
   let separator = '\t';
   let unset = '-';
@@ -237,7 +240,7 @@ export const zeekFormat = (): LogFormat => {
       if (!text.startsWith('{')) return columns(text);
       const fields = objectIn(text);
       if (fields === undefined) return { fault: 'it is no whole JSON object' };
-      return LOGS.get(pathOf(fields))?.(fields) ?? 'other';
+      return zeekLineOf(fields);
     },
     remedy: "it tells of no connection: give Zeek's conn.log",
   };

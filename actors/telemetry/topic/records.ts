@@ -1,6 +1,6 @@
 /**
  * Records of a topic as flows: JSON objects with the columns of CICFlowMeter, or lines of Zeek and Suricata, each told by
- * what it has.
+ * what it has, bare or in the envelope of a shipper.
  */
 
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';
@@ -8,13 +8,21 @@ import type { Result } from '#proto/result.ts';
 import { textOfValue } from '#proto/text.ts';
 import { rowsOf } from '../exporters/rows.ts';
 import { LINE_BYTES_MAX } from '../flows/cells.ts';
-import { type Columns, columnsOf } from '../flows/columns.ts';
+import { type Columns, columnsOf, knownIn } from '../flows/columns.ts';
 import { type RowBatch, rowWriter } from '../flows/rows.ts';
 import { ITS_OWN_NOTATION } from '../flows/survey.ts';
 import type { DateOrder } from '../flows/times.ts';
-import { eveFormat } from '../logs/eve.ts';
-import { type Fields, isFlow, objectIn, type TlsHandshake, type Told } from '../logs/format.ts';
-import { zeekFormat } from '../logs/zeek.ts';
+import { eveEventOf } from '../logs/eve.ts';
+import {
+  type Fields,
+  isFlow,
+  objectIn,
+  quoted,
+  type TlsHandshake,
+  type Told,
+} from '../logs/format.ts';
+import { zeekLineOf } from '../logs/zeek.ts';
+import { contentOf } from './envelope.ts';
 
 export type TopicRecord = {
   readonly text: string;
@@ -44,19 +52,26 @@ const put = (row: RowBatch, { partition, offset, toldMs }: TopicRecord): TopicRo
   return { ...row, lastUs: FLOW.get.lastUs(view, 0) };
 };
 
+/** Flows of other programs have a few columns of CICFlowMeter, such as ports and protocol. */
+const COLUMNS_MIN = 8;
+
+type Header = Result<Columns, string> | 'none';
+
+/** Its reader gives undefined for a record that is no row of such a table at all. */
 const tableReader = (dates: DateOrder | undefined) => {
-  const headers = new Map<string, Result<Columns, string>>();
+  const headers = new Map<string, Header>();
   const writer = rowWriter(0, 1, []);
   const notation = { ...ITS_OWN_NOTATION, ...(dates === undefined ? {} : { dates }) };
-  const headerOf = (keys: readonly string[]): Result<Columns, string> => {
+  const headerOf = (keys: readonly string[]): Header => {
     const name = JSON.stringify(keys);
-    const columns = headers.get(name) ?? columnsOf(keys);
+    const columns = headers.get(name) ?? (knownIn(keys) < COLUMNS_MIN ? 'none' : columnsOf(keys));
     if (headers.size < HEADERS_MAX) headers.set(name, columns);
     return columns;
   };
-  return (fields: Fields): RowBatch | { readonly fault: string } => {
+  return (fields: Fields): RowBatch | { readonly fault: string } | undefined => {
     const keys = Object.keys(fields);
     const columns = headerOf(keys);
+    if (columns === 'none') return undefined;
     if (!columns.ok) return { fault: columns.error };
     const cells = keys.map((key) => textOfValue(fields[key] ?? ''));
     const fault = writer.put(cells, columns.value, 1, notation);
@@ -64,11 +79,29 @@ const tableReader = (dates: DateOrder | undefined) => {
   };
 };
 
+/** pmacct and others have an `event_type` too. */
+const isEvent = ({ event_type, timestamp, src_ip }: Fields): boolean =>
+  event_type !== undefined && (timestamp !== undefined || src_ip !== undefined);
+
+const isOfZeek = (fields: Fields): boolean =>
+  fields['id.orig_h'] !== undefined || (fields._path !== undefined && fields.ts !== undefined);
+
+const foreign = (fields: Fields): { readonly fault: string } => ({
+  fault:
+    'it is no line of Zeek or Suricata, and no flow of CICFlowMeter: ' +
+    `its fields begin with ${quoted(Object.keys(fields).join(', '))}`,
+});
+
 export const recordReader = (dates: DateOrder | undefined): ((record: TopicRecord) => Read) => {
-  const [zeek, eve, table] = [zeekFormat(), eveFormat(), tableReader(dates)];
-  const logOf = (fields: Fields, text: string): Told | undefined => {
-    if (fields.event_type !== undefined) return eve.line(text);
-    return fields['id.orig_h'] === undefined ? undefined : zeek.line(text);
+  const table = tableReader(dates);
+  const logged = (told: Told, record: TopicRecord): Read =>
+    isFlow(told) ? { ...put(rowsOf([told], 1), record), isLogged: true } : told;
+  /** Undefined where the fields are those of no known format. */
+  const read = (fields: Fields, record: TopicRecord): Read | undefined => {
+    if (isEvent(fields)) return logged(eveEventOf(fields), record);
+    if (isOfZeek(fields)) return logged(zeekLineOf(fields), record);
+    const row = table(fields);
+    return row === undefined || 'fault' in row ? row : put(row, record);
   };
   return (record) => {
     const { text } = record;
@@ -77,11 +110,11 @@ export const recordReader = (dates: DateOrder | undefined): ((record: TopicRecor
     if (text.length > LINE_BYTES_MAX) return { fault: 'it is longer than 64 KiB' };
     const fields = objectIn(text);
     if (fields === undefined) return { fault: 'it is no JSON object' };
-    const told = logOf(fields, text.trim());
-    if (told !== undefined) {
-      return isFlow(told) ? { ...put(rowsOf([told], 1), record), isLogged: true } : told;
-    }
-    const row = table(fields);
-    return 'fault' in row ? row : put(row, record);
+    const bare = read(fields, record);
+    if (bare !== undefined) return bare;
+    const content = contentOf(fields);
+    if (content === undefined) return foreign(fields);
+    if ('fault' in content) return content;
+    return read(content.fields, record) ?? foreign(content.fields);
   };
 };

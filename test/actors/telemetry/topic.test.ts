@@ -17,14 +17,15 @@ const recordOf = (value: unknown, offset = 7) => ({
 });
 const read = (value: unknown) => recordReader(undefined)(recordOf(value));
 
+const EVENT = {
+  ...{ event_type: 'dns', timestamp: '2023-11-14T22:13:20.5Z', proto: 'UDP' },
+  ...{ src_ip: '10.0.0.7', src_port: 40_000, dest_ip: '10.0.0.53', dest_port: 53 },
+  dns: { version: 2, type: 'answer', rrname: 'a.example.org', rrtype: 'A', rcode: 'NOERROR' },
+};
+
 describe('a record of a topic', () => {
   test('is a flow with the columns of CICFlowMeter, a line of Zeek or one of Suricata', () => {
-    const eve = {
-      ...{ event_type: 'dns', timestamp: '2023-11-14T22:13:20.5Z', proto: 'UDP' },
-      ...{ src_ip: '10.0.0.7', src_port: 40_000, dest_ip: '10.0.0.53', dest_port: 53 },
-      dns: { version: 2, type: 'answer', rrname: 'a.example.org', rrtype: 'A', rcode: 'NOERROR' },
-    };
-    const rows = [flowRecord(1, { timestamp: '2023-11-14 22:13:21.5' }), zeekRecord(2), eve].map(
+    const rows = [flowRecord(1, { timestamp: '2023-11-14 22:13:21.5' }), zeekRecord(2), EVENT].map(
       read,
     );
     const views = rows.map((row) => {
@@ -40,6 +41,48 @@ describe('a record of a topic', () => {
     }
   });
 
+  test('is the same flow in the envelope of a shipper', () => {
+    const beat = { '@timestamp': '2023-11-14T22:14:00.000Z', host: { name: 'gw' }, log: {} };
+    for (const line of [zeekRecord(2), EVENT, flowRecord(1)]) {
+      const text = JSON.stringify(line);
+      const envelopes = [
+        { ...beat, message: text },
+        { ...beat, json: line },
+        { ...beat, ...line },
+        { timestamp: beat['@timestamp'], source_type: 'file', message: line },
+        { msg: ` ${text}`, rawmsg: text, programname: 'suricata', uuid: null },
+      ];
+      expect(read(line)).toHaveProperty('columns');
+      for (const envelope of envelopes) expect(read(envelope)).toEqual(read(line));
+    }
+  });
+
+  test('has the time of its shipper only if it has none of its own', () => {
+    const { timestamp, ...untimed } = flowRecord(1);
+    expect(read({ '@timestamp': timestamp, ...untimed })).toEqual(read(flowRecord(1)));
+  });
+
+  test('belongs to the log of Zeek that its tag names', () => {
+    expect(read({ conn: zeekRecord(2), sensor: 'gw' })).toEqual(read(zeekRecord(2)));
+    expect(read({ weird: zeekRecord(2) })).toBe('other');
+    expect(read({ x509: { ts: T } })).toBe('other');
+  });
+
+  test('is not looked for in fields that strangers may fill', () => {
+    const text = JSON.stringify(zeekRecord(2));
+    for (const record of [{ user_agent: text }, { message: JSON.stringify({ message: text }) }]) {
+      expect(read(record)).toHaveProperty('fault');
+    }
+  });
+
+  test('of another program is refused with its fields, also if it has an event_type', () => {
+    const pmacct = { event_type: 'purge', ip_src: '10.0.0.7', ip_dst: '10.0.0.8', packets: 10 };
+    expect(read(pmacct)).toEqual({ fault: expect.stringMatching(/Zeek.*"event_type, ip_src, /) });
+    expect(read({ message: '1700000000.0\tCx1' })).toEqual({
+      fault: expect.stringContaining('its field message holds no JSON object'),
+    });
+  });
+
   test('that cannot be used says why', () => {
     const { tot_fwd_pkts: _, ...lacking } = flowRecord(1);
     expect(read(lacking)).toEqual({ fault: expect.stringContaining('tot_fwd_pkts') });
@@ -49,7 +92,8 @@ describe('a record of a topic', () => {
   });
 
   test('may be anything', () => {
-    const base = [flowRecord(1), zeekRecord(2)] as { [name: string]: unknown }[];
+    const wrapped = [{ message: JSON.stringify(EVENT) }, { conn: zeekRecord(2) }];
+    const base = [flowRecord(1), zeekRecord(2), ...wrapped] as { [name: string]: unknown }[];
     const any = fc.oneof(
       fc.string(),
       fc.json(),
@@ -255,7 +299,7 @@ test('no field that is an object or a deep list ends the reader', () => {
   const reader = recordReader(undefined);
   const event = { event_type: 'flow', src_ip: '10.0.0.1', proto: 'TCP', timestamp: '', flow: {} };
   const deep = `${'['.repeat(20_000)}${']'.repeat(20_000)}`;
-  for (const record of [flowRecord(1), { ...zeekRecord(2), _path: 'conn' }, event]) {
+  for (const record of [flowRecord(1), { ...zeekRecord(2), _path: 'conn' }, event, { json: 1 }]) {
     for (const name of Object.keys(record)) {
       for (const value of ['{"toString":1}', deep]) {
         const text = JSON.stringify({ ...record, [name]: 'here' }).replace('"here"', value);
