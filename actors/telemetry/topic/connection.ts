@@ -7,8 +7,8 @@ import type { Reporter } from '../step.ts';
 
 const AT = 'telemetry.source';
 
-/** Largest request and time for an answer; nothing is written. */
-const LIMITS = { recordBytesMax: 1 << 20, deliveryMs: 4_000, requestMs: 10_000 } as const;
+/** Nothing is written, so the topic need not accept records of any size. */
+const LIMITS = { recordBytesMax: 0, deliveryMs: 4_000, requestMs: 10_000 } as const;
 
 export const openTopic = (
   { brokers, topic, tls, sasl }: TopicConfig,

@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { Kafka as Client } from 'kafkajs';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { config, type TopicConfig } from '#actors/telemetry/config.ts';
+import { openTopic } from '#actors/telemetry/topic/connection.ts';
 import { partitionOf } from '#runtime/bus/driver.ts';
 import { KafkaRefusal } from '#runtime/bus/kafka/faults.ts';
 import { FETCH_BYTES } from '#runtime/bus/kafka/reader.ts';
@@ -116,6 +118,12 @@ onBroker('the driver', () => {
     await admin.createTopics({ topics: [{ topic: 'small', numPartitions: 2, configEntries }] });
     const bus = await openBus(broker, ['small']);
     expect(bus.said[0]!.text).toBe('small refuses the largest messages');
+    // A detector only reads its topic of flows.
+    const source = { kind: 'kafka', brokers: [`127.0.0.1:${broker.ports.plain}`], topic: 'small' };
+    const report = { emit: vi.fn(), log: vi.fn() };
+    const topic = config.parse({ source }).source as TopicConfig;
+    await (await openTopic(topic, report, Date.now, vi.fn())).close();
+    expect(report.log.mock.calls.filter(([level]) => level === 'warn')).toEqual([]);
     const big = { ...message('small', 'k', ''), value: new Uint8Array(30_000) };
     const few = [...Array(6).keys()].map((n) => message('small', 'k', String(n)));
     const outcomes = await bus.publish([...few, big, { ...message('small', 'k', 'end') }]);
