@@ -56,6 +56,10 @@ export type Domain = {
   isSamplingTold: boolean;
   /** The newest flows of TCP, as far back as none had a flag. */
   flagless: number;
+  /** Records that count zero packets; undefined once one has counted more. */
+  empty: number | undefined;
+  /** Its records have shown that ulogd sends them. */
+  isOfUlogd: boolean;
 };
 
 /** Of all exporters, and of one: a router that sends from ever new ports displaces only its own. */
@@ -138,6 +142,7 @@ export const domainOf = (
     ...{ exporter, name, sender, protocol, id, templates: newTemplates(), sequence: newSequence() },
     ...{ samplings: new Map<number, number>(), scale: newScale(), unread: [], clock: undefined },
     ...{ bootUs: undefined, isClockTold: false, isSamplingTold: false, flagless: 0 },
+    ...{ empty: 0, isOfUlogd: false },
   }));
   forgetDomain(domains, gone);
   forgetDomain(domains, renewed(domains.byName, name, DOMAINS_MAX, () => entry).gone);

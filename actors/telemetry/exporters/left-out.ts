@@ -12,6 +12,8 @@ const IMPOSSIBLE =
 
 export const UNCOUNTED =
   'records are left out that count no packets or no bytes: have the exporter tell both (packetDeltaCount and octetDeltaCount, or initiatorPackets and initiatorOctets)';
+export const ALL_EMPTY =
+  'records are left out that all count zero packets: turn on accounting in the exporter (on Linux: sysctl net.netfilter.nf_conntrack_acct=1)';
 export const NO_ADDRESS =
   'records are left out that name no source or no destination: have the exporter tell both addresses (sourceIPv4Address, destinationIPv4Address)';
 export const CUT_OFF =

@@ -61,10 +61,10 @@ export const collectorOf = (
   const decode = decoder({
     count: (name, value) => report.emit(name, value),
     say,
-    flow: (record, { exporter }) => {
+    flow: (record, { exporter, isOfUlogd }) => {
       const fate = waiting.put(record, exporter);
       const { sight } = exporter;
-      if (sight.isOneWayTold !== true && tellsOneWay(sight)) {
+      if (!isOfUlogd && sight.isOneWayTold !== true && tellsOneWay(sight)) {
         sight.isOneWayTold = true;
         report.log('warn', ONE_WAY, { exporter: exporter.name });
       }

@@ -17,7 +17,7 @@ import {
 } from './domain.ts';
 import { type Cells, chooseFamily, hasBothEnds, N, newCells, translate } from './elements.ts';
 import { completeEvent, isMereEvent } from './firewall-events.ts';
-import { CUT_OFF, NO_ADDRESS, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
+import { ALL_EMPTY, CUT_OFF, NO_ADDRESS, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
 import { clockOf, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Said, type Way } from './record.ts';
 import { samplingIn } from './sampling.ts';
@@ -26,6 +26,7 @@ import { noteNumber, takeLost } from './sequence.ts';
 import { datagramOf, type SampleReader, sampleReader } from './sflow.ts';
 import { learnTemplates, newTemplates, readRecord, type Template } from './templates.ts';
 import { sinceLast } from './total-counts.ts';
+import { ULOGD, withoutAnswer } from './ulogd.ts';
 import { version5 } from './version5.ts';
 
 /** Counters, and what a person should read; `about` is the domain or the sender. */
@@ -93,11 +94,21 @@ const either = (one: number, other: number): number => (Number.isNaN(one) ? othe
 const turned = (addresses: Uint8Array): Uint8Array =>
   Uint8Array.from([...addresses.subarray(16), ...addresses.subarray(0, 16)]);
 
+const EMPTY_RUN = 100;
+
+/** Single records without packets are usual. An exporter that sends nothing else does not count at all. */
+const noteCount = (packets: number, { domain, cells, told }: Message): void => {
+  if (domain.empty === undefined || isMereEvent(cells)) return;
+  domain.empty = packets > 0 ? undefined : domain.empty + 1;
+  if (domain.empty === EMPTY_RUN) told.say(ALL_EMPTY, domain.name);
+};
+
 /**
  * Tells the flow in the cells. Records without packets are of connections that have just begun, and are told again. Some exporters sort
  * the ends: then all of it may have gone backward.
  */
-const flowFrom = ({ domains, domain, clock, cells, told }: Message): void => {
+const flowFrom = (message: Message, { isOfUlogd }: Template): void => {
+  const { domains, domain, clock, cells, told } = message;
   const { numbers, addresses } = cells;
   chooseFamily(cells);
   completeEvent(cells);
@@ -115,6 +126,7 @@ const flowFrom = ({ domains, domain, clock, cells, told }: Message): void => {
   const isTurned = there?.packets === 0 && back !== undefined && back.packets > 0;
   const forward = isTurned ? back : there;
   if (forward === undefined && !isMereEvent(cells)) leaveOut(UNCOUNTED, domain, told);
+  if (forward !== undefined) noteCount(forward.packets, message);
   if (forward === undefined || forward.packets === 0) return;
   if (!hasBothEnds(cells)) return leaveOut(NO_ADDRESS, domain, told);
   translate(cells);
@@ -144,8 +156,11 @@ const flowFrom = ({ domains, domain, clock, cells, told }: Message): void => {
       : whole;
   // Open vSwitch is known by its way to say times. Equal counts of other exporters are a flood of equal flows.
   const mayBeScaled = !Number.isNaN(numbers[N.firstAgoUs]);
-  if (record !== undefined)
-    tell(mayBeScaled ? unscaled(domain.scale, record) : record, domain, told);
+  if (record === undefined) return;
+  if (isOfUlogd && !domain.isOfUlogd) told.say(ULOGD, domain.name);
+  domain.isOfUlogd ||= isOfUlogd;
+  if (isOfUlogd) told.flow(withoutAnswer(record), domain);
+  else tell(mayBeScaled ? unscaled(domain.scale, record) : record, domain, told);
 };
 
 const TCP = 6;
@@ -186,7 +201,7 @@ const readSet = (
     }
     records += 1;
     if (template.isOptions) optionsFrom(message);
-    else flowFrom(message);
+    else flowFrom(message, template);
   }
   return records;
 };

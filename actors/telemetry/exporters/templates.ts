@@ -1,5 +1,6 @@
 /** Templates of one observation domain: which fields its records have. Whatever a sender announces, they stay bounded. */
 import { type Cells, clearCells, elementOf, type Put } from './elements.ts';
+import { isOfUlogd } from './ulogd.ts';
 
 type Field = { readonly put: Put | undefined; readonly length: number };
 export type Template = {
@@ -8,6 +9,7 @@ export type Template = {
   readonly bytesMin: number;
   /** Its records tell of the exporter, not of flows. */
   readonly isOptions: boolean;
+  readonly isOfUlogd: boolean;
 };
 
 /** A length that each record says for itself (RFC 7011, 7). H3C uses it in NetFlow v9 as well. */
@@ -42,6 +44,7 @@ const remember = (templates: Templates, id: number, template: Template): void =>
 const fieldsAt = (view: DataView, at: number, end: number, count: number, isIpfix: boolean) => {
   if (count > FIELDS_MAX) return undefined;
   const fields: Field[] = [];
+  const ids: number[] = [];
   let next = at;
   let bytesMin = 0;
   while (fields.length < count) {
@@ -52,13 +55,14 @@ const fieldsAt = (view: DataView, at: number, end: number, count: number, isIpfi
     next += isForeign ? 8 : 4;
     if (next > end) return undefined;
     const enterprise = isForeign ? view.getUint32(next - 4, false) : 0;
+    ids.push(id);
     fields.push({
       put: elementOf(isForeign ? id & ~ENTERPRISE_BIT : id, enterprise),
       length,
     });
     bytesMin += length === VARIABLE ? 1 : length;
   }
-  return bytesMin === 0 ? undefined : { fields, bytesMin, next };
+  return bytesMin === 0 ? undefined : { fields, ids, bytesMin, next };
 };
 
 /**
@@ -124,7 +128,8 @@ export const learnTemplates = (
     const found = fieldsAt(view, at + headBytes, end, head.count, isIpfix);
     if (found === undefined) return false;
     const fields = compacted(withoutScopes(found.fields, head.scopes));
-    remember(templates, head.id, { fields, bytesMin: found.bytesMin, isOptions });
+    const { bytesMin, ids } = found;
+    remember(templates, head.id, { fields, bytesMin, isOptions, isOfUlogd: isOfUlogd(ids) });
     learned(head.id);
     at = found.next;
   }

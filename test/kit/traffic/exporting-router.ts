@@ -9,7 +9,15 @@ import { recordWriter } from '#actors/telemetry/exporters/rows.ts';
 import { BATCH_MAX, bytesOf } from '#proto/flow-batch.ts';
 import { openChain, type Told } from '../../../bench/detection/chain.ts';
 import { ROOT } from '../node/processes.ts';
-import { type Flow5, packet5 } from './exporter-packets.ts';
+import {
+  data,
+  type Field,
+  type Flow5,
+  packet5,
+  packetIpfix,
+  set,
+  template,
+} from './exporter-packets.ts';
 
 const SECONDS = 1_700_000_000;
 const WAIT_S = 20;
@@ -31,13 +39,32 @@ export type Passing = {
   readonly back?: Side;
 };
 
+/** `summed`: as ulogd tells them. */
+export type Directions = 'both' | 'one' | 'summed';
+
+/** The template of ulogd 2.0.8. */
+const ULOGD: readonly Field[] = [8, 12, 86, 85, 150, 151, 7, 11, 4, 95].map((id) => [
+  id,
+  id === 4 ? 1 : id === 7 || id === 11 ? 2 : 4,
+]);
+
+/** Each connection is one record in whole seconds, with the sum of both directions. */
+export const packetOfUlogd = (seconds: number, sequence: number, over: readonly Passing[]) => {
+  const records = over.map(({ at, tookMs = 0, from, to, ports, protocol = TCP, there, back }) => [
+    ...[from, to, there.packets + (back?.packets ?? 0), there.bytes + (back?.bytes ?? 0)],
+    ...[Math.floor(SECONDS + at - tookMs / 1e3), Math.floor(SECONDS + at), ...ports, protocol, 0],
+  ]);
+  const sets = [set(2, template(256, ULOGD)), data(256, ULOGD, ...records)];
+  return packetIpfix({ seconds, sequence }, ...sets);
+};
+
 /** Ways of a connection: the answer begins within the same millisecond, as in a local network. */
-const recordsOf = (passing: Passing, directions: 'both' | 'one'): readonly Flow5[] => {
+const recordsOf = (passing: Passing, directions: Directions): readonly Flow5[] => {
   const { from, to, ports, there, back, protocol = TCP, tookMs = 0 } = passing;
   const lastMs = Math.round(passing.at * 1e3) + 100_000;
   const common = { protocol, uptimes: [lastMs - tookMs, lastMs] as const };
   const forth = { ...common, from, to, ports, ...there };
-  if (back === undefined || directions === 'one') return [forth];
+  if (back === undefined || directions !== 'both') return [forth];
   const [source, destination] = ports;
   return [{ ...common, from: to, to: from, ports: [destination, source], ...back }, forth];
 };
@@ -45,7 +72,7 @@ const recordsOf = (passing: Passing, directions: 'both' | 'one'): readonly Flow5
 /** What is published of this traffic, if the router tells one direction of it or both; `sampling`: one packet of so many. */
 export const detectedBy = async (
   traffic: readonly Passing[],
-  directions: 'both' | 'one',
+  directions: Directions,
   sampling = 0,
 ): Promise<readonly Told[]> => {
   const rules = readFileSync(`${ROOT}/config/rules.yaml`, 'utf8');
@@ -71,11 +98,11 @@ export const detectedBy = async (
     const nowUs = head.seconds * 1e6;
     for (let k = 0; k < records.length; k += RECORDS_MAX) {
       const some = records.slice(k, k + RECORDS_MAX);
-      decode(
-        packet5({ ...head, sequence }, some, sampling),
-        { address: '192.0.2.1', port: 5_000 },
-        nowUs,
-      );
+      const packet =
+        directions === 'summed'
+          ? packetOfUlogd(head.seconds, sequence, over.slice(k, k + RECORDS_MAX))
+          : packet5({ ...head, sequence }, some, sampling);
+      decode(packet, { address: '192.0.2.1', port: 5_000 }, nowUs);
       sequence += some.length;
     }
     const end = second === endS;
