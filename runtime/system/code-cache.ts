@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import { importable } from '../own-modules.ts';
 import { packageVersion } from '../package-version.ts';
+import { onPosts } from '../thread/posts.ts';
 import type { Sending } from './thread.ts';
 import { type Boot, bootThread } from './threads.ts';
 
@@ -33,7 +34,7 @@ const answerOf = (worker: Worker): Promise<unknown> =>
     };
     const fail = (): void => end(false);
     const timer = setTimeout(fail, FILL_MS);
-    worker.once('message', end);
+    onPosts(worker, end);
     // What is wrong with a module is said, by name, where its actor is to start.
     worker.once('error', fail);
     worker.once('exit', fail);

@@ -2,6 +2,7 @@
  * Threads kept ready to take the place of a dead one: started, with the modules that they are given imported (those of every
  * actor, or none), rehearsed, and asleep. They cost memory (docs/recovery.md), and no processor time.
  */
+import { onPosts } from '../thread/posts.ts';
 import { inLull } from './lull.ts';
 import { type Blank, bootThread } from './threads.ts';
 
@@ -92,13 +93,13 @@ export class Spares {
     };
     const release = (): void => {
       // One by one: a Worker has listeners of its own.
-      worker.off('message', isReady);
+      stopHearing();
       worker.off('error', hasThrown);
       worker.off('exit', hasEnded);
     };
     const spare: Spare = { blank, release };
     this.starting.add(spare);
-    worker.once('message', isReady);
+    const stopHearing = onPosts(worker, isReady);
     worker.on('error', hasThrown);
     worker.on('exit', hasEnded);
   }

@@ -18,6 +18,7 @@ import type { Crash } from '../events.ts';
 import { entryFile, isBundled } from '../own-modules.ts';
 import { crashReason } from '../thread/host.ts';
 import { withDeadline } from '../thread/port.ts';
+import { onPosts } from '../thread/posts.ts';
 import type { MainControl, Remote, ThreadControl, ThreadEvent, ThreadSetup } from './thread.ts';
 import { firstStack } from './whereabouts.ts';
 
@@ -196,7 +197,7 @@ export const spawnThread = (
       return false;
     },
   };
-  worker.on('message', (event: ThreadEvent) => on.event(namingSources(event)));
+  onPosts(worker, (event: ThreadEvent) => on.event(namingSources(event)));
   worker.on('error', (error: Error & { code?: string }) => {
     failure = {
       error: `${error.code ?? error.name}: ${error.message}`,

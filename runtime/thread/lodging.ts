@@ -9,6 +9,7 @@ import { endpoint } from '../control/endpoint.ts';
 import type { MainControl, ThreadSetup } from '../system/thread.ts';
 import type { Boot } from '../system/threads.ts';
 import { loadAll, preload, sendingsOfAll } from './loading.ts';
+import { marked } from './posts.ts';
 import { Residence } from './residence.ts';
 
 type Data = {
@@ -29,13 +30,13 @@ if (rehearses) await (await import('./rehearsal.ts')).rehearse();
 if (rehearses || modules.length > 0) {
   const loaded = asked && (await loadAll(asked.residents, asked.places));
   flushCompileCache();
-  parentPort!.postMessage(loaded && sendingsOfAll(loaded, asked!.places));
+  parentPort!.postMessage(marked(loaded && sendingsOfAll(loaded, asked!.places)));
 }
 
 parentPort!.once('message', (setup: ThreadSetup) => {
   const thread = new Residence(setup, {
     main: wrap<MainControl>(endpoint(main)),
-    post: (event) => parentPort!.postMessage(event),
+    post: (event) => parentPort!.postMessage(marked(event)),
     exit: () => process.exit(1),
   });
   expose(thread, endpoint(control));

@@ -296,9 +296,10 @@ test('the last answer to the program leaves before the thread of its actor is en
     // The thread gets no processor any more after it has reported the end.
     const port = process.getBuiltinModule('node:worker_threads').parentPort!;
     const post = port.postMessage.bind(port);
-    port.postMessage = (event: { kind: string }) => {
-      post(event);
-      if (event.kind === 'ended') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+    port.postMessage = (said: { cybermesh: { kind: string } }) => {
+      post(said);
+      if (said.cybermesh.kind === 'ended')
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
     };
   });
   await makeOneShot(system, 'loner');
