@@ -1,4 +1,6 @@
 /** Checks a line of the tree that a program has written, and fills in what it leaves out. */
+import { existsSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
 import type { ActorOptions, ChildOptions, GroupOptions } from './child-options.ts';
 import type { Durable } from './durable/keeping.ts';
@@ -28,10 +30,21 @@ const HERE = ['import', 'meta', 'url'].join('.');
 /** Node runs no TypeScript of a package, so a bare name that ends so is meant as a file, too. */
 const RELATIVE = /^\.{1,2}\/|^[^/#:][^:]*\.ts$/;
 
+const SOURCE = /^(file:.*\.[cm]?)ts$/;
+
+/** A compiler renames the files, and leaves the text in `new URL(...)` as it is. */
+const asCompiled = (url: string): string => {
+  if (!SOURCE.test(url) || existsSync(new URL(url))) return url;
+  const compiled = url.replace(SOURCE, '$1js');
+  return existsSync(new URL(compiled)) ? compiled : url;
+};
+
 /** A relative path would be looked for in this package, because the threads that import it begin here. */
 const moduleOf = (module: URL | string, where: string): string => {
-  if (module instanceof URL) return module.href;
-  if (!RELATIVE.test(module)) return module;
+  if (module instanceof URL) return asCompiled(module.href);
+  // What `require.resolve` gives is no URL: a # or a % in it is part of a name.
+  if (module.startsWith('/') && existsSync(module)) return pathToFileURL(module).href;
+  if (!RELATIVE.test(module)) return asCompiled(module);
   throw new TypeError(
     `${where}: the module ${module} is relative; write new URL('${module}', ${HERE})`,
   );
@@ -94,6 +107,17 @@ export const checkAlone = (spec: ChildSpec): void => {
     throw new TypeError(`${spec.name}: there is no other node, but it is to run at ${spec.at}`);
   }
   if (spec.kind === 'supervisor') spec.children.forEach(checkAlone);
+};
+
+/** Each thread imports the module of its actor. One that starts a system with itself in it would start threads without end. */
+export const checkNotImporting = (spec: ChildSpec, importing: readonly string[]): void => {
+  if (spec.kind === 'supervisor') {
+    for (const child of spec.children) checkNotImporting(child, importing);
+  } else if (importing.includes(spec.module)) {
+    throw new TypeError(
+      `${spec.name}: importing ${spec.module} starts the system again on the actor's thread; put startSystem under if (isMainThread)`,
+    );
+  }
 };
 
 /** What is started at run time runs on the node that starts it. */

@@ -5,6 +5,7 @@
 import type { RuntimeEvent } from './events.ts';
 import type { SystemOptions } from './standalone.ts';
 import type { System } from './system.ts';
+import { beingImported } from './thread/importing.ts';
 
 export { z } from 'zod';
 export { err, ok, type Result, unreachable } from '#proto/result.ts';
@@ -27,4 +28,7 @@ export type { Stopped, System } from './system.ts';
 export const startSystem = async (
   options: SystemOptions,
   watch?: (event: RuntimeEvent) => void,
-): Promise<System> => (await import('./standalone.ts')).startSystem(options, watch);
+): Promise<System> => {
+  const importing = beingImported();
+  return (await import('./standalone.ts')).startSystem(options, watch, importing);
+};

@@ -1,7 +1,7 @@
 /** A system without a topology file: its tree as plain data, each actor's module by its URL. */
 import path from 'node:path';
 import type { GroupOptions } from './child-options.ts';
-import { checkAlone, checkPhases, groupOf, parsed } from './child-spec.ts';
+import { checkAlone, checkNotImporting, checkPhases, groupOf, parsed } from './child-spec.ts';
 import { kafkaOptions } from './durable/kafka-options.ts';
 import { withMailboxes } from './durable/lines.ts';
 import type { RuntimeEvent } from './events.ts';
@@ -87,13 +87,16 @@ export const specOf = (options: SystemOptions): SystemSpec => {
 
 /**
  * Starts the actors in order, each on its thread. Rejects when one does not start; nothing is left running then. `watch` gets
- * every event from the first on. Without it, problems are printed on standard error (unwatched.ts).
+ * every event from the first on. Without it, problems are printed on standard error (unwatched.ts). `importing` are the
+ * modules of actors that this thread was importing at the call.
  */
 export const startSystem = async (
   options: SystemOptions,
   watch?: (event: RuntimeEvent) => void,
+  importing: readonly string[] = [],
 ): Promise<System> => {
   const alone = specOf(options);
+  checkNotImporting(alone.root, importing);
   // Only who has other nodes pays for what it takes to reach them.
   if (options.nodes === undefined) checkAlone(alone.root);
   const spec = options.nodes ? (await import('./remote/nodes.ts')).onNodes(alone, options) : alone;

@@ -5,6 +5,7 @@
 import { Script } from 'node:vm';
 import type { Directive, Failure } from '#supervisors/decide.ts';
 import type { ChildSpec, SupervisorSpec } from '../spec.ts';
+import { defaultOf } from '../thread/importing.ts';
 import { groupAt } from './supervision-tree.ts';
 
 export type Decider = (failure: Failure) => Directive;
@@ -33,7 +34,7 @@ const modulesIn = (spec: ChildSpec): readonly string[] =>
 
 /** Rejects with a TypeError that names the module when it holds none. */
 export const deciderIn = async (module: string): Promise<Decider> => {
-  const { default: decider } = (await import(module)) as { readonly default?: Decider };
+  const decider = await defaultOf<Decider>(module);
   if (typeof decider === 'function') return decider;
   throw new TypeError(`${module} exports no function by default, which a decider has to be`);
 };

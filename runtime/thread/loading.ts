@@ -2,11 +2,11 @@
 import { compile } from '#native/lanes/layout.ts';
 import type { Actor } from '../actor.ts';
 import { type MetricsWriter, writeMetrics } from '../metrics/metrics.ts';
-import { importable } from '../own-modules.ts';
 import { placed } from '../own-place.ts';
 import { type ActorPlace, ownPlaceOf } from '../system/directory.ts';
 import { sendingsOf } from '../system/sendings.ts';
 import type { Resident, Sending } from '../system/thread.ts';
+import { defaultOf, explained } from './importing.ts';
 
 export type Loaded = {
   readonly resident: Resident;
@@ -14,12 +14,9 @@ export type Loaded = {
   readonly metrics: MetricsWriter;
 };
 
-const imported = async (url: string): Promise<Actor | undefined> =>
-  ((await import(importable(url))) as { readonly default?: Actor }).default;
-
 /** Imports a module that a spare thread may come to need, and compiles what its actor reads and writes. */
 export const preload = async (url: string): Promise<void> => {
-  const actor = await imported(url);
+  const actor = await defaultOf<Actor>(url);
   if (actor?.core === undefined) return; // said where it is to start
   compile(actor.self.declaration);
   if (typeof actor.sends === 'function') return;
@@ -41,7 +38,9 @@ export const loadAll = async (
 const load = async (given: Resident, places: readonly ActorPlace[]): Promise<Loaded> => {
   const place = places[given.index]!;
   const { path } = place;
-  const module = await imported(given.module);
+  const module = await defaultOf<Actor>(given.module).catch((fault: unknown) => {
+    throw explained(fault, path, given.module);
+  });
   if (module?.core === undefined) {
     throw new TypeError(`${path}: ${given.module} exports no actor by default (defineActor)`);
   }

@@ -1,6 +1,7 @@
 /** Programs as their authors' tools leave them, and run them. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { type ActorOptions, type System, startSystem } from '#runtime/library.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -35,4 +36,38 @@ export default ${ACTOR};`;
   const codeCache = path.join(folder.path, 'cache');
   const system = await start(saved('posting.js', posting), { codeCache });
   expect(system.metrics().actors).toMatchObject([{ path: 'a', restarts: 0 }]);
+});
+
+test('a module that is named by its TypeScript source is found as what tsc has made of it', async () => {
+  const compiled = pathToFileURL(saved('compiled.js', `export default ${ACTOR};`));
+  const decider = pathToFileURL(saved('decider.mjs', "export default () => 'stop';"));
+  await start(compiled.href.replace(/js$/, 'ts'), { decider: decider.href.replace(/js$/, 'ts') });
+});
+
+test('an actor and a decider may be compiled to CommonJS, and be named by a path with any letters', async () => {
+  const common = (value: string): string =>
+    `Object.defineProperty(exports, '__esModule', { value: true }); exports.default = ${value};`;
+  const decider = saved('decider.cjs', common("() => 'stop'"));
+  await start(saved('c# 100%.cjs', common(ACTOR)), { decider });
+});
+
+test.each([
+  ['import.ts', "import './words.js';", /^a: Cannot find module .*words\.js.*Node itself loads/s],
+  ['enum.ts', 'export enum Word { Hi }', /^a: TypeScript enum .*--import tsx/s],
+  ['bundled.ts', undefined, /^a: its module \S+bundled\.ts does not exist.*file of its own/],
+])('what only a test runner or a bundler could load is explained: %s', async (name, text, said) => {
+  const file = text === undefined ? path.join(folder.path, name) : saved(name, text);
+  await expect(start(pathToFileURL(file))).rejects.toThrow(said);
+});
+
+test('a module that starts its own system on every thread is refused, and starts none', async () => {
+  const library = new URL('../../runtime/library.ts', import.meta.url);
+  // The variable bounds the threads of a runtime that does not refuse it.
+  const unguarded = `import { startSystem } from '${library}';
+process.env.DEPTH = (process.env.DEPTH ?? '') + '+';
+if (process.env.DEPTH === '+') await startSystem({ spares: 0, children: [{ name: 'a', module: import.meta.url }] });
+export default ${ACTOR};`;
+  await expect(start(saved('unguarded.js', unguarded))).rejects.toThrow(
+    /unguarded\.js.*if \(isMainThread\)/,
+  );
 });
