@@ -1,4 +1,5 @@
 /** Tells threads beforehand which of their actors they may restart by themselves: those that would come back alone and at once. */
+import { monotonicMs } from '#native/clock.ts';
 import { comesBackAlone, forgetsAtMs } from '#supervisors/grant.ts';
 import type { Judgement } from './judgement.ts';
 import type { Member } from './member.ts';
@@ -37,7 +38,7 @@ export class Grants {
 
   renew(): void {
     const { tree, history } = this.judgement;
-    const nowMs = Date.now();
+    const nowMs = monotonicMs();
     const settings = { seed: this.seed };
     const isForAll = this.unsure === undefined;
     for (const m of this.unsure ?? this.population.members) {

@@ -2,6 +2,7 @@
  * Carries out what the supervisors decide. Exits come in one at a time; restarts wait for their back-off without holding
  * up others; below one child of the root everything restarts one after the other, in start order.
  */
+import { monotonicMs } from '#native/clock.ts';
 import type { Exit, Plan, Settings } from '#supervisors/decide.ts';
 import { isAlone } from '#supervisors/grant.ts';
 import { isFailure, type Reason } from '#supervisors/strategy.ts';
@@ -152,7 +153,7 @@ export class Supervision {
     // Each supervisor hears of its own children.
     const families = [...Map.groupBy(fresh, (m) => parentOf(m.place.path)).values()];
     for (const m of alive) m.state = 'failed';
-    const exit = { reason, atMs: Date.now(), error };
+    const exit = { reason, atMs: monotonicMs(), error };
     const plan = families.length === 1 ? this.planAtOnce(families[0]!, exit) : undefined;
     for (const siblings of families) {
       this.deaths.push({ members: siblings, exit, returns: false, plan });
@@ -178,7 +179,7 @@ export class Supervision {
     this.grants.learn(member);
     if (!isAlive(member)) return; // it is being stopped
     this.population.rouse();
-    const exit = { reason: 'crash', atMs: Date.now() } as const;
+    const exit = { reason: 'crash', atMs: monotonicMs() } as const;
     const plan = this.planAtOnce([member], exit);
     this.deaths.push({ members: [member], exit, returns: true, plan });
     this.wake();

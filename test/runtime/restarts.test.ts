@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { ChildSpec } from '#runtime/spec.ts';
-import { actor, type TestSystem, testSystem } from '#test/kit/actors/system.ts';
+import { actor, supervisor, type TestSystem, testSystem } from '#test/kit/actors/system.ts';
 import { type Driver, fixture, openDriver } from './driver.ts';
 
 let system: TestSystem | undefined;
@@ -172,4 +172,22 @@ test('memory outside the heap above its limit ends the thread, and says so', asy
   expect(crash).toMatchObject({
     crash: { path: 'mortal', error: expect.stringMatching(/^holds \d+ MiB outside its heap/) },
   });
+});
+
+test('restarts leave the period of their supervisor on time when the clock of the machine is set back', async () => {
+  const children = ['a', 'b'].map((name) => mortalAs(name));
+  const s = await start({
+    ...supervisor('root', children),
+    intensity: { restarts: 1, periodS: 0.05 },
+  });
+  await s.kill('a');
+  await s.until(() => restarts(s, 'a') === 1);
+  const now = Date.now;
+  const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() - 3_600_000);
+  onTestFinished(() => clock.mockRestore());
+  await new Promise((done) => setTimeout(done, 200));
+  await s.kill('b');
+  const gaveUp = (): boolean => s.seen.some((event) => event.kind === 'escalated');
+  await s.until(() => gaveUp() || restarts(s, 'b') === 1);
+  expect(gaveUp()).toBe(false);
 });
