@@ -25,6 +25,7 @@ import { DeadLetterBook } from './system/dead-letters.ts';
 import { deathOf } from './system/death.ts';
 import { Deciders } from './system/deciders.ts';
 import { GuestPlaces } from './system/guests.ts';
+import { heapWarnings } from './system/heap-flags.ts';
 import type { Member } from './system/member.ts';
 import { Population } from './system/population.ts';
 import { type ProgramCalls, programCalls } from './system/program-calls.ts';
@@ -180,9 +181,8 @@ class Running {
     await this.control;
     await this.deciders.load(this.spec.root);
     await this.population.load();
-    for (const missing of this.population.unresolved) {
-      this.log('warn', `address finds nobody: ${missing}`);
-    }
+    for (const one of this.population.unresolved) log('warn', `address finds nobody: ${one}`);
+    for (const text of heapWarnings(this.spec.memoryMb)) log('warn', text);
     if (this.stopping === undefined) this.supervision.startAll();
   }
 

@@ -2,8 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type ActorOptions, type System, startSystem } from '#runtime/library.ts';
+import { heapWarnings } from '#runtime/system/heap-flags.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
 const folder = temporaryFolder('tool-chains-');
@@ -70,4 +71,17 @@ export default ${ACTOR};`;
   await expect(start(saved('unguarded.js', unguarded))).rejects.toThrow(
     /unguarded\.js.*if \(isMainThread\)/,
   );
+});
+
+test('a flag of Node that takes the place of the heap limit of threads is named in the log', async () => {
+  vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=4096');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const said: string[] = [];
+  const children = [{ name: 'a', module: saved('plain.js', `export default ${ACTOR};`) }];
+  const system = await startSystem({ memoryMb: 64, spares: 0, children }, (event) => {
+    if (event.kind === 'log') said.push(event.text);
+  });
+  await system.stop();
+  expect(said).toEqual([expect.stringMatching(/64 MiB has no effect.*--max-old-space-size/)]);
+  expect(heapWarnings(undefined)).toEqual([]);
 });
