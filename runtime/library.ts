@@ -8,17 +8,47 @@ import type { System } from './system.ts';
 import { beingImported } from './thread/importing.ts';
 
 export { z } from 'zod';
-export { err, ok, type Result, unreachable } from '#proto/result.ts';
+// A program that emits declarations needs a name for each type that it gets from here.
+export type {
+  Delivery,
+  DeliveryOf,
+  Field,
+  Fields,
+  Question,
+  QuestionOf,
+  TellOf,
+} from '#native/lanes/fields.ts';
+export { type Err, err, type Ok, ok, type Result, unreachable } from '#proto/result.ts';
+export type { Backoff } from '#supervisors/backoff.ts';
 export type { Directive, Failure } from '#supervisors/decide.ts';
+export type { AutoShutdown } from '#supervisors/tree.ts';
 export * from './actor.ts';
 export type { ActorOptions, ChildOptions, GroupOptions } from './child-options.ts';
+export type { Inside } from './control/inside.ts';
+export type { Durable, KafkaOptions } from './durable/keeping.ts';
 export type { Crash, DeadLetter, DeadLetters, DeadReason, Notice, RuntimeEvent } from './events.ts';
 export type { ActorNumbers, MetricsSnapshot } from './metrics/numbers.ts';
+export type { Snapshot } from './metrics/snapshot.ts';
+export type { PoolShape } from './pool-spec.ts';
 export { type Recorded, type Recorder, recorder } from './recorder.ts';
-export type { Intensity, OnFull, RestartType, ShutdownPhase, Strategy } from './spec.ts';
+export type {
+  ActorSpec,
+  Intensity,
+  LaneSettings,
+  OnFull,
+  OtlpSettings,
+  RestartType,
+  ShutdownPhase,
+  SlabSettings,
+  Start,
+  Strategy,
+  TraceSettings,
+} from './spec.ts';
 export type { SystemOptions } from './standalone.ts';
 export type { Decider } from './system/deciders.ts';
+export type { Facts } from './system/record.ts';
 export type { ShutdownReport } from './system/shutdown.ts';
+export type { Inspection, StartedLine } from './system/thread.ts';
 export type { Stopped, System } from './system.ts';
 
 /**

@@ -143,6 +143,10 @@ const builtins: Plugin = {
   }),
 };
 
+/** A source as seen from `dist` of a package, in whichever folder that was made. */
+const sourceInPackage = (source: string, map: string): string =>
+  `../${inRoot(path.resolve(path.dirname(map), source))}`;
+
 /** For whom a bundle is: this checkout, the package, or the package that has the actor runtime only. */
 export type Purpose = 'checkout' | 'package' | 'library';
 
@@ -177,6 +181,7 @@ export const build = async (folder: string, purpose: Purpose): Promise<void> => 
     codeSplitting: { groups: chunkGroups(ROOT) },
     sourcemap: true,
     sourcemapExcludeSources: true,
+    ...(isPackage ? { sourcemapPathTransform: sourceInPackage } : {}),
     // Each thread keeps the text of what it runs. Names stay as they are. Under an error in a program of somebody else Node
     // prints a line of it, which should be one that can be read.
     minify: {

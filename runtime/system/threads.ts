@@ -1,4 +1,5 @@
 /** Actor threads as the main thread sees them: born, asked with deadlines, terminated in custody. */
+import { existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
@@ -93,7 +94,11 @@ let entry: URL | undefined;
 
 /** Where a process runs the sources, as tests do, its threads still run the bundle of them if it has been made. */
 const entryOfThreads = (): URL => {
-  if (isBundled) return ENTRY;
+  if (isBundled) {
+    if (existsSync(ENTRY)) return ENTRY;
+    const remedy = 'keep the library out of the bundle of a program (esbuild: --packages=external)';
+    throw new Error(`threads start from ${fileURLToPath(ENTRY)}, which does not exist; ${remedy}`);
+  }
   const folder = madeBundle(fileURLToPath(new URL('../../', import.meta.url)));
   return folder === undefined
     ? ENTRY

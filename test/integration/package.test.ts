@@ -222,6 +222,30 @@ test('the actor runtime by itself brings the pages that its guide links to', () 
   expect(readdirSync(own)).toEqual(expect.arrayContaining(pages));
 });
 
+test('its source maps do not name the folder in which it was packed', () => {
+  const dist = path.join(consumer, 'node_modules', LIBRARY, 'dist');
+  const map = readFileSync(path.join(dist, 'runtime.thread.worker.mjs.map'), 'utf8');
+  expect(JSON.parse(map)).toMatchObject({ sources: ['../runtime/thread/worker.ts'] });
+});
+
+test('a program whose bundle has swallowed the library is told to leave it out', async () => {
+  const dist = path.join(consumer, 'node_modules', LIBRARY, 'dist');
+  const filter = (file: string): boolean => file === dist || /(?<!worker)\.mjs$/.test(file);
+  cpSync(dist, path.join(consumer, 'bundle'), { recursive: true, filter });
+  const program = `import { startSystem } from './bundle/runtime.library.mjs';
+await startSystem({ children: [{ name: 'a', module: import.meta.resolve('./greeter.ts') }] });`;
+  writeFileSync(path.join(consumer, 'bundled.js'), program);
+  const { code, stderr } = await run(['bundled.js']);
+  expect([code, stderr]).toEqual([1, expect.stringContaining('--packages=external')]);
+});
+
+const EXPORTS = `import * as r from 'cybermesh/runtime';
+export const work = r.address('work', { job: r.delivery({ id: r.optional(r.u32) }) });
+export const { ask, tell, start, inside, snapshot, facts } = await r.startSystem({ children: [] });
+export const results = [r.ok(1), r.err('no'), await inside.inspect('work')] as const;
+export const copied = (all: r.SystemOptions, one: r.ActorOptions) => ({ ...all, ...one });
+`;
+
 test.each(['nodenext', 'bundler'])(
   'its types hold for a consumer with moduleResolution %s, and refuse a wrong message',
   async (resolution) => {
@@ -234,6 +258,8 @@ test.each(['nodenext', 'bundler'])(
       types: ['node'],
       strict: true,
       noEmit: true,
+      // As in a library or a workspace: the type of each export needs a name that its package can import.
+      declaration: true,
       allowImportingTsExtensions: true,
       // The declarations of the package are checked, and those that come with the compiler are not.
       skipLibCheck: false,
@@ -243,10 +269,14 @@ test.each(['nodenext', 'bundler'])(
     const wrong = blocks[1]!.replace("name: 'world'", 'nickname: 1');
     expect(wrong).not.toBe(blocks[1]);
     writeFileSync(path.join(consumer, 'wrong.ts'), wrong);
+    writeFileSync(path.join(consumer, 'exports.ts'), EXPORTS);
     const project = path.join(consumer, `tsconfig.${resolution}.json`);
     writeFileSync(
       project,
-      JSON.stringify({ compilerOptions, files: ['main.ts', 'wrong.ts', 'alone/main.ts'] }),
+      JSON.stringify({
+        compilerOptions,
+        files: ['main.ts', 'wrong.ts', 'exports.ts', 'alone/main.ts'],
+      }),
     );
     const { stdout } = await run([
       path.join(ROOT, 'node_modules/typescript/bin/tsc'),
