@@ -171,8 +171,10 @@ export type Nodes = {
   readonly unreachableMs: number;
   readonly all: readonly {
     readonly name: string;
-    /** Multiaddr on which it listens, `/ip4/10.0.0.2/tcp/7400`. */
+    /** Multiaddr at which the others reach it, `/ip4/10.0.0.2/tcp/7400`. */
     readonly address: string;
+    /** Where it listens, if not there. */
+    readonly listen?: string | undefined;
     /** Its public key, 64 hexadecimal digits. */
     readonly key: string;
   }[];

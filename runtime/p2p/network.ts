@@ -55,6 +55,8 @@ export type NetworkSettings = HostSettings & {
   ) => void;
   /** Somebody with another key answers at the address of this peer. It is said once until the peer has been reached. */
   readonly onOtherKey?: (peer: Peer) => void;
+  /** An attempt to reach this peer has failed. Another one follows. */
+  readonly onFailed?: (id: string, fault: unknown) => void;
 };
 
 export type Network = {
@@ -245,6 +247,7 @@ const keepConnected = async (
   let dialMs = DIAL_FIRST_MS;
   let isSaid = false;
   const failed = (error: unknown): void => {
+    settings.onFailed?.(link.peer.id, error);
     if (isSaid || !isOtherKey(error)) return;
     isSaid = true;
     settings.onOtherKey?.(link.peer);

@@ -125,6 +125,7 @@ class Channel {
 
   private dial({ name: identity, psk }: Key): void {
     const [, kind, host, , port] = this.peer.address.split('/');
+    // Without a family Node tries several addresses, and the process crashes when TLS has wrapped the socket before the second.
     const family = kind!.endsWith('6') ? 6 : 4;
     const socket = connectTls({
       ...{ ...TLS, socket: connect({ host: host!, port: Number(port), family }) },
@@ -137,7 +138,7 @@ class Channel {
       socket.setTimeout(0);
       this.take(socket);
     });
-    socket.on('error', () => {}); // it closes
+    socket.on('error', (fault) => this.settings.onFailed?.(this.peer.id, fault)); // it closes
     this.replace(socket);
   }
 

@@ -6,8 +6,9 @@ import type { Nodes } from '../spec.ts';
 import type { Outbox } from './attention.ts';
 import { type ChannelSettings, openChannels } from './channels.ts';
 import { Line } from './line.ts';
+import { listeningOf } from './listening.ts';
 import { type Ground, Stage } from './stage.ts';
-import { isOfAddress, listenError, otherKeyText, strangerText } from './troubles.ts';
+import { Absences, isOfAddress, listenError, otherKeyText, strangerText } from './troubles.ts';
 
 const PROTOCOL = '/cybermesh/actors/1';
 /** The largest message, and what travels with it. */
@@ -36,6 +37,7 @@ export const openLines = async (
   declarations: ReadonlyMap<number, Declaration>,
   open: (settings: ChannelSettings) => Promise<Pick<Network, 'send'>> = openChannels,
 ): Promise<void> => {
+  const listening = await listeningOf(all.find(({ name }) => name === me)!);
   // A report of a stand-in's last messages would help nobody: they are those of others.
   const host = { ...ground.host, flightMessages: 0 };
   const stage = new Stage({ ...ground, host }, declarations);
@@ -46,11 +48,12 @@ export const openLines = async (
       return [name, new Line(name, stage, write)] as const;
     }),
   );
+  const absences = new Absences(me, listening, (text) => stage.log('warn', text));
   const miss = (): void => {
-    for (const { name, wasUp } of lines.values()) {
-      if (wasUp || ground.shell.stopped) continue;
-      stage.log('warn', `${name} has not been reached yet`);
-      for (const index of stage.standInsOf(name)) stage.miss(index);
+    for (const node of others) {
+      if (lines.get(node.name)!.wasUp || ground.shell.stopped) continue;
+      absences.missed(node);
+      for (const index of stage.standInsOf(node.name)) stage.miss(index);
     }
   };
   setTimeout(miss, unreachableMs).unref();
@@ -58,10 +61,9 @@ export const openLines = async (
     for (const { travellers } of lines.values()) travellers.part(actors);
   };
   stage.attend(outboxOf([...lines.values()]));
-  const listen = all.find(({ name }) => name === me)!.address;
   const network = await open({
     seed: readSeed(keyFile),
-    listen,
+    listen: listening.address,
     protocol: PROTOCOL,
     peers: others.map(({ name, address, key }) => {
       return { id: name, address, publicKey: Buffer.from(key, 'hex') };
@@ -82,7 +84,10 @@ export const openLines = async (
       else stage.log('warn', reason === 'too-many-strangers' ? crowd : `${who}: ${reason}`);
     },
     onOtherKey: (peer) => stage.log('warn', otherKeyText(peer)),
+    onFailed: (name, fault) => {
+      if (!lines.get(name)!.wasUp) absences.failed(name, fault);
+    },
   }).catch((fault: Error) => {
-    throw isOfAddress(fault) ? listenError(me, listen, fault) : fault;
+    throw isOfAddress(fault) ? listenError(me, listening, fault) : fault;
   });
 };

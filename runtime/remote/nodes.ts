@@ -12,8 +12,10 @@ export type NodesOptions = {
   /** Every node by its name, this one included: the same on all of them. */
   readonly nodes?: {
     readonly [name: string]: {
-      /** Multiaddr on which it listens, such as `/ip4/10.0.0.2/tcp/7400`. */
+      /** Multiaddr at which the others reach it, such as `/ip4/10.0.0.2/tcp/7400`. */
       readonly address: string;
+      /** Where it listens, if not there: `/ip4/0.0.0.0/tcp/7400` behind NAT or a proxy. */
+      readonly listen?: string;
       /** Its public key, 64 hexadecimal digits. */
       readonly key: string;
     };

@@ -1,14 +1,15 @@
-/** Puts into words why a node cannot listen or refuses another one, with the names and settings of the topology. */
+/** Puts into words why a node cannot listen, or does not meet another one, with the names and settings of the topology. */
 import type { Stranger } from '../p2p/host.ts';
 import type { Nodes } from '../spec.ts';
+import type { Listening } from './listening.ts';
 
 type Node = Nodes['all'][number];
 
 const CODE = /\bE[A-Z_]{4,}\b/;
 
-const causesOf = (setting: string): { readonly [code: string]: string } => ({
+const causesOf = (me: string, setting: string): { readonly [code: string]: string } => ({
   EADDRINUSE: `the port is in use; stop what listens there, or change ${setting}`,
-  EADDRNOTAVAIL: `this machine has no such address; start the node on the machine that has it, or change ${setting}`,
+  EADDRNOTAVAIL: `this machine has no such address; start the node on the machine that has it, or change ${setting}. Behind NAT or a proxy, set nodes.${me}.listen`,
   EACCES: `this user may not use the port; choose one from 1024 on in ${setting}`,
   ENOTFOUND: `the name of the host is not known; correct ${setting}`,
 });
@@ -18,17 +19,71 @@ export const isOfAddress = ({ name }: Error): boolean =>
   ['UnsupportedListenAddressesError', 'ValidationError', 'InvalidMultiaddrError'].includes(name);
 
 /** libp2p keeps nothing of the system's error but its text, among lines of advice that a program cannot follow. */
-export const listenError = (me: string, address: string, fault: Error): Error => {
-  const setting = `nodes.${me}.address`;
+export const listenError = (
+  me: string,
+  { setting, given, address }: Listening,
+  fault: Error,
+): Error => {
   const line = fault.message.split('\n').find((one) => one.includes(`${address}: `));
   const said = line?.replace(`${address}: `, '').replace('Error: ', '').trim() ?? fault.message;
   const code = CODE.exec(said)?.[0];
-  const cause = causesOf(setting)[code ?? ''] ?? `${said}; check ${setting}`;
-  const where = code === undefined ? address : `${address} (${code})`;
+  const cause = causesOf(me, setting)[code ?? ''] ?? `${said}; check ${setting}`;
+  const where = code === undefined ? given : `${given} (${code})`;
   const error = new Error(`the node ${me} cannot listen on ${where}: ${cause}`, { cause: fault });
   error.name = 'ListenError';
   return error;
 };
+
+const NO_ANSWER = 'nothing answers there; check its machine and the firewalls between';
+const NO_NAME = 'the name of the host is not known';
+const NO_ROUTE = 'there is no route to it';
+const DIAL_CAUSES: { readonly [code: string]: string } = {
+  ECONNREFUSED: 'nothing listens there, or a firewall refuses the connection',
+  ENOTFOUND: NO_NAME,
+  EAI_AGAIN: `${NO_NAME}, because no name server answers`,
+  EHOSTUNREACH: NO_ROUTE,
+  ENETUNREACH: NO_ROUTE,
+  ETIMEDOUT: NO_ANSWER,
+};
+
+/** `fault` is that of the last attempt; undefined while the first one lasts. */
+export const notReachedText = ({ name, address }: Node, fault: unknown): string => {
+  const start = `${name} has not been reached yet at ${address}`;
+  if (!(fault instanceof Error)) return start;
+  if (fault.name === 'TimeoutError' || fault.name === 'AbortError') return `${start}: ${NO_ANSWER}`;
+  const { code = '' } = fault as NodeJS.ErrnoException;
+  const cause = DIAL_CAUSES[code];
+  if (cause !== undefined) return `${start} (${code}): ${cause}`;
+  return `${start}: the handshake fails (${fault.message}); another program may have the port, or a proxy whose node is down`;
+};
+
+/** Says once of each node that has not been reached in time why that is, as soon as an attempt has shown it. */
+export class Absences {
+  private readonly faults = new Map<string, unknown>();
+  private readonly unexplained = new Map<string, Node>();
+  private readonly warn: (text: string) => void;
+  /** What is wrong on this side, until it has been said. */
+  private own: string | undefined;
+
+  constructor(me: string, { given, address, isHidden }: Listening, warn: (text: string) => void) {
+    this.warn = warn;
+    const cause = `${given} is ${address} on its own machine; set nodes.${me}.listen`;
+    this.own = isHidden ? `other machines cannot reach ${me}, because ${cause}` : undefined;
+  }
+
+  failed(name: string, fault: unknown): void {
+    this.faults.set(name, fault);
+    const node = this.unexplained.get(name);
+    if (this.unexplained.delete(name)) this.warn(notReachedText(node!, fault));
+  }
+
+  missed(node: Node): void {
+    if (!this.faults.has(node.name)) this.unexplained.set(node.name, node);
+    this.warn(notReachedText(node, this.faults.get(node.name)));
+    if (this.own !== undefined) this.warn(this.own);
+    this.own = undefined;
+  }
+}
 
 /** Its key is nobody's, so only the host that it comes from can say who it may be. */
 export const strangerText = (

@@ -8,15 +8,19 @@ export const word = z
     'a name starts with a letter; then letters, digits and - (lower case)',
   );
 
+const address = z
+  .string()
+  .regex(/^\/(ip4|ip6|dns4|dns6)\/[^/]+\/tcp\/\d+$/, 'expected /ip4/10.0.0.2/tcp/7400');
+
 /** Without any, all of the tree runs in one process. */
 export const nodesSection = z
   .record(
     word,
     z.strictObject({
-      address: z
-        .string()
-        .regex(/^\/(ip4|ip6|dns4|dns6)\/[^/]+\/tcp\/\d+$/, 'expected /ip4/10.0.0.2/tcp/7400')
-        .describe('where it listens for the others, such as /ip4/10.0.0.2/tcp/7400'),
+      address: address.describe('where the others reach it, such as /ip4/10.0.0.2/tcp/7400'),
+      listen: address
+        .optional()
+        .describe('where it listens if not on address, such as /ip4/0.0.0.0/tcp/7400 behind NAT'),
       key: z
         .string()
         .regex(/^[0-9a-f]{64}$/, 'expected 64 hexadecimal digits in lower case')

@@ -8,7 +8,8 @@ import { keyPairFromSeed, writeKeyPair } from '#native/crypto.ts';
 import { inWords } from '#runtime/cli/launch.ts';
 import { startSystem } from '#runtime/library.ts';
 import { openNetwork } from '#runtime/p2p/network.ts';
-import { listenError, strangerText } from '#runtime/remote/troubles.ts';
+import { listeningOf } from '#runtime/remote/listening.ts';
+import { listenError, notReachedText, strangerText } from '#runtime/remote/troubles.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -81,7 +82,8 @@ test.each([
   const fault = new Error(
     `Some configured addresses failed:\n\n  ${address}: Error: ${cause}\n at x`,
   );
-  expect(listenError('home', address, fault).message).toMatch(words);
+  const listening = { setting: 'nodes.home.address', given: address, address, isHidden: false };
+  expect(listenError('home', listening, fault).message).toMatch(words);
 });
 
 test('a stranger from a host that no node has gets no name', () => {
@@ -89,4 +91,54 @@ test('a stranger from a host that no node has gets no name', () => {
   const text = strangerText('12D3', { host: '127.0.0.2', key: 'ab' }, others);
   expect(text).toContain('from 127.0.0.2 with the key ab');
   expect(text).not.toContain('away');
+});
+
+test('a node listens where listen says, and tells why it has not reached another one', async () => {
+  const [published, own] = [await freePort(), await freePort()];
+  await using proxy = createServer().listen(published, '127.0.0.1');
+  await once(proxy, 'listening');
+  const options = await optionsOf('behind', published);
+  const { home, away } = options.nodes;
+  const nodes = { home: { ...home, listen: addressOf(own) }, away };
+  const said: string[] = [];
+  const system = await startSystem({ ...options, nodes, unreachableMs: 1000 }, (event) => {
+    if (event.kind === 'log') said.push(event.text);
+  });
+  try {
+    const [fault] = await once(createServer().listen(own, '127.0.0.1'), 'error');
+    expect(fault).toMatchObject({ code: 'EADDRINUSE' });
+    const missed = await until(() => said.find((text) => text.includes('ECONNREFUSED')));
+    expect(missed).toContain(
+      `away has not been reached yet at ${away.address} (ECONNREFUSED): nothing listens there`,
+    );
+  } finally {
+    await system.stop();
+  }
+});
+
+test.each([
+  [undefined, /tcp\/1$/],
+  [new DOMException('aborted', 'TimeoutError'), /nothing answers there/],
+  [Object.assign(new Error(), { code: 'ENOTFOUND' }), /the name of the host is not known/],
+  [new Error('unexpected end'), /the handshake fails \(unexpected end\)/],
+])('why a node is not reached is put into words: %s', (fault, words) => {
+  expect(notReachedText({ name: 'away', address: addressOf(1), key: '' }, fault)).toMatch(words);
+});
+
+test.each([
+  ['/dns4/both/tcp/1', '/ip4/10.0.0.2/tcp/1', false],
+  ['/dns6/both/tcp/1', '/ip6/fd00::2/tcp/1', false],
+  ['/dns4/own/tcp/1', '/ip4/127.0.1.1/tcp/1', true],
+  ['/dns4/localhost/tcp/1', '/ip4/127.0.0.1/tcp/1', false],
+  ['/dns6/own/tcp/1', '/dns6/own/tcp/1', false],
+])('the node at %s listens on %s', async (given, address, isHidden) => {
+  const hosts: { readonly [name: string]: string } = {
+    ...{ 'both 4': '10.0.0.2', 'both 6': 'fd00::2' },
+    ...{ 'own 4': '127.0.1.1', 'localhost 4': '127.0.0.1' },
+  };
+  const found = await listeningOf({ name: 'a', address: given, key: '' }, (host, { family }) => {
+    const known = hosts[`${host} ${family}`];
+    return known ? Promise.resolve({ address: known }) : Promise.reject(new Error('ENOTFOUND'));
+  });
+  expect(found).toMatchObject({ address, isHidden });
 });
