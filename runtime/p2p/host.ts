@@ -19,6 +19,8 @@ export type HostSettings = {
   /** 32-byte Ed25519 seed: the node's identity. */
   readonly seed: Uint8Array;
   readonly listen: string;
+  /** No connection is ended for being idle for less than this. */
+  readonly silenceMs?: number;
   readonly onDropped: (
     id: string,
     reason: 'refused-peer' | 'too-many-strangers',
@@ -32,6 +34,8 @@ export type HostSettings = {
 export const DIAL_LAST_MS = 16_000;
 /** What may be on its way in one stream: 40 MB/s over 100 ms. yamux begins with less, and needs the round trip to grow. */
 export const WINDOW_BYTES_MAX = 4 << 20;
+/** libp2p's own time after which it ends an idle connection. Heartbeats may be further apart. */
+const IDLE_MS = 120_000;
 /** One ping measures the round trip; the next comes after days. */
 const PING_MS = 2 ** 31 - 1;
 
@@ -66,12 +70,17 @@ export const createNode = async (
       maxReadBufferLength: 2 * WINDOW_BYTES_MAX,
     },
   });
+  const idleMs = Math.max(IDLE_MS, settings.silenceMs ?? 0);
+  const sockets = tcp({
+    inboundSocketInactivityTimeout: idleMs,
+    outboundSocketInactivityTimeout: idleMs,
+  });
   return await createLibp2p({
     start: false,
     privateKey: identityOf(settings.seed),
     addresses: { listen: [settings.listen] },
     transports: [
-      (components) => withTls(withShortNegotiation(tcp()(components)), crowded, settings.onTls),
+      (components) => withTls(withShortNegotiation(sockets(components)), crowded, settings.onTls),
     ],
     connectionEncrypters: [(components) => endingNegotiation(inWholeRecords(noise()(components)))],
     streamMuxers: [() => withShortStreamNegotiation(withFewWindowUpdates(muxer()))],

@@ -321,3 +321,16 @@ test('a small frame is one write to the socket, and its receiver writes nothing 
     writes.mockRestore();
   }
 });
+
+test('a connection may be idle for as long as its peer may be silent', async () => {
+  using limits = vi.spyOn(Socket.prototype, 'setTimeout');
+  const [a, b] = await Promise.all([identity('a'), identity('b')]);
+  const events: string[] = [];
+  const patient = { silenceMs: 600_000 };
+  await open(a, [b.peer], events, [], patient);
+  await open(b, [a.peer], events, [], patient);
+  await until(() => events.includes('a up') && events.includes('b up'));
+  const sockets = (limits.mock.contexts as Socket[]).filter((socket) => socket.bytesRead > 0);
+  expect(sockets.length).toBeGreaterThan(1);
+  for (const { timeout } of sockets) expect(timeout).toBeGreaterThanOrEqual(patient.silenceMs);
+});
