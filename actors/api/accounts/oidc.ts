@@ -117,9 +117,12 @@ export const openOidc = (
         .then((tokens) => claimsOf(configuration, tokens, settings))
         .catch((fault: unknown) => {
           log('a login at the provider of OpenID Connect has failed', reasonOf(fault));
+          // This reason came by way of the browser, for the login that it began. Others may tell of our settings.
+          const isForUser = fault instanceof openid.AuthorizationResponseError;
+          const why = isForUser ? reasonOf(fault) : 'the log says why';
           throw new ProblemError(
             'unauthorized',
-            'the provider does not confirm who you are; the log says why',
+            `the provider does not confirm who you are; ${why}`,
           );
         });
       return identityOf(claims, settings);

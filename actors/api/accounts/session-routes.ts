@@ -1,8 +1,9 @@
 /** Logging in and out, and who one is: each answers with who one is then. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { AnswerOf } from '../client.ts';
-import { addOpenRoute } from '../http/routes.ts';
+import { addOpenRoute, PREFIX } from '../http/routes.ts';
 import type { Door } from './admission.ts';
+import { showRefusals } from './refusal-page.ts';
 
 export type SessionView = AnswerOf<'GET /session'>;
 
@@ -20,6 +21,7 @@ export const addSessionRoutes = (app: FastifyInstance, door: Door): void => {
   addOpenRoute(app, '/login', {
     POST: async (request, reply) => view(request, await door.logIn(request, reply)),
   });
+  showRefusals(app, `${PREFIX}/login/oidc`);
   for (const [path, isBack] of [
     ['/login/oidc', false],
     ['/login/oidc/callback', true],

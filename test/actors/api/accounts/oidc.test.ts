@@ -29,7 +29,12 @@ afterAll(async () => {
 });
 
 /** To the provider and back; `change` is what somebody does to the address on the way. */
-const logIn = async (change = (url: URL): void => void url, cookie?: string, at = host) => {
+const logIn = async (
+  change = (url: URL): void => void url,
+  cookie?: string,
+  at = host,
+  accept = '*/*',
+) => {
   const begun = await at.send('/login/oidc', { headers: { 'sec-fetch-site': 'none' } });
   expect(begun.status).toBe(302);
   const asked = new URL(begun.headers.get('location')!);
@@ -40,7 +45,7 @@ const logIn = async (change = (url: URL): void => void url, cookie?: string, at 
   change(back);
   return at.send(back.pathname.replace('/api/v1', '') + back.search, {
     cookie: cookie ?? cookiesOf(begun),
-    headers: { 'sec-fetch-site': 'cross-site' },
+    headers: { 'sec-fetch-site': 'cross-site', accept },
   });
 };
 
@@ -91,6 +96,31 @@ test('somebody without a role is told what the provider has sent', async () => {
   expect(await (await logIn()).text()).toContain('has none of their groups: /staff');
   claims = { teams: ['staff'] };
   expect(await (await logIn()).text()).toMatch(/sends no groups. Its claims are .*teams/);
+});
+
+const BROWSER = 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8';
+
+test('a refused browser gets a page that says why and leads to the login; a program gets a problem', async () => {
+  claims = { preferred_username: 'bob', groups: ['<b>"R&D"</b>'] };
+  const response = await logIn(undefined, undefined, host, BROWSER);
+  expect(response.status).toBe(403);
+  expect(response.headers.get('content-type')).toBe('text/html; charset=utf-8');
+  const page = await response.text();
+  expect(page).toContain('none of their groups: &#60;b&#62;&#34;R&#38;D&#34;&#60;/b&#62;');
+  expect(page).toContain('<a href="/">');
+  expect(host.calls.at(-1)?.reason).toContain('bob has no role here');
+  expect(await (await logIn()).json()).toMatchObject({ status: 403 });
+});
+
+test('whoever the provider turns away reads its reason, and nobody else can put one there', async () => {
+  const deny = (url: URL): void => {
+    url.searchParams.delete('code');
+    url.searchParams.set('error', 'access_denied');
+    url.searchParams.set('error_description', 'Ask the help desk');
+  };
+  const pageWith = async (cookie?: string) => (await logIn(deny, cookie, host, BROWSER)).text();
+  expect(await pageWith()).toContain('the provider says access_denied Ask the help desk');
+  expect(await pageWith('cybermesh-oidc=a.b.c')).not.toContain('help desk');
 });
 
 test('groups that the ID token lacks come from UserInfo, if that is about the same user', async () => {
@@ -159,6 +189,8 @@ test('the log says what is wrong with the address of a provider', async () => {
     const other = await apiWith({ issuer });
     expect((await other.send('/login/oidc')).status).toBe(503);
     expect(JSON.stringify(other.log)).toContain(reason);
+    const page = await other.send('/login/oidc', { headers: { accept: BROWSER } });
+    expect(await page.text()).toMatch(/<p>.* cannot be used/);
   }
 });
 

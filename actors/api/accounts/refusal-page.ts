@@ -1,0 +1,41 @@
+/** A login at a provider has no page of ours around it, so a browser that is refused there is shown one. */
+import { createHash } from 'node:crypto';
+import type { FastifyInstance } from 'fastify';
+import { PROBLEM_TYPE, type Problem } from '../http/problem.ts';
+
+const STYLE =
+  'body { font: 15px / 1.5 system-ui, sans-serif; max-width: 70ch; margin: 44px auto; padding: 0 16px; overflow-wrap: anywhere }';
+const STYLE_HASH = createHash('sha256').update(STYLE).digest('base64');
+const POLICY = `default-src 'none'; style-src 'sha256-${STYLE_HASH}'; img-src data:; frame-ancestors 'none'`;
+
+const asText = (text: string): string =>
+  text.replace(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
+
+const pageOf = ({ detail }: Problem): string => `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<link rel="icon" href="data:,">
+<title>CyberMesh</title>
+<style>${STYLE}</style>
+<h1>The login has failed.</h1>
+<p>${asText(detail)}</p>
+<p><a href="/">Back to the login</a></p>
+</html>
+`;
+
+/**
+ * Turns every problem of the routes that begin with `prefix` into a page, for whoever asks for HTML. Add it after the hook of the
+ * audit log, which reads the problem.
+ */
+export const showRefusals = (app: FastifyInstance, prefix: string): void => {
+  app.addHook('onSend', async ({ routeOptions, headers }, reply, answer) => {
+    if (!routeOptions.url?.startsWith(prefix) || !headers.accept?.includes('text/html')) {
+      return answer;
+    }
+    if (!String(reply.getHeader('content-type')).startsWith(PROBLEM_TYPE)) return answer;
+    reply.type('text/html; charset=utf-8').header('content-security-policy', POLICY);
+    return pageOf(JSON.parse(String(answer)) as Problem);
+  });
+};
