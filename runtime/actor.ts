@@ -356,6 +356,7 @@ export type Actor = {
   // biome-ignore lint/suspicious/noExplicitAny: as above
   readonly sends: Sends | ((config: any) => Sends);
   readonly offers?: readonly ServiceKey[];
+  readonly counters?: readonly string[];
   /** Set while it runs. */
   readonly place?: OwnPlace | undefined;
   // biome-ignore lint/suspicious/noExplicitAny: as above
@@ -384,6 +385,8 @@ export const defineActor = <
     readonly core: Core<Config, State, Self, Commands>;
     readonly sends: Sends | ((config: Config) => Sends);
     readonly offers?: readonly ServiceKey<NoInfer<D>>[];
+    /** Names for `emit` that show 0 from the start. Prometheus sees no increase in a counter that first appears with 1. */
+    readonly counters?: readonly string[];
     readonly io?: Io<Config, Self, Commands>;
   } & (MessageOf<D> extends Self ? unknown : never),
 ): Actor => actor as unknown as Actor;

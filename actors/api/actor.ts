@@ -28,4 +28,5 @@ export default defineActor({
     ...(settings.shows.includes('detection') ? [features] : []),
   ],
   io,
+  counters: ['faults', 'refused', 'writes_refused'],
 });

@@ -4,4 +4,11 @@ import { core } from './core.ts';
 import { io } from './io.ts';
 import { audit, auditing } from './protocol.ts';
 
-export default defineActor({ self: audit, core, sends: [bus], offers: [auditing], io });
+export default defineActor({
+  self: audit,
+  core,
+  sends: [bus],
+  offers: [auditing],
+  io,
+  counters: ['lost'],
+});

@@ -11,4 +11,5 @@ export default defineActor({
   core: dispatchCore(crypto),
   sends: [bus, executor],
   io,
+  counters: ['policies_disbelieved', 'publish_retries', 'undeliverable'],
 });

@@ -10,4 +10,5 @@ export default defineActor({
   core: createCore(crypto),
   sends: [bus],
   io,
+  counters: ['drift_repaired', 'failed', 'pool_failures', 'publish_retries', 'refused'],
 });

@@ -13,4 +13,5 @@ export default defineActor({
   self: ensemble,
   core: ensembleCore(crypto),
   sends: [telemetry, signer, rules, math, ml, learning],
+  counters: ['batches_bereft', 'batches_expired', 'batches_hurried', 'verdicts_late'],
 });

@@ -10,4 +10,5 @@ export default defineActor({
   core: executorCore(crypto),
   sends: [ingest],
   io,
+  counters: ['blocks_refused'],
 });

@@ -13,4 +13,5 @@ export default defineActor({
   core,
   io,
   sends: [ensemble, rules, math, ml, telemetry],
+  counters: ['stale_batches', 'vectors_refused', 'window_packets_late', 'windows_dropped'],
 });

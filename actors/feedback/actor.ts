@@ -12,4 +12,16 @@ export default defineActor({
   sends: ({ projectionWaitMs }) => (projectionWaitMs > 0 ? [bus, persistence] : [bus]),
   offers: [learning],
   io,
+  counters: [
+    'anomalies_expired',
+    'anomalies_rejected',
+    'anomalies_timeout',
+    'redis_failures',
+    'refused_anomalies',
+    'refused_commits',
+    'refused_evidenceRequests',
+    'refused_policyAcks',
+    'refused_policyUpdates',
+    'words_against_final_states',
+  ],
 });

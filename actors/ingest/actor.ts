@@ -12,4 +12,18 @@ export default defineActor({
   core: ingestCore(crypto),
   sends: [bus, executor, replica],
   io,
+  counters: [
+    'back_pressure',
+    'evicted',
+    'expired',
+    'forwarded_dropped',
+    'forwarded_rejected',
+    'pool_failures',
+    'publish_retries',
+    'refused',
+    'reports_dropped',
+    'shared_nonces_failures',
+    'shared_nonces_forgotten',
+    'stage_rejected',
+  ],
 });

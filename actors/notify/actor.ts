@@ -5,4 +5,10 @@ import { createCore } from './core.ts';
 import { io } from './io.ts';
 import { notify } from './protocol.ts';
 
-export default defineActor({ self: notify, core: createCore(crypto), sends: [bus], io });
+export default defineActor({
+  self: notify,
+  core: createCore(crypto),
+  sends: [bus],
+  io,
+  counters: ['dropped', 'failures', 'refused_messages'],
+});

@@ -10,4 +10,5 @@ export default defineActor({
   core,
   sends: (settings) => [at(executor, settings.from), bus],
   io,
+  counters: ['acks_refused', 'divergences', 'fenced', 'unavailable'],
 });

@@ -345,8 +345,6 @@ export const core: Core<PersistenceConfig, State, Self, Commands> = {
     pending: 'open',
   }),
   start: (_state, fx) => {
-    // Prometheus sees no increase in a counter that first appears with 1, and this one never gets further.
-    fx.emit('divergences', 0);
     waitFor('its database', fx);
     fx.io('open', null);
   },

@@ -11,4 +11,18 @@ export default defineActor({
   core: createCore(crypto),
   sends: [executor, ingest],
   io,
+  counters: [
+    'consensus_view_changes',
+    'frames_dropped_bad_frame',
+    'frames_dropped_queue_full',
+    'frames_dropped_refused_peer',
+    'frames_dropped_too_many_strangers',
+    'frames_refused',
+    'genesis_refused',
+    'messages_rejected',
+    'misbehaviour',
+    'not_built',
+    'not_voted',
+    'timeouts',
+  ],
 });

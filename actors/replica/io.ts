@@ -103,7 +103,7 @@ const peerNetwork = (
       shares.within(from, bytes.length, () => hear(port, from, bytes, traceparent)),
     onPeer: (id, connected) => deliver({ kind: 'peer', id, connected }),
     onDropped: (id, reason) => {
-      port.emit(`frames_dropped_${reason.replace('-', '_')}`, 1);
+      port.emit(`frames_dropped_${reason.replaceAll('-', '_')}`, 1);
       if (reason === 'refused-peer') port.log('warn', 'a stranger was refused', { peer: id });
     },
   });

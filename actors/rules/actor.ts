@@ -4,4 +4,10 @@ import { core } from './core.ts';
 import { io } from './io.ts';
 import { rules } from './protocol.ts';
 
-export default defineActor({ self: rules, core, io, sends: [ensemble] });
+export default defineActor({
+  self: rules,
+  core,
+  io,
+  sends: [ensemble],
+  counters: ['tables_refused'],
+});

@@ -6,4 +6,10 @@ import { core } from './core.ts';
 import { io } from './io.ts';
 import { signer } from './protocol.ts';
 
-export default defineActor({ self: signer, core, sends: [ensemble, feedback, bus], io });
+export default defineActor({
+  self: signer,
+  core,
+  sends: [ensemble, feedback, bus],
+  io,
+  counters: ['dropped', 'limited', 'publish_retries', 'signed_afresh'],
+});

@@ -2,6 +2,7 @@
  * All metrics of a snapshot with their names. Prometheus and OpenTelemetry collectors get the same
  * ones.
  */
+import type { DeadReason } from '../events.ts';
 import { type Family, type Kind, type Labels, type Point, single } from './family.ts';
 import type { ActorNumbers, MetricsSnapshot } from './numbers.ts';
 
@@ -85,9 +86,23 @@ const ofCores = (actors: readonly ActorNumbers[]): Family[] => {
   return [...families.values()];
 };
 
+/** Every reason is shown from the start, so that an alert sees its first letter. */
+const NO_DEAD_LETTERS: { readonly [reason in DeadReason]: 0 } = {
+  'no-such-actor': 0,
+  'actor-stopped': 0,
+  'mailbox-full': 0,
+  'dropped-new': 0,
+  'stale-reply': 0,
+  expired: 0,
+  cancelled: 0,
+  'stash-full': 0,
+  undecodable: 0,
+  poison: 0,
+};
+
 export const familiesOf = (snapshot: MetricsSnapshot): readonly Family[] => {
   const { actors, threads, deadLetters, sparesReady, slabsFree, runtime } = snapshot;
-  const byReason = Object.entries(deadLetters.byReason);
+  const byReason = Object.entries({ ...NO_DEAD_LETTERS, ...deadLetters.byReason });
   const all: readonly Family[] = [
     ...table('actor', OF_ACTOR, actors, ofPath),
     waiting(snapshot),

@@ -49,11 +49,9 @@ const load = async (given: Resident, places: readonly ActorPlace[]): Promise<Loa
     ? (await import('../durable/actor.ts')).keeperOf(module, keeps, places)
     : module;
   const config = given.rawConfig ? await checked(actor, given.config, path) : given.config;
-  return {
-    resident: { ...given, config },
-    actor: placed(actor, ownPlaceOf(place)),
-    metrics: writeMetrics(given.metrics),
-  };
+  const metrics = writeMetrics(given.metrics);
+  for (const name of actor.counters ?? []) metrics.count(name, 0);
+  return { resident: { ...given, config }, actor: placed(actor, ownPlaceOf(place)), metrics };
 };
 
 /** What they say that they send. */

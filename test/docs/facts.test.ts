@@ -114,6 +114,7 @@ test('metrics that documents name exist', () => {
   expect(named.length).toBeGreaterThan(3);
   const isKnown = (name: string): boolean => {
     const [, actor = '', rest = '', total] = /^([a-z]+)_(.+?)(_total)?$/.exec(name) ?? [];
+    if (runtime.includes(`['cybermesh', '${actor}_${rest}']`)) return true;
     if (actor === 'actor') return runtime.includes(`'${total ? 'counter' : 'gauge'}', '${rest}'`);
     return new RegExp(`${total ? 'emit' : 'gauge'}\\('${rest}'`).test(counted);
   };

@@ -128,6 +128,7 @@ test('Prometheus text: types once, labels escaped, buckets cumulative', () => {
   expect(lines).toContain('cybermesh_trace_spans_total{thread="3"} 7');
   expect(lines).toContain('cybermesh_actor_suspended{actor="detection.features"} 0');
   expect(lines).toContain('cybermesh_dead_letters_total{reason="expired"} 2');
+  expect(lines).toContain('cybermesh_dead_letters_total{reason="poison"} 0');
   expect(lines).toContain('cybermesh_thread_lag_seconds{thread="3"} 0.002');
   expect(lines).toContain('cybermesh_spare_threads_ready 1');
   expect(lines).toContain('cybermesh_slabs_free 7');

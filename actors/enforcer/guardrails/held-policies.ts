@@ -21,7 +21,6 @@ export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
       : `approve it with decisions approve ${entry.id}`;
   const text = `held: ${entry.rule.action} ${targets} (${why.code}); ${way}`;
   fx.signal({ kind: 'notice', topic: 'policy', text });
-  fx.emit('held', 1);
   return { policyId: entry.id, ...why, ruleHash: entry.ruleHash };
 };
 
