@@ -29,6 +29,14 @@ export const connectionTo = ({ url, passwordFile }: ServerPlace): pg.ClientConfi
   return { connectionString: full.href };
 };
 
+const HOSTS = /^(\w+:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/;
+
+/** One URL for each host of `postgres://user@a:5432,b:5432/database`, the form in which libpq takes several. */
+export const serversOf = (url: string): readonly string[] => {
+  const [, before = '', hosts = url, after = ''] = HOSTS.exec(url) ?? [];
+  return hosts.split(',').map((host) => `${before}${host}${after}`);
+};
+
 /** user@host:port/database, as far as the URL says it. */
 export const placeOf = (url: string): string => {
   if (!URL.canParse(url)) return 'the database';
@@ -43,6 +51,8 @@ export const placeOf = (url: string): string => {
 export type Remedies = { readonly [code: string]: string };
 
 const REMEDIES: Remedies = {
+  ERR_INVALID_URL:
+    'percent-encode the special characters of a password; only database.url may list several hosts',
   ECONNREFUSED: 'nobody listens there: start the server, or correct host and port of the URL',
   ENOENT: 'a file is missing: the password file, a certificate, or the socket of the server',
   EACCES: 'a file may not be read by this user: the password file, a certificate, or the socket',
@@ -78,6 +88,7 @@ const REMEDIES: Remedies = {
 };
 
 const WORDS: readonly (readonly [RegExp, string])[] = [
+  [/hot standby/i, 'it is a standby: give the URL of the primary, or promote it'],
   [
     /unsupported startup parameter/i,
     'PgBouncer needs `ignore_startup_parameters = statement_timeout, idle_in_transaction_session_timeout`; then set both timeouts for this user with ALTER ROLE',

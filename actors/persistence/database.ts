@@ -6,6 +6,7 @@
 import pg from 'pg';
 import { faultCode, passwordIn } from '#native/postgres.ts';
 import { MIGRATIONS } from './migrations.ts';
+import { openServers } from './servers.ts';
 
 /** Within the folder of the actor: the embedded database. */
 export const EMBEDDED_FOLDER = 'pglite';
@@ -43,6 +44,8 @@ export type DatabaseSettings = {
 };
 
 const RETRYABLE = new Set(['40001', '40P01']);
+/** A server that takes no writes. A hot standby gives the second code for SERIALIZABLE. */
+const READ_ONLY = new Set(['25006', '0A000']);
 const RETRY_FIRST_MS = 5;
 
 /** At a COMMIT: the server may have carried it out. */
@@ -105,6 +108,8 @@ const once = <T>(connect: () => Promise<Connection>, work: Work<T>): Promise<T> 
       return result;
     } catch (error) {
       await client.query('ROLLBACK').catch(lost);
+      // After a failover only a new connection finds the primary, and one that is in use is never closed for being idle.
+      if (READ_ONLY.has(faultCode(error))) lost(error as Error);
       throw error;
     }
   });
@@ -191,7 +196,7 @@ const embeddedIn = async (folder: string, signal: AbortSignal | undefined) =>
 export const openDatabase = async (settings: DatabaseSettings): Promise<Database> => {
   const { url, folder, signal, statementTimeoutMs, passwordFile } = settings;
   const embedded = url === 'embedded' ? await embeddedIn(folder, signal) : undefined;
-  const pool = new pg.Pool({
+  const config: pg.PoolConfig = {
     ...(embedded === undefined ? { connectionString: url } : embedded.pool),
     ...(passwordFile === undefined ? {} : { Client: clientWith(passwordFile) }),
     max: embedded === undefined ? settings.connectionsMax : 1,
@@ -203,14 +208,20 @@ export const openDatabase = async (settings: DatabaseSettings): Promise<Database
     // A projector that is cut off in mid-transaction must not keep the row of the lease locked.
     idle_in_transaction_session_timeout: statementTimeoutMs,
     application_name: 'cybermesh',
-  });
-  pool.on('error', settings.onError);
-  const { transaction, retries } = transactions(() => pool.connect(), settings.retriesMax);
+  };
+  const servers = openServers(config, settings.onError);
+  const connect = (): Promise<Connection> => servers.connect();
+  const { transaction, retries } = transactions(connect, settings.retriesMax);
 
   const query = (text: string, values: readonly unknown[] = []): Promise<pg.QueryResult> =>
-    pool.query(text, [...values]);
+    connected(connect, (client, lost) =>
+      client.query(text, [...values]).catch((error: Error) => {
+        lost(error);
+        throw error;
+      }),
+    );
   const close = async (): Promise<void> => {
-    await pool.end();
+    await servers.end();
     await embedded?.close();
   };
   try {

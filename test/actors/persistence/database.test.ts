@@ -77,6 +77,16 @@ test('another error is rolled back and not repeated', async () => {
   expect(released).toEqual([undefined]);
 });
 
+test.each(['25006', '0A000'])(
+  'a connection to a server that takes no writes (%s) is thrown away, so that the next one may find the primary',
+  async (code) => {
+    const { transaction, released } = poolOf({ commits: [] });
+    const refusal = conflict(code);
+    await expect(transaction(() => Promise.reject(refusal))).rejects.toBe(refusal);
+    expect(released).toEqual([refusal]);
+  },
+);
+
 test('a connection that cannot even roll back is thrown away', async () => {
   const rollback = new Error('connection lost');
   const { transaction, released } = poolOf({ commits: [conflict('57P01')], rollback });

@@ -141,6 +141,15 @@ describe.skipIf(!hasPostgres)(`outages of a server ${NEEDS_POSTGRES}`, () => {
     }
   });
 
+  test('of several hosts in the URL the one that takes writes is used, and all are named if none does', async () => {
+    const hosts = `@127.0.0.1:${await freePort()},`;
+    const url = server.url.replace(/@(?=[^@]*$)/, hosts);
+    expect(await opening(url)).toMatchObject({ kind: 'opened' });
+    const readOnly = `options=${encodeURIComponent('-c default_transaction_read_only=on')}`;
+    const { reason } = await opening(`${url}${url.includes('?') ? '&' : '?'}${readOnly}`);
+    expect(reason).toMatch(/none of its servers takes writes .*ECONNREFUSED.*: it is read-only/);
+  });
+
   test('with the right authority and name the way to the server is encrypted', async () => {
     const trusted = { sslmode: 'verify-full', sslrootcert: server.certificate };
     expect(await opening(urlWith({ hostname: 'localhost' }, trusted))).toMatchObject({
