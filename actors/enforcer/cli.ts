@@ -14,6 +14,7 @@ import {
   readBrake,
   releaseBrake,
 } from './brake/file.ts';
+import { OTHER_FOLDER, tellReach } from './brake/reach.ts';
 import { config, type EnforcerConfig } from './config.ts';
 import { decisions } from './decisions/command.ts';
 import { warnOfNoAgent } from './decisions/no-agent.ts';
@@ -84,14 +85,15 @@ const pull = (io: CliIo, dataDir: string, order: BrakeFile): boolean => {
 
 const panic: Command = {
   summary: summaries.panic,
-  usage: `panic <topology.yaml> [--for 1h] [--reason text] [--end] [--node name] [--set path=value]
+  usage: `panic <topology.yaml> [--for 1h] [--reason text] [--end] [--data folder] [--node name] [--set path=value]
 
 Removes what the agents of this node have put into its firewall and keeps them from enforcing for a time
 (at most 24h, then they go on by themselves). Works whether the node runs or not. Until then policies
 are acknowledged as failed with the code panic; they come into force when it ends, if their time is not over.
   --for 30m      how long: a number with s, m, h or d
   --reason text  is written to panic.log in the data folder
-  --end          enforce again now`,
+  --end          enforce again now
+  --data folder  the data folder of the node, if it is not the one in the topology`,
   changes: () => '',
   run: async (args, io) => {
     const kinds = {
@@ -113,7 +115,7 @@ are acknowledged as failed with the code panic; they come into force when it end
     const { dataDir } = topology.node;
     if (!existsSync(dataDir)) {
       io.err(`there is no data folder ${dataDir}: this node has never run here`);
-      io.err('if a service runs it on another one, name that: --set node.dataDir=<folder>');
+      io.err(OTHER_FOLDER);
       return EXIT.failure;
     }
     const atMs = Date.now();
@@ -121,6 +123,7 @@ are acknowledged as failed with the code panic; they come into force when it end
       tellUnsaid(io, releaseBrake(dataDir, operatorName(), atMs));
       if (warnOfNoAgent(io, topology)) return EXIT.ok;
       io.out('enforcing again; a running agent restores what is committed within seconds');
+      await tellReach(io, topology, false);
       return EXIT.ok;
     }
     const reason = options.reason ?? '';
@@ -134,6 +137,7 @@ are acknowledged as failed with the code panic; they come into force when it end
       ? `until ${new Date(untilMs).toISOString()}`
       : 'until somebody ends it with --end';
     io.out(`${until} nothing is enforced; audit: ${auditFile(dataDir)}`);
+    await tellReach(io, topology, true);
     return isCleared ? EXIT.ok : EXIT.failure;
   },
 };

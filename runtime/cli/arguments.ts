@@ -22,14 +22,21 @@ export type Parsed<O extends OptionKinds> = {
   readonly positionals: readonly string[];
 };
 
-type Values = { readonly node?: string; readonly set?: readonly string[] };
+/** Options that stand for a setting. They say which node is meant, as they do for the commands that ask a running one. */
+const SHORTHANDS = { node: 'node.name', data: 'node.dataDir' } as const;
+type Shorthand = keyof typeof SHORTHANDS;
 
-const withNodeSet = ({ node, ...rest }: Values): Values =>
-  node === undefined ? rest : { ...rest, set: [...(rest.set ?? []), `node.name=${node}`] };
+type Values = { readonly [name in Shorthand]?: string } & { readonly set?: readonly string[] };
+
+const asSetting = (values: Values, name: Shorthand): Values => {
+  const { [name]: value, ...rest } = values;
+  if (value === undefined) return rest;
+  return { ...rest, set: [...(values.set ?? []), `${SHORTHANDS[name]}=${value}`] };
+};
 
 /**
  * `positionals` names what has to be there; more than these and `optional` further ones is an error, too. A command that takes
- * `--set` reads a topology, which may have several nodes, so it takes `--node` as well.
+ * `--set` reads a topology, so it takes `--node` and `--data` as well.
  */
 export const readArguments = <const O extends OptionKinds>(
   args: readonly string[],
@@ -37,8 +44,13 @@ export const readArguments = <const O extends OptionKinds>(
   positionals: readonly string[],
   optional = 0,
 ): Result<Parsed<O>, string> => {
-  const addsNode = 'set' in kinds && !('node' in kinds);
-  const known: OptionKinds = addsNode ? { ...kinds, node: { type: 'string' } } : kinds;
+  const added = (Object.keys(SHORTHANDS) as Shorthand[]).filter(
+    (name) => 'set' in kinds && !(name in kinds),
+  );
+  const known: OptionKinds = {
+    ...kinds,
+    ...Object.fromEntries(added.map((name) => [name, { type: 'string' } as const])),
+  };
   try {
     const parsed = parseArgs({
       args: [...args],
@@ -50,7 +62,7 @@ export const readArguments = <const O extends OptionKinds>(
     if (missing !== undefined) return err(`${missing} is missing`);
     const extra = parsed.positionals[positionals.length + optional];
     if (extra !== undefined) return err(`unexpected argument ${extra}`);
-    const options = addsNode ? withNodeSet(parsed.values as Values) : parsed.values;
+    const options = added.reduce(asSetting, parsed.values as Values);
     return ok({ options: options as Parsed<O>['options'], positionals: parsed.positionals });
   } catch (fault) {
     const { code, message } = fault as NodeJS.ErrnoException;

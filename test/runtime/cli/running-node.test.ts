@@ -1,6 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { type Shown, serveControl } from '#runtime/control/control.ts';
+import { actorNode } from '#test/kit/actors/snapshots.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 
@@ -66,4 +68,32 @@ test('at a node without an agent, commands do not speak as if they had reached o
     expect(err, words).toContain('the node center has no agent');
     expect(out).not.toContain('enforc');
   }
+});
+
+const AGENT = path.join(ROOT, 'config/enforcer.yaml');
+
+test('commands that read a topology take --data, as status does', async () => {
+  const { err } = await commandLine('decisions', 'list', AGENT, '--data', made.path);
+  expect(err).toContain(`enforcer has no store in ${made.path}`);
+});
+
+test('the brake says that it has reached no running node, and how to name the right one', async () => {
+  const folder = ['--set', `node.dataDir=${made.path}`];
+  for (const words of [['panic'], ['panic', '--end']]) {
+    const { code, err } = await commandLine(...words, AGENT, ...folder);
+    expect(err).toContain(`no node runs on the data folder ${made.path}`);
+    expect([code, err]).toEqual([0, expect.stringContaining('--data <folder>')]);
+  }
+});
+
+test('the brake waits until the agent of a running node has seen it', async () => {
+  const dataDir = path.join(made.path, 'south');
+  mkdirSync(dataDir);
+  let asked = 0;
+  const tree = () => actorNode('south.enforcer', { facts: { brake: ++asked < 2 ? '' : 'panic' } });
+  const node = await serveControl({ name: 'south', dataDir }, { tree, inside: {} } as Shown);
+  onTestFinished(() => node.close());
+  const south = [path.join(ROOT, 'config/sites.yaml'), '--node', 'south', '--data', made.path];
+  const { out, err } = await commandLine('panic', ...south);
+  expect([out, err, asked]).toEqual([expect.stringContaining('has seen the brake'), '', 2]);
 });
