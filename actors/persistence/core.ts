@@ -53,6 +53,8 @@ const waitFor = (what: string, fx: Fx): void =>
 
 /** Begins with the newest block that SQL has: its hash is compared once more, whatever happened meanwhile. */
 const readNext = (state: State, fx: Fx): void => {
+  if (state.isDoubted) state.checked = state.height === 0;
+  state.isDoubted = false;
   state.pending = 'read';
   fx.ask(
     state.source,
@@ -208,6 +210,13 @@ const setBack = (state: State, height: number, fx: Fx): void => {
   readNext(state, fx);
 };
 
+/** Blocks that are missing show when the newest one is written again. Nothing shows which acknowledgements are. */
+const rewound = (state: State, fx: Fx): void => {
+  fx.log('warn', 'SQL is back at an earlier state: what it lacks is written again');
+  state.isDoubted = true;
+  state.lacksAcks = true;
+};
+
 const onAcks = (state: State, result: Answered<typeof bus, 'fetch'>, fx: Fx): void => {
   const { records, retryMs } = onFetched(state.acks, result);
   if (retryMs > 0) return fx.after(retryMs, { kind: 'pollAcks' }, 'acks');
@@ -291,6 +300,8 @@ const step = (state: State, message: Self, fx: Fx): void => {
       return projected(state, message, fx);
     case 'setBack':
       return setBack(state, message.height, fx);
+    case 'rewound':
+      return rewound(state, fx);
     case 'diverged':
       return diverged(message, fx);
     case 'validator': {
@@ -338,6 +349,7 @@ export const core: Core<PersistenceConfig, State, Self, Commands> = {
     height: -1,
     head: 0,
     checked: false,
+    isDoubted: false,
     connected: false,
     holds: false,
     failures: 0,

@@ -10,7 +10,16 @@ import type { Io, IoPort } from '#runtime/actor.ts';
 import type { PersistenceConfig } from './config.ts';
 import { type Database, EMBEDDED_FOLDER, migrate, openDatabase } from './database.ts';
 import { holderOf } from './holder.ts';
-import { claimLease, FencedError, fenced, type Lease, releaseLease, renewLease } from './lease.ts';
+import {
+  type Continuity,
+  claimLease,
+  FencedError,
+  fenced,
+  type Lease,
+  newContinuity,
+  releaseLease,
+  renewLease,
+} from './lease.ts';
 import {
   checkGenesis,
   compareBlocks,
@@ -66,6 +75,7 @@ type Session = {
   database: Database | undefined;
   /** While this projector is the one that writes. */
   lease: Lease | undefined;
+  readonly continuity: Continuity;
   /** The row of the genesis is there. */
   hasGenesis: boolean;
   /** A statement has missed a table: the server may have come back with an empty database. */
@@ -107,7 +117,7 @@ const opened = ({ database }: Session): Database => {
 const writable = (session: Session): Database => {
   const { lease, config } = session;
   if (lease === undefined) throw new FencedError({ holder: session.holder, fence: 0 });
-  return fenced(opened(session), lease, config.leaseMs);
+  return fenced(opened(session), lease, config.leaseMs, session.continuity);
 };
 
 const reasonOf = ({ port }: Session, error: unknown): string =>
@@ -181,7 +191,7 @@ const lease = async (session: Session): Promise<void> => {
     if (session.lease === undefined) {
       return session.deliver({ kind: 'lease', ...(await claim(session)) });
     }
-    await renewLease(opened(session), session.lease, session.config.leaseMs);
+    await renewLease(opened(session), session.lease, session.config.leaseMs, session.continuity);
     session.deliver({ kind: 'leaseKept' });
   } catch (error) {
     const message = failure(session, error);
@@ -235,6 +245,7 @@ export const io: Io<PersistenceConfig, Self, Commands> = (config, port) => {
   const session: Session = {
     database: undefined,
     lease: undefined,
+    continuity: newContinuity(() => session.deliver({ kind: 'rewound' })),
     hasGenesis: false,
     lacksTables: false,
     validators: new Map(),
@@ -246,7 +257,7 @@ export const io: Io<PersistenceConfig, Self, Commands> = (config, port) => {
     holder: holderOf(port.dataDir, port.node.name),
     port,
     deliver: (message) => {
-      // One result a command, and commands go one at a time: a full mailbox here is a bug.
+      // At most two results a command, and commands go one at a time: a full mailbox here is a bug.
       if (port.deliver(message) || session.closing.signal.aborted) return;
       throw new Error('persistence cannot take its own result');
     },

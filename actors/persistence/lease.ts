@@ -32,7 +32,8 @@ const CLAIM = `INSERT INTO projector_lease (name, holder, fence, expires_at)
   RETURNING fence`;
 
 const HOLD = `UPDATE projector_lease SET expires_at = now() + $4::INT8 * INTERVAL '1 millisecond'
-  WHERE name = $1 AND holder = $2 AND fence = $3`;
+  WHERE name = $1 AND holder = $2 AND fence = $3 AND expires_at >= $5
+  RETURNING expires_at`;
 
 const RELEASE = `UPDATE projector_lease SET expires_at = now() - INTERVAL '1 millisecond'
   WHERE name = $1 AND holder = $2 AND fence = $3`;
@@ -47,16 +48,28 @@ export const claimLease = (database: Database, holder: string, leaseMs: number):
     return { held: false, by: String(held.rows[0]?.holder) };
   });
 
-/** Within a transaction, before its writes: the row stays locked to its end. Rejects with FencedError. */
-const hold = async (client: Client, lease: Lease, leaseMs: number): Promise<void> => {
-  const { holder, fence } = lease;
-  const { rowCount } = await client.query(HOLD, [NAME, holder, fence, leaseMs]);
-  if (rowCount !== 1) throw new FencedError(lease);
-};
+/**
+ * Every transaction of the holder moves the end of its lease. So an earlier end than the one that was committed last shows that the
+ * database has lost transactions, as a standby has that lagged behind when it was promoted.
+ */
+export type Continuity = { endsAt: Date; readonly onBreak: () => void };
 
-/** Rejects with FencedError. */
-export const renewLease = (database: Database, lease: Lease, leaseMs: number): Promise<void> =>
-  database.transaction((client) => hold(client, lease, leaseMs));
+const EVER = new Date(0);
+export const newContinuity = (onBreak: () => void): Continuity => ({ endsAt: EVER, onBreak });
+
+/**
+ * Within a transaction, before its writes: the row stays locked to its end. Gives the new end of the lease, and whether the old one
+ * was before `since`. Rejects with FencedError.
+ */
+const hold = async (client: Client, lease: Lease, leaseMs: number, since: Date) => {
+  const { holder, fence } = lease;
+  for (const earliest of [since, EVER]) {
+    const { rows } = await client.query(HOLD, [NAME, holder, fence, leaseMs, earliest]);
+    const endsAt = rows[0]?.expires_at as Date | undefined;
+    if (endsAt !== undefined) return { endsAt, isBroken: earliest !== since };
+  }
+  throw new FencedError(lease);
+};
 
 /** For an orderly end: the next one need not wait until it expires. */
 export const releaseLease = async (database: Database, lease: Lease): Promise<void> => {
@@ -64,11 +77,25 @@ export const releaseLease = async (database: Database, lease: Lease): Promise<vo
 };
 
 /** The same database, each of whose transactions holds and renews the lease. They reject with FencedError. */
-export const fenced = (database: Database, lease: Lease, leaseMs: number): Database => ({
+export const fenced = (
+  database: Database,
+  lease: Lease,
+  leaseMs: number,
+  continuity = newContinuity(() => undefined),
+): Database => ({
   ...database,
-  transaction: (work, look) =>
-    database.transaction(async (client) => {
-      await hold(client, lease, leaseMs);
+  transaction: async (work, look) => {
+    let held = { endsAt: continuity.endsAt, isBroken: false };
+    const result = await database.transaction(async (client) => {
+      held = await hold(client, lease, leaseMs, continuity.endsAt);
       return await work(client);
-    }, look),
+    }, look);
+    continuity.endsAt = held.endsAt;
+    if (held.isBroken) continuity.onBreak();
+    return result;
+  },
 });
+
+/** Rejects with FencedError. */
+export const renewLease = (...given: Parameters<typeof fenced>): Promise<void> =>
+  fenced(...given).transaction(async () => undefined);

@@ -34,6 +34,8 @@ export type Self =
   | { readonly kind: 'projected'; readonly height: number; readonly seconds: number }
   /** Nothing was written: SQL has lost blocks, and ends at `height`. */
   | { readonly kind: 'setBack'; readonly height: number }
+  /** SQL has lost transactions of this projector; which ones is not known. */
+  | { readonly kind: 'rewound' }
   | { readonly kind: 'diverged'; readonly height: number; readonly reason: string }
   | {
       readonly kind: 'validator';
@@ -80,6 +82,8 @@ export type State = {
   head: number;
   /** Whether the chain has confirmed the newest block that SQL had at the start. */
   checked: boolean;
+  /** SQL may have lost its newest block: the next read begins with that one again. */
+  isDoubted: boolean;
   connected: boolean;
   /** The lease: this projector writes. */
   holds: boolean;

@@ -328,3 +328,15 @@ test('a database that was set back is filled from its newest block, and acknowle
   expect(fetch?.message).toMatchObject({ kind: 'fetch', positions: [0] });
   expect(kindsTo(one.tell(fetched()), 'bus')).toEqual(['fetch']);
 });
+
+test('a database that has lost transactions is given its newest block and the acknowledgements again', () => {
+  const one = projector();
+  one.tell(opened(0));
+  one.tell(read(7));
+  one.tell(projected(7));
+  one.tell({ kind: 'rewound' });
+  expect(readsIn(one.tell(read(7)))[0]?.message).toMatchObject({ fromHeight: 7 });
+  expect(ioIn(one.tell(read(7)))).toEqual(['project']);
+  expect(readsIn(one.tell(projected(7)))[0]?.message).toMatchObject({ fromHeight: 8 });
+  expect(kindsTo(one.tell(fetched()), 'bus')).toEqual(['ends']);
+});

@@ -36,7 +36,11 @@ const sentDuring = async (work: () => Promise<void>): Promise<Set<string>> => {
 
 /** Everything that a projector does: opening, writing, comparing, acknowledging, its lease, a rebuild, an end. */
 const everything = async (): Promise<void> => {
-  const { commands, close } = await sqlAdapter(server.settings.url);
+  // Of several hosts, each is asked whether it takes writes.
+  const { host } = new URL(server.settings.url);
+  const { commands, close } = await sqlAdapter(
+    server.settings.url.replace(host, `${host},${host}`),
+  );
   await commands.open(null);
   await commands.project(chain.read(1));
   await commands.compare(chain.read(1));

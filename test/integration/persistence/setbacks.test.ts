@@ -66,3 +66,15 @@ test('a database that comes back empty gets its tables and all of its rows again
   expect(kinds).toEqual(['unavailable', 'fenced', 'lease', 'setBack', 'projected']);
   expect((await database.query('SELECT chain_id FROM genesis')).rows).toHaveLength(1);
 });
+
+test('a database that has lost transactions of the projector is noticed once, without a new block', async () => {
+  const { commands, close, mailbox } = await sqlAdapter(server.settings.url);
+  await commands.open(null);
+  await commands.lease(null);
+  await database.query("UPDATE projector_lease SET expires_at = expires_at - INTERVAL '1 second'");
+  await commands.lease(null);
+  await commands.lease(null);
+  await close?.();
+  const kinds = mailbox.slice(1).map(({ kind }) => kind);
+  expect(kinds).toEqual(['leaseKept', 'rewound', 'leaseKept', 'leaseKept']);
+});
