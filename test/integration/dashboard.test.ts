@@ -42,6 +42,10 @@ beforeAll(async () => {
   page.setDefaultTimeout(PATIENCE_MS);
   page.on('console', (message) => message.type() === 'error' && faults.push(message.text()));
   page.on('pageerror', (fault) => faults.push(String(fault)));
+  // Chromium is silent about a violation that a script catches; Firefox reports it as an error.
+  await page.addInitScript(
+    "addEventListener('securitypolicyviolation', (event) => { window.violation = event.blockedURI; })",
+  );
 }, PATIENCE_MS * 3);
 afterAll(async () => {
   await browser?.close();
@@ -66,6 +70,7 @@ test.skipIf(!hasBrowser)(
     const answered = page.locator('tr', { hasText: 'only watched' }).getByRole('link').first();
     await answered.click();
     await page.getByText(/^proven/).waitFor();
+    expect(await page.evaluate('window.violation')).toBeUndefined();
     incident = new URL(page.url()).pathname;
     expect(await page.evaluate('window.isTheSame')).toBe(true);
     // The reasons may come later than the proof.
