@@ -18,6 +18,7 @@ import { newHistory } from './guardrails/admission-history.ts';
 import { approved } from './guardrails/held-policies.ts';
 import { NO_HOST } from './guardrails/protected-addresses.ts';
 import { batchSaved, fetched, judgeHeldForHost, pollUpdates, verified } from './policies/intake.ts';
+import { outlived } from './policies/lifetimes.ts';
 import {
   endProhibited,
   enforced,
@@ -106,7 +107,8 @@ const saved = (
 };
 
 const tick = (state: State, fx: Fx, atMs: number): void => {
-  const over = expired(state.registry, atMs);
+  const { registry, lifetimes, config } = state;
+  const over = [...expired(registry, atMs), ...outlived(lifetimes, registry, config.tickMs, atMs)];
   for (const entry of over) {
     entry.status = 'expired';
     entry.endedAtMs = atMs;
@@ -116,7 +118,7 @@ const tick = (state: State, fx: Fx, atMs: number): void => {
     const nothing = { apply: [], renewed: [], held: [], refused: [], admitted: [], positions: [] };
     fx.io('enforce', { ...nothing, remove: over, sinceMs: atMs });
   }
-  const forgotten = forget(state.registry, atMs);
+  const forgotten = forget(registry, atMs);
   if (forgotten.length > 0) {
     fx.io('save', { entries: [], acks: [], forgotten, positions: [], admitted: [] });
   }
@@ -196,6 +198,7 @@ export const createCore = (crypto: Crypto): Core<EnforcerConfig, State, Self, Co
     unsavedPolicies: [],
     activeTotals: undefined,
     registry: newRegistry([]),
+    lifetimes: new Map(),
     admissions: newHistory([], 0),
     outbox: ackPublisher(config),
     agentRules: undefined,

@@ -1,4 +1,5 @@
 /** The types of the agent's state, of the messages it receives and of the commands it gives to its io. */
+
 import type { Committee } from '#proto/consensus/committee.ts';
 import type { Crypto, KeyPair } from '#proto/crypto.ts';
 import type { Genesis } from '#proto/genesis.ts';
@@ -16,6 +17,7 @@ import type { Admission } from './guardrails/admission.ts';
 import type { AdmissionHistory } from './guardrails/admission-history.ts';
 import type { CutOffPeers, HostNetwork } from './guardrails/protected-addresses.ts';
 import type { AgentRules } from './guardrails/verdict.ts';
+import type { Lifetimes } from './policies/lifetimes.ts';
 import type { Entry, Registry } from './policies/registry.ts';
 import type { Chain, Refusal, VerifiedUpdate } from './proof/verification.ts';
 import type { enforcer } from './protocol.ts';
@@ -160,6 +162,7 @@ export type State = {
   /** Undefined when it must be counted anew. */
   activeTotals: ActiveTotals | undefined;
   registry: Registry;
+  readonly lifetimes: Lifetimes;
   admissions: AdmissionHistory;
   readonly outbox: Publisher<PostedAck>;
   agentRules: AgentRules | undefined;

@@ -163,6 +163,8 @@ export const judge = (
   if (isSame && inForce(previous)) return ok({ kind: 'apply', entry });
   // What was taken out for an allowance or a protected address stays out, however late another proof of it comes.
   if (isSame && previous.status === 'removed') return known;
+  // It has had its lifetime, though a clock that is behind does not show that.
+  if (isSame && previous.status === 'expired') return known;
   const isTakenBack = previous?.status === 'held' && previous.reason.startsWith(HARMS_CLIENTS);
   if (isTakenBack && isSame && !situation.isLetThrough(id)) return known;
   // The chain has judged the evidence; the agent repeats what needs no evidence, with its own limits.

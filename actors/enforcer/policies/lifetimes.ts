@@ -1,0 +1,30 @@
+/**
+ * The end of a policy is a time of the chain. On a clock that is behind it, the policy would last longer by the whole difference.
+ * So the agent also adds up its ticks, which setting the clock does not affect and which never come early.
+ */
+import type { Entry, Registry } from './registry.ts';
+
+/** By policy: the time that it has left, and the end by the chain for which that was counted. */
+export type Lifetimes = Map<string, { readonly expiresMs: number; leftMs: number }>;
+
+/** Takes a tick off each policy. Gives those in force that have had their whole lifetime, though the clock says otherwise. */
+export const outlived = (
+  lifetimes: Lifetimes,
+  { entries }: Registry,
+  tickMs: number,
+  atMs: number,
+): readonly Entry[] => {
+  for (const id of lifetimes.keys()) if (!entries.has(id)) lifetimes.delete(id);
+  const over: Entry[] = [];
+  for (const entry of entries.values()) {
+    const { id, committedMs, expiresMs, status } = entry;
+    const known = lifetimes.get(id);
+    if (known?.expiresMs !== expiresMs) {
+      lifetimes.set(id, { expiresMs, leftMs: expiresMs - committedMs });
+      continue;
+    }
+    known.leftMs -= tickMs;
+    if (known.leftMs <= 0 && status === 'applied' && expiresMs > atMs) over.push(entry);
+  }
+  return over;
+};
