@@ -25,6 +25,7 @@ import { RULES } from './machine/rules.ts';
 import { selectForSync, syncReplyOf } from './machine/sync-reply.ts';
 import type { Commands, Fx, Self, State, Status } from './messages.ts';
 import { STANDINGS } from './notes.ts';
+import { checkClock } from './own-clock.ts';
 
 const HEAD_RETRY_MS = 100;
 
@@ -296,6 +297,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
     case 'persisted':
       return persisted(state, message.seq, fx, atMs);
     case 'timer':
+      checkClock(state, fx, atMs);
       return tell(state, { kind: 'timer', id: message.id, view: message.view }, fx, atMs);
     case 'pending':
       state.pending = { count: message.count, latestMs: message.latestMs };
@@ -348,6 +350,7 @@ export const createCore = (crypto: Crypto): Core<ReplicaConfig, State, Self, Com
     connected: new Set(),
     serving: new Set(),
     joined: false,
+    isClockBehind: false,
     proposed: new Map(),
     pending: { count: 0, latestMs: 0 },
   }),

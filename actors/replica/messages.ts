@@ -117,6 +117,8 @@ export type State = {
   readonly serving: Set<HashHex>;
   /** Stays true: what becomes of the others later says nothing of this one. */
   joined: boolean;
+  /** The operator has been told that this clock is behind the chain. */
+  isClockBehind: boolean;
   /** Own proposals on their way: block hash to when it was sent, for the commit latency. */
   readonly proposed: Map<HashHex, number>;
   pending: { readonly count: number; readonly latestMs: number };

@@ -158,9 +158,10 @@ export const genesisOf = (tree: TreeNode): { readonly [validator: string]: strin
 
 /** Why validators do not take part in agreement, by name. Empty while all of them do. */
 export const bystandersOf = (tree: TreeNode): { readonly [validator: string]: string } =>
-  Object.fromEntries(
-    Object.entries(factsOf(tree, 'standing')).filter(([, standing]) => standing !== 'member'),
-  );
+  Object.fromEntries([
+    ...Object.entries(factsOf(tree, 'clock')).filter(([, why]) => why !== ''),
+    ...Object.entries(factsOf(tree, 'standing')).filter(([, standing]) => standing !== 'member'),
+  ]);
 
 /** The height of each validator's chain. */
 export const heightsOf = (tree: TreeNode): { readonly [validator: string]: number } =>

@@ -276,3 +276,21 @@ test('a peer has one request for blocks served at a time, whatever becomes of it
   tell({ kind: 'served', to: idOfKey(b), ...asked, result: { ok: false, error: 'timeout' } });
   expect(request(b)).toEqual(['ask executor read']);
 });
+
+test('a validator whose clock is behind the chain says so once, and again when it has caught up', () => {
+  const { core, state, tell } = replica();
+  tell(opened(genesisCertificateBy([a, b, c])));
+  const none = new Uint8Array();
+  const value = { height: 0, hash: none, stateRoot: none, proof: none };
+  tell({ kind: 'headKnown', result: { ok: true, value } });
+  const factsAt = (atMs: number) => {
+    const fx = recorder<Self, Commands>();
+    core.step(state, { kind: 'timer', id: 'heartbeat', view: 1 }, fx, atMs);
+    const events = fx.take().map(({ event }) => event as { name?: string; value?: string });
+    return events.filter((event) => event?.name === 'clock').map((event) => event.value);
+  };
+  expect(factsAt(genesis.timeMs - 5000)).toEqual([]);
+  expect(factsAt(genesis.timeMs - 120_000)).toEqual([expect.stringContaining('120 s behind')]);
+  expect(factsAt(genesis.timeMs - 119_500)).toEqual([]);
+  expect(factsAt(genesis.timeMs)).toEqual(['']);
+});

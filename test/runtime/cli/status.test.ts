@@ -73,3 +73,10 @@ test('status says which other nodes are reached, and counts what runs on this on
   });
   expect(statusText(status, tree, [])).not.toContain('other nodes');
 });
+
+test('a member whose clock is behind the chain is among those that do not vote', () => {
+  const replica = (path: string, clock: string) =>
+    actorNode(path, { actor: 'replica', facts: { standing: 'member', clock } });
+  const some = { ...tree, children: [replica('v1.replica', 'behind'), replica('v2.replica', '')] };
+  expect(statusJson(status, some, [])).toHaveProperty('bystanders', { v1: 'behind' });
+});
