@@ -14,7 +14,7 @@ import {
   stateShown,
 } from '#runtime/flight/report.ts';
 import type { Message } from '#runtime/mailbox/message.ts';
-import { importable } from '#runtime/own-modules.ts';
+import { defaultOf } from '#runtime/thread/importing.ts';
 import { ACTORS_ROOT, partOf } from '#runtime/topology/actors.ts';
 import { textOf } from '#runtime/trace/tap.ts';
 import { readArguments } from './arguments.ts';
@@ -47,7 +47,8 @@ const actorOf = async (dump: Dump, actors: string | undefined): Promise<Result<A
   // A report is data of somebody: it may name a module of this machine, and bring none of its own.
   if (!file.startsWith('file:///')) return err(`${file} is no module of this machine`);
   try {
-    return ok(((await import(importable(file))) as { readonly default: Actor }).default);
+    const actor = await defaultOf<Actor>(file);
+    return actor === undefined ? err(`${file} exports no actor by default`) : ok(actor);
   } catch (fault) {
     return err(
       `the actor ${dump.actor} cannot be loaded from ${file}: ${(fault as Error).message}`,

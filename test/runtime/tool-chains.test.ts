@@ -1,10 +1,11 @@
 /** Programs as their authors' tools leave them, and run them. */
-import { writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type ActorOptions, type System, startSystem } from '#runtime/library.ts';
 import { heapWarnings } from '#runtime/system/heap-flags.ts';
+import { commandLine } from '#test/kit/node/command-line.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
 const folder = temporaryFolder('tool-chains-');
@@ -45,9 +46,26 @@ test('a module that is named by its TypeScript source is found as what tsc has m
   await start(compiled.href.replace(/js$/, 'ts'), { decider: decider.href.replace(/js$/, 'ts') });
 });
 
+const common = (value: string): string =>
+  `Object.defineProperty(exports, '__esModule', { value: true }); exports.default = ${value};`;
+
+test('the crash of an actor that was compiled to CommonJS can be replayed', async () => {
+  const core = `{
+    init: () => null,
+    start: (_, fx) => fx.after(0, { kind: 'due' }),
+    step: () => { throw new Error('out of luck'); },
+  }`;
+  const module = saved('crashing.cjs', common(`{ ...${ACTOR}, core: ${core} }`));
+  await start(module, { children: [{ name: 'a', module, restart: 'temporary' }] });
+  const crashes = path.join(folder.path, 'crashes');
+  const reports = () =>
+    existsSync(crashes) ? readdirSync(crashes).filter((name) => name.endsWith('.json')) : [];
+  await expect.poll(reports).toHaveLength(1);
+  const { out } = await commandLine('replay', path.join(crashes, reports()[0]!));
+  expect(out).toContain('reproduced: Error: out of luck');
+});
+
 test('an actor and a decider may be compiled to CommonJS, and be named by a path with any letters', async () => {
-  const common = (value: string): string =>
-    `Object.defineProperty(exports, '__esModule', { value: true }); exports.default = ${value};`;
   const decider = saved('decider.cjs', common("() => 'stop'"));
   await start(saved('c# 100%.cjs', common(ACTOR)), { decider });
 });
