@@ -1,5 +1,4 @@
 /** The types of the agent's state, of the messages it receives and of the commands it gives to its io. */
-
 import type { Committee } from '#proto/consensus/committee.ts';
 import type { Crypto, KeyPair } from '#proto/crypto.ts';
 import type { Genesis } from '#proto/genesis.ts';
