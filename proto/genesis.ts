@@ -18,11 +18,11 @@ export const STATE_MACHINE_VERSION = 1;
 const name = z
   .string()
   .regex(/^[a-z0-9][a-z0-9._-]{0,63}$/)
-  .describe('lower case letters, digits, dot, dash and underscore; 1..64');
+  .describe('Up to 64 lower-case letters, digits, dots, dashes and underscores');
 const publicKey = z
   .string()
   .regex(/^[0-9a-f]{64}$/)
-  .describe('Ed25519 public key, 32 bytes as lower case hex');
+  .describe('Ed25519 public key, 32 bytes in lower-case hex');
 const count = (max: number) => z.int().min(1).max(max);
 
 export const producerRoles = ['detector', 'operator', 'enforcer'] as const;
@@ -31,66 +31,82 @@ export type ProducerRole = (typeof producerRoles)[number];
 const validatorSchema = z.strictObject({
   name,
   publicKey,
-  weight: count(1_000_000).describe('voting power, integer'),
+  weight: count(1_000_000).describe('Voting power, as an integer'),
 });
 
 const producerSchema = z.strictObject({
   name,
   publicKey,
-  role: z.enum(producerRoles).describe('what kinds of messages its key may sign'),
-  quotaPerMinute: count(10_000_000).describe('messages a minute that a validator takes from it'),
+  role: z.enum(producerRoles).describe('Determines which kinds of messages its key may sign'),
+  quotaPerMinute: count(10_000_000).describe(
+    'Messages per minute that a validator accepts from it',
+  ),
 });
 
 const parametersSchema = z.strictObject({
-  stateMachine: z.literal(STATE_MACHINE_VERSION).describe('version of the state machine'),
-  blockTxMax: count(5000).describe('transactions a block'),
-  blockBytesMax: count(16 * 1024 * 1024).describe('bytes of all transactions of a block'),
-  blockTimeSkewMs: count(3_600_000).describe('how far tx.ts may lie from the header time'),
+  stateMachine: z.literal(STATE_MACHINE_VERSION).describe('Version of the state machine'),
+  blockTxMax: count(5000).describe('Transactions in a block'),
+  blockBytesMax: count(16 * 1024 * 1024).describe('Total size of the transactions in a block'),
+  blockTimeSkewMs: count(3_600_000).describe(
+    'How far the time of a transaction may differ from that of its block',
+  ),
   acceptanceSkewMs: count(60_000).describe(
-    'how far a header may lie ahead of the local clock to get a vote',
+    "How far the time of a block may be ahead of a validator's clock and still get its vote",
   ),
   nonceTtlMs: z
     .int()
     .min(600_000)
     .max(86_400_000)
-    .describe(
-      'how long nonces are remembered behind the header time; at least twice the time skew',
-    ),
+    .describe('How long nonces are remembered, in block time; at least twice blockTimeSkewMs'),
   anomalyTtlMs: count(366 * 86_400_000).describe(
-    'how long an anomaly or evidence stays in the state',
+    'How long an anomaly or evidence stays in the state',
   ),
-  ladderMemoryMs: count(366 * 86_400_000).describe('how long an offence counts for the next TTL'),
+  ladderMemoryMs: count(366 * 86_400_000).describe(
+    'How long an offence counts towards the TTL of the next policy',
+  ),
   ttlLadderS: z
     .array(count(366 * 86_400))
     .min(1)
     .max(16)
-    .describe('TTL of the first, second ... policy against a target; the last repeats'),
-  minConfidencePpm: z.int().min(0).max(1_000_000).describe('anomalies below derive no policy'),
-  maxPrefixV4: z.int().min(1).max(32).describe('the shortest IPv4 prefix that a policy may name'),
-  maxPrefixV6: z.int().min(1).max(128).describe('the shortest IPv6 prefix that a policy may name'),
-  activePoliciesMax: count(1_000_000).describe('policies in force at once'),
-  policiesPerMinuteMax: count(100_000).describe('new policies in a minute of header time'),
-  policyBytesMax: count(128 * 1024).describe('bytes of the rule of one policy'),
-  detectorsMayPropose: z.boolean().describe('whether ai.policy.v1 is open to role detector'),
-  reputationFirst: count(1_000_000).describe('reputation of a validator at genesis'),
+    .describe(
+      'TTLs of the first, second and further policies against a target; the last one repeats',
+    ),
+  minConfidencePpm: z
+    .int()
+    .min(0)
+    .max(1_000_000)
+    .describe('Anomalies with a lower confidence, in parts per million, lead to no policy'),
+  maxPrefixV4: z.int().min(1).max(32).describe('Shortest IPv4 prefix that a policy may name'),
+  maxPrefixV6: z.int().min(1).max(128).describe('Shortest IPv6 prefix that a policy may name'),
+  activePoliciesMax: count(1_000_000).describe('Policies that can be in force at once'),
+  policiesPerMinuteMax: count(100_000).describe('New policies per minute of block time'),
+  policyBytesMax: count(128 * 1024).describe('Largest size of the rule of one policy'),
+  detectorsMayPropose: z
+    .boolean()
+    .describe('Whether producers with the role detector may publish on ai.policy.v1'),
+  reputationFirst: count(1_000_000).describe('Reputation of a validator at genesis'),
   reputationMin: z
     .int()
     .min(0)
     .max(1_000_000)
-    .describe('below it a validator leads no later epoch; there is one epoch yet, which all lead'),
-  misbehaviourCost: count(1_000_000).describe('reputation lost by proven misbehaviour'),
+    .describe(
+      'A validator with less would lead no later epoch; there is only one epoch so far, so this has no effect',
+    ),
+  misbehaviourCost: count(1_000_000).describe(
+    'Reputation that a validator loses for proven misbehaviour',
+  ),
 });
 
 export const genesisSchema = z.strictObject({
-  chainId: name.describe('name of the chain; every signature of consensus binds it'),
-  timeMs: z.int().min(0).describe('Unix milliseconds; every block is later'),
+  chainId: name.describe('Name of the chain, to which every consensus signature is bound'),
+  timeMs: z.int().min(0).describe('Genesis time in Unix milliseconds; every block is later'),
   validators: z.array(validatorSchema).min(1).max(VALIDATORS_MAX),
   producers: z.array(producerSchema).max(4096),
   parameters: parametersSchema,
   neverBlock: z
     .array(z.union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()]))
     .max(4096)
-    .describe('networks and addresses that no policy may touch'),
+    .describe('Networks and addresses that no policy may block'),
 });
 
 export type Genesis = z.output<typeof genesisSchema>;

@@ -13,13 +13,15 @@ const tls = z.strictObject({
   cert: z
     .string()
     .min(1)
-    .describe('Certificate of the server and those that lead to its authority, PEM'),
-  key: z.string().min(1).describe('Its private key, PEM'),
+    .describe("PEM file with the server's certificate and its intermediate certificates"),
+  key: z.string().min(1).describe("PEM file with the server's private key"),
   ca: z
     .string()
     .min(1)
     .optional()
-    .describe('Authority whose certificates clients may show instead of logging in, PEM'),
+    .describe(
+      'PEM file of a certificate authority whose client certificates are accepted instead of a login',
+    ),
 });
 export type TlsSettings = z.output<typeof tls>;
 
@@ -35,33 +37,37 @@ const oidc = z.strictObject({
   issuer: z
     .string()
     .refine(isProvider, 'expected an address that begins with https://')
-    .describe('The provider, as https://login.example/realms/office'),
-  clientId: z.string().min(1).describe('How the provider knows this API'),
+    .describe('Issuer URL of the provider, such as https://login.example/realms/office'),
+  clientId: z.string().min(1).describe('Client id of this API at the provider'),
   clientSecretFile: z
     .string()
     .min(1)
     .optional()
-    .describe('File whose first line is the secret that the provider gave'),
+    .describe('File whose first line is the client secret'),
   clientAuth: z
     .enum(['client_secret_post', 'client_secret_basic'])
     .default('client_secret_post')
-    .describe('How the secret is sent; as the client is registered at the provider'),
+    .describe(
+      "How the client secret is sent; it must match the client's registration at the provider",
+    ),
   scope: z
     .string()
     .min(1)
     .default('openid profile email')
-    .describe('What the provider is asked for'),
+    .describe('Scopes that are requested from the provider'),
   nameClaim: z
     .string()
     .min(1)
     .default('preferred_username')
-    .describe('Claim with the name that users have here'),
+    .describe('Claim that holds the user name'),
   rolesClaim: z
     .string()
     .min(1)
     .default('groups')
-    .describe('Claim from which their role comes; dots lead into a claim'),
-  roles: roles.describe('Role by the value of that claim; who has none of them gets no access'),
+    .describe('Claim from which the role is derived; dots select a nested claim'),
+  roles: roles.describe(
+    'Maps values of that claim to roles; a user with none of these values has no access',
+  ),
 });
 export type OidcSettings = z.output<typeof oidc>;
 
@@ -70,31 +76,31 @@ const accounts = z.strictObject({
     .string()
     .min(1)
     .optional()
-    .describe('File of the accounts; without it accounts.json in the data folder'),
+    .describe('File that stores the accounts; by default accounts.json in the data folder'),
   idleMs: z
     .int()
     .min(1000)
     .max(24 * HOUR_MS)
     .default(HOUR_MS)
-    .describe('A session without a request for so long ends, ms'),
+    .describe('A session expires after this long without a request'),
   sessionMs: z
     .int()
     .min(1000)
     .max(30 * 24 * HOUR_MS)
     .default(12 * HOUR_MS)
-    .describe('A session ends after this in any case, ms'),
+    .describe('A session expires this long after its login'),
   requestsMax: z
     .int()
     .min(1)
     .max(1_000_000)
     .default(1200)
     .describe(
-      'Requests of one address in a minute; further ones get 429. This machine has no limit',
+      'Requests per minute from one address; further ones get 429. Requests from this machine are not limited',
     ),
-  oidc: oidc.optional().describe('A provider of OpenID Connect at which one may log in'),
+  oidc: oidc.optional().describe('An OpenID Connect provider at which users can log in'),
   certificates: roles
     .default({})
-    .describe('Role by the common name of a certificate that the authority of `tls.ca` has signed'),
+    .describe('Maps the common names of client certificates, signed by `tls.ca`, to roles'),
 });
 export type AccountSettings = z.output<typeof accounts>;
 
@@ -108,64 +114,68 @@ export const config = z.strictObject({
     .string()
     .min(1)
     .default('127.0.0.1')
-    .describe('Address to listen on; one that others reach needs `tls` and `accounts`'),
-  port: z.int().min(0).max(65_535).default(9441).describe('TCP port; 0 takes a free one'),
+    .describe(
+      'Address to listen on; one that other machines can reach requires `tls` and `accounts`',
+    ),
+  port: z.int().min(0).max(65_535).default(9441).describe('TCP port; 0 picks a free one'),
   shows: z
     .array(z.enum(PARTS))
     .min(1)
     .default(['chain', 'feedback', 'enforcement'])
-    .describe('What runs on this node; a question to anything else gets 503 at once'),
+    .describe('The components that run on this node; a request for any other gets 503 at once'),
   from: z
     .string()
     .min(1)
     .default('v1')
-    .describe('The validator branch whose chain and state the API shows'),
+    .describe('The validator whose chain and state the API shows'),
   validators: z
     .array(z.string().min(1))
     .max(100)
     .default(['v1', 'v2', 'v3', 'v4'])
-    .describe('Validator branches of this node that are asked for their own view of consensus'),
+    .describe('The validators of this node whose consensus status the API shows'),
   operatorTokenFile: z
     .string()
     .min(1)
     .optional()
     .describe(
-      'File with the token that may use the emergency brake; without it and without accounts the API changes nothing. Relative to the working directory',
+      'File with the token that authorises the emergency brake, relative to the working directory. Without it and without accounts, the API is read-only',
     ),
-  tls: tls.optional().describe('HTTPS instead of HTTP'),
+  tls: tls.optional().describe('Serves HTTPS instead of HTTP'),
   accounts: accounts
     .optional()
-    .describe('Users, roles and tokens; without them the API is for this machine only'),
+    .describe('Users, roles and tokens; without them, only this machine can use the API'),
   allowFrom: z
     .array(network)
     .max(1000)
     .default([])
-    .describe('Only these addresses and networks may call, and this machine; none: all'),
+    .describe(
+      'Addresses and networks that may call, in addition to this machine; an empty list allows all',
+    ),
   allowedOrigins: z
     .array(z.string().refine(isOrigin, 'expected an origin, as https://status.example'))
     .max(100)
     .default([])
     .describe(
-      'Pages of these origins may call with a token (CORS); none: no page of another origin',
+      'Origins whose pages may call with a token (CORS); an empty list allows no other origin',
     ),
   trustedProxies: z
     .array(network)
     .max(100)
     .default([])
-    .describe('Proxies that are believed when they say for whom they call (X-Forwarded-For)'),
+    .describe('Proxies whose X-Forwarded-For header is trusted'),
   answerMs: z
     .int()
     .min(10)
     .max(30_000)
     .default(2000)
-    .describe('How long an actor may take for an answer, ms; then the client gets 503'),
+    .describe('How long an actor may take to respond before the client gets 503'),
   requestsMax: z
     .int()
     .min(1)
     .max(10_000)
     .default(64)
     .describe(
-      'Requests in progress at once; further reads get 503 with Retry-After. Changes have 8 more places, of which logins can take 4',
+      'Concurrent requests; further reads get 503 with Retry-After. Changes have 8 more slots, of which logins can take 4',
     ),
   processorPercentMax: z
     .int()
@@ -173,7 +183,7 @@ export const config = z.strictObject({
     .max(100)
     .default(30)
     .describe(
-      'How much of a core answers may take while more than 100 requests a second come in, %; beyond it whoever reads gets 503 with Retry-After',
+      'Share of a core that responses may use while more than 100 requests a second arrive; above it, reads get 503 with Retry-After',
     ),
   connectionsMax: z
     .int()
@@ -181,7 +191,7 @@ export const config = z.strictObject({
     .max(10_000)
     .default(256)
     .describe(
-      'Open TCP connections; further ones are closed at once. With `accounts` one address has a quarter of them',
+      'Open TCP connections; further ones are closed at once. With `accounts`, one address may use a quarter of them',
     ),
   requestMs: z
     .int()
@@ -189,21 +199,26 @@ export const config = z.strictObject({
     .max(120_000)
     .default(10_000)
     .describe(
-      'How long a client may take to send a request or pause in reading the response, and the node to answer, ms',
+      'How long a client may take to send a request or pause while reading the response, and how long the node may take to respond',
     ),
   bodyBytesMax: z
     .int()
     .min(1)
     .max(16 << 20)
     .default(64 << 10)
-    .describe('Largest request body, bytes; larger ones get 413'),
+    .describe('Largest request body; larger ones get 413'),
   liveClientsMax: z
     .int()
     .min(0)
     .max(1000)
     .default(16)
-    .describe('Clients of the live stream at once; further ones get 503'),
-  liveMs: z.int().min(10).max(60_000).default(2000).describe('Pause between live overviews, ms'),
+    .describe('Concurrent clients of the live stream; further ones get 503'),
+  liveMs: z
+    .int()
+    .min(10)
+    .max(60_000)
+    .default(2000)
+    .describe('Interval between two overviews on the live stream'),
 });
 
 export type ApiConfig = z.output<typeof config>;

@@ -9,26 +9,26 @@ const recordBytesMax = z
   .min(1024)
   .max(16 * MIB)
   .default(MIB + 4096)
-  .describe('Largest record with its key and headers, bytes; the wire allows 1 MiB');
+  .describe('Largest record, including its key and headers; a message itself can have 1 MiB');
 const fetchesOpenMax = z
   .int()
   .min(1)
   .default(1024)
-  .describe('Long polls that may wait at once; further ones are answered at once');
+  .describe('Long polls that can wait at once; further ones are answered immediately');
 const topics = z
   .record(z.string(), z.string())
   .default({})
-  .describe('Other names for topics: canonical name to the name used on the broker');
+  .describe('Renames topics: maps each canonical name to the name on the broker');
 const embedded = z
   .strictObject({
-    driver: z.literal('embedded').default('embedded').describe('What stands behind the bus'),
-    partitions: z.int().min(1).max(64).default(3).describe('Partitions of each topic, 1..64'),
+    driver: z.literal('embedded').default('embedded').describe('The implementation of the bus'),
+    partitions: z.int().min(1).max(64).default(3).describe('Partitions of each topic'),
     recordBytesMax,
     topicBytesMax: z
       .int()
       .min(MIB)
       .default(1024 * MIB)
-      .describe('Most that one topic keeps, bytes; finished records are dropped first'),
+      .describe('Largest size of a topic; records that have been consumed are dropped first'),
     fetchesOpenMax,
     topics,
   })
@@ -37,52 +37,64 @@ const embedded = z
 const create = z
   .strictObject({
     partitions: z.int().min(1).max(1024).default(3).describe('Partitions of a new topic'),
-    replication: z.int().min(1).max(15).default(1).describe('Copies of each partition, brokers'),
+    replication: z.int().min(1).max(15).default(1).describe('Replicas of each partition'),
     retentionMs: z
       .int()
       .min(HOUR_MS)
       .default(7 * 24 * HOUR_MS)
-      .describe('Records are kept for so long, ms'),
+      .describe('How long the brokers keep records'),
     inSyncMin: z
       .int()
       .min(1)
       .max(15)
       .optional()
-      .describe('Copies that must hold a record before it counts; default 2 of 3 or more, else 1'),
+      .describe(
+        'Replicas that must store a record before it is acknowledged; by default 2 if there are 3 or more, otherwise 1',
+      ),
   })
   .refine(({ replication, inSyncMin = 1 }) => inSyncMin <= replication, {
     message: 'at most as many as replication',
     path: ['inSyncMin'],
   })
-  .describe('Settings of topics that are missing and shall be made');
+  .describe('Settings with which missing topics are created');
 
 const kafka = z
   .strictObject({
-    driver: z.literal('kafka').describe('What stands behind the bus'),
+    driver: z.literal('kafka').describe('The implementation of the bus'),
     brokers,
-    clientId: z.string().min(1).default('cybermesh').describe('How brokers name us in their logs'),
+    clientId: z
+      .string()
+      .min(1)
+      .default('cybermesh')
+      .describe("Client id, which appears in the brokers' logs"),
     tls: tls.optional(),
     sasl: sasl.optional(),
     create: create
       .optional()
-      .describe('Missing topics are made with these settings; without it they end the start'),
+      .describe(
+        'Missing topics are created with these settings; without them, a missing topic fails the start',
+      ),
     groupPrefix: z
       .string()
       .regex(/^[\w.-]*$/, 'letters, digits and ._-')
       .default('cybermesh-')
-      .describe('Stands before the names of consumer groups; one for each chain on a cluster'),
+      .describe(
+        "Prefix of the consumer groups' names; use a different one for each chain on a Kafka cluster",
+      ),
     deliveryMs: z
       .int()
       .min(500)
       .max(4500)
       .default(4000)
-      .describe('A publisher hears `unavailable` after this time, ms; its own deadline is 5 s'),
+      .describe(
+        "Time after which a publish fails with `unavailable`; the publisher's own deadline is 5 s",
+      ),
     requestMs: z
       .int()
       .min(2000)
       .max(120_000)
       .default(10_000)
-      .describe('A broker that is silent for so long is connected to anew, ms'),
+      .describe('Time without a response after which the connection to a broker is reopened'),
     recordBytesMax,
     fetchesOpenMax,
     topics,

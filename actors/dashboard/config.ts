@@ -6,7 +6,7 @@ export const config = z.strictObject({
     .min(1000)
     .max(60_000)
     .default(10_000)
-    .describe('How often the figures of the last hour are taken, ms'),
+    .describe('Sampling interval of the figures for the last hour'),
 });
 
 export type DashboardConfig = z.output<typeof config>;

@@ -4,33 +4,28 @@ export const config = z.strictObject({
   name: z
     .string()
     .min(1)
-    .describe('name of this validator in the genesis file; names its consumer group'),
-  key: z
-    .string()
-    .min(1)
-    .describe('private key: a PEM file under <dataDir>/keys, or an absolute path'),
+    .describe('Name of this validator in the genesis file, from which its consumer group is named'),
+  key: z.string().min(1).describe('Private key: a PEM file in <dataDir>/keys, or an absolute path'),
   othersAfterMs: z
     .int()
     .min(0)
     .max(60_000)
     .default(2000)
     .describe(
-      'how long those who did not propose the block leave its policies to the proposer; milliseconds',
+      'How long a validator waits for the proposer of a block to publish its policies, before it publishes them itself',
     ),
   blocksOpenMax: z
     .int()
     .min(1)
     .max(4096)
     .default(256)
-    .describe('blocks that are being dispatched at once; 1..4,096'),
+    .describe('Blocks that can be dispatched at once'),
   saveMs: z
     .int()
     .min(1)
     .max(60_000)
     .default(1000)
-    .describe(
-      'how often progress is written to disk; a crash publishes again what is younger; milliseconds',
-    ),
+    .describe('How often progress is saved; after a crash, anything newer is published again'),
 });
 
 export type DispatchConfig = z.output<typeof config>;

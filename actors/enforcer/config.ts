@@ -12,62 +12,64 @@ const kubernetes = z.strictObject({
   kubeconfig: z
     .string()
     .default('')
-    .describe('File that says how to reach the API server; empty: the service account of the pod'),
-  context: z.string().default('').describe('Context of that file; empty for its current one'),
+    .describe('The kubeconfig file; if empty, the service account of the pod is used'),
+  context: z.string().default('').describe('Context in that file; if empty, its current context'),
   namespaces: z
     .array(z.string().regex(NAMESPACE, 'not the name of a namespace'))
     .max(64)
     .default([])
-    .describe('Namespaces whose pods are protected. Run panic before taking one out of the list'),
+    .describe('Namespaces whose pods are protected. Run panic before you remove one from the list'),
   podLabels: z
     .record(
       z.string().regex(LABEL_KEY, 'not the key of a label'),
       z.string().regex(LABEL_VALUE, 'not the value of a label'),
     )
     .default({})
-    .describe('Labels that the protected pods have; empty for every pod of the namespaces'),
+    .describe('Labels that select the protected pods; if empty, all pods of the namespaces'),
   clusterNetworks: z
     .array(z.union([z.cidrv4(), z.cidrv6()]))
     .max(256)
     .default([])
-    .describe(
-      'Networks of pods, services and nodes: a NetworkPolicy cannot deny addresses of them',
-    ),
+    .describe('Networks of pods, services and nodes, whose addresses a NetworkPolicy cannot deny'),
   cniEnforces: z
     .boolean()
     .default(false)
     .describe(
-      'The network plugin enforces NetworkPolicy, though it is none of those that are known to; its ipBlocks mean nodes, too',
+      'Declares that an unrecognised network plugin enforces NetworkPolicy, and that its ipBlocks also match nodes',
     ),
   sourcesPreserved: z
     .boolean()
     .default(false)
     .describe(
-      'Pods see who connects, though a Service of theirs has externalTrafficPolicy: Cluster',
+      "Declares that pods see the client's address, although one of their Services has externalTrafficPolicy: Cluster",
     ),
   exceptionsMax: z
     .int()
     .min(1)
     .max(50_000)
     .default(10_000)
-    .describe('Networks denied to the same pods in one direction; beyond it policies fail'),
+    .describe(
+      'Networks that can be denied to the same pods in one direction; further policies fail',
+    ),
 });
 
 const settings = z.strictObject({
   backend: z
     .enum(BACKENDS)
     .default('noop')
-    .describe('What is told to enforce; noop touches nothing and shows what would happen'),
+    .describe(
+      'The firewall that enforces policies; noop changes nothing and only reports what would happen',
+    ),
   failsafePorts: z
     .array(z.string().refine((text) => parseFailsafe(text) !== undefined, 'as tcp/22 or udp/67-68'))
     .max(64)
     .default([...FAILSAFE_DEFAULT])
-    .describe('Ports of this node that stay open whatever a policy says, as tcp/22 or udp/67-68'),
+    .describe('Ports of this node that no policy can close, such as tcp/22 or udp/67-68'),
   killSwitch: z
     .boolean()
     .default(false)
     .describe(
-      'Engage the emergency brake: enforce nothing and remove what is in force; policies fail with kill-switch',
+      'Engages the emergency brake: removes all rules and enforces nothing; policies fail with kill-switch',
     ),
   netns: z
     .string()
@@ -75,95 +77,105 @@ const settings = z.strictObject({
     .max(64)
     .default('')
     .describe(
-      'Network namespace (ip netns) whose firewall is meant; empty for that of the process',
+      'Network namespace (ip netns) whose firewall is changed; if empty, that of the process',
     ),
   firewallTimeoutMs: z
     .int()
     .min(100)
     .default(30_000)
-    .describe('How long one call of nft, iptables or the Kubernetes API may take, ms'),
+    .describe('Timeout of one call to nft, iptables or the Kubernetes API'),
   kubernetes: kubernetes
     .prefault({})
-    .describe('Of the backend kubernetes: whose pods it protects, and how it reaches the API'),
+    .describe(
+      'Settings of the kubernetes backend: which pods it protects, and how it reaches the API server',
+    ),
   peersShareMax: z
     .number()
     .min(0)
     .max(1)
     .default(0.5)
-    .describe('Share of the peers seen in five minutes that may be cut off, once there are 20'),
+    .describe(
+      'Share of the peers of the last five minutes that policies may cut off; applies from 20 peers on',
+    ),
   surveyMs: z
     .int()
     .min(1000)
     .default(10_000)
-    .describe('How often own addresses, gateway, resolvers, sessions and peers are looked at, ms'),
+    .describe(
+      "How often the agent looks up the host's addresses, gateway, resolvers, sessions and peers",
+    ),
   key: z
     .string()
     .min(1)
     .default('enforcer.pem')
-    .describe('Private key that signs acknowledgements: under <dataDir>/keys, or an absolute path'),
+    .describe(
+      'Private key that signs acknowledgements: a file in <dataDir>/keys, or an absolute path',
+    ),
   instance: z
     .string()
     .min(1)
     .max(128)
     .default('agent-1')
-    .describe('Name of this agent in its acks'),
+    .describe('Name of this agent in its acknowledgements'),
   canaryScopes: z
     .array(z.enum(POLICY_SCOPES))
     .max(POLICY_SCOPES.length)
     .default([])
     .describe(
-      'Scopes for which this agent is a canary: a policy with canary_scope is obeyed where its target.scope is one of them, elsewhere it fails with not-canary',
+      'Scopes for which this agent is a canary. It enforces a policy with canary_scope only if its target.scope is listed; others fail with not-canary',
     ),
   neverBlock: z
     .array(z.union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()]))
     .max(4096)
     .default([])
     .describe(
-      'Networks and addresses that this agent never touches, beside those of the genesis file',
+      'Networks and addresses that this agent never blocks, in addition to those in the genesis file',
     ),
   activeMax: z
     .int()
     .min(1)
     .default(10_000)
     .describe(
-      'Policies in force at once; beyond it new ones are held for approval with too-many-active',
+      'Policies that can be in force at once; further ones are held for approval with too-many-active',
     ),
   perMinuteMax: z
     .int()
     .min(1)
     .default(1200)
     .describe(
-      'New policies in any minute; beyond it they are held for approval with too-many-a-minute. Twice what the chain allows in a minute of header time, two of which may meet here',
+      "New policies in any minute; further ones are held for approval with too-many-a-minute. The default is twice the chain's limit, because two minutes of block time can fall into one here",
     ),
   knownPacketsMax: z
     .int()
     .min(0)
     .default(1000)
     .describe(
-      'Packets of clients from before the attack that one policy may stop, except at an address that it drops by name; beyond it the agent takes the policy back and holds it',
+      'Packets that one policy may stop from clients that were known before the attack, not counting an address that it drops by name; above that, the agent withdraws the policy and holds it',
     ),
   idleLimitMs: z
     .int()
     .min(1000)
     .default(120_000)
-    .describe('A rate limit that has had nothing to limit for so long is released, ms'),
+    .describe('A rate limit is released after it has limited nothing for this long'),
   reconcileMs: z
     .int()
     .min(100)
     .default(30_000)
-    .describe('How often the backend is compared with what is committed'),
-  tickMs: z.int().min(10).default(1000).describe('How often expiry is looked at'),
+    .describe('How often the firewall is compared with the committed policies'),
+  tickMs: z.int().min(10).default(1000).describe('How often the agent checks for expired policies'),
   acksOpenMax: z
     .int()
     .min(1)
     .max(512)
     .default(64)
-    .describe('Acknowledgements on their way at once'),
+    .describe('Acknowledgements that can be in flight at once'),
   outboxMax: z
     .int()
     .min(100)
     .default(20_000)
-    .describe('Acknowledgements that wait for the bus; at the bound no policy is read'),
+    .describe(
+      'Acknowledgements that can wait for the bus; at this limit, the agent stops reading policies',
+    ),
 });
 
 const NEEDED = [

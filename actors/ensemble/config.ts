@@ -18,12 +18,27 @@ const byThreat = (schema: z.ZodNumber, values: { readonly [T in Threat]: number 
 };
 
 const calibration = z.strictObject({
-  slope: z.number().min(0.01).max(100).default(1).describe('of the logit of the score'),
-  offset: z.number().min(-20).max(20).default(0).describe('added to the logit'),
+  slope: z
+    .number()
+    .min(0.01)
+    .max(100)
+    .default(1)
+    .describe('Platt scaling: the factor by which the logit of the score is multiplied'),
+  offset: z
+    .number()
+    .min(-20)
+    .max(20)
+    .default(0)
+    .describe('Platt scaling: the term that is added to the logit of the score'),
 });
 
 export const config = z.strictObject({
-  name: z.string().min(1).max(64).default('detector').describe('the name that anomalies bear'),
+  name: z
+    .string()
+    .min(1)
+    .max(64)
+    .default('detector')
+    .describe('Name of this detector in its anomalies'),
   weights: z
     .strictObject({
       ml: fraction.default(0.5),
@@ -31,7 +46,9 @@ export const config = z.strictObject({
       math: fraction.default(0.2),
     })
     .prefault({})
-    .describe('say of each engine, 0..1; renormalised over those that did not abstain'),
+    .describe(
+      'Weight of each engine in the vote; the weights of those that did not abstain are normalised',
+    ),
   calibration: z
     .strictObject({
       ml: calibration.prefault({}),
@@ -39,7 +56,9 @@ export const config = z.strictObject({
       math: calibration.prefault({}),
     })
     .prefault({})
-    .describe('Platt scaling of each score before the vote; 1 and 0 leave it as it is'),
+    .describe(
+      'Platt scaling of each score before the vote; a slope of 1 and an offset of 0 change nothing',
+    ),
   thresholds: byThreat(fraction, {
     ddos: 0.7,
     dos: 0.7,
@@ -50,13 +69,13 @@ export const config = z.strictObject({
     anomaly: 0.75,
   })
     .prefault({})
-    .describe('an anomaly is published when its confidence is above this, 0..1'),
+    .describe('An anomaly is published when its confidence is above this'),
   loneThreshold: fraction
     .default(0.9)
-    .describe('what an engine needs on which all others abstained, 0..1'),
+    .describe('The score that an engine needs when all others have abstained'),
   supportMin: fraction
     .default(0.3)
-    .describe('an engine that trusts its own score less than this abstains, 0..1'),
+    .describe('An engine abstains if its confidence in its own score is below this'),
   flowsMin: byThreat(z.int().min(1).max(10_000), {
     ddos: 5,
     dos: 5,
@@ -67,13 +86,15 @@ export const config = z.strictObject({
     anomaly: 2,
   })
     .prefault({})
-    .describe('flows of one source and target that must be above the threshold, before they count'),
+    .describe(
+      'Flows of one source and target that must exceed the threshold before they are reported',
+    ),
   anomalyWindowsMin: z
     .int()
     .min(1)
     .max(10_000)
     .default(5)
-    .describe('windows of a host that must deviate before it is reported without a name'),
+    .describe('Windows of a host that must deviate before it is reported as an unnamed anomaly'),
   severity: byThreat(z.int().min(1).max(10), {
     ddos: 6,
     dos: 5,
@@ -84,46 +105,46 @@ export const config = z.strictObject({
     anomaly: 2,
   })
     .prefault({})
-    .describe('severity 1..10 where the rules say none'),
+    .describe('Severity of the threat if no rule gives one'),
   coolDownS: z
     .int()
     .min(1)
     .max(86_400)
     .default(300)
-    .describe('an incident that was quiet for this long is over, s of capture time'),
+    .describe('An incident ends after this much capture time without activity'),
   slowCoolDownS: z
     .int()
     .min(1)
     .max(2_592_000)
     .default(86_400)
-    .describe('the same for C2 and exfiltration, which have pauses of hours, s of capture time'),
+    .describe('The same for C2 and exfiltration, which pause for hours'),
   growthFactor: z
     .number()
     .min(2)
     .max(1_000)
     .default(4)
-    .describe('an incident is told again when it has grown by this factor'),
+    .describe('An incident is published again when it has grown by this factor'),
   repeatS: z
     .int()
     .min(10)
     .max(86_400)
     .default(620)
     .describe(
-      'an incident that goes on is told again after so long, s of capture time; by then the first policy against it has ended',
+      'An ongoing incident is published again after this much capture time, by when its first policy has expired',
     ),
   incidentsMax: z
     .int()
     .min(16)
     .max(1_048_576)
     .default(4_096)
-    .describe('incidents remembered; the least recent gives way'),
+    .describe('Incidents to remember; the least recently active one is evicted'),
   deadlineMs: z
     .int()
     .min(10)
     .max(600_000)
     .default(5_000)
     .describe(
-      'an engine that has not answered a batch by then abstains, ms; recordings are waited for',
+      'An engine that has not scored a batch within this time abstains; recordings wait for it',
     ),
   pendingMax: z
     .int()
@@ -131,20 +152,31 @@ export const config = z.strictObject({
     .max(4_096)
     .default(128)
     .describe(
-      'batches that wait for engines; beyond it the oldest is decided as it stands, but for recordings',
+      'Batches that can wait for the engines; above that, the oldest is decided without the missing scores, except in recordings',
     ),
   protected: z
     .array(z.string().refine((text) => parseCidr(text) !== undefined, 'not address/prefix'))
     .max(1_024)
     .default([])
-    .describe('addresses never to be named for a block (own, DNS, gateway ...), as CIDR'),
+    .describe(
+      'Networks, in CIDR notation, that are never proposed for blocking, such as your own addresses, resolvers and gateways',
+    ),
   capture: z
     .strictObject({
-      source: z.string().min(1).max(64).default('telemetry').describe('kind of the source'),
-      path: z.string().max(256).default('').describe('base name of its file or folder'),
+      source: z
+        .string()
+        .min(1)
+        .max(64)
+        .default('telemetry')
+        .describe('Kind of source that anomalies cite, unless telemetry names it'),
+      path: z
+        .string()
+        .max(256)
+        .default('')
+        .describe('Base name of the file or folder that anomalies cite, unless telemetry names it'),
     })
     .prefault({})
-    .describe('what anomalies cite as their origin'),
+    .describe('The origin that anomalies cite'),
 });
 
 export type EnsembleConfig = z.output<typeof config>;

@@ -10,59 +10,61 @@ const windows = z.strictObject({
     .min(16)
     .max(65_536)
     .default(WINDOW_DEFAULTS.hostsMax)
-    .describe('Addresses remembered on each side, 20 KiB as a source and 10 as a destination'),
+    .describe('Hosts to track as sources, at 20 KiB each, and as destinations, at 10 KiB each'),
   connectionsMax: z
     .int()
     .min(1_024)
     .max(4_194_304)
     .default(WINDOW_DEFAULTS.connectionsMax)
-    .describe('Conversations followed, 64 bytes each'),
+    .describe('Connections to track, at 64 bytes each'),
   authPorts: z
     .array(port)
     .default([...WINDOW_DEFAULTS.authPorts])
-    .describe('TCP ports where one logs in, for sessions whose first words are not seen'),
+    .describe('TCP ports of login services, for sessions whose first bytes are not seen'),
   reflectorPorts: z
     .array(port)
     .default([...WINDOW_DEFAULTS.reflectorPorts])
-    .describe('UDP ports of services that answer with more than they are asked'),
+    .describe('UDP ports of services whose responses are larger than their requests'),
   collectorPorts: z
     .array(port)
     .default([...WINDOW_DEFAULTS.collectorPorts])
     .describe(
-      'UDP ports of services that never answer, such as syslog: only a very large flood of them is one',
+      'UDP ports of services that never respond, such as syslog; only a much higher rate counts as a flood there',
     ),
   authSessionBytesMax: z
     .int()
     .min(1)
     .default(WINDOW_DEFAULTS.authSessionBytesMax)
-    .describe('A session that failed to log in sends up to this much payload, bytes'),
+    .describe('Largest payload of a session that can count as a failed login'),
   authSessionSecondsMax: z
     .int()
     .min(1)
     .max(3_600)
     .default(WINDOW_DEFAULTS.authSessionSecondsMax)
-    .describe('A session that failed to log in lasts up to this long, s'),
+    .describe('Longest duration of a session that can count as a failed login'),
   floorPackets: z
     .int()
     .min(1)
     .default(WINDOW_DEFAULTS.floorPackets)
-    .describe('A window of 1 or 10 s is handed out from so many packets on'),
+    .describe('Packets that a window of 1 or 10 s needs before the engines score it'),
   floorFlows: z
     .int()
     .min(1)
     .default(WINDOW_DEFAULTS.floorFlows)
-    .describe('A window of 60 s is handed out from so many new flows on'),
+    .describe('New flows that a window of 60 s needs before the engines score it'),
   lateMaxS: z
     .int()
     .min(0)
     .max(3_600)
     .default(WINDOW_DEFAULTS.lateMaxS)
-    .describe('A packet older than this belongs to another time, s of capture time'),
+    .describe(
+      'A packet that is older than the newest one by more than this is left out of the windows',
+    ),
   lateRunMax: z
     .int()
     .min(1)
     .default(WINDOW_DEFAULTS.lateRunMax)
-    .describe('So many packets of another time in a row move the clock back'),
+    .describe('This many such packets in a row are taken for a clock that was set back'),
 });
 
 export const config = z.strictObject({
@@ -71,33 +73,35 @@ export const config = z.strictObject({
     .min(1_000)
     .max(86_400_000)
     .default(120_000)
-    .describe('A flow is cut this long after its first packet, ms of capture time'),
+    .describe('A flow ends this long after its first packet, in capture time'),
   activityTimeoutMs: z
     .int()
     .min(100)
     .max(3_600_000)
     .default(5_000)
-    .describe('A gap above this is idle time within a flow, ms of capture time'),
+    .describe('A longer gap within a flow counts as idle time'),
   lingerMs: z
     .int()
     .min(0)
     .max(120_000)
     .default(5_000)
-    .describe('An ended TCP flow waits this long for late packets, ms of capture time'),
+    .describe('How long a closed TCP flow waits for late packets, in capture time'),
   reorderMs: z
     .int()
     .min(0)
     .max(60_000)
     .default(1_000)
     .describe(
-      'A packet this much older than its flow is out of order, ms; beyond it time begins anew',
+      'A packet that is at most this much older than its flow counts as reordered; an older one starts a new timeline',
     ),
   flowsMax: z
     .int()
     .min(16)
     .max(4_194_304)
     .default(65_536)
-    .describe('Flows held at once; the least recently used one is finished when there are more'),
+    .describe(
+      'Flows that can be open at once; above that, the least recently used one is finished',
+    ),
   windows: windows.prefault({}).describe('Counters of each source and each destination'),
 });
 

@@ -7,66 +7,66 @@ const redis = z.strictObject({
     .string()
     .regex(/^rediss?:\/\//, 'expected redis://host:port or rediss://host:port')
     .describe(
-      'Redis that shows the lifecycle to others; rediss for TLS, with PEM files in sslrootcert, sslcert, sslkey',
+      'URL of a Redis that publishes the state of detections to other programs; rediss uses TLS, with PEM files in sslrootcert, sslcert and sslkey',
     ),
   passwordFile: z
     .string()
     .min(1)
     .optional()
-    .describe('File whose first line is the password of Redis'),
+    .describe('File whose first line is the Redis password'),
   retainMs: z
     .int()
     .min(MINUTE_MS)
     .default(30 * 24 * 60 * MINUTE_MS)
-    .describe('Anomalies stay in Redis so long after their last transition, ms'),
+    .describe('How long an anomaly stays in Redis after its last change of state'),
 });
 export type RedisSettings = z.output<typeof redis>;
 
 export const config = z.strictObject({
   redis: redis
     .optional()
-    .describe(
-      'Timelines and hourly counts of the lifecycle in Redis, too; left out: own store only',
-    ),
+    .describe('Also writes the state of detections, with timelines and hourly counts, to Redis'),
   group: z
     .string()
     .regex(/^[\w.-]{1,128}$/, 'expected letters, digits, dots, dashes')
     .default('feedback')
     .describe(
-      'Consumer group on the bus, under which its lag is shown; it reads on where its own store ends',
+      'Consumer group under which its lag is shown; it resumes from the position in its own store',
     ),
   timeoutMs: z
     .int()
     .min(1000)
     .default(5 * MINUTE_MS)
-    .describe('PUBLISHED without an answer of validators becomes TIMEOUT after so long'),
+    .describe('A PUBLISHED anomaly becomes TIMEOUT if no validator responds within this time'),
   expiryMs: z
     .int()
     .min(MINUTE_MS)
     .default(30 * 24 * 60 * MINUTE_MS)
-    .describe('PUBLISHED or ADMITTED becomes EXPIRED after so long'),
-  sweepMs: z.int().min(10).default(1000).describe('How often deadlines are looked at'),
+    .describe('A PUBLISHED or ADMITTED anomaly becomes EXPIRED after this time'),
+  sweepMs: z.int().min(10).default(1000).describe('How often those deadlines are checked'),
   openMax: z
     .int()
     .min(100)
     .default(50_000)
-    .describe('Anomalies without a final state; at the bound new ones stay on the bus'),
+    .describe('Anomalies without a final state to track; at this limit, new ones wait on the bus'),
   acceptanceWindow: z
     .int()
     .min(10)
     .default(500)
-    .describe('How many of the newest finished anomalies the acceptance rate looks at'),
+    .describe('How many of the newest finished anomalies the acceptance rate covers'),
   acceptanceSamplesMin: z
     .int()
     .min(1)
     .default(20)
-    .describe('Below so many finished anomalies there is no acceptance rate'),
+    .describe('Finished anomalies that are needed before an acceptance rate is shown'),
   projectionWaitMs: z
     .int()
     .min(0)
     .max(3_600_000)
     .default(MINUTE_MS)
-    .describe('So long the end of a finite run waits for SQL to have the chain; 0: not at all, ms'),
+    .describe(
+      'How long a run with a finite source waits at its end for SQL to catch up with the chain; 0 does not wait',
+    ),
 });
 
 export type FeedbackConfig = z.output<typeof config>;

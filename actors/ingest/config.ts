@@ -5,66 +5,65 @@ const redis = z.strictObject({
     .string()
     .regex(/^rediss?:\/\//, 'expected redis://host:port or rediss://host:port')
     .describe(
-      'Redis that all processes of this validator share; rediss for TLS, with PEM files in sslrootcert, sslcert, sslkey',
+      'URL of a Redis that all processes of this validator share; rediss uses TLS, with PEM files in sslrootcert, sslcert and sslkey',
     ),
   passwordFile: z
     .string()
     .min(1)
     .optional()
-    .describe('File whose first line is the password of Redis'),
+    .describe('File whose first line is the Redis password'),
 });
 
 export const config = z.strictObject({
   redis: redis
     .optional()
     .describe(
-      'nonces shared by several ingest processes of one validator; left out: each remembers its own',
+      'Shares nonces between several ingest processes of one validator; without it, each remembers only its own',
     ),
   name: z
     .string()
     .min(1)
-    .describe('name of this validator in the genesis file; names its consumer group'),
-  key: z
-    .string()
-    .min(1)
-    .describe('private key: a PEM file under <dataDir>/keys, or an absolute path'),
+    .describe('Name of this validator in the genesis file, from which its consumer group is named'),
+  key: z.string().min(1).describe('Private key: a PEM file in <dataDir>/keys, or an absolute path'),
   poolTransactionsMax: z
     .int()
     .min(1)
     .max(100_000)
     .default(1000)
-    .describe('transactions in the mempool; at the bound the topics wait; 1..100,000'),
+    .describe('Transactions in the mempool; at this limit, reading from the bus pauses'),
   poolBytesMax: z
     .int()
     .min(1 << 20)
     .max(1 << 30)
     .default(10 << 20)
-    .describe('bytes in the mempool; at the bound the topics wait; 1 MiB..1 GiB'),
+    .describe('Size of the mempool; at this limit, reading from the bus pauses'),
   admissionsPerSecondMax: z
     .int()
     .min(1)
     .max(1_000_000)
     .default(1000)
-    .describe('admissions a second; beyond it the topics wait; 1..1,000,000'),
+    .describe('Transactions admitted per second; at this limit, reading from the bus pauses'),
   severityStepMs: z
     .int()
     .min(0)
     .max(600_000)
     .default(30_000)
-    .describe('waiting time in milliseconds that one step of severity outweighs; 0..600,000'),
+    .describe(
+      'In the order of the mempool, one step of severity counts as much as this waiting time',
+    ),
   batchRecords: z
     .int()
     .min(1)
     .max(1024)
     .default(128)
-    .describe('records of a topic that are verified together; 1..1,024'),
+    .describe('Records of a topic that are verified together'),
   openRecordsMax: z
     .int()
     .min(16)
     .max(1_000_000)
     .default(8192)
     .describe(
-      'records of a topic that are read and not finished; at the bound it waits; 16..1,000,000',
+      'Records of a topic that have been read but not finished; at this limit, reading that topic pauses',
     ),
   heldBytesMax: z
     .int()
@@ -72,29 +71,27 @@ export const config = z.strictObject({
     .max(1 << 30)
     .default(16 << 20)
     .describe(
-      'bytes of a topic that wait for the quotas of their producers; at the bound it waits; 1..1 GiB',
+      'Bytes of a topic that can wait because their producers are over quota; at this limit, reading that topic pauses',
     ),
   lettersMax: z
     .int()
     .min(1)
     .max(65_536)
     .default(1024)
-    .describe('dead letters that wait for the bus; at the bound the topics wait; 1..65,536'),
+    .describe('Dead letters that can wait for the bus; at this limit, reading from the bus pauses'),
   reportsMax: z
     .int()
     .min(1)
     .max(65_536)
     .default(8192)
-    .describe(
-      'validation results that wait for the bus; beyond it the newest are dropped; 1..65,536',
-    ),
+    .describe('Validation results that can wait for the bus; above that, the newest are dropped'),
   forwardsMax: z
     .int()
     .min(1)
     .max(4096)
     .default(64)
     .describe(
-      'batches of one peer that wait for verification; beyond it, or beyond 16 MiB, its further ones are dropped; 1..4,096',
+      'Batches from one peer that can wait for verification; above that, or above 16 MiB, further ones are dropped',
     ),
   forwardAfterMs: z
     .int()
@@ -102,7 +99,7 @@ export const config = z.strictObject({
     .max(60_000)
     .default(1000)
     .describe(
-      'own transactions that no block has taken after so long go to the peers, who mostly read them from the bus themselves; 0..60,000',
+      'Transactions that are in no block after this time are forwarded to the peers, which normally read them from the bus',
     ),
   lateMax: z
     .int()
@@ -110,14 +107,14 @@ export const config = z.strictObject({
     .max(1_000_000)
     .default(10_000)
     .describe(
-      'messages that are still admitted after more than five minutes without a quorum; new ones wait behind them; 0..1,000,000',
+      'Messages that are still admitted after more than five minutes without a quorum; new ones wait behind them',
     ),
   noncesMax: z
     .int()
     .min(1000)
     .max(10_000_000)
     .default(500_000)
-    .describe('nonces remembered; beyond it the oldest minute is forgotten; 1,000..10,000,000'),
+    .describe('Nonces to remember; above that, the oldest minute is forgotten'),
 });
 
 export type IngestConfig = z.output<typeof config>;

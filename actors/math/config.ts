@@ -6,61 +6,73 @@ export const config = z.strictObject({
     .min(16)
     .max(1_048_576)
     .default(4_096)
-    .describe('baselines kept, one for each address, side and span; the least recent gives way'),
+    .describe(
+      'Baselines to keep, one for each address, direction and window length; the least recently used one is evicted',
+    ),
   warmUpSamples: z
     .int()
     .min(2)
     .max(10_000)
     .default(30)
-    .describe('windows of a host before it has a baseline of its own'),
+    .describe('Windows of a host that are needed before it has its own baseline'),
   sharedWarmUpSamples: z
     .int()
     .min(2)
     .max(100_000)
     .default(120)
-    .describe('windows of all hosts before a stranger is compared with them'),
+    .describe(
+      'Windows of all hosts that are needed before a new host is compared with their common baseline',
+    ),
   deviationsLimit: z
     .number()
     .min(1)
     .max(100)
     .default(3)
-    .describe('EWMA and entropy: a value this far from its mean scores 0.5, standard deviations'),
+    .describe(
+      'For EWMA and entropy, the distance from the mean that scores 0.5, in standard deviations',
+    ),
   sumLimit: z
     .number()
     .min(1)
     .max(1_000)
     .default(10)
-    .describe('CUSUM: a cumulative sum of this scores 0.5, standard deviations'),
+    .describe('For CUSUM, the cumulative sum that scores 0.5, in standard deviations'),
   distanceLimit: z
     .number()
     .min(1)
     .max(1_000)
     .default(8)
-    .describe('Mahalanobis: a distance of this scores 0.5, standard deviations'),
+    .describe('The Mahalanobis distance that scores 0.5, in standard deviations'),
   frozenMaxS: z
     .int()
     .min(1)
     .max(86_400)
     .default(600)
-    .describe('a baseline that something stays away from for this long is learnt anew, s'),
+    .describe(
+      'After a host has deviated from its baseline for this long, the new level is learned as normal',
+    ),
   habitHostsMax: z
     .int()
     .min(16)
     .max(262_144)
     .default(4_096)
-    .describe('hosts whose habits are remembered; the least recent gives way'),
+    .describe('Hosts whose habits are remembered; the least recently seen one is evicted'),
   habitPairsMax: z
     .int()
     .min(64)
     .max(1_048_576)
     .default(16_384)
-    .describe('pairs of a host and a partner outside; those that met once give way first'),
+    .describe(
+      'Pairs of a host and an external peer to remember; those that were seen once are evicted first',
+    ),
   uploadMinBytes: z
     .number()
     .min(1_000)
     .max(1e12)
     .default(20e6)
-    .describe('within two hours to one network; less is never taken for exfiltration, bytes'),
+    .describe(
+      'An upload to one network within two hours must reach this size to count as exfiltration by its volume',
+    ),
   forest: z
     .strictObject({
       learnHours: z
@@ -68,13 +80,13 @@ export const config = z.strictObject({
         .min(1)
         .max(8_760)
         .default(24)
-        .describe('the isolation forest abstains until it has watched so much traffic, hours'),
+        .describe('The isolation forest abstains until it has watched this many hours of traffic'),
       lastsMinutes: z
         .int()
         .min(2)
         .max(1_440)
         .default(10)
-        .describe('a host is reported when it has behaved as no other for so long, minutes'),
+        .describe('A host is reported after it has behaved unlike any other for this many minutes'),
     })
     .prefault({}),
 });

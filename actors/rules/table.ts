@@ -23,7 +23,7 @@ const common = {
   name,
   threat: z.enum(THREATS),
   technique,
-  limit: z.number().positive().describe('score 0.5 here'),
+  limit: z.number().positive().describe('The value at which the rule scores 0.5'),
   unit: z.string().min(1).max(32),
 };
 
@@ -39,8 +39,16 @@ const schema = z.strictObject({
         spanMs: z.union([z.literal(1_000), z.literal(10_000), z.literal(60_000)]),
         value: z.string(),
         where: z.array(conditionSchema).max(8).default([]),
-        severity: z.int().min(1).max(10).optional().describe('instead of that of the threat'),
-        about: z.literal('source').optional().describe('names no target, so that none is limited'),
+        severity: z
+          .int()
+          .min(1)
+          .max(10)
+          .optional()
+          .describe('Overrides the severity of the threat'),
+        about: z
+          .literal('source')
+          .optional()
+          .describe('The incident names no target, so that no target is rate-limited'),
       }),
     )
     .max(128),

@@ -7,61 +7,69 @@ export const config = z.strictObject({
     .string()
     .regex(/^[\w.-]+$/, 'is a file name, without a folder')
     .default('detector.pem')
-    .describe('Private key, a PEM file under <dataDir>/keys'),
+    .describe('Private key: a PEM file in <dataDir>/keys'),
   perSecondMax: z
     .int()
     .min(1)
     .max(10_000)
     .default(100)
-    .describe('Anomalies released in any second, each with its evidence, 1..10,000'),
+    .describe('Anomalies that are published in any second, each with its evidence'),
   gatherMs: z
     .int()
     .min(0)
     .max(1_000)
     .default(150)
     .describe(
-      'What follows a detection within this time goes out together at its end, ms; the first goes at once; 0..1,000',
+      'The first detection is published at once; those that follow within this time are published together at its end',
     ),
   outboxMax: z
     .int()
     .min(1)
     .max(1_000_000)
     .default(10_000)
-    .describe('Detections kept until the bus has them; further ones are dropped, loudly'),
+    .describe('Detections that can wait for the bus; further ones are dropped and logged'),
   inFlightMax: z
     .int()
     .min(1)
     .max(1_000)
     .default(32)
     .describe(
-      'Detections on their way to the bus at once, and as many that it has refused, 1..1,000; one an entity',
+      'Detections in flight to the bus at once, at most one per entity; as many again can wait for a retry',
     ),
   publishTimeoutMs: z
     .int()
     .min(10)
     .max(60_000)
     .default(5_000)
-    .describe('How long the bus may take to answer, ms'),
-  retryFirstMs: z.int().min(1).default(100).describe('Pause before the first retry, ms; doubles'),
-  retryLastMs: z.int().min(1).default(5_000).describe('Longest pause between retries, ms'),
+    .describe('How long the bus may take to respond'),
+  retryFirstMs: z
+    .int()
+    .min(1)
+    .default(100)
+    .describe('Delay before the first retry; it doubles with each further one'),
+  retryLastMs: z.int().min(1).default(5_000).describe('Longest delay between retries'),
   resignAfterMs: z
     .int()
     .min(1_000)
     .max(290_000)
     .default(240_000)
-    .describe('What is not sent by then is signed afresh, ms; validators accept 300,000'),
+    .describe(
+      'A detection that is still unsent after this time is signed again, because validators accept signatures for 300,000 ms',
+    ),
   drainMaxMs: z
     .int()
     .min(0)
     .max(60_000)
     .default(2_000)
-    .describe('How long a stop waits for the outbox, ms; what is left goes out at the next start'),
+    .describe(
+      'How long a shutdown waits for unsent detections; the rest is sent after the next start',
+    ),
   ledgerMax: z
     .int()
     .min(1)
     .default(200_000)
-    .describe('Published content hashes that are remembered, so that repeats are not sent again'),
-  ledgerKeepMs: z.int().min(1).default(DAY_MS).describe('How long they are remembered, ms'),
+    .describe('Hashes of published detections to remember, so that none is sent twice'),
+  ledgerKeepMs: z.int().min(1).default(DAY_MS).describe('How long those hashes are remembered'),
 });
 
 export type SignerConfig = z.output<typeof config>;

@@ -14,12 +14,12 @@ const tunnelsFrom = z
   .max(256)
   .default([])
   .describe(
-    'Senders of tunnels and mirrored traffic whose content counts, beside all addresses that the Internet does not route',
+    'Senders whose tunnels and mirrored traffic are decapsulated, in addition to all addresses that the Internet does not route',
   );
 
 const pcap = z
   .strictObject({ kind: z.literal('pcap'), path: file, tunnelsFrom })
-  .describe('Captures: pcap or pcapng, plain or packed with gzip, zstd or xz');
+  .describe('Captures in pcap or pcapng format, plain or compressed with gzip, zstd or xz');
 
 const flows = z
   .strictObject({
@@ -28,9 +28,11 @@ const flows = z
     dates: z
       .enum(DATE_ORDERS)
       .optional()
-      .describe('What 5/7/2017 is, for tables in which no day beyond 12 tells'),
+      .describe('How to read a date such as 5/7/2017, if no day above 12 in the table decides it'),
   })
-  .describe('Flow records with the columns of CICFlowMeter: CSV or JSON lines, plain or packed');
+  .describe(
+    'Flow records with the columns of CICFlowMeter, as CSV or JSON lines, plain or compressed',
+  );
 
 const synthetic = z
   .strictObject({
@@ -41,22 +43,22 @@ const synthetic = z
       .min(1)
       .max(100_000)
       .default(300)
-      .describe('Benign packets a second, on average; attacks come on top'),
-    attacks: z.boolean().default(true).describe('Whether attacks are among the traffic'),
+      .describe('Average rate of benign packets per second; attacks are added to it'),
+    attacks: z.boolean().default(true).describe('Whether the traffic includes attacks'),
     attackDelayS: z
       .number()
       .min(0)
       .max(86_400)
       .default(2)
-      .describe('Time before the first attack, s'),
+      .describe('Delay before the first attack'),
     attackPauseS: z
       .number()
       .min(1)
       .max(86_400)
       .default(20)
-      .describe('Pause after each round of attacks, s'),
+      .describe('Pause after each round of attacks'),
   })
-  .describe('Made-up traffic without end, for a machine that has none');
+  .describe('Endless generated traffic, for trying things out');
 
 const postgres = z
   .strictObject({
@@ -64,40 +66,42 @@ const postgres = z
     url: z
       .string()
       .regex(/^postgres(ql)?:\/\//, 'expected postgres://user@host/database')
-      .describe('Server that holds the table; PostgreSQL or CockroachDB'),
+      .describe('URL of the PostgreSQL or CockroachDB server that holds the table'),
     passwordFile: z
       .string()
       .min(1)
       .optional()
-      .describe('File whose first line is the password of the URL; else PGPASSWORD counts'),
+      .describe(
+        'File whose first line is the password for the URL; without it, PGPASSWORD is used',
+      ),
     table: z
       .string()
       .regex(/^([A-Za-z_][\w$]*\.)?[A-Za-z_][\w$]*$/, 'expected table or schema.table')
-      .describe('Table of flows with the columns of CICFlowMeter; a schema before a dot'),
+      .describe('Table of flows with the columns of CICFlowMeter, optionally as schema.table'),
     key: z
       .string()
       .regex(/^[A-Za-z_][\w$]*$/, 'expected the name of a column')
       .default('id')
-      .describe('Unique column in whose order rows are read and must appear: no later row below'),
-    batch: z.int().min(1).max(10_000).default(1_000).describe('Rows of one query, 1..10,000'),
+      .describe(
+        'Unique column by which rows are read in order; a row that appears later with a lower key is missed',
+      ),
+    batch: z.int().min(1).max(10_000).default(1_000).describe('Rows per query'),
     segmentRows: z
       .int()
       .min(1_000)
       .max(100_000_000)
       .default(250_000)
-      .describe(
-        'With pollMs 0: rows that are judged together, and after which the position is durable',
-      ),
+      .describe('With pollMs 0, the rows that are analysed together before the position is saved'),
     pollMs: z
       .int()
       .min(0)
       .max(3_600_000)
       .default(5_000)
-      .describe('New rows are looked for so often, ms; 0: the end of the table ends the source'),
+      .describe(
+        'How often the table is polled for new rows; with 0, the source ends at the end of the table',
+      ),
   })
-  .describe(
-    'A table of flow records in a PostgreSQL database, read by its key; it goes on behind it',
-  );
+  .describe('A table of flow records in a PostgreSQL database, read in the order of its key');
 
 const live = z
   .strictObject({
@@ -105,20 +109,22 @@ const live = z
     interface: z
       .string()
       .regex(/^[^\s/]{1,15}$/, 'is the name of a network interface, at most 15 characters')
-      .describe('Network interface to listen on; needs root or CAP_NET_RAW'),
+      .describe('Network interface to capture from; needs root or CAP_NET_RAW'),
     bufferBytes: z
       .int()
       .min(1 << 16)
       .max(1 << 30)
       .default(8 << 20)
-      .describe('Frames that the kernel keeps for us at most, bytes'),
+      .describe("Size of the kernel's receive buffer"),
     promiscuous: z
       .boolean()
       .default(true)
-      .describe('Whether frames for other hosts are read too, as a mirror port or a tap needs'),
+      .describe(
+        'Whether frames for other hosts are captured too, as a mirror port or a tap requires',
+      ),
     tunnelsFrom,
   })
-  .describe('Packets of a network interface as they come');
+  .describe('Live capture from a network interface');
 
 const netflow = z
   .strictObject({
@@ -126,28 +132,28 @@ const netflow = z
     host: z
       .union([z.ipv4(), z.ipv6()])
       .default('127.0.0.1')
-      .describe('An IP address to listen on (0.0.0.0 for all of this machine)'),
-    port: z.int().min(0).max(65_535).default(2055).describe('UDP port; 0 takes a free one'),
+      .describe('An IP address to listen on (0.0.0.0 for all of them)'),
+    port: z.int().min(0).max(65_535).default(2055).describe('UDP port; 0 picks a free one'),
     from: z
       .array(z.union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()]))
       .min(1)
       .max(256)
       .default(['127.0.0.0/8', '::1'])
-      .describe('Exporters and their networks; packets of all others are refused'),
+      .describe('Addresses and networks of the exporters; packets from all others are rejected'),
     waitS: z
       .int()
       .min(1)
       .max(600)
       .default(20)
       .describe(
-        'A flow waits so long after its last packet for its other direction, s; longer where exporters tell it later',
+        'How long a flow waits after its last packet for its other direction; extended if exporters are slower',
       ),
     flowsMax: z
       .int()
       .min(1_000)
       .max(1_000_000)
       .default(500_000)
-      .describe('Flows that wait at most, about 200 bytes each'),
+      .describe('Flows that can wait at once, at about 200 bytes each'),
   })
   .describe('Flows that routers and switches send: NetFlow v5 and v9, IPFIX, sFlow v5');
 
@@ -156,43 +162,43 @@ const log = {
   path: z
     .string()
     .min(1)
-    .describe('The log; relative to the working directory. It may come later than the node'),
+    .describe('The log file, relative to the working directory; it need not exist yet'),
   follow: z
     .boolean()
     .default(true)
-    .describe('Goes on with what is added to the log; a packed one is read once in any case'),
+    .describe('Whether to keep reading as the log grows; a compressed log is always read once'),
   waitS: z
     .int()
     .min(0)
     .max(3_600)
     .default(70)
-    .describe(
-      'A flow waits so long for earlier ones that are told later, s of the time of the log',
-    ),
+    .describe("How long a flow waits for earlier ones that are logged later, by the log's clock"),
   flowsMax: z
     .int()
     .min(1_000)
     .max(1_000_000)
     .default(100_000)
-    .describe('Flows that wait at most, about half a KiB each; beyond it the oldest go on early'),
+    .describe(
+      'Flows that can wait at once, at about half a KiB each; above that, the oldest are analysed early',
+    ),
   segmentLines: z
     .int()
     .min(1_000)
     .max(100_000_000)
     .default(250_000)
-    .describe('Has no effect: the position follows what was judged. Older topologies may name it'),
+    .describe('Has no effect, and is accepted because older topologies may set it'),
 };
 
 const zeek = z
   .strictObject({ kind: z.literal('zeek'), ...log })
   .describe(
-    "Zeek's conn.log with the dns.log, ssl.log and http.log beside it, as columns or JSON, while they grow and rotate",
+    "Zeek's conn.log with the dns.log, ssl.log and http.log beside it, as columns or JSON, while they grow and are rotated",
   );
 
 const eve = z
   .strictObject({ kind: z.literal('eve'), ...log })
   .describe(
-    "Suricata's eve.json, of which flows, names, handshakes of TLS, web requests and logins count, while it grows and is rotated",
+    "The flows, DNS answers, TLS handshakes, web requests and logins in Suricata's eve.json, while it grows and is rotated",
   );
 
 const dns = z
@@ -205,7 +211,7 @@ const dns = z
       .min(1)
       .max(3_600)
       .default(10)
-      .describe('A question waits so long for the line with its answer, s of the time of the log'),
+      .describe("How long a query waits for the line with its answer, by the log's clock"),
     flowsMax: log.flowsMax,
   })
   .describe(
@@ -230,7 +236,9 @@ const kafka = z
     dates: z
       .enum(DATE_ORDERS)
       .optional()
-      .describe('What 5/7/2017 is in records with the columns of CICFlowMeter; else day-first'),
+      .describe(
+        'How to read a date such as 5/7/2017 in records with the columns of CICFlowMeter; by default day-first',
+      ),
     waitS: log.waitS,
     flowsMax: log.flowsMax,
   })
@@ -243,31 +251,36 @@ export const config = z.strictObject({
     ] as const)
     .prefault({ kind: 'synthetic' })
     .describe('Where packets or flows come from'),
-  batchMax: z.int().min(1).max(1_000).default(1_000).describe('Most packets or flows in a batch'),
+  batchMax: z
+    .int()
+    .min(1)
+    .max(1_000)
+    .default(1_000)
+    .describe('Largest number of packets or flows in a batch'),
   batchDelayMs: z
     .int()
     .min(10)
     .max(60_000)
     .default(100)
-    .describe('An endless source hands out what it has after this time, ms'),
+    .describe('A live source passes on an incomplete batch after this time'),
   batchesInFlightMax: z
     .int()
     .min(1)
     .max(1_024)
     .default(16)
-    .describe('Batches handed out and not yet processed to their end, at most'),
+    .describe('Batches that can be in the pipeline at once'),
   resumeWaitMs: z
     .int()
     .min(100)
     .max(600_000)
     .default(10_000)
-    .describe('Without a word from the ensemble, reading begins after this time, ms'),
+    .describe('How long to wait for the ensemble to be ready before reading begins anyway'),
   stallMs: z
     .int()
     .min(1_000)
     .max(3_600_000)
     .default(30_000)
-    .describe('Batches in flight without progress for this time are reported in the log, ms'),
+    .describe('A warning is logged if batches in the pipeline make no progress for this long'),
 });
 
 export type TelemetryConfig = z.output<typeof config>;

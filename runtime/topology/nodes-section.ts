@@ -17,14 +17,18 @@ export const nodesSection = z
   .record(
     word,
     z.strictObject({
-      address: address.describe('where the others reach it, such as /ip4/10.0.0.2/tcp/7400'),
+      address: address.describe(
+        'Multiaddr at which other nodes reach it, such as /ip4/10.0.0.2/tcp/7400',
+      ),
       listen: address
         .optional()
-        .describe('where it listens if not on address, such as /ip4/0.0.0.0/tcp/7400 behind NAT'),
+        .describe(
+          'Multiaddr to listen on instead of `address`, such as /ip4/0.0.0.0/tcp/7400 behind NAT',
+        ),
       key: z
         .string()
         .regex(/^[0-9a-f]{64}$/, 'expected 64 hexadecimal digits in lower case')
-        .describe('its public key, which node runtime keygen prints: 64 hexadecimal digits'),
+        .describe('Its public key as node runtime keygen prints it: 64 hexadecimal digits'),
     }),
   )
   .superRefine((nodes, context) => {

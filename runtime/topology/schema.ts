@@ -16,95 +16,101 @@ export const threads = z.strictObject({
     .min(0)
     .max(8)
     .default(1)
-    .describe('threads kept ready, asleep, to take the place of a dead one, 0..8; 0: none'),
+    .describe('Standby threads that replace dead ones; 0 keeps none'),
   heapMb: z
     .int()
     .min(32)
     .max(65_536)
     .default(2048)
-    .describe('heap of one thread, MiB; above it the thread ends and its actors restart'),
+    .describe(
+      'Heap limit of one thread, in MiB; a thread that exceeds it is terminated and its actors restart',
+    ),
   offHeapMb: z
     .int()
     .min(16)
     .max(65_536)
     .default(1024)
-    .describe('array buffers of one thread, outside its heap, MiB; above it they restart, too'),
+    .describe('The same limit for the array buffers of one thread, which lie outside its heap'),
   silentMs: z
     .int()
     .min(10_000) // an embedded database is made in seconds, without a pause
     .max(600_000)
     .default(30_000)
-    .describe('a thread silent for so long, outside native code, is in an endless loop, ms'),
+    .describe(
+      'A thread that does not respond for this long outside native code is assumed to be in an endless loop',
+    ),
 });
 
 const shutdownPhase = z.strictObject({
-  name: word.describe('name of the phase, for `phase` of the actors that drain in it'),
-  deadlineMs: z.int().min(0).max(60_000).describe('how long it may take, ms up to 60000'),
+  name: word.describe('Name of the phase, to which actors refer in `phase`'),
+  deadlineMs: z.int().min(0).max(60_000).describe('How long the phase may take'),
 });
 
 export const nodeSection = z.strictObject({
-  name: word.default('local').describe('name of this node in logs and metrics'),
+  name: word.default('local').describe('Name of this node in logs and metrics'),
   dataDir: z
     .string()
     .min(1)
     .default('./data')
-    .describe('folder for everything durable; relative paths count from the working directory'),
+    .describe('Folder for all persistent data, relative to the working directory'),
   keyFile: z
     .string()
     .min(1)
     .optional()
-    .describe('private key by which other nodes know this one; node.pem in its data folder'),
+    .describe(
+      'Private key that identifies this node to others; by default node.pem in the data folder',
+    ),
   unreachableMs: z
     .int()
     .min(1000)
     .max(600_000)
     .default(10_000)
-    .describe('another node that says nothing for so long is unreachable, ms 1000..600000'),
+    .describe('Another node that is silent for this long is unreachable'),
   logLevel: z
     .enum(['debug', 'info', 'warn', 'error'])
     .default('info')
-    .describe('least severe level that is logged'),
-  threads: threads.prefault({}).describe('limits of each actor thread, and spare ones'),
+    .describe('Lowest level that is logged'),
+  threads: threads
+    .prefault({})
+    .describe('Limits of each actor thread, and the number of standby threads'),
   shutdown: z
     .array(shutdownPhase)
     .min(1)
     .max(16)
     .default([...SHUTDOWN_PHASES])
-    .describe('phases in which actors drain at the stop, in their order; then all end'),
+    .describe('The phases in which actors finish their pending work at shutdown, in order'),
   trace: z
     .strictObject({
-      carried: z.boolean().default(true).describe('messages carry W3C trace context'),
+      carried: z.boolean().default(true).describe('Whether messages carry W3C trace context'),
       ratio: z
         .number()
         .min(0)
         .max(1)
         .default(0)
-        .describe('share of traces whose steps are recorded, 0..1; node runtime trace turns it up'),
+        .describe('Share of traces that are recorded; node runtime trace raises it temporarily'),
     })
     .prefault({})
-    .describe('what is known of the way of each message'),
+    .describe('Tracing of messages'),
   otlp: z
     .strictObject({
       url: z
         .string()
         .regex(/^https?:\/\/[^\s@]+$/, 'expected http://host:4318, credentials in headersFile')
-        .describe(
-          'OTLP/HTTP endpoint of a collector; /v1/traces and /v1/metrics are put behind it',
-        ),
+        .describe('OTLP/HTTP endpoint of a collector; /v1/traces and /v1/metrics are appended'),
       headersFile: z
         .string()
         .min(1)
         .optional()
-        .describe('file with HTTP headers for the collector, a line each: name: value'),
+        .describe('File with HTTP headers for the collector, one per line, as name: value'),
       intervalMs: z
         .int()
         .min(100)
         .max(3_600_000)
         .default(10_000)
-        .describe('pause between two exports, ms'),
+        .describe('Interval between two exports'),
     })
     .optional()
-    .describe('OpenTelemetry: recorded spans and all metrics go to this collector'),
+    .describe('Exports recorded spans and all metrics to an OpenTelemetry collector'),
   flight: z
     .strictObject({
       messages: z
@@ -112,10 +118,10 @@ export const nodeSection = z.strictObject({
         .min(0)
         .max(4096)
         .default(32)
-        .describe('last messages of each actor kept for its crash report, 0..4096; 0: none'),
+        .describe('Recent messages of each actor that are kept for its crash report; 0 keeps none'),
     })
     .prefault({})
-    .describe('the flight recorder of each actor'),
+    .describe('The flight recorder of each actor'),
 });
 
 export const databaseSection = z.strictObject({
@@ -123,32 +129,35 @@ export const databaseSection = z.strictObject({
     .string()
     .regex(/^(embedded$|postgres(ql)?:\/\/)/, 'expected embedded or postgres://user@host/database')
     .default('embedded')
-    .describe('embedded (PGlite under dataDir) or the postgres:// URL of a server'),
+    .describe('Either embedded, for PGlite in the data folder, or the postgres:// URL of a server'),
 });
 
 export const genesisSection = z.strictObject({
   create: z
     .boolean()
     .default(false)
-    .describe('make keys and a genesis file under dataDir at the first start (one process only)'),
-  file: z
-    .string()
-    .min(1)
-    .optional()
-    .describe('genesis file; relative paths count from the topology file'),
+    .describe(
+      'Creates keys and a genesis file in the data folder at the first start; only for a single process',
+    ),
+  file: z.string().min(1).optional().describe('Genesis file, relative to the topology file'),
   sha256: z
     .string()
     .regex(/^[0-9a-f]{64}$/, 'expected 64 hexadecimal digits in lower case')
     .optional()
-    .describe('pinned SHA-256 of the genesis configuration'),
+    .describe('Pinned SHA-256 of the genesis configuration'),
 });
 
 /** Sections that belong to the actor of the same name, which reads them as `config: $bus`. */
 export const ACTOR_SECTIONS = ['bus', 'api'] as const;
 
 export const intensity = z.strictObject({
-  restarts: z.int().min(0).max(1000).default(5).describe('restarts tolerated within the period'),
-  periodS: z.number().positive().max(3600).default(10).describe('the period, seconds, up to 3600'),
+  restarts: z
+    .int()
+    .min(0)
+    .max(1000)
+    .default(5)
+    .describe('Restarts that are tolerated within the period'),
+  periodS: z.number().positive().max(3600).default(10).describe('Length of that period'),
 });
 
 export const backoff = z.strictObject({
@@ -157,57 +166,61 @@ export const backoff = z.strictObject({
     .min(0)
     .max(60_000)
     .default(BACKOFF.firstMs)
-    .describe('what the second restart in a row waits, ms; the first waits for nothing'),
+    .describe('Delay before the second restart in a row; the first is immediate'),
   mostMs: z
     .int()
     .min(0)
     .max(600_000)
     .default(BACKOFF.mostMs)
-    .describe('each further one waits twice as long, up to this, ms'),
+    .describe('Longest delay; each further restart doubles the delay up to this'),
   jitter: z
     .number()
     .min(0)
     .max(1)
     .default(BACKOFF.jitter)
-    .describe('part of the wait that is random, to either side, 0..1'),
+    .describe('Random share by which a delay can be shorter or longer'),
   resetMs: z
     .int()
     .min(1)
     .max(3_600_000)
     .default(BACKOFF.resetMs)
-    .describe('after so long without a restart the next one waits for nothing again, ms'),
+    .describe('After this long without a restart, the next one is immediate again'),
 });
 
 const autoShutdown = z
   .enum(['never', 'any_significant', 'all_significant'])
   .default('any_significant')
-  .describe('it shuts down when any, or all, of its significant children have ended by themselves');
+  .describe(
+    'The group shuts down when any, or all, of its significant children have exited by themselves',
+  );
 
 const restart = z.enum(['permanent', 'transient', 'temporary']);
 
 export const strategy = z
   .enum(['one_for_one', 'one_for_all', 'rest_for_one'])
-  .describe('what happens to siblings when a child is restarted');
+  .describe('Which siblings are restarted together with a child');
 
 export const mailbox = z.strictObject({
-  depth: z.int().min(16).max(65_536).default(4096).describe('messages held at most, 16..65536'),
+  depth: z.int().min(16).max(65_536).default(4096).describe('Capacity of the mailbox, in messages'),
   onFull: z
     .enum(['backpressure', 'drop-new', 'fail'])
     .default('backpressure')
-    .describe('what a sender meets at a full mailbox'),
+    .describe(
+      'What happens to a sender when the mailbox is full: it waits, its message is dropped, or it fails',
+    ),
   stash: z
     .int()
     .min(0)
     .max(65_536)
     .default(STASH_DEFAULT)
-    .describe('messages that the actor may put aside at most, 0..65536'),
+    .describe('Messages that the actor can set aside'),
   attempts: z
     .int()
     .min(1)
     .max(1_000_000)
     .default(ATTEMPTS_DEFAULT)
     .describe(
-      'lives of the actor in a row that one message may end before it is given up as poison',
+      'How often in a row one message may crash the actor before it is discarded as poison',
     ),
 });
 
@@ -217,8 +230,13 @@ export const kept = z.strictObject({
     .string()
     .regex(/^[\w.-]{1,249}$/, 'letters, digits and ._-, at most 249')
     .optional()
-    .describe('the topic of Kafka that has the messages; without it they are on disk'),
-  maxMb: z.int().min(1).max(1_048_576).default(1024).describe('so much may wait on the disk, MiB'),
+    .describe('Kafka topic that stores the messages; without it they are stored on disk'),
+  maxMb: z
+    .int()
+    .min(1)
+    .max(1_048_576)
+    .default(1024)
+    .describe('Size limit of the mailbox on disk, in MiB'),
 });
 
 const decider = z
@@ -226,33 +244,33 @@ const decider = z
   .min(1)
   .optional()
   .describe(
-    'module whose default export says what becomes of a child that failed; a relative path counts from the topology file',
+    'Module whose default export decides what happens to a failed child, relative to the topology file',
   );
 
 /** Members of a pool are named by their number: `scorer-1`. */
 export const pool = z.strictObject({
-  size: z.int().min(1).max(THREADS_MAX).describe('members, 1..64'),
+  size: z.int().min(1).max(THREADS_MAX).describe('Number of members'),
   threads: z
     .int()
     .min(1)
     .max(THREADS_MAX)
     .optional()
-    .describe('threads that the members share, 1..64; without it each has its own'),
+    .describe('Threads that the members share; by default each has its own'),
   route: z
     .enum(['round-robin', 'least-loaded', 'consistent-hash', 'broadcast'])
     .default('round-robin')
     .describe(
-      'which member a message is for: the next, the one with least work, by the field `by`, or all of them',
+      'How a message is routed: to the next member, to the least loaded one, by the field `by`, or to all',
     ),
   by: z
     .string()
     .regex(/^[A-Za-z_][A-Za-z0-9_]*$/, 'expected the name of a field')
     .optional()
-    .describe('the field of every message that holds the key, for consistent-hash'),
+    .describe('The message field that holds the key for consistent-hash'),
   intensity: intensity
     .prefault({})
-    .describe('restarts of all members together beyond which the pool fails'),
-  backoff: backoff.prefault({}).describe('how long restarts of its members wait'),
+    .describe('Restart limit for all members together, above which the pool fails'),
+  backoff: backoff.prefault({}).describe('Delays between restarts of its members'),
   decider,
 });
 
@@ -260,19 +278,19 @@ const start = z
   .enum(['in-order', 'at-once', 'background'])
   .default('in-order')
   .describe(
-    'when it begins: after all before it; at once; or when all others run, and nobody waits for it',
+    'When it starts: after all earlier children, at once, or in the background when all others run',
   );
 
-const name = word.describe('name in the tree, unique among its siblings');
+const name = word.describe('Name in the tree, unique among its siblings');
 const place = word
   .optional()
-  .describe('which of `nodes` runs it; without it the one that runs the line above');
+  .describe('The entry of `nodes` that runs it; by default the node of its parent');
 
 export const actorLine = z.strictObject({
   name,
-  actor: word.describe('the folder under actors/'),
+  actor: word.describe("The actor's folder under actors/"),
   at: place,
-  config: z.unknown().optional().describe('the settings of the actor, see its config.ts'),
+  config: z.unknown().optional().describe("The actor's own settings"),
   thread: z
     .string()
     .regex(
@@ -280,44 +298,56 @@ export const actorLine = z.strictObject({
       'expected own, the name of a sibling, or a dot and the path of an actor',
     )
     .default('own')
-    .describe('own, or whose thread it shares: an earlier sibling, or .path of any earlier actor'),
+    .describe(
+      'Either own, or the actor whose thread it shares: an earlier sibling, or .path of any earlier actor',
+    ),
   restart: restart
     .default('permanent')
-    .describe('permanent: always restarted; transient: after a crash; temporary: never'),
+    .describe(
+      'When it is restarted: always (permanent), after a crash (transient) or never (temporary)',
+    ),
   shutdownMs: z
     .union([z.int().min(0).max(60_000), z.literal('brutal_kill')])
     .default(5000)
-    .describe('time to finish what is in hand at the stop, ms up to 60000, or brutal_kill'),
-  mailbox: mailbox.prefault({}).describe('its bound and what happens there'),
+    .describe('The time to finish pending work at shutdown, up to 60000 ms, or brutal_kill'),
+  mailbox: mailbox
+    .prefault({})
+    .describe('Capacity of the mailbox, and what happens when it is full'),
   durable: z
     .union([z.boolean(), kept])
     .transform((given) => (given === true ? kept.parse({}) : given))
     .optional()
-    .describe('true, or where: what is delivered to it outlives every process until it is done'),
+    .describe(
+      'Either true, to store deliveries on disk until they are handled, or a map with topic and maxMb',
+    ),
   significant: z
     .boolean()
     .default(false)
-    .describe('its end counts for the autoShutdown of its supervisor; not if it is permanent'),
+    .describe(
+      'Whether its exit counts for autoShutdown of its supervisor; not allowed for a permanent child',
+    ),
   pool: pool
     .optional()
-    .describe('so many of this actor behind its one address, in a group of their own'),
+    .describe('Runs several instances of this actor behind one address, in their own group'),
   passivateMs: z
     .int()
     .min(100)
     .max(86_400_000)
     .optional()
-    .describe('idle for so long, it gives up its state until its next message, ms 100..86400000'),
+    .describe(
+      'After this idle time it discards its state, and starts afresh with its next message',
+    ),
   start,
   phase: word
     .default(PHASE_DEFAULT)
-    .describe('phase of the shutdown in which it drains, see node.shutdown'),
+    .describe('Shutdown phase in which it finishes its pending work; see node.shutdown'),
   nice: z
     .int()
     .min(-20)
     .max(19)
     .default(0)
     .describe(
-      'how far its thread gives way where processors are short, -20..19 (Linux); below 0 it goes first, where the process may',
+      'Priority of its thread, from -20 (highest) to 19; negative values work only if the process may raise priorities',
     ),
 });
 
@@ -326,13 +356,15 @@ const group = {
   strategy: strategy.default('one_for_one'),
   restart: restart
     .default('transient')
-    .describe('transient: again when it failed, not when it shut down; permanent: always'),
+    .describe(
+      'When it is restarted: always (permanent), after it has failed (transient) or never (temporary)',
+    ),
   significant: z
     .boolean()
     .default(false)
-    .describe('its end counts for the autoShutdown of its own supervisor'),
+    .describe('Whether its exit counts for autoShutdown of its own supervisor'),
   autoShutdown,
-  backoff: backoff.prefault({}).describe('how long restarts of its children wait'),
+  backoff: backoff.prefault({}).describe('Delays between restarts of its children'),
   decider,
   start,
 };
@@ -340,18 +372,18 @@ const group = {
 export const groupLine = z.strictObject({
   name,
   ...group,
-  intensity: intensity.prefault({}).describe('restarts beyond which the group itself fails'),
-  children: z.array(z.unknown()).min(1).describe('the lines below this one'),
+  intensity: intensity.prefault({}).describe('Restart limit, above which the group itself fails'),
+  children: z.array(z.unknown()).min(1).describe('The children of this group'),
 });
 
 export const useLine = z.strictObject({
   name,
-  use: word.describe('name of a template'),
+  use: word.describe('Name of a template'),
   at: place,
   with: z
     .record(z.string(), z.unknown())
     .default({})
-    .describe('values that the template calls $name'),
+    .describe("Values for the template's $name variables"),
 });
 
 export const template = z.strictObject({
@@ -360,7 +392,7 @@ export const template = z.strictObject({
   with: z
     .record(z.string(), z.unknown())
     .default({})
-    .describe('values for names that a line leaves out'),
+    .describe("Default values for the template's variables"),
   children: z.array(z.unknown()).min(1),
 });
 
@@ -370,7 +402,9 @@ export const superviseSection = z.strictObject({
   autoShutdown: group.autoShutdown,
   backoff: group.backoff,
   decider,
-  intensity: intensity.prefault({}).describe('restarts beyond which the node stops with exit 1'),
+  intensity: intensity
+    .prefault({})
+    .describe('Restart limit, above which the node exits with code 1'),
   children: z.array(z.unknown()).min(1),
 });
 

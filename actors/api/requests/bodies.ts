@@ -9,13 +9,15 @@ const reason = z
   .string('expected text: it goes into the audit log')
   .min(1)
   .refine((text) => utf8Bytes(text) <= REASON_BYTES_MAX, `at most ${REASON_BYTES_MAX} bytes`)
-  .describe('goes into the audit log');
+  .describe('The reason, which is written to the audit log');
 
 const seconds = (max: number) => z.int(`expected whole seconds from 1 to ${max}`).min(1).max(max);
 
 const brakeOrder = z
   .strictObject({
-    forS: seconds(DAY_S).describe('then the agents enforce again by themselves, seconds'),
+    forS: seconds(DAY_S).describe(
+      'Seconds after which the agents resume enforcement by themselves',
+    ),
     reason,
   })
   .meta({ id: 'BrakeOrder' });
@@ -25,12 +27,12 @@ const targets = z
   .array(z.string().min(1).max(64), 'expected a list of addresses and networks')
   .min(1)
   .max(TARGETS_MAX)
-  .describe('addresses and networks');
+  .describe('Addresses and networks');
 /** As `--for` of the command line: a year at most, and the chain has a limit of its own. */
 const lastsS = seconds(365 * DAY_S)
   .default(3600)
-  .describe('seconds; no order is for ever');
-const why = reason.optional().describe('stands in the policy on the chain');
+  .describe('Duration in seconds; no order is permanent');
+const why = reason.optional().describe('The reason, which is stored in the policy on the chain');
 
 const blockOrder = z
   .strictObject({
@@ -38,10 +40,21 @@ const blockOrder = z
     forS: lastsS,
     reason: why,
     action: z.enum(['drop', 'reject', 'rate_limit']).default('drop'),
-    ports: z.string().max(1024).optional().describe('only these, as 22,8000-8080'),
-    protocols: z.array(z.string().min(1).max(16)).max(16).optional().describe('only these'),
-    direction: z.enum(['ingress', 'egress']).optional().describe('both without it'),
-    observe: z.boolean().optional().describe('agents count what they would block, and let it pass'),
+    ports: z
+      .string()
+      .max(1024)
+      .optional()
+      .describe('Restricts the order to these ports, such as 22,8000-8080'),
+    protocols: z
+      .array(z.string().min(1).max(16))
+      .max(16)
+      .optional()
+      .describe('Restricts the order to these protocols'),
+    direction: z
+      .enum(['ingress', 'egress'])
+      .optional()
+      .describe('Restricts the order to one direction; by default it applies to both'),
+    observe: z.boolean().optional().describe('If true, agents only count what they would block'),
   })
   .meta({ id: 'BlockOrder' });
 const allowOrder = z
@@ -51,13 +64,17 @@ const extendOrder = z.strictObject({ forS: lastsS, reason: why }).meta({ id: 'Ex
 const reasoned = z.strictObject({ reason: why }).meta({ id: 'ReasonedOrder' });
 
 const judgement = z
-  .strictObject({ reason: reason.optional().describe('is kept beside the word') })
+  .strictObject({ reason: reason.optional().describe('A note that is stored with the verdict') })
   .meta({ id: 'JudgementOrder' });
 
 const recordingOrder = z
   .strictObject({
-    forS: seconds(3600).describe('then the share of the topology counts again, seconds'),
-    ratio: z.number().min(0).max(1).describe('share of all traces; each thread keeps 4,096 steps'),
+    forS: seconds(3600).describe('Seconds after which the ratio of the topology applies again'),
+    ratio: z
+      .number()
+      .min(0)
+      .max(1)
+      .describe('Share of all traces to record; each thread keeps 4,096 steps'),
   })
   .meta({ id: 'RecordingOrder' });
 

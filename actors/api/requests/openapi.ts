@@ -15,8 +15,8 @@ const problem = z
     type: z.string().describe('urn:cybermesh:problem:<code>'),
     title: z.string(),
     status: z.int(),
-    detail: z.string().describe('what is wrong with this very request, and the remedy'),
-    parameter: z.string().optional().describe('the one at fault'),
+    detail: z.string().describe('What is wrong with this request, and the remedy'),
+    parameter: z.string().optional().describe('The parameter that is invalid'),
     instance: z.string().optional(),
     requestId: z.string().optional(),
   })

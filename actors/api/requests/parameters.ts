@@ -28,7 +28,7 @@ const integer = (from: number, to: number) =>
 
 const height = integer(1, Number.MAX_SAFE_INTEGER);
 const limit = (max: number, otherwise: number) =>
-  integer(1, max).default(otherwise).describe('how many at most');
+  integer(1, max).default(otherwise).describe('The largest number of entries to return');
 const text = (bytesMax: number) =>
   z
     .string({ error: ONCE })
@@ -44,12 +44,12 @@ const before = z
   .string({ error: ONCE })
   .regex(/^\d{1,16}\..{1,128}$/, 'the one that `next` of the page before names')
   .optional()
-  .describe('where the page before ends, as its `next` says');
+  .describe('The cursor from `next` of the previous page');
 
 const format = z
   .enum(['json', 'csv'], { error: 'json or csv' })
   .optional()
-  .describe('csv: a table for spreadsheets, as text/csv');
+  .describe('csv returns a table for spreadsheets, as text/csv');
 
 const nothing = z.strictObject({});
 const query = <const S extends z.core.$ZodLooseShape>(shape: S) => ({
@@ -62,13 +62,13 @@ const params = <const S extends z.core.$ZodLooseShape>(shape: S) => ({
 });
 const none = { params: nothing, query: nothing };
 const byId = params({ id: text(ID_BYTES_MAX) });
-const actor = params({ path: text(ID_BYTES_MAX).describe('of the actor, or the end of it') });
+const actor = params({ path: text(ID_BYTES_MAX).describe("The actor's path, or its last part") });
 
 /** By path below /api/v1, as the router writes it. A path that is not here takes nothing. */
 export const PARAMETERS = {
   '/ready': none,
   '/blocks': query({
-    from: height.default(1).describe('height of the first one'),
+    from: height.default(1).describe('The height of the first block'),
     limit: limit(BLOCKS_MAX, 20),
   }),
   '/blocks/latest': none,
@@ -76,20 +76,22 @@ export const PARAMETERS = {
   '/state/root': none,
   '/state/*': {
     params: z.strictObject({ '*': text(KEY_BYTES_MAX) }),
-    query: z.strictObject({ height: height.optional().describe('of the state; else the newest') }),
+    query: z.strictObject({
+      height: height.optional().describe('The block height of the state; by default the newest'),
+    }),
   },
   '/validators': none,
   '/validators/:id': byId,
   '/anomalies': query({
     state: state.optional(),
-    severity: integer(1, 10).optional().describe('at least'),
+    severity: integer(1, 10).optional().describe('The lowest severity to return'),
     limit: limit(ANOMALIES_MAX, 50),
     before: integer(1, Number.MAX_SAFE_INTEGER)
       .optional()
-      .describe('detected before, Unix milliseconds'),
+      .describe('Only those detected before this time, in Unix milliseconds'),
     skip: integer(0, SKIPPED_MAX)
       .optional()
-      .describe('leaves out so many of the newest; `next` sets it for those of the page before'),
+      .describe('How many of the newest to skip; `next` sets it to those of the previous page'),
     format,
   }),
   '/anomalies/:id': byId,
@@ -99,7 +101,9 @@ export const PARAMETERS = {
     query: z.strictObject({
       until: integer(1, Number.MAX_SAFE_INTEGER)
         .optional()
-        .describe('when the attack was reported last, where it was again, Unix milliseconds'),
+        .describe(
+          'When the attack was last reported, if that happened more than once, in Unix milliseconds',
+        ),
     }),
   },
   '/anomalies/:id/judge/:word': params({
@@ -107,10 +111,10 @@ export const PARAMETERS = {
     word: z.enum(WORDS, { error: `one of ${WORDS.join(', ')}` }),
   }),
   '/policies': query({
-    active: flag.optional().describe('in force, or not'),
+    active: flag.optional().describe('Only policies that are in force, or only those that are not'),
     search: text(SEARCH_BYTES_MAX)
       .optional()
-      .describe('words of its id, action, targets or anomaly, each of them'),
+      .describe('Words that must all occur in the id, action, targets or anomaly'),
     limit: limit(POLICIES_MAX, 50),
     format,
     before,
@@ -123,7 +127,7 @@ export const PARAMETERS = {
   '/orders/block': none,
   '/orders/allow': none,
   '/policies/acks': query({
-    policy: text(ID_BYTES_MAX).describe('its id'),
+    policy: text(ID_BYTES_MAX).describe('The id of the policy'),
   }),
   '/evidence': query({ limit: limit(EVIDENCE_MAX, 50), before }),
   '/evidence/:id': byId,
@@ -142,17 +146,19 @@ export const PARAMETERS = {
     id: z.string().regex(/^[0-9a-f]{4,32}$/, 'the first 4 to 32 hexadecimal digits of its id'),
   }),
   '/runtime/trace': query({
-    actor: text(ID_BYTES_MAX).optional().describe('to or from it: a path or the end of one'),
+    actor: text(ID_BYTES_MAX)
+      .optional()
+      .describe('Only messages to or from this actor, given by its path or the last part of that'),
     from: text(ID_BYTES_MAX).optional(),
     to: text(ID_BYTES_MAX).optional(),
-    kind: text(ID_BYTES_MAX).optional().describe('of the message'),
-    rate: integer(1, RATE_MAX).default(50).describe('messages a second at most'),
+    kind: text(ID_BYTES_MAX).optional().describe('Only messages of this kind'),
+    rate: integer(1, RATE_MAX).default(50).describe('The largest number of messages per second'),
   }),
   '/dashboard/hour': none,
   '/audit': query({
     before: integer(0, Number.MAX_SAFE_INTEGER)
       .default(0)
-      .describe('the entry with this number; 0: from the newest on'),
+      .describe('The sequence number before which the page begins; 0 begins with the newest entry'),
     limit: limit(500, 100),
   }),
 } as const;

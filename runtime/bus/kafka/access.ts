@@ -8,9 +8,7 @@ const file = (what: string) =>
 export const brokers = z
   .array(z.string().regex(/^[^\s/,]+:\d{1,5}$/, 'expected host:port'))
   .min(1)
-  .describe(
-    'Brokers to begin with, host:port or [IPv6 address]:port; the others are heard of from them',
-  );
+  .describe('Bootstrap brokers, as host:port or [IPv6 address]:port');
 
 export const tls = z
   .strictObject({
@@ -21,27 +19,29 @@ export const tls = z
       .string()
       .min(1)
       .optional()
-      .describe('Name in the certificate of the brokers, where it is not the host of `brokers`'),
+      .describe("Name in the brokers' certificate, if it differs from the host in `brokers`"),
   })
   .refine(({ cert, key }) => (cert === undefined) === (key === undefined), {
     message: 'cert and key go together',
   })
-  .describe('TLS; {} trusts the certificate authorities of Node. Without it nothing is encrypted');
+  .describe(
+    "Enables TLS; {} trusts Node's certificate authorities. Without it nothing is encrypted",
+  );
 
 export const sasl = z
   .strictObject({
     mechanism: z
       .enum(['plain', 'scram-sha-256', 'scram-sha-512'])
-      .describe('How the password is proven; plain sends it, so use it with tls'),
-    username: z.string().min(1).describe('User of the brokers'),
+      .describe('SASL mechanism; plain sends the password itself, so use it with tls'),
+    username: z.string().min(1).describe('SASL user name'),
     passwordFile: file('File that holds the password'),
     passwordEnv: z
       .string()
       .regex(/^[A-Za-z_]\w*$/, 'the name of a variable')
       .default('KAFKA_PASSWORD')
-      .describe('Environment variable that holds the password, where there is no file'),
+      .describe('Environment variable that holds the password if no file is given'),
   })
-  .describe('Who we are to the brokers');
+  .describe('Authentication at the brokers (SASL)');
 
 export type TlsSettings = z.output<typeof tls>;
 export type SaslSettings = z.output<typeof sasl>;
