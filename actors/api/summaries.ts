@@ -1,5 +1,5 @@
 /** The commands of `cli.ts`, a line each. */
 export const summaries = {
-  users: 'who may log in to the API, and with which role',
-  tokens: 'which programs may call the API, and until when',
+  users: 'manage the users of the API and their roles',
+  tokens: 'manage the tokens with which programs call the API',
 } as const;

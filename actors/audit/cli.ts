@@ -20,7 +20,7 @@ ${Object.values(ACTIONS)
   .join('\n\n')}
 
 The folder is a data folder (by default ./data), or a copy of the log's own. A topology file, with --set as at the
-start of the node, stands for its data folder. The node may run or not.`,
+start of the node, stands for its data folder. The node need not be running.`,
   run: async ([word, ...args], io) => {
     if (word === undefined) return refuse(io, audit, `${WORDS.join(', ')} is missing`);
     if (Object.hasOwn(ACTIONS, word)) return ACTIONS[word]!.run(args, io);

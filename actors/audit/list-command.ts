@@ -22,7 +22,7 @@ const FILTERS = {
 
 const FILTER_USAGE = `  --who name        by that account or user
   --via way         ${VIAS.join(', ')}
-  --action text     what begins so, as decisions, or "PUT /control"
+  --action text     actions that begin with this, such as decisions or "PUT /control"
   --target text     what was changed
   --outcome word    ${OUTCOMES.join(', ')}
   --since 24h       not older than that`;
@@ -82,11 +82,11 @@ ${FILTER_USAGE}`,
 };
 
 export const exported: Command = {
-  summary: 'print entries for a collector of logs',
+  summary: 'print entries for a log collector',
   usage: `audit export [folder] --format ${FORMATS.join('|')} [filters]
 
-Prints the entries that fit, the oldest first, a line of JSON for each: as they stand in the log, for the Elastic
-Common Schema, or as API Activity of the Open Cybersecurity Schema Framework. It takes the filters of audit list.`,
+Prints the matching entries, oldest first, as one line of JSON each: unchanged (jsonl), in the Elastic Common
+Schema (ecs), or as API Activity of the Open Cybersecurity Schema Framework (ocsf). It takes the filters of audit list.`,
   run: async (args, io) => {
     const parsed = readArguments(
       args,

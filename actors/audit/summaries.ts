@@ -1,4 +1,4 @@
 /** The commands of `cli.ts`, a line each. */
 export const summaries = {
-  audit: 'the audit log: who changed what, and proof that nobody has tampered with it',
+  audit: 'list, export or verify the audit log of who changed what',
 } as const;

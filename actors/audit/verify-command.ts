@@ -105,8 +105,8 @@ export const verify: Command = {
   summary: 'prove that nobody has tampered with the log',
   usage: `audit verify [folder] [--genesis file] [--against folder] [-o json]
 
-Names the first entry that does not fit; the exit code is 1 then.
-  --genesis file    whose keys may sign; by default genesis.json in the folder
+Names the first entry that is invalid, and then exits with 1.
+  --genesis file    lists the keys that may sign; by default genesis.json in the folder
   --against folder  the log of another node, which holds heads of this one; may be given several times`,
   run: async (args, io) => {
     const parsed = readArguments(args, OPTIONS, [], 1);

@@ -1,4 +1,4 @@
 /** The commands of `cli.ts`, a line each. */
 export const summaries = {
-  dlq: 'dead letters of the bus: list, show, replay',
+  dlq: 'list, show or replay the dead letters of the bus',
 } as const;

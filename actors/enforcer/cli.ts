@@ -87,9 +87,9 @@ const panic: Command = {
   summary: summaries.panic,
   usage: `panic <topology.yaml> [--for 1h] [--reason text] [--end] [--data folder] [--node name] [--set path=value]
 
-Removes what the agents of this node have put into its firewall and keeps them from enforcing for a time
-(at most 24h, then they go on by themselves). Works whether the node runs or not. Until then policies
-are acknowledged as failed with the code panic; they come into force when it ends, if their time is not over.
+Removes the rules that the agents of this node have put into its firewall, and suspends enforcement for at most 24h.
+It works whether or not the node is running. Meanwhile policies are acknowledged as failed with the code panic.
+Those that have not expired come into force when the brake ends.
   --for 30m      how long: a number with s, m, h or d
   --reason text  is written to panic.log in the data folder
   --end          enforce again now

@@ -1,5 +1,5 @@
 /** The commands of `cli.ts`, a line each. */
 export const summaries = {
-  panic: 'enforce nothing from now on: remove every rule of ours, without quorum',
-  decisions: 'enforcement by hand: list policies, add, allow, delete and approve',
+  panic: 'engage the emergency brake: remove all of our firewall rules, without a quorum',
+  decisions: 'list, add, allow, delete and approve policies by hand',
 } as const;

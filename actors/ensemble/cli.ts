@@ -8,10 +8,10 @@ const explain: Command = {
   usage: `explain <id> [<topology>] [--data folder] [--set path=value] [-o json]
 
 The id of an anomaly or of a policy, as decisions list, the log and the API show them; its first characters are enough if
-only one fits. Says what was seen, what each engine said, which limits were passed and what would have changed
-the decision, what the committee and the agents did, and what you can do now. With the topology, these commands can be
-typed as they stand.
-  --set path=value   as at the start of the node; stands in the commands, too
+they are unique. It shows what was seen, what each engine said, which limits were passed and what would have changed
+the decision, what the committee and the agents did, and what you can do now. If you give the topology, the suggested
+commands can be copied unchanged.
+  --set path=value   as at the start of the node; is included in the suggested commands
 
 ${NODE_USAGE}`,
   // Every start of a node loads this file, and explains nothing.

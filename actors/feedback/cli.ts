@@ -6,12 +6,12 @@ const judge: Command = {
   summary: summaries.judge,
   usage: `judge <topology> <id> right|wrong|expected [--reason text] [-o json]
 
-The id is that of an anomaly; its first characters are enough if only one fits. The node may run or not.
-  right      it was what it was reported as
-  wrong      it was something harmless
-  expected   it was that, and it is meant to be: a scanner of one's own, a backup
-A second word replaces the first. explain and the API show it; the audit log has all of them.
-  --reason text      is kept beside the word
+The id is that of an anomaly; its first characters are enough if they are unique. The node need not be running.
+  right      it was the attack that was reported
+  wrong      it was harmless
+  expected   it was identified correctly, but is intended, such as your own scanner or a backup
+A later verdict replaces an earlier one. explain and the API show the latest, and the audit log has all of them.
+  --reason text      is stored with the verdict
   --set path=value   set anything in the tree, as at the start of the node`,
   changes: () => '',
   // Every start of a node loads this file, and judges nothing.
@@ -25,9 +25,9 @@ detection calibration <topology> [-o json]
 detection accept <topology> <threat> [-o json]
 detection revert <topology> <change> [-o json]
 
-thresholds shows those in force, what an engine alone needs, each change with its number and its cause, and what
-agents' figures propose. accept makes a proposed change. revert takes a change back; what was said by judge until then
-moves that threshold no more. A running node obeys within a minute.
+thresholds shows those in force, the score that an engine needs alone, each change with its number and cause, and the
+changes that the agents' figures suggest. accept applies a suggested change. revert undoes a change, and earlier verdicts
+then stop counting for that threshold. A running node applies changes within a minute.
 calibration shows how often the incidents of each threat and confidence were judged right.
   --set path=value   set anything in the tree, as at the start of the node`,
   changes: ([action]) => (action === 'accept' || action === 'revert' ? action : undefined),

@@ -1,5 +1,5 @@
 /** The commands of `cli.ts`, a line each. */
 export const summaries = {
-  judge: 'say whether an incident was reported rightly',
-  detection: 'which thresholds are in force, and how people have moved them',
+  judge: 'record whether an incident was right, wrong or expected',
+  detection: 'show the detection thresholds and their changes, or accept or revert a change',
 } as const;

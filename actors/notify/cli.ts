@@ -62,7 +62,7 @@ const notify: Command = {
   usage: `notify test [topology] [--set path=value] [-o json]
 
 Sends one message through each channel that the topology (by default ${TOPOLOGY}) gives to its notify
-actor, and says for each what came back. The node may run or not. The exit code is 0 when all were delivered.`,
+actor, and prints each response. The node need not be running. The exit code is 0 when all were delivered.`,
   run: async (args, io) => {
     const parsed = readArguments(args, OPTIONS, ['test'], 1);
     if (!parsed.ok) return refuse(io, notify, parsed.error);

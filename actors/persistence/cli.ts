@@ -105,10 +105,10 @@ const rebuildSql: Command = {
   summary: summaries['rebuild-sql'],
   usage: `rebuild-sql <topology> [--set path=value] [--force] [-o json]
 
-Empties the tables that the chain can fill and projects every block of the validator named by
-persistence.config.from again. The node must be stopped. A server that holds another chain is left
-alone unless --force is given; one that another node writes to, in any case. Acknowledgements come from the bus: a server keeps them, an
-embedded database reads them from the bus again at the next start.`,
+Empties the tables that derive from the chain, and fills them again from the validator in persistence.config.from.
+The node must be stopped. A database with another chain is changed only with --force, and one that another node
+writes to is never changed. Acknowledgements come from the bus: a server keeps them, and an embedded database
+reads them again at the next start.`,
   changes: () => '',
   run: async (args, io) => {
     const parsed = readArguments(args, OPTIONS, ['the topology file']);

@@ -1,4 +1,4 @@
 /** The commands of `cli.ts`, a line each. */
 export const summaries = {
-  'rebuild-sql': 'make the SQL projection anew from the chain',
+  'rebuild-sql': 'rebuild the SQL database from the chain',
 } as const;

@@ -39,8 +39,8 @@ export const benchCommand = (folder: string): Command => {
     summary: SUMMARIES.bench,
     usage: `bench [name] [arguments of that benchmark] [--rounds n] [-o json]
 
-Without a name: all benchmarks of the runtime. Others (captures, commit, ...) are run by name.
-Exits with 1 when a gate is missed.`,
+Without a name, it runs all benchmarks of the runtime. Others (captures, commit, ...) run only by name.
+The exit code is 1 if a required target is missed.`,
     run: async (args, io) => {
       const names = benchNames(folder);
       if (names.length === 0) {

@@ -14,8 +14,8 @@ export const command: Command = {
   usage: `check <topology> [options] [-o json]
 
 Reads the file, applies CYBERMESH_* variables and --set, checks every setting against the schemas
-of the actors, and prints each error as file:line:column path: message. Starts nothing. What is
-allowed and probably not meant is a warning: supervisors whose intensities multiply, for instance.
+of the actors, and prints each error as file:line:column path: message. It starts nothing. Settings that
+are allowed but probably unintended, such as nested restart limits that multiply, give a warning.
 A topology of several nodes is checked for each of them, or for the one that --node names.
 
 ${TOPOLOGY_USAGE}`,

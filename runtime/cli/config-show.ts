@@ -22,8 +22,8 @@ export const command: Command = {
   summary: SUMMARIES.config,
   usage: `config show <topology> [--origin] [options] [-o json]
 
-Prints the topology with templates expanded and defaults filled in, as a topology file. With --origin:
-one setting a line and whether the file, a CYBERMESH_* variable, --set or a default decided it.
+Prints the topology with templates expanded and defaults filled in, as a topology file. With --origin,
+it prints one setting per line and its origin: the file, a CYBERMESH_* variable, --set or a default.
 Precedence: --set, then variables, then the file, then defaults. Secrets are masked.
 
 ${TOPOLOGY_USAGE}`,

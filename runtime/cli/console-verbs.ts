@@ -16,7 +16,7 @@ const NONE = { options: {}, positionals: [] } as const;
 const status = verb({
   ...NONE,
   name: 'status',
-  summary: 'how the node is: actors, restarts, state roots, what happened last',
+  summary: 'the actors, restarts, state roots and latest events of the node',
   usage: '[-o json]',
   optional: 0,
   run: async ({ node, io }) => {
@@ -56,7 +56,7 @@ const metrics = verb({
 const facts = verb({
   ...NONE,
   name: 'facts',
-  summary: 'the newest facts that actors have told: state roots, addresses',
+  summary: 'the latest facts that actors have reported, such as state roots and addresses',
   usage: '[actor] [-o json]',
   optional: 1,
   isOfActor: true,
@@ -79,7 +79,7 @@ const letterLine = ({ atMs, reason, path, peer, kind, trace: id }: DeadLetter): 
 const letters = verb({
   ...NONE,
   name: 'letters',
-  summary: 'dead letters: messages that went nowhere, and why',
+  summary: 'dead letters: undeliverable messages, with the reason',
   usage: `[-o json]\n\nAll are counted by reason; the newest ${LETTERS_SHOWN} are shown (-o json: 200).`,
   optional: 0,
   run: async ({ node, io }) => {

@@ -205,8 +205,8 @@ export const command: Command = {
   summary: SUMMARIES.console,
   usage: `console [<topology>] [--data folder]
 
-Commands with Tab completion, a history (console.history in the data folder) and help. Lines from a pipe are carried
-out one after the other. The node goes on whatever happens here.
+The prompt has Tab completion, a history (console.history in the data folder) and help. Lines from a pipe are run
+in order. Leaving the console does not stop the node.
 
 ${NODE_USAGE}`,
   run: async (args, io) => {

@@ -34,8 +34,8 @@ export const inspect = verb({
   summary: SUMMARIES.inspect,
   usage: `<actor> [-o json]
 
-The actor by its path in the tree or the end of one (v1.replica, features). It is looked at between two steps and goes
-on. At most 2,000 values, six levels deep; secrets are masked.`,
+Name the actor by its path in the tree, or by the end of that (v1.replica, features). It is inspected between two steps and
+keeps running. The output has at most 2,000 values, six levels deep, and secrets are masked.`,
   options: {},
   positionals: ['the actor'],
   optional: 0,

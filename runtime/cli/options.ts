@@ -17,7 +17,7 @@ export const TOPOLOGY_OPTIONS = {
 export const TOPOLOGY_USAGE = `  --set path=value    set anything in the tree, e.g. --set v1.replica.config.timeoutMs=2000
   --source kind:path  where traffic comes from: pcap:<file>, flows:<file>, live:<interface>, netflow:<host>:<port>,
                       zeek:<log>, eve:<log>, dns:<log>, kafka:<broker>:<port>/<topic>, synthetic or none
-  --node name         which of the nodes of the topology this is
+  --node name         the node of the topology that this process runs
   --actors folder     load actors from another folder than actors/`;
 
 /** What stands behind the colon, by the names that the settings of the kind give it. */

@@ -132,13 +132,13 @@ export const command: Command = {
   usage: `replay <report> [--actors folder] [-o json]
        node runtime replay <id> [<topology>] [--data folder] [--set path=value] [-o json]
 
-With the id of an anomaly, or its first characters, the running node is asked for the evidence that the detector has signed.
-The rules judge the window in it once more, the vote is counted again, and what comes out is compared to the byte. Exit
-code 0: it is the same; 1: it is not, and the differences are named.
+With the id of an anomaly, or its first characters, it fetches the signed evidence from the running node, applies the rules
+to its window again, repeats the vote, and compares the result byte for byte. The exit code is 0 if it is the same;
+otherwise it is 1, and the differences are listed.
 
-Crash reports lie in the folder crashes of a data folder; the log names each. The core runs here, on the main thread, without
-io: a debugger can watch it (node --inspect-brk runtime replay <report>). Exit code 0: the same exception; 1: another
-one, none, or nothing to run.
+Crash reports are in the folder crashes of the data folder, and the log names each one. The core runs on the main thread
+without io, so a debugger can follow it (node --inspect-brk runtime replay <report>). The exit code is 0 for the same
+exception, and 1 for another one, for none, or if there is nothing to run.
 
   --actors folder     load actors from another folder than actors/`,
   run: async (args, io) => {

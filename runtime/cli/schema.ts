@@ -17,7 +17,7 @@ export const command: Command = {
   summary: SUMMARIES.schema,
   usage: `schema [--write]
 
-Made from the schemas of the actors. --write renews config/schema.json, which editors read.`,
+It is generated from the schemas of the actors. --write updates config/schema.json, which editors read.`,
   run: async (args, io) => {
     const parsed = readArguments(args, { write: { type: 'boolean' } } as const, []);
     if (!parsed.ok) return refuse(io, command, parsed.error);

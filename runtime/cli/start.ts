@@ -207,11 +207,10 @@ export const command: Command = {
   summary: SUMMARIES.start,
   usage: `start [topology] [--node name] [--for 30s] [options] [-o json]
 
-Runs everything in the topology file; without one, everything in one process on made-up traffic, with its
-data in ./data. On a terminal it shows a live status, elsewhere it logs JSON
-lines. Ctrl-C finishes what is in hand and stops; a second Ctrl-C stops at once. A finite source
-(a capture, a flow table) ends the run when all that it caused has been acknowledged, and fails
-it where nothing of it could be used.
+Runs the actors of the topology file. Without a file, it runs everything in one process on generated traffic,
+with its data in ./data. On a terminal it shows a live status; elsewhere it logs JSON lines.
+Ctrl-C finishes pending work and stops; a second Ctrl-C stops at once. With a finite source, such as a
+capture, the run ends when all resulting policies are acknowledged, and fails if nothing in it was usable.
 
   --for 30s           stop after this time at the latest and print the report (ms, s, m, h)
   -o json             print the report as one JSON document; the log goes to standard error

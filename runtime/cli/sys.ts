@@ -28,19 +28,19 @@ const sysVerb = (
 export const SYS_VERBS = {
   suspend: sysVerb(
     'suspend',
-    'Messages wait in its mailbox, within its bound; questions to it reach their deadlines. Ends with resume or a restart.',
+    'Messages wait in its mailbox until that is full, and requests to it time out. A resume or a restart ends the pause.',
     'is suspended',
   ),
-  resume: sysVerb('resume', 'What has waited is handled in order.', 'goes on'),
+  resume: sysVerb('resume', 'The waiting messages are handled in order.', 'goes on'),
   restart: sysVerb(
     'restart',
-    `Its io is closed within its shutdownMs and opened again, its state begins anew, in the same thread; what waits in its
-mailbox is kept. Nobody else is touched, and its supervisor counts no crash.`,
+    `Its io is closed within its shutdownMs and reopened on the same thread, and its state is reset. Its mailbox is kept.
+Other actors are not affected, and its supervisor does not count a crash.`,
     'restarts',
   ),
   kill: sysVerb(
     'kill',
-    'Nothing is closed: this is what its supervisor is for.',
+    'Nothing is closed cleanly, and its supervisor reacts as it does to a crash.',
     'is killed; its supervisor decides',
   ),
 } as const;

@@ -120,9 +120,9 @@ export const top = verb({
   summary: SUMMARIES.top,
   usage: `[--sort ${SORT_KEYS.join('|')}] [--every 1s] [--once] [-o json]
 
-On a terminal it is drawn anew every second; the keys under it sort, q leaves. Elsewhere, and with --once or -o json, one
-table. Rates and handling times are those between two readings; where nothing was handled, those since the start.
-Memory and lag are those of the actor's thread: actors that share one show the same.`,
+On a terminal, the table refreshes every second; the keys listed under it sort it, and q quits. Elsewhere, and with --once
+or -o json, it is printed once. Rates and handling times cover the time between two readings, or the time since the start
+if no message was handled. Memory and lag belong to the thread, so actors that share one show the same values.`,
   options: OPTIONS,
   positionals: [],
   optional: 0,

@@ -173,20 +173,19 @@ export const trace = verb({
   summary: SUMMARIES.trace,
   usage: `[<id>] [filters] [--max n] [--rate n] [--for 30s] [-o json]
 
-Without an id: messages as they are handled, each with the time that took, until Ctrl-C, --max or --for.
-With the first digits of a trace id (each line shows eight): every step that it caused, as a tree, across actors, io,
-the bus and libp2p, with the time in the queue and the time of handling, in milliseconds. Of steps
-only those of recorded traces are known. Several --data folders: what several nodes saw, in one tree or one stream, each
-path with the name of its node.
+Without an id, it shows messages as they are handled, with their handling times, until Ctrl-C, --max or --for.
+With the first digits of a trace id (each line shows eight), it shows every step of that trace as a tree, across actors, io,
+the bus and libp2p, with queueing and handling times in milliseconds. That works only for recorded traces.
+Several --data folders combine several nodes in one tree or stream, and each path then names its node.
 
   --actor name        only messages to or from this actor, or this branch of the tree
   --from, --to name   only messages from, or to, this one
-  --kind name         only this kind (again for more); of heard.vote either part will do
+  --kind name         only this kind; can be repeated. Either part of a kind such as heard.vote matches
   --id digits         only messages of this trace
   --max n             at most n messages (100; up to 100,000)
   --rate n            at most n a second (50; up to 1,000); what is left out is counted
-  --for 30s           at most so long
-  --record 60s        records steps for so long, then what the topology says; with --ratio 0.1 of a tenth of all traces.
+  --for 30s           stop after this time
+  --record 60s        record all traces for this long, or with --ratio 0.1 a tenth of them.
                       Each thread keeps its newest 4,096 steps: a busy node needs a smaller share to see whole traces
   --list              recorded traces, those with the most actors first`,
   options: OPTIONS,

@@ -64,11 +64,11 @@ export const tokens: Command = {
   usage: `tokens add|revoke <name> [topology] [--role viewer|operator|admin] [--for 90d] [--only /path]...
        node runtime tokens list [topology] [-o json]
 
-A program sends its token as the header Authorization: Bearer <token>. It is printed once and kept as a hash.
-A running node obeys at once.
+A program sends its token as the header Authorization: Bearer <token>. It is printed once and stored as a hash.
+A running node applies changes at once.
   --role viewer     what the program may do: look (the default), act, or administer
-  --for 90d         when it ends: a number with h, d or w; at most a year
-  --only /metrics   it may call nothing but this path below /api/v1 and what is below that; can be repeated`,
+  --for 90d         its lifetime: a number with h, d or w; at most a year
+  --only /metrics   restrict it to this path below /api/v1 and its subpaths; can be repeated`,
   changes: ([action]) => (action === 'list' ? undefined : action),
   run: async (args, io) => {
     const [action] = args;

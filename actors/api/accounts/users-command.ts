@@ -77,8 +77,8 @@ export const users: Command = {
   usage: `users add|remove|password <name> [topology] [--role viewer|operator|admin] [--set path=value]
        node runtime users list [topology] [-o json]
 
-Keeps the users of the API of that topology (by default ${TOPOLOGY}). A running node obeys at once: whoever is
-removed or gets a new password is logged out. The password is asked for, or read from standard input.
+Manages the API users of that topology (by default ${TOPOLOGY}). A running node applies changes at once: a user who
+is removed or gets a new password is logged out. The password is read from a prompt or from standard input.
   --role viewer   what a new user may do: look (the default), act, or administer`,
   changes: ([action]) => (action === 'list' ? undefined : action),
   run: async (args, io) => {

@@ -28,20 +28,20 @@ export const requestOf = (args: readonly string[]): Result<Request, string> => {
 
 const USAGE = `decisions add <topology> --block <address> [options] [-o json]
 
-Signs a policy with the key of an operator and gives it to the validators; every agent that holds the chain's
-genesis enforces what they commit. The guardrails are checked here first, then by each validator and agent.
+Signs a policy with an operator's key and submits it to the validators. Once they commit it, every agent of the
+chain enforces it. The guardrails are checked here first, then by each validator and agent.
 With an embedded bus the node must be running.
   --block address     an address; may be given several times
   --cidr network      a network, as 198.51.100.0/24; may be given several times
   --action name       drop (default), reject or rate_limit (100 packets a second)
-  --ports list        only these, as 22,8000-8080
-  --protocol list     only these, as tcp,udp
-  --direction way     ingress (from the address) or egress (to it); both without it
-  --for 1h            how long; no block is for ever
-  --reason text       stands in the policy on the chain
+  --ports list        only these ports, such as 22,8000-8080
+  --protocol list     only these protocols, such as tcp,udp
+  --direction way     ingress (from the address) or egress (to it); by default both
+  --for 1h            duration; no block is permanent
+  --reason text       is stored in the policy on the chain
   --observe           the agents count what they would block and let it pass
   --key file          key of the operator: a name under <data folder>/keys (operator.pem), or a path
-  --wait 30s          how long to wait for what becomes of it
+  --wait 30s          how long to wait for the outcome
   --dry-run           check it and show the rule; nothing is published
   --set path=value    set anything in the tree, as at the start of the node`;
 

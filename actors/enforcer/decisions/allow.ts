@@ -23,13 +23,13 @@ export const allow: Command = {
   summary: 'let an address through, whatever blocks it',
   usage: `decisions allow <topology> <address or network>... [options] [-o json]
 
-Signs it with the key of an operator and gives it to the validators. While it lasts they commit no policy that touches
-the address, and every agent takes out what blocks it already; that does not come back by itself. Its packets pass
-the rate limit of a flooded host. It ends with its time, or is taken back with decisions delete.
-  --for 1h        how long; nothing is let through for ever
-  --reason text   stands in the policy on the chain
+Signs an allowance with an operator's key and submits it to the validators. While it lasts, they commit no policy against
+the address, and every agent removes existing blocks of it, which do not return by themselves. Its packets bypass
+the rate limit of a flooded host. The allowance ends when it expires, or with decisions delete.
+  --for 1h        duration; no allowance is permanent
+  --reason text   is stored in the policy on the chain
   --key file      key of the operator: a name under <data folder>/keys (operator.pem), or a path
-  --wait 30s      how long to wait for what becomes of it
+  --wait 30s      how long to wait for the outcome
   --dry-run       check it and show the rule; nothing is published
   --set path=value   set anything in the tree, as at the start of the node`,
   run: async (args, io) => {

@@ -61,16 +61,16 @@ const rulesOf = (
 };
 
 export const remove: Command = {
-  summary: 'take back a policy before its time is over',
+  summary: 'remove a policy before it expires',
   usage: `decisions delete <topology> <policy id or address>... [options] [-o json]
 
-Signs the removal of policies in force with the key of an operator and gives it to the validators; every agent
-takes them out of its firewall. An address or network means each policy that is for it and nothing else;
-others that still block the same addresses are named.
-The detectors may block it anew: decisions allow keeps them from it for a while, the never-block list for good.
-  --reason text   stands in the removal on the chain
+Signs the removal of active policies with an operator's key and submits it to the validators. Every agent then
+removes them from its firewall. An address or network selects each policy whose only target it is; other
+policies that still block the same addresses are listed.
+Detectors may block it again. Prevent that for a while with decisions allow, or permanently with the never-block list.
+  --reason text   is stored in the removal on the chain
   --key file      key of the operator: a name under <data folder>/keys (operator.pem), or a path
-  --wait 30s      how long to wait for what becomes of it
+  --wait 30s      how long to wait for the outcome
   --dry-run       show what would be signed; nothing is published
   --set path=value   set anything in the tree, as at the start of the node`,
   run: async (args, io) => {

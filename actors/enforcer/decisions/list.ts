@@ -45,7 +45,7 @@ export const list: Command = {
   summary: 'show the policies that the agents of this node hold',
   usage: `decisions list <topology> [--all] [--set path=value] [-o json]
 
-Reads the stores of the agents, running or not. --all shows those that have ended, too.`,
+Reads the stores of the agents, whether or not they are running. --all includes policies that have ended.`,
   run: async (args, io) => {
     const parsed = readArguments(args, OPTIONS, ['the topology file']);
     if (!parsed.ok) return refuse(io, list, parsed.error);

@@ -217,17 +217,17 @@ cluster restart [<name> ...] [--data folder]
 Starts config/detector.yaml, four times config/validator.yaml and config/enforcer.yaml, on a Kafka broker
 and a PostgreSQL database. Keys and genesis are made at the first start. A process that ends is started
 again. Ctrl-C stops all of them, the detector first; a second Ctrl-C kills them.
-restart is a rolling one: each process in turn drains, ends, and is back before the next one goes.
+restart is a rolling restart: each process finishes its work, exits, and is ready again before the next one stops.
 
   --data folder       keys, genesis and the data of each process; default ${DATA}
-  --brokers h:p,...   Kafka; without it the broker of "npm run kafka", where that is there
-  --database url      PostgreSQL; without it a server of its own under the data folder
+  --brokers h:p,...   Kafka brokers; by default the broker of "npm run kafka", if that is available
+  --database url      PostgreSQL URL; by default it starts its own server in the data folder
   --source kind:path  what the detector reads: pcap:<file>, flows:<file>, synthetic (default) or none
-  --backend name      what the enforcer tells to enforce; default noop, which touches nothing
+  --backend name      the enforcer's firewall; default noop, which changes nothing
   --port n            libp2p port of the first validator, default 7001; the others follow
   --api-port n        port of the detector's API, default 9441; the others follow
   --set name.path=v   a setting of one process, e.g. detector.detection.signer.config.perSecondMax=20
-  --bus kafka         the only one: an embedded bus serves one process`,
+  --bus kafka         the only choice, because an embedded bus serves one process`,
   run: async (args, io) => {
     if (args[0] === 'restart') return restart(args.slice(1), io);
     const wanted = read(args);
