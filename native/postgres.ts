@@ -58,13 +58,13 @@ const REMEDIES: Remedies = {
   EACCES: 'a file may not be read by this user: the password file, a certificate, or the socket',
   ENOTFOUND: 'the name of the host is not known: correct the URL, or the DNS',
   EAI_AGAIN: 'the name of the host cannot be looked up now: look at the DNS',
-  EHOSTUNREACH: 'there is no way to the host: look at routes and firewalls',
-  ENETUNREACH: 'there is no way to the host: look at routes and firewalls',
+  EHOSTUNREACH: 'there is no route to the host: check routes and firewalls',
+  ENETUNREACH: 'there is no route to the host: check routes and firewalls',
   ETIMEDOUT: 'the server does not answer: look at host, port and firewalls',
   ECONNRESET: 'the connection was cut: the server went away',
   EPIPE: 'the connection was cut: the server went away',
   '28P01': 'the password is refused: correct it in passwordFile or PGPASSWORD',
-  '28000': 'the server lets this user not in: look at its pg_hba.conf and the name of the user',
+  '28000': 'the server does not admit this user: check its pg_hba.conf and the user name',
   '3D000': 'the database does not exist: make it with createdb, or correct the URL',
   '3F000': 'this user has no schema for its tables: create one, or grant USAGE and CREATE on it',
   '42P01': 'the table does not exist: correct its name, or create it',
@@ -102,7 +102,7 @@ const WORDS: readonly (readonly [RegExp, string])[] = [
 /** What a code alone does not tell apart. */
 const remedyOf = (code: string, said: string, own: Remedies): string | undefined => {
   if (/valid client certificate/i.test(said)) {
-    return 'it wants a certificate of ours: give sslcert and sslkey (PEM files) in the URL';
+    return 'it requires a client certificate: give sslcert and sslkey (PEM files) in the URL';
   }
   // PostgreSQL gives it the code of a right that a user lacks.
   if (/read-only file system/i.test(said)) {

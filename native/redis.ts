@@ -52,7 +52,7 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/LOADING/, 'it is still loading: it will be tried again'],
   [
     /alert/i,
-    'it wants a certificate of ours: give the right sslcert and sslkey (PEM files) in the URL',
+    'it requires a client certificate: give the right sslcert and sslkey (PEM files) in the URL',
   ],
   [
     /certificate|CERT/,
@@ -64,7 +64,7 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
 
 /** A server that takes no certificate of ours may be gone before we have read why. */
 const CUT_OVER_TLS =
-  'the connection was cut: it went away, or wants a certificate of ours: give the right sslcert and sslkey in the URL';
+  'the connection was cut: it went away, or requires a client certificate: give the right sslcert and sslkey in the URL';
 
 /** host:port/database. */
 const placeOf = (url: string): string => {

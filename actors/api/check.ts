@@ -28,7 +28,7 @@ const problemsOf = (topology: TopologyView, path: string, settings: ApiConfig) =
       : undefined;
   const unsigned =
     Object.keys(accounts?.certificates ?? {}).length > 0 && settings.tls?.ca === undefined
-      ? 'certificates count by their authority: set api.tls.ca'
+      ? 'client certificates need an authority that has signed them: set api.tls.ca'
       : undefined;
   const replicas = branchesWith(topology, 'replica');
   const found: readonly (readonly [string, string | undefined])[] = [

@@ -53,7 +53,7 @@ export const io: Io<ApiConfig, Self, Commands> = async (config, port) => {
         const result = ok(contentOf(part, bytes));
         // One for a request, whose number is bounded: a full mailbox here is a bug, not load.
         if (!port.deliver({ kind: part, id, result }))
-          throw new Error('the API cannot take its own answer');
+          throw new Error('the mailbox of the API actor has no room for its own result');
       },
     },
     close: () => server.close(),

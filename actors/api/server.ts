@@ -261,7 +261,7 @@ const doorOf = async (
 ): Promise<Door> => {
   const { accounts, operatorTokenFile } = config;
   const authority = authorityOf(operatorTokenFile, port.now, (fault) =>
-    port.log('error', 'nobody may write through the API', { fault }),
+    port.log('error', 'the API is read-only', { fault }),
   );
   if (accounts === undefined) return localDoor(authority, operatorTokenFile !== undefined);
   const { openDoor } = await import('./accounts/door.ts');

@@ -103,7 +103,7 @@ const write = (state: State, fx: Fx, atMs: number): void => {
   if (!state.isOpen || state.isPausing || state.writing.length > 0) return;
   // Only once the disk takes entries again: one for each attempt would wait without a bound.
   if (state.lostCount > 0 && state.fault === '') {
-    const reason = `${state.lostCount} entries are missing here: the disk took none, and too many waited`;
+    const reason = `${state.lostCount} entries are missing here: the disk was not writable, and too many were waiting`;
     state.waiting.push({ deed: own('audit.lose', atMs, { outcome: 'failed', reason }) });
     state.lostCount = 0;
   }
@@ -170,7 +170,7 @@ const written = (
   state.writing = [];
   if (surplus !== undefined && !isTold) {
     const target = `1-${surplus.seq} ${surplus.hash}`;
-    const reason = 'the log has as many files as it may have; these entries are deleted';
+    const reason = 'the log has reached its limit of files; these entries are deleted';
     const deed = own('audit.forget', atMs, { target, reason });
     state.waiting.push({ deed, forgets: surplus.seq });
   }

@@ -105,7 +105,7 @@ export const stepHeads = (heads: Heads, message: HeadsSelf, fx: Fx): void => {
       return heard(heads, message.result, fx);
     case 'unheld': {
       const { lines, places, detail } = message;
-      fx.log('warn', 'the heads of other nodes cannot be written: they wait', { detail });
+      fx.log('warn', "the heads of other nodes' logs cannot be saved yet", { detail });
       return fx.after(HOLD_AGAIN_MS, { kind: 'hold', lines, places }, 'hold');
     }
     case 'hold':

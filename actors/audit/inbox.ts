@@ -40,7 +40,7 @@ const posted = z.object({
 const isAlive = (pid: number, born: string): boolean =>
   isRunning(pid) && (born === '' || ['', born].includes(bornAt(pid)));
 
-const CUT_OFF = 'the command was ended before it was through; what it had begun may be done';
+const CUT_OFF = 'the command was interrupted, and may have taken effect';
 
 export type Letter = { readonly name: string; readonly deed: Deed };
 

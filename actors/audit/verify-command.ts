@@ -90,7 +90,7 @@ const tell = (io: CliIo, found: Read, keys: Keys | undefined): void => {
   const { count, firstSeq, lastSeq, head, tornBytes } = found;
   io.out(`${count} entries are whole, ${firstSeq} to ${lastSeq}; the last has the hash ${head}`);
   for (const key of found.keys) {
-    const whose = keys?.get(key) ?? 'whose it is was not checked: give --genesis';
+    const whose = keys?.get(key) ?? 'its signers were not checked: give --genesis';
     io.out(`signed by ${key} (${whose})`);
   }
   if (found.heads > 0) io.out(`other nodes have seen the same, ${found.heads} times`);

@@ -66,7 +66,7 @@ const requestOf = (args: readonly string[]): Request | string => {
   const max = Number(options.max ?? (action === 'replay' ? MAX_MOST : MAX_DEFAULT));
   if (!Number.isInteger(max) || max < 1 || max > MAX_MOST) return `--max takes 1 to ${MAX_MOST}`;
   const strange = ids.find((id) => !/^\d+:\d+$/.test(id));
-  if (strange !== undefined) return `${strange} is no id of a dead letter (partition:offset)`;
+  if (strange !== undefined) return `${strange} is not the id of a dead letter (partition:offset)`;
   if (action === 'show' && ids.length === 0) return 'the id of a dead letter is missing';
   const chosen =
     ids.length > 0 || code !== undefined || topic !== undefined || options.all === true;

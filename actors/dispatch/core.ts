@@ -120,7 +120,7 @@ const published = (state: State, message: Extract<Self, { kind: 'published' }>, 
   if (attempt === undefined || attempt.outcome === 'failed') return;
   const { outcome, record } = attempt;
   if (outcome !== 'published') {
-    fx.log('error', 'the bus refuses a message for good', { job: record.job, outcome });
+    fx.log('error', 'the bus has rejected a message permanently', { job: record.job, outcome });
   }
   fx.emit(outcome === 'published' ? 'published' : 'undeliverable', 1);
   finish(state, record.job, fx);

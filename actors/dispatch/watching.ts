@@ -52,7 +52,7 @@ const see = (state: State, bytes: Uint8Array, fx: Fx): void => {
   const read = readerOf(committee, crypto);
   const proof = read(commitProof, { policyId, action, ruleData });
   if (!proof.ok || proof.value.height < effectiveHeight) {
-    fx.log('warn', 'a policy with a proof that does not hold', {
+    fx.log('warn', 'a policy has an invalid proof', {
       from: hex(event.value.producerId),
       fault: proof.ok ? 'height' : proof.error,
     });

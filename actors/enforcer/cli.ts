@@ -66,7 +66,7 @@ const clearAll = async (topology: TopologyView, io: CliIo): Promise<boolean> => 
 };
 
 const tellUnsaid = (io: CliIo, unsaid: string): void => {
-  if (unsaid !== '') io.err(`nobody can read later who it was: ${unsaid}`);
+  if (unsaid !== '') io.err(`it could not be recorded who did this: ${unsaid}`);
 };
 
 /** What is in the firewall goes in any case; without the brake a running agent brings it back. */
@@ -77,7 +77,7 @@ const pull = (io: CliIo, dataDir: string, order: BrakeFile): boolean => {
   } catch (fault) {
     const why = (fault as Error).message;
     io.err(
-      `the brake does not hold: stop the agents, or they enforce again within seconds (${why})`,
+      `the brake could not be saved: stop the agents, or they enforce again within seconds (${why})`,
     );
     return false;
   }

@@ -40,7 +40,9 @@ const surveys = (
       last = { ...found.value, limitations };
     } else {
       if (last.unseen !== undefined) last = { ...NO_HOST, unseen: found.error.reason };
-      port.log('warn', 'the surroundings of this host cannot be seen', { ...found.error });
+      port.log('warn', 'the addresses and connections of this host cannot be read', {
+        ...found.error,
+      });
     }
     return last;
   };
@@ -69,7 +71,8 @@ export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
   const verifications = verificationPool(port);
   const deliver = (message: Self): void => {
     // One result a command, commands come in batches of one fetch: a full mailbox here is a bug.
-    if (!port.deliver(message)) throw new Error('the enforcer cannot take its own result');
+    if (!port.deliver(message))
+      throw new Error('the mailbox of the enforcer has no room for its own result');
   };
   const equalize = (desired: readonly Entry[], how: typeof reconcile) =>
     inTurn(async () => {

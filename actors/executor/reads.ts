@@ -74,7 +74,7 @@ export const readDone = (
   const { job, blocks, damage } = message;
   if (damage !== null && damage.height !== chain.damaged) {
     chain.damaged = damage.height;
-    const text = 'a stored block is not the one that was agreed on, and is given to nobody';
+    const text = 'a stored block is not the one that was agreed on, and is not served';
     fx.log('error', text, { height: damage.height, reason: damage.reason });
     fx.signal({ kind: 'fact', name: 'damaged_block', value: String(damage.height) });
   }

@@ -197,8 +197,8 @@ const isCurrent = (state: State, message: Batch, fx: Fx): boolean => {
 };
 
 const ONE_WAY =
-  'only one direction of the traffic with other networks is heard, so less is found and more is reported falsely: ' +
-  'have the mirror port or tap copy both';
+  'only one direction of the traffic with other networks is captured, so fewer attacks are detected and more alarms are false: ' +
+  'configure the mirror port or tap to copy both';
 
 const tellDirections = (state: State, fx: Fx): void => {
   const { isOneWay } = state.windows.border;

@@ -27,7 +27,7 @@ export const tellOpen = (state: State, fx: Fx, atMs: number): void => {
   const forMs = atMs - waiting.sinceMs;
   if (forMs < waiting.nextMs) return;
   waiting.nextMs = 2 * forMs;
-  fx.log('info', 'the source has ended, and the run waits for what it caused', {
+  fx.log('info', 'the source has ended, and the run waits for its detections to be processed', {
     anomalies: ledger.open.size,
     anomaly: ledger.open.keys().next().value ?? '',
     acknowledgements: unacked(ledger),

@@ -180,7 +180,11 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       return fx.io('learn', { question: message, atMs });
     case 'learned':
       for (const { id, threat, cause } of message.made) {
-        fx.log('info', 'people have moved a threshold', { change: id, threat, cause });
+        fx.log('info', "operators' verdicts have changed a threshold", {
+          change: id,
+          threat,
+          cause,
+        });
       }
       return fx.reply(message.replyTo, { inForce: message.inForce });
     case 'acks':

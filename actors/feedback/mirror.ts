@@ -174,7 +174,7 @@ const flusherOf = (mirror: Mirror, url: string) => {
   const work = async (): Promise<void> => {
     if (!isMarked) await checkMark(mirror);
     const written = await catchUp(mirror);
-    if (!isMarked) port.log('info', 'Redis has the lifecycle', { written });
+    if (!isMarked) port.log('info', 'the state of detections is written to Redis', { written });
     isMarked = true;
     said = '';
     if (port.now() - forgottenMs < HOUR_MS) return;
@@ -185,7 +185,8 @@ const flusherOf = (mirror: Mirror, url: string) => {
   const failed = (fault: unknown): void => {
     isMarked = false;
     const reason = explainRedis(fault, url);
-    const text = 'the lifecycle is not written to Redis now: it goes on in the own store';
+    const text =
+      'the state of detections cannot be written to Redis, and is kept in the local store only';
     if (reason !== said) port.log('warn', text, { reason });
     said = reason;
     port.emit('redis_failures', 1);
@@ -234,7 +235,11 @@ export const openMirror = async (
     },
     onDown: (reason) => {
       port.gauge('redis_connected', 0);
-      port.log('warn', 'Redis is away: the lifecycle goes on in the own store', { reason });
+      port.log(
+        'warn',
+        'Redis is unreachable: the state of detections is kept in the local store only',
+        { reason },
+      );
     },
   });
   const { retainMs, url } = settings;

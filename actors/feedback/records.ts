@@ -50,7 +50,7 @@ const tell = (state: State, id: string, word: Report, record: BusRecord, fx: Fx,
   if (final !== undefined) {
     const { kind: said, validator } = word;
     fx.emit('words_against_final_states', 1);
-    fx.log('info', 'a final state stands, though a validator says otherwise now', {
+    fx.log('info', 'a validator contradicts the final state of a detection, which is kept', {
       ...{ anomaly: id, state: final, said, validator },
     });
   }

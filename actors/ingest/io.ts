@@ -35,7 +35,9 @@ const results = async (
   try {
     return await port.pool<boolean[]>(VERIFY_TASK, 'default', claims.map(copied));
   } catch (cause) {
-    port.log('warn', 'the pool of threads does not verify: this thread does', { cause });
+    port.log('warn', 'the thread pool has failed, so signatures are verified on this thread', {
+      cause,
+    });
     port.emit('pool_failures', 1);
     return verifyBatch(claims);
   }

@@ -26,7 +26,8 @@ export const published = (
     const headers = { ...record.headers, truncated: 'true' };
     return publish(from, { ...record, value: EMPTY, headers }, fx);
   }
-  if (outcome !== 'published') fx.log('error', 'the bus refuses for good', { topic, outcome });
+  if (outcome !== 'published')
+    fx.log('error', 'the bus has rejected a record permanently', { topic, outcome });
   if (record.settles !== null) finish(state, record.settles);
 };
 

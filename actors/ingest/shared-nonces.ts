@@ -128,7 +128,7 @@ export const openSharedNonces = async (
     },
     onDown: (reason) => {
       port.gauge('redis_connected', 0);
-      port.log('warn', 'Redis is away: this process remembers nonces for itself', { reason });
+      port.log('warn', 'Redis is unreachable: this process uses only its own nonces', { reason });
     },
   });
   port.gauge('redis_connected', 0);

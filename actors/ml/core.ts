@@ -180,7 +180,7 @@ const onScored = (
   if (waiting === undefined || state.model === undefined || state.measure === undefined) return;
   if (!isUsable(scores, waiting.rows.length)) {
     fx.emit('runs_failed', 1);
-    fx.log('error', 'the model answered what is no score', { model: state.model.version });
+    fx.log('error', 'the model returned an invalid score', { model: state.model.version });
     return settle(state, ticket, ABSTAINED, fx);
   }
   settle(state, ticket, verdictOf(waiting, state.model.threat, state.measure, scores), fx);

@@ -15,7 +15,7 @@ const modelEntry = z.object({
   /** `<name>-<first 12 digits of the SHA-256>`. */
   version: z.string().min(1),
   /** Relative to the manifest. */
-  file: z.string().regex(/^[\w-]+(\/[\w-]+)*\.onnx$/, 'is no relative path of an .onnx file'),
+  file: z.string().regex(/^[\w-]+(\/[\w-]+)*\.onnx$/, 'is not a relative path of an .onnx file'),
   sha256: z.string().regex(/^[0-9a-f]{64}$/),
   threat: z.enum(THREATS),
   /** The score that the model card speaks of, 0..1. */

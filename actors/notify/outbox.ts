@@ -44,7 +44,7 @@ export const forgetClosed = (state: State, fx: Fx): void => {
     for (const [key] of waiting) drop(state, 'queue', key);
     drop(state, 'dropped', channel);
     if (waiting.length === 0) continue;
-    const text = 'messages are given up: their channel is no longer configured';
+    const text = 'messages are discarded, because their channel is no longer configured';
     fx.log('warn', text, { channel, messages: waiting.length });
   }
 };
@@ -109,7 +109,7 @@ const refused = (state: State, key: string, detail: string, fx: Fx): void => {
   const { channel, notice } = queued;
   drop(state, 'queue', key);
   countDropped(state, channel, fx);
-  fx.log('error', 'a message is given up: its receiver refuses it', {
+  fx.log('error', 'a message is discarded, because its receiver rejects it', {
     ...{ channel, text: notice.text, detail },
   });
 };
@@ -138,7 +138,10 @@ export const sent = (
     case 'failed':
       fx.emit('failures', 1);
       if (detail !== line.fault) {
-        fx.log('warn', 'a message is not delivered, and tried again', { channel, detail });
+        fx.log('warn', 'a message could not be delivered, and will be retried', {
+          channel,
+          detail,
+        });
       }
       line.fault = detail;
       if (outcome === 'refused') refused(state, key, detail, fx);

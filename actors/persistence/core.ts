@@ -122,7 +122,7 @@ const stand = (state: State, standing: Standing, fx: Fx): void => {
 const fencedOut = (state: State, fx: Fx): void => {
   state.holds = false;
   fx.emit('fenced', 1);
-  fx.log('warn', 'another projector has taken the lease: this one compares from now on');
+  fx.log('warn', 'another node has taken the SQL lease: this one only compares from now on');
 };
 
 /** Nothing of the blocks in hand was written: whoever has the lease writes them, this one compares them. */
@@ -234,7 +234,9 @@ const acksSaved = (
 ): void => {
   if (refused > 0) {
     fx.emit('acks_refused', refused);
-    fx.log('warn', 'acknowledgements of nobody that genesis knows are left out', { refused });
+    fx.log('warn', 'acknowledgements from agents that are not in the genesis are skipped', {
+      refused,
+    });
   }
   for (const { partition, offset } of places) done(state.acks, partition, offset);
   state.unsavedAcks = [];
@@ -271,7 +273,7 @@ const unavailable = (state: State, reason: string, fx: Fx): void => {
   state.connected = false;
   showLevels(state, fx);
   fx.emit('unavailable', 1);
-  fx.log('warn', 'the SQL database is not available; the chain keeps what it misses', { reason });
+  fx.log('warn', 'the SQL database is not available; it will catch up from the chain', { reason });
   if (state.drainTo >= 0) return fx.stop('normal');
   again(state, fx);
 };

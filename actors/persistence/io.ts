@@ -161,7 +161,8 @@ const claim = async (session: Session) => {
   const standing = { height: await newestHeight(database), hasAcks: await hasAcks(database) };
   // Only when nothing can fail any more: a lease that the core never hears of would be renewed for ever, with nobody writing.
   session.lease = claimed.held ? claimed.lease : undefined;
-  if (claimed.held) port.log('info', 'this projector writes', { fence: claimed.lease.fence });
+  if (claimed.held)
+    port.log('info', 'this node holds the SQL lease and writes', { fence: claimed.lease.fence });
   return { holds: claimed.held, ...standing };
 };
 
@@ -234,7 +235,7 @@ const close = async ({ database, lease: held, port }: Session): Promise<void> =>
   if (held !== undefined && !database.isDead()) {
     await releaseLease(database, held).catch((error: unknown) => {
       const reason = explainFault(error, port.node.database.url);
-      port.log('warn', 'the lease of the projector is not given back: it expires', { reason });
+      port.log('warn', 'the SQL lease could not be released, and will expire', { reason });
     });
   }
   await database.close();

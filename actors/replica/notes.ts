@@ -71,10 +71,10 @@ export const noteEffect = (state: State, note: Note, fx: Fx, atMs: number): void
     case 'suspected':
       return fx.log('warn', 'a peer is silent', { peer: note.peer });
     case 'heard-again':
-      return fx.log('info', 'a peer is heard again', { peer: note.peer });
+      return fx.log('info', 'a peer responds again', { peer: note.peer });
     case 'rejected':
       fx.emit('messages_rejected', 1);
-      return fx.log('warn', 'a peer sent what does not verify', {
+      return fx.log('warn', 'a peer sent a message that fails verification', {
         peer: note.from,
         reason: note.reason,
       });

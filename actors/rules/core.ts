@@ -28,11 +28,11 @@ const onFile = (state: State, text: string, sha256: string, fx: Fx): void => {
   if (!parsed.ok) {
     fx.emit('tables_refused', 1);
     const kept = state.table?.sha256 ?? 'none';
-    fx.log('error', 'the table of rules is broken, the last good one stays', {
+    fx.log('error', 'the rule file is invalid; the last valid rules stay in force', {
       kept,
       problems: parsed.error,
     });
-    if (state.table === undefined) fx.stop('halt', `no rules to work by: ${parsed.error}`);
+    if (state.table === undefined) fx.stop('halt', `there are no valid rules: ${parsed.error}`);
     return;
   }
   state.table = parsed.value;
@@ -73,7 +73,7 @@ export const core: Core<RulesConfig, State, Self> = {
         return onFile(state, message.text, message.sha256, fx);
       case 'unreadable':
         fx.emit('tables_refused', 1);
-        fx.log('error', 'the table of rules cannot be read', { reason: message.reason });
+        fx.log('error', 'the rule file cannot be read', { reason: message.reason });
         if (state.table === undefined) fx.stop('halt', message.reason);
         return;
       default:

@@ -63,10 +63,10 @@ export const judgeAgain = (
   try {
     text = readFileSync(path, 'utf8');
   } catch (fault) {
-    return err(`the table of rules cannot be read: ${(fault as Error).message}`);
+    return err(`the rule file cannot be read: ${(fault as Error).message}`);
   }
   if (hex(crypto.sha256(utf8(text))) !== sha256) {
-    return err(`the table of rules was another one then (${sha256.slice(0, 12)}), not ${path}`);
+    return err(`the rule file was different at that time (${sha256.slice(0, 12)}), not ${path}`);
   }
   const set = parseRules(text, sha256);
   if (!set.ok) return set;

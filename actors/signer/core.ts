@@ -144,7 +144,7 @@ const onPublished = (
     return failed(state, entry, fx, atMs);
   }
   if (outcome !== 'published') {
-    fx.log('error', 'the bus refuses a message for good', { id: entry.id, part, outcome });
+    fx.log('error', 'the bus has rejected a message permanently', { id: entry.id, part, outcome });
     if (part === 'anomaly') entry.fate = 'dropped';
   }
   entry.left = entry.left.filter((one) => one !== part);
@@ -263,7 +263,8 @@ const onLoaded = (
   // It is not known what the last incarnation released in its last second, so the limiter assumes
   // the most.
   if (!first) exhaust(state.limiter, atMs);
-  if (waiting.length > 0) fx.log('info', 'going on with the outbox', { waiting: waiting.length });
+  if (waiting.length > 0)
+    fx.log('info', 'resuming with unsent detections', { waiting: waiting.length });
   fx.gauge('outbox', state.entries.size);
   pump(state, fx, atMs);
   settleEnd(state, fx);

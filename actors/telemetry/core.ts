@@ -209,7 +209,7 @@ export const core: Core<TelemetryConfig, State, Self, Commands> = {
       case 'resume':
         return begin(state, fx);
       case 'resumeDue':
-        fx.log('warn', 'nobody asked for the first batch in time; reading begins');
+        fx.log('warn', 'the ensemble was not ready in time; reading begins anyway');
         return begin(state, fx);
       case 'began':
         state.progressAtMs = atMs;

@@ -54,7 +54,7 @@ export const describeFile = (file: string, stat: Stats): SourceFile => ({
 const standardInput = (): Result<SourceFile, string> => {
   const stat = fstatSync(0);
   if (isatty(0) || stat.isCharacterDevice()) {
-    return err('standard input is no file or pipe: give it one, e.g. tcpdump -w - | ... pcap:-');
+    return err('standard input is not a file or pipe: give it one, e.g. tcpdump -w - | ... pcap:-');
   }
   // Times of a pipe say nothing: it is the same one whenever it is looked at.
   const file = { ...describeFile(STDIN, stat), name: 'standard input' };

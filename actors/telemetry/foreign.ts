@@ -29,7 +29,7 @@ export const foreignFault = (head: Uint8Array): string | undefined => {
   const text = Buffer.from(head.subarray(0, FOREIGN_BYTES)).toString('latin1');
   if (text.startsWith('ustar', TAR_AT)) return `is a tar archive: ${UNPACK}`;
   // `head` has been unpacked already.
-  if (packingOf(head) !== undefined) return 'is packed twice: unpack it once';
+  if (packingOf(head) !== undefined) return 'is compressed twice: decompress it once';
   const found = FOREIGN.find(([magic]) => text.startsWith(magic));
   return found === undefined ? undefined : `is ${found[1]}: ${found[2]}`;
 };

@@ -35,7 +35,7 @@ const captureFault = (head: Uint8Array): string | undefined => {
   const begin = Buffer.from(head.subarray(0, 4)).toString('hex');
   return (
     `is not a capture (it begins with ${begin}): give a pcap or pcapng file, ` +
-    'plain or packed with gzip, zstd or xz; what else Wireshark opens, editcap -F pcap converts'
+    'plain or compressed with gzip, zstd or xz; editcap -F pcap converts other formats that Wireshark opens'
   );
 };
 

@@ -35,7 +35,7 @@ const watching = (
     if (nowMs - askedMs < WATCH_MS) return;
     askedMs = nowMs;
     const event = socket.watch();
-    if (event === 'down') report.log('warn', `${name} is down: listening goes on when it is back`);
+    if (event === 'down') report.log('warn', `${name} is down: capturing resumes when it is back`);
     if (event === 'back') report.log('info', `${name} is back`);
     const account = accountOf(reader.counts);
     if (!isSaid && account.read >= USELESS_MIN && account.read === account.leftOut) {

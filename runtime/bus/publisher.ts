@@ -200,8 +200,7 @@ const pause = (from: Publisher, sent: Attempt<Outgoing>, why: string, fx: Fx): v
   from.refusals++;
   fx.emit('publish_retries', 1);
   if (isFirst) {
-    if (!from.isAway)
-      fx.log('warn', 'the bus does not take a record: trying again', { topic, why });
+    if (!from.isAway) fx.log('warn', 'the bus does not accept a record: retrying', { topic, why });
     from.isAway = true;
     from.failing++;
   }

@@ -121,7 +121,10 @@ const tellStart = ({ system }: Launched, display: Display): void => {
   void system.whenServing.then(() => {
     const left = missing();
     if (left.length > 0) {
-      say('decisions are made; others start behind them', { ms: sinceMs(), starting: left });
+      say('detection and consensus run; the remaining actors start in the background', {
+        ms: sinceMs(),
+        starting: left,
+      });
     }
   }, unsaid);
   void system.whenStarted.then(() => say('every actor runs', { ms: sinceMs() }), unsaid);

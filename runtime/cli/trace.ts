@@ -204,7 +204,7 @@ Several --data folders combine several nodes in one tree or stream, and each pat
     }
     if (options.list) return list(asking);
     if (id !== undefined && !ID.test(id)) {
-      return wrong(asking, 'trace', `${id} is no trace id: 4 to 32 hexadecimal digits`);
+      return wrong(asking, 'trace', `${id} is not a trace id: 4 to 32 hexadecimal digits`);
     }
     if (id !== undefined) return showTrace(asking, id);
     const wanted = wantedOf(options);

@@ -41,7 +41,7 @@ export const coreOf = (
         for (const delivery of message.deliveries) fx.confirm(delivery);
         return;
       case '\0refused':
-        fx.log('error', `a message is given up: ${message.why}`);
+        fx.log('error', `a message is discarded: ${message.why}`);
         return (fx as unknown as Refusing).refuse(message.delivery);
       case '\0due': {
         const { seq } = message;
@@ -54,7 +54,8 @@ export const coreOf = (
         const { seq, result } = message;
         // One that has ended for good may be there again after the next start of the system.
         if (!result.ok && result.reason !== 'poison') return memberFor && fx.io('left', seq);
-        if (!result.ok) fx.log('error', 'a message is given up: it crashed its receiver too often');
+        if (!result.ok)
+          fx.log('error', 'a message is discarded, because it crashed its receiver too often');
         return fx.io('ended', seq);
       }
       default:

@@ -250,7 +250,7 @@ const readAll = async (
     const verdict = await judge(from, isRead ? found.positions : undefined);
     if (closing.aborted) return;
     if (verdict === 'other') {
-      const text = `the topic ${topic} was deleted and made anew: it is read from its beginning, and what was unread in the old one is lost`;
+      const text = `the topic ${topic} was deleted and recreated: it is read from its beginning, and what was unread in the old one is lost`;
       port.log('error', text, { topic });
       desk.letters.rewind(topic);
       continue;

@@ -178,7 +178,7 @@ export class FlightRecorder {
     if (this.capacity === 0)
       return { known: false, why: 'nothing is kept (node.flight.messages is 0)' };
     const since = this.total - 1 - this.base;
-    if (since < 0) return { known: false, why: 'no message was in hand' };
+    if (since < 0) return { known: false, why: 'no message was being handled' };
     if (since < this.capacity && !this.isBroken) return this.remake(since);
     const why =
       this.uncloneable === undefined

@@ -52,10 +52,10 @@ export const parseReport = (text: string): CrashReport => {
   try {
     report = JSON.parse(text) as Partial<CrashReport> | null;
   } catch {
-    throw new Error('this is no crash report: not JSON');
+    throw new Error('this is not a crash report: not JSON');
   }
   if (report?.version !== REPORT_VERSION || typeof report.path !== 'string') {
-    throw new Error(`this is no crash report of version ${REPORT_VERSION}`);
+    throw new Error(`this is not a crash report of version ${REPORT_VERSION}`);
   }
   return report as CrashReport;
 };

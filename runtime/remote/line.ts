@@ -104,7 +104,10 @@ export class Line implements Way, Outbox {
   }
 
   private blame({ message }: Error): void {
-    this.stage.log('error', `${this.name} sends what cannot be, its connection ends: ${message}`);
+    this.stage.log(
+      'error',
+      `${this.name} has violated the protocol, and its connection is closed: ${message}`,
+    );
   }
 
   private hear(frame: Uint8Array): void {

@@ -79,7 +79,7 @@ export const openLines = async (
     onRead: () => stage.handle(),
     onPeer: (name, isConnected) => lines.get(name)!.connected(isConnected),
     onDropped: (who, reason, stranger) => {
-      const crowd = `connections from ${who} are refused: too many have not shown who they are`;
+      const crowd = `connections from ${who} are refused: too many are not authenticated yet`;
       if (stranger !== undefined) stage.log('warn', strangerText(who, stranger, others));
       else stage.log('warn', reason === 'too-many-strangers' ? crowd : `${who}: ${reason}`);
     },

@@ -57,7 +57,7 @@ export class Roster {
     if (this.actors[place]?.fingerprint === undefined) return `${this.name} runs no ${path}`;
     const theirs = this.layouts.get(place);
     const fault = theirs && misfit(this.stage.declarationOf(index), theirs);
-    return fault && `${path} on ${this.name} is of a release that does not fit: ${fault}`;
+    return fault && `${path} on ${this.name} runs an incompatible release: ${fault}`;
   }
 
   /**

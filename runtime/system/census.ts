@@ -167,7 +167,7 @@ export class Census {
     const home = hostOf(path, spec.thread);
     const host = this.hostAt(home);
     if (spec.thread !== 'own' && host === undefined) {
-      throw new Refusal('failed', `${path}: thread ${spec.thread} is no actor that runs`);
+      throw new Refusal('failed', `${path}: thread ${spec.thread} is not a running actor`);
     }
     const thread = host?.place.thread ?? this.freeThreads.shift() ?? this.threads;
     if (thread === this.threadsMax) {

@@ -73,7 +73,7 @@ export const placesOf = (root: SupervisorSpec): readonly ActorPlace[] => {
     const home = hostOf(path, spec.thread);
     const host = spec.thread === 'own' ? undefined : places.find((p) => p.path === home);
     if (spec.thread !== 'own' && host === undefined) {
-      throw new RangeError(`${path}: thread ${spec.thread} is no earlier actor`);
+      throw new RangeError(`${path}: thread ${spec.thread} is not an earlier actor`);
     }
     if (places.some((p) => p.path === path)) throw new RangeError(`${path}: name is taken`);
     const thread = host?.thread ?? threads++;

@@ -38,7 +38,7 @@ export const stopActor = async (
   member.state = 'stopped';
   population.end(member, forGood);
   if (inTime || thread === undefined || !thread.alive()) return true;
-  return thread.terminate('killed', `${member.place.path} did not stop in its time`);
+  return thread.terminate('killed', `${member.place.path} did not stop within its time limit`);
 };
 
 /** Ends those of their threads on which no actor lives or `isDue`. Returns an actor of each thread that cannot be ended. */

@@ -25,7 +25,7 @@ const faultOf = async ({ settings, module }: Kept): Promise<string | undefined> 
   try {
     const { default: actor } = (await import(importable(module))) as { readonly default: Actor };
     if (Object.values(actor.self.declaration).some(isDelivery)) return undefined;
-    return `nothing is delivered to ${settings.actor}, only told and asked, which is never kept; leave it out`;
+    return `${settings.actor} receives only tells and requests, which are never stored; leave it out`;
   } catch (fault) {
     return `the actor ${settings.actor} cannot be loaded: ${(fault as Error).message}`;
   }

@@ -213,7 +213,7 @@ test('what the chain would refuse is refused here, with its code and what to do'
 
 test('wrong arguments end with usage and code 2', async () => {
   const cases: readonly (readonly [readonly string[], RegExp])[] = [
-    [['add', TOPOLOGY], /say what: --block/],
+    [['add', TOPOLOGY], /name the target: --block/],
     [['add', TOPOLOGY, '--block', 'example.org'], /--block: example.org is not an IP address/],
     [['add', TOPOLOGY, '--block', '198.51.100.7', '--for', 'ever'], /--for: expected a duration/],
     [['add', '--block', '198.51.100.7'], /the topology file is missing/],

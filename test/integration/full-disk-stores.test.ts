@@ -154,7 +154,7 @@ describe.skipIf(!canMount)(`what writes to a full disk ${NEEDS_ROOT}`, () => {
     const panic = (...options: string[]) =>
       commandLine('panic', 'config/local.yaml', '--set', `node.dataDir=${dataDir}`, ...options);
     const pulled = await panic();
-    expect(pulled.err).toMatch(/later who it was: .*panic\.log: the disk is full; make room/);
+    expect(pulled.err).toMatch(/recorded who did this: .*panic\.log: the disk is full; make room/);
     expect(pulled).toMatchObject({ code: 0, out: expect.stringContaining('until somebody') });
     expect(readBrake(dataDir, Date.now())?.untilMs).toBe(Number.POSITIVE_INFINITY);
     expect((await panic('--end')).code).toBe(0);

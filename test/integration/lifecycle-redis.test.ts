@@ -101,7 +101,9 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     put(anomaly('a', 'DETECTED', 'PUBLISHED', 'ADMITTED'));
     for (let i = 0; i < 1200; i++) put(anomaly(`n${i}`, 'DETECTED', 'PUBLISHED'));
     expect(total()).toBe(1201);
-    expect(said.join('\n')).toMatch(/Redis is away: the lifecycle goes on in the own store/);
+    expect(said.join('\n')).toMatch(
+      /Redis is unreachable: the state of detections is kept in the local store only/,
+    );
     expect(said.join('\n')).not.toContain(server.password);
     await server.up();
     await expect.poll(() => count('PUBLISHED')).toBe(1201);
@@ -147,7 +149,7 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     put(old, anomaly('new', 'DETECTED', 'PUBLISHED'));
     await expect.poll(() => count('DETECTED')).toBe(1);
     const { said } = await feedbackOf({ ...settings(), retainMs: 86_400_000 });
-    await expect.poll(() => said.join('\n')).toMatch(/Redis has the lifecycle/);
+    await expect.poll(() => said.join('\n')).toMatch(/the state of detections is written to Redis/);
     await expect.poll(() => count('PUBLISHED')).toBe(1);
     await expect.poll(() => server.send('HLEN', 'anomaly:hourly:PUBLISHED')).toBe(1);
   });

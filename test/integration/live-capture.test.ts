@@ -25,8 +25,8 @@ test.skipIf(!canRun)(
       expect(results).toEqual({ ...all, unasked: 0, mirrored: 20 });
       // That one is back is said with the next second's look, for which the program does not wait.
       expect(log.filter((line) => line.includes(' is down'))).toEqual([
-        'tun0 is down: listening goes on when it is back',
-        'wire0 is down: listening goes on when it is back',
+        'tun0 is down: capturing resumes when it is back',
+        'wire0 is down: capturing resumes when it is back',
       ]);
     } finally {
       run('ip', 'netns', 'del', name);

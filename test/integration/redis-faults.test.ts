@@ -139,7 +139,9 @@ describe.skipIf(!hasRedis || !canMount)(
         life.put(`during-${at}`);
         expect(await shared.claim(`during-${at}`)).toEqual([]);
         await expect.poll(life.text).toMatch(said);
-        expect(life.text()).toMatch(/not written to Redis now: it goes on in the own store/);
+        expect(life.text()).toMatch(
+          /cannot be written to Redis, and is kept in the local store only/,
+        );
         expect(shared.text()).toMatch(said);
         await end();
         await expect.poll(() => tried('EXISTS', `anomaly:during-${at}`)).toBe(1);
@@ -177,7 +179,7 @@ describe.skipIf(!hasRedis || programOf('openssl') === undefined)(
       await server.close();
     });
 
-    test('one that wants a certificate of ours is named without it, and takes it when our files have the right one', async () => {
+    test('one that requires a client certificate is named without it, and takes it when our files have the right one', async () => {
       const port = String(await freePort());
       const { ca, keystore, client } = await makeCertificates(freshFolder());
       const folder = freshFolder();
@@ -191,7 +193,7 @@ describe.skipIf(!hasRedis || programOf('openssl') === undefined)(
       const url = new URL(`rediss://localhost:${port}`);
       url.searchParams.set('sslrootcert', ca);
       const without = await lifecycle({ url: url.href, passwordFile: password });
-      await expect.poll(without.text).toMatch(/wants a certificate of ours: .*sslcert/);
+      await expect.poll(without.text).toMatch(/requires a client certificate: .*sslcert/);
       await without.close();
       // Somebody else's, at first.
       const { client: foreign } = await makeCertificates(freshFolder());
@@ -200,7 +202,7 @@ describe.skipIf(!hasRedis || programOf('openssl') === undefined)(
       url.searchParams.set('sslcert', cert);
       url.searchParams.set('sslkey', key);
       const life = await lifecycle({ url: url.href, passwordFile: password });
-      await expect.poll(life.text).toMatch(/wants a certificate of ours: .*sslcert/);
+      await expect.poll(life.text).toMatch(/requires a client certificate: .*sslcert/);
       copyFileSync(client.cert, cert);
       copyFileSync(client.key, key);
       const isThere = (id: string) => () => server.send('EXISTS', `anomaly:${id}`);

@@ -85,7 +85,9 @@ describe.skipIf(!hasRedis)(`nonces in Redis ${NEEDS_REDIS}`, () => {
     await expect.poll(() => a.gauges.redis_connected).toBe(0);
     const later = new Promise((resolve) => setImmediate(resolve, 'it waits'));
     expect(await Promise.race([a.claim([claimOf('p/1', 1)]), later])).toEqual([]);
-    expect(a.said.join('\n')).toMatch(/Redis is away: this process remembers nonces for itself/);
+    expect(a.said.join('\n')).toMatch(
+      /Redis is unreachable: this process uses only its own nonces/,
+    );
     await server.up();
     await expect.poll(() => a.gauges.redis_connected).toBe(1);
     await expect.poll(() => server.send('EXISTS', 'nonce:v1:p/1')).toBe(1);

@@ -143,4 +143,4 @@ export const admitBy = (
 export const refusalFor = (identity: Identity | undefined, needed: Role): Problem =>
   identity === undefined || identity.by === 'loopback'
     ? problem('unauthorized', 'log in, or send the header Authorization: Bearer <token>')
-    : problem('forbidden', `this takes the role ${needed}; ${identity.name} is ${identity.role}`);
+    : problem('forbidden', `this needs the role ${needed}; ${identity.name} is ${identity.role}`);

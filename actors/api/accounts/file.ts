@@ -68,7 +68,7 @@ export const readAccounts = (file: string): Accounts => {
   try {
     json = JSON.parse(text);
   } catch {
-    throw fault('are no JSON: restore the file from a copy');
+    throw fault('are not valid JSON: restore the file from a copy');
   }
   const { version } = (json ?? {}) as { readonly version?: unknown };
   if (typeof version === 'number' && version > VERSION) {

@@ -59,7 +59,7 @@ export type Authority = (
 const CLOSED: Authority = () =>
   problem(
     'forbidden',
-    'this API writes nothing: set api.operatorTokenFile, or use `node runtime panic` on the machine',
+    'this API is read-only: set api.operatorTokenFile, or use `node runtime panic` on the machine',
   );
 
 /** The token as it stands in the file now: a new one counts without a restart, one that is taken away ends at once. */

@@ -84,7 +84,7 @@ export const checkPasswords = (app: FastifyInstance): PasswordCheck => {
       const isRight = await inTurn(isKnown, () => isPassword(password, user?.password ?? NOBODY));
       if (isRight !== false) await count(request, { refund: true });
       if (isRight === undefined) {
-        throw new ProblemError('unavailable', 'too many log in at this moment; try again');
+        throw new ProblemError('unavailable', 'too many logins are in progress; try again');
       }
       return isRight && user !== undefined;
     },

@@ -74,7 +74,7 @@ const refusalOf = (error: { statusCode?: number; code?: string; message: string 
     return problem('unavailable', 'the answer was not ready in time');
   }
   if (code === 'FST_ERR_MAX_PARAM_LENGTH') {
-    return problem('uri-too-long', 'a part of the path is too long; no id of ours is');
+    return problem('uri-too-long', 'a part of the path is longer than any id');
   }
   if (code === 'FST_ERR_BAD_URL') {
     return problem('bad-request', 'the path is not a valid URL: check its percent-encoding');
@@ -90,7 +90,7 @@ export const errorHandler =
     const refusal = refusalOf(fault);
     if (refusal !== undefined) return sendProblem(request, reply, refusal);
     port.emit('faults', 1);
-    port.log('error', 'a request met a fault of the server', {
+    port.log('error', 'a request failed with an internal error', {
       requestId: request.id,
       path: request.url.slice(0, LOGGED_CHARACTERS_MAX),
       fault: fault.stack ?? fault.message,
@@ -202,13 +202,13 @@ export const guard = (
     }
     if (!hasTime(request)) {
       port.emit('refused', 1);
-      const detail = `answers take ${config.processorPercentMax} % of a core already; try again`;
+      const detail = `responses already use ${config.processorPercentMax} % of a core; try again`;
       throw new ProblemError('unavailable', detail);
     }
     if (request.routeOptions.url?.endsWith(stream)) return;
     if (!takePlace(request, reply)) {
       port.emit('refused', 1);
-      const detail = `${config.requestsMax} requests are in hand already; try again`;
+      const detail = `${config.requestsMax} requests are already in progress; try again`;
       throw new ProblemError('unavailable', detail);
     }
   });

@@ -57,7 +57,10 @@ export const rememberChanges = (app: FastifyInstance, now: () => number): void =
       throw new ProblemError('conflict', 'this Idempotency-Key was used for another request');
     }
     if (first.answer === undefined) {
-      throw new ProblemError('conflict', 'the first request with this Idempotency-Key is in hand');
+      throw new ProblemError(
+        'conflict',
+        'the first request with this Idempotency-Key is still in progress',
+      );
     }
     const { status, type, text } = first.answer;
     reply.code(status).header('content-type', type).send(text);

@@ -49,7 +49,7 @@ export const bodyOf = <N extends BodyName>(request: FastifyRequest, name: N): Bo
   }
   const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
   const json = parseJsonObject(body);
-  if (!json.ok) throw bad('body', `the body is no JSON object: ${json.error}`);
+  if (!json.ok) throw bad('body', `the body is not a JSON object: ${json.error}`);
   const parsed = schema.safeParse(json.value);
   if (parsed.success) return parsed.data;
   const issue = parsed.error.issues[0]!;

@@ -130,7 +130,7 @@ const withoutPolicies = ({ layout }: Driver, exempt: readonly Cidr[]): DesiredEl
 
 const unverified = (reason: string): Fault => ({
   code: 'not-verified',
-  reason: `the firewall took it, but read back: ${reason}`,
+  reason: `the firewall accepted the change, but reading it back shows: ${reason}`,
 });
 
 /** Compares what was read since `atMs` with what is wanted. */

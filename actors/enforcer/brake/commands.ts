@@ -42,14 +42,14 @@ export const brakeReader = (
 type Done = Omit<BrakeAnswer, 'replyTo'>;
 
 const STILL_THERE =
-  'the brake is pulled, but what is in force is not taken away yet; the agent goes on trying';
+  'the brake is engaged, but the rules are not removed yet; the agent keeps trying';
 
 const failure = (fault: unknown): Done => {
   const why = fault instanceof Error ? fault.message : String(fault);
   return { outcome: 'failed', text: `the brake file cannot be written: ${why}` };
 };
 
-const NOT_WRITTEN = 'nobody can read later who it was: ';
+const NOT_WRITTEN = 'it could not be recorded who did this: ';
 const done = (unsaid: string): Done => ({
   outcome: 'done',
   text: unsaid === '' ? '' : `${NOT_WRITTEN}${unsaid}`,

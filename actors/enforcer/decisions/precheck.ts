@@ -41,7 +41,7 @@ const remedyOf = (code: GuardrailCode | LocalCode, genesis: Genesis): string => 
     case 'dns-server':
     case 'admin-session':
     case 'node-service':
-      return 'the agent of this host would refuse it: nobody is to cut off the host or those who run it';
+      return 'the agent of this host would refuse it: it would cut off the host or its administrators';
     case 'host-unseen':
       return 'install iproute2';
     case 'too-many-targets':

@@ -43,7 +43,7 @@ const hostProblem = (text: string): string | undefined => {
 const hostBits = (text: string, network: Cidr): string | undefined => {
   const given = parseIp(text.split('/')[0]!);
   const hasHostBits = given?.some((byte, k) => byte !== network.address[k]) ?? false;
-  return hasHostBits ? `${text} is no network; did you mean ${formatCidr(network)}?` : undefined;
+  return hasHostBits ? `${text} is not a network; did you mean ${formatCidr(network)}?` : undefined;
 };
 
 const networkProblem = (text: string): string | undefined => {
@@ -73,7 +73,7 @@ const portsOf = (text: string): Result<NonNullable<PolicyTarget['ports']>, strin
 const targetOf = (words: Words): Result<PolicyTarget, string> => {
   const { block = [], cidr = [], ports, protocol, direction } = words;
   if (block.length + cidr.length === 0)
-    return err('say what: --block <address> or --cidr <network>');
+    return err('name the target: --block <address> or --cidr <network>');
   const problem = [...block.map(hostProblem), ...cidr.map(networkProblem)].find(
     (one) => one !== undefined,
   );

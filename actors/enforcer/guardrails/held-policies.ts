@@ -17,7 +17,7 @@ export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
   const targets = viewOf(entry).targets.join(', ');
   const way =
     why.code === HOST_UNSEEN
-      ? `it comes into force when this is mended: ${why.reason}`
+      ? `it comes into force when this is fixed: ${why.reason}`
       : `approve it with decisions approve ${entry.id}`;
   const text = `held: ${entry.rule.action} ${targets} (${why.code}); ${way}`;
   fx.signal({ kind: 'notice', topic: 'policy', text });

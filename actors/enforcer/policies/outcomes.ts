@@ -81,7 +81,7 @@ const recordRemoval = (
     const { code, reason } = outcome;
     entry.reason = reason;
     fx.emit('failed', 1);
-    fx.log('warn', 'a removal is not done', { id: entry.id, code, reason });
+    fx.log('warn', 'a removal has failed', { id: entry.id, code, reason });
     return ackFailed({ ...entry, policyId: entry.id, code, reason }, state.signer!, atMs);
   }
   entry.reason = outcome.reason === '' ? 'removed' : `removed (${outcome.reason})`;
@@ -180,7 +180,7 @@ export const reconciled = (
   const isOpen = leaving.length > 0 && !found.isEqual;
   if (isOpen || found.outcomes.some((one) => !one.ok)) retrySoon(state, fx);
   if (found.fault !== undefined && state.fault?.reason !== found.fault.reason) {
-    fx.log('error', 'what is in force cannot be read or written', { ...found.fault });
+    fx.log('error', 'the firewall rules cannot be read or written', { ...found.fault });
   }
   state.fault = found.fault;
   fx.gauge('backend_up', found.fault === undefined ? 1 : 0);
@@ -215,7 +215,7 @@ const report = (state: State, found: Reconciled, drifted: number, fx: Fx): void 
   state.repaired = differed;
   if (!differed) return;
   fx.emit('drift_repaired', drifted + found.foreign);
-  fx.log('warn', 'the backend differed from what is committed and was repaired', {
+  fx.log('warn', 'the firewall differed from the committed policies and was repaired', {
     missing: drifted,
     foreign: found.foreign,
   });

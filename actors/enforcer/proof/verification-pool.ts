@@ -28,7 +28,9 @@ export const verificationPool = (
       return parseVerifications(text);
     } catch (cause) {
       // Its block is not given back: a late thread of the pool may yet read it.
-      port.log('warn', 'the pool of threads does not verify: this thread does', { cause });
+      port.log('warn', 'the thread pool has failed, so signatures are verified on this thread', {
+        cause,
+      });
       port.emit('pool_failures', 1);
       return parseVerifications(verificationTask({ genesis, records }));
     }

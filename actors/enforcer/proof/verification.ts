@@ -88,7 +88,7 @@ export const updateVerifier = (
     const ruleHash = hex(event.ruleHash);
     const proven = proofs(event.commitProof, event);
     if (!proven.ok) {
-      return refusal(id, `proof-${proven.error}`, 'the commit proof does not hold', ruleHash);
+      return refusal(id, `proof-${proven.error}`, 'the commit proof is invalid', ruleHash);
     }
     const { height, committedMs, expiresMs, anomaly, rule: text } = provenPolicy(proven.value);
     const rule = parsePolicyRule(utf8Lent(text));

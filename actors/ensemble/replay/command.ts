@@ -35,7 +35,7 @@ const signedIn = ({ anomaly, policy, missing }: Known) => {
   }
   const { chain, state } = anomaly;
   if (chain === undefined) {
-    return err(`its evidence is told once it is committed, and it is ${state}`);
+    return err(`its evidence is available once it is committed, and it is ${state}`);
   }
   if (chain.payload === null || chain.evidence === null) return err(chain.missing.join('; '));
   const payload = checkAnomalyPayload(chain.payload);

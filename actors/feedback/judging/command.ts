@@ -106,7 +106,7 @@ export const run = async (
     tell(io, id.value, judgement, allow);
     return EXIT.ok;
   } catch (fault) {
-    return failure(io, `the word is not kept: ${(fault as Error).message}`);
+    return failure(io, `the verdict could not be saved: ${(fault as Error).message}`);
   } finally {
     for (const store of opened) store.close();
   }

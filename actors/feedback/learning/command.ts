@@ -63,7 +63,7 @@ const show = (io: CliIo, { changes, configured, loneThreshold }: Site, file: str
     inForce[threat] === configured[threat] ? '' : ` (configured: ${configured[threat]})`;
   for (const threat of THREATS) io.out(`${threat.padEnd(12)} ${inForce[threat]}${noteOf(threat)}`);
   io.out(
-    `an engine that judges alone needs at least ${loneThreshold} (loneThreshold); nobody's word moves that`,
+    `an engine that judges alone needs at least ${loneThreshold} (loneThreshold); verdicts do not change that`,
   );
   io.out(list.length === 0 ? 'nothing has changed them' : 'changes, oldest first:');
   for (const change of list) io.out(lineOf(change, configured));

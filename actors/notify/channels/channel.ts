@@ -33,8 +33,8 @@ const REMEDIES: { readonly [code: string]: string } = {
   EPIPE: 'the connection was cut',
   ENOTFOUND: 'the name of the host is not known',
   EAI_AGAIN: 'the name of the host cannot be looked up now',
-  EHOSTUNREACH: 'there is no way to the host',
-  ENETUNREACH: 'there is no way to the host',
+  EHOSTUNREACH: 'there is no route to the host',
+  ENETUNREACH: 'there is no route to the host',
   EMSGSIZE: 'the message is too large for UDP there',
 };
 

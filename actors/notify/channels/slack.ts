@@ -28,7 +28,7 @@ export const slack =
     try {
       const url = secretIn('urlFile', urlFile);
       if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
-        throw new Error(`urlFile: the first line of ${urlFile} is no web address`);
+        throw new Error(`urlFile: the first line of ${urlFile} is not a URL`);
       }
       return await post({ url, headers: {}, body: bodyOf(notice, node), timeoutMs, signal });
     } catch (fault) {

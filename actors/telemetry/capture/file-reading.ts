@@ -40,8 +40,8 @@ const damageOf = (
   const { packets } = reader.counts;
   if (reader.state() === 'corrupt') {
     return (
-      `has no record behind packet ${packets}, and the rest is left out: ` +
-      'a transfer as text damages captures so; editcap -F pcap converts those of other programs'
+      `has no valid record after packet ${packets}, and the rest is skipped: ` +
+      'a transfer in text mode causes such damage; editcap -F pcap converts those of other programs'
     );
   }
   const fault = opened.fault() ?? (isCutOff ? 'the last record is cut off' : undefined);
@@ -62,11 +62,11 @@ const faultIn = (
 
 /** Copies are no loss, so they are not part of the account. */
 export const duplicatesIn = ({ duplicates, packets }: CaptureCounts): string =>
-  `${duplicates} of ${packets} packets are copies of others and do not count: ` +
-  'the mirror port or the capture hears them at more than one place';
+  `${duplicates} of ${packets} packets are duplicates and are skipped: ` +
+  'the mirror port or the capture sees them at more than one place';
 
 export const closedTunnelsIn = ({ closedTunnels }: CaptureCounts): string =>
-  `${closedTunnels} packets of tunnels from public addresses count as they are; ` +
+  `${closedTunnels} tunnel packets from public addresses were not decapsulated; ` +
   'name their senders in tunnelsFrom to see what is inside';
 
 const sayCounts = (file: SourceFile, counts: CaptureCounts, account: Account, to: Reporter) => {

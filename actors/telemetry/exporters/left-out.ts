@@ -2,24 +2,24 @@
 import type { Said } from './record.ts';
 
 const ENDS_AHEAD =
-  'records are left out whose flows end after the packet that tells them: set the clock of the exporter, and start it anew';
+  "records are skipped whose flows end after their export time: set the exporter's clock, and restart it";
 const ENDS_FIRST =
-  'records are left out whose flows end before they begin: set the clock of the exporter, and start it anew';
+  "records are skipped whose flows end before they begin: set the exporter's clock, and restart it";
 const NO_PROTOCOL =
-  'records are left out that name no protocol: have the exporter tell it (protocolIdentifier)';
+  'records without a protocol are skipped: configure the exporter to send it (protocolIdentifier)';
 const IMPOSSIBLE =
-  'records are left out with numbers of packets, bytes or ports that no flow can have: check the template of the exporter';
+  "records with impossible packet counts, byte counts or ports are skipped: check the exporter's template";
 
 export const UNCOUNTED =
-  'records are left out that count no packets or no bytes: have the exporter tell both (packetDeltaCount and octetDeltaCount, or initiatorPackets and initiatorOctets)';
+  'records without a packet or byte count are skipped: configure the exporter to send both (packetDeltaCount and octetDeltaCount, or initiatorPackets and initiatorOctets)';
 export const ALL_EMPTY =
   'records are left out that all count zero packets: turn on accounting in the exporter (on Linux: sysctl net.netfilter.nf_conntrack_acct=1)';
 export const NO_ADDRESS =
-  'records are left out that name no source or no destination: have the exporter tell both addresses (sourceIPv4Address, destinationIPv4Address)';
+  'records without a source or destination are skipped: configure the exporter to send both addresses (sourceIPv4Address, destinationIPv4Address)';
 export const CUT_OFF =
-  'records are left out that are longer than their set: have the exporter send its templates again';
+  'records that are longer than their set are skipped: make the exporter send its templates again';
 export const NO_TEMPLATE =
-  'records are left out whose template has not come: have the exporter send its templates every minute';
+  'records whose template has not arrived are skipped: configure the exporter to send its templates every minute';
 
 /** Of what `recordOf` has refused. */
 export const whyRefused = ({ firstUs, lastUs, protocol }: Said, untilUs: number): string => {

@@ -81,15 +81,15 @@ export const collectorOf = (
 };
 
 const ONE_WAY =
-  'an exporter tells many connections in one direction only, so less is found: have it look at all interfaces, ' +
-  'and where it is the NAT, export the translated addresses (postNATDestinationIPv4Address)';
-const FULL = 'more flows wait than source.flowsMax allows: some are left out';
+  'an exporter reports many connections in one direction only, so fewer attacks are detected: let it meter all interfaces, ' +
+  'and if it does NAT, export the translated addresses (postNATDestinationIPv4Address)';
+const FULL = 'more flows are waiting than source.flowsMax allows: some are dropped';
 const LATE =
-  'flows are left out that were told more than a quarter of an hour after their last packet: ' +
-  'give the exporter shorter timeouts, and have one that reads a capture go by the clock of that (softflowd -a)';
+  'flows that were exported more than 15 minutes after their last packet are skipped: ' +
+  "give the exporter shorter timeouts, and if it reads a capture, let it follow the capture's clock (softflowd -a)";
 const SLOW =
-  'exporters tell flows late, so these wait longer than source.waitS and attacks are found later: ' +
-  'give them an inactive timeout of 15 seconds';
+  'exporters send flows late, so flows wait longer than source.waitS and attacks are detected later: ' +
+  'set their inactive timeout to 15 seconds';
 
 /** Keeps packets of the senders that the settings allow. */
 const receiving = (source: ExporterConfig, { inbox, report, now }: Collector) => {

@@ -167,7 +167,7 @@ const TCP = 6;
 /** No network has so many flows of TCP in a row without any flag. */
 const FLAGLESS_RUN = 1_000;
 const FLAGLESS =
-  'an exporter tells no TCP flags, so they are presumed from the sizes of packets: have it export them (tcpControlBits) if it can';
+  'an exporter sends no TCP flags, so they are inferred from packet sizes: configure it to send them (tcpControlBits) if it can';
 
 /** Tells a flow, and of each domain that it samples, or leaves out the flags. */
 const tell = (record: FlowRecord, domain: Domain, told: Told): void => {
@@ -178,7 +178,7 @@ const tell = (record: FlowRecord, domain: Domain, told: Told): void => {
   if (record.sampling > 1 && !domain.isSamplingTold) {
     domain.isSamplingTold = true;
     const share = `one packet of ${Math.round(record.sampling)}`;
-    told.say(`an exporter looks at ${share}: only those are counted`, domain.name);
+    told.say(`an exporter samples ${share}: only those are counted`, domain.name);
   }
   told.flow(record, domain);
 };
@@ -279,7 +279,7 @@ const lostIn = (
 ): void => {
   const lost = takeLost(domain.sequence, nowUs);
   const isRestarted = noteNumber(domain.sequence, number, count, nowUs) === 'restarted';
-  if (isRestarted) told.say('an exporter numbers its packets anew', domain.name);
+  if (isRestarted) told.say('an exporter has reset its sequence numbers', domain.name);
   if (lost > 0) {
     told.count(`exporter_${unit}_lost`, lost);
     told.say(`${unit} of an exporter were lost on their way`, domain.name);
@@ -328,7 +328,7 @@ const readFlows = (
       const record = checked(flow, clock, domain, told);
       if (record !== undefined) tell(record, domain, told);
     });
-    if (count === undefined) return 'a packet of NetFlow v5 has another length than it says';
+    if (count === undefined) return 'a packet of NetFlow v5 does not match its length field';
     lostIn(domain, view.getUint32(16, false), count, 'records', told, nowUs);
     return undefined;
   }
@@ -355,7 +355,7 @@ const readSamples = (
     if (record === undefined) told.count('exporter_samples_skipped', 1);
     else tell(record, domain, told);
   });
-  return isWhole ? undefined : 'a sample of sFlow has another length than it says';
+  return isWhole ? undefined : 'a sample of sFlow does not match its length field';
 };
 
 const readPacket = (reading: Reading, packet: Uint8Array, sender: Sender, nowUs: number): Fault => {
@@ -364,10 +364,10 @@ const readPacket = (reading: Reading, packet: Uint8Array, sender: Sender, nowUs:
     return readSamples(reading, view, sender, nowUs);
   }
   const version = packet.length < 2 ? 0 : view.getUint16(0, false);
-  if (!isVersion(version)) return 'a packet is no NetFlow v5 or v9, no IPFIX and no sFlow v5';
+  if (!isVersion(version)) return 'a packet is not NetFlow v5 or v9, IPFIX or sFlow v5';
   if (packet.length < PROTOCOLS[version].headBytes) return 'a packet is cut off';
   if (version === 10 && view.getUint16(2, false) !== packet.length) {
-    return 'a packet of IPFIX has another length than it says';
+    return 'a packet of IPFIX does not match its length field';
   }
   return readFlows(reading, packet, version, sender, nowUs);
 };

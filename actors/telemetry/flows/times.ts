@@ -192,7 +192,7 @@ export const dateOrderOf = (
   if (monthFirst !== '') return ok('month-first');
   if (given === undefined && open !== '') {
     return err(
-      `${open} may be two dates, and no row of it tells: set dates of the source to day-first or month-first`,
+      `${open} is an ambiguous date, and no other row decides it: set dates of the source to day-first or month-first`,
     );
   }
   return ok(given ?? 'day-first');

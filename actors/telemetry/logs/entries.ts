@@ -34,7 +34,7 @@ export type Entries = {
 };
 
 const LATE =
-  'a flow was told too late after its last packet: raise source.waitS, or shorten the timeouts of the program that writes';
+  'a flow was logged too long after its last packet: raise source.waitS, or shorten the timeouts of the program that writes the log';
 
 const leaveOut = ({ counts, reasons, report }: Entries, log: Log, why: string): void => {
   counts.malformed += 1;

@@ -64,7 +64,7 @@ export const eveFormat = (): LogFormat => {
     header: () => undefined,
     line: (text) => {
       const event = objectIn(text);
-      if (event === undefined) return { fault: 'it is no whole JSON object' };
+      if (event === undefined) return { fault: 'it is not a complete JSON object' };
       if (event.event_type === undefined) {
         return { fault: 'it has no event_type: give the log eve.json of Suricata' };
       }

@@ -108,7 +108,7 @@ const enter = (
 };
 
 const GONE =
-  'the log was rotated, and the file in which reading had stopped is no longer beside it: what came behind is not read';
+  'the log was rotated, and the file in which reading had stopped is no longer beside it: the rest of that file is not read';
 
 /** Whoever takes lines moves `log.end` behind each, and takes all of them before he asks for more. */
 export async function* follow(log: Log, how: Following): AsyncGenerator<News, void, void> {

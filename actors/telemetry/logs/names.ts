@@ -113,7 +113,8 @@ export const questionOf = (asked: Asked): Told => {
   // The root.
   if (name === undefined || name === '' || name === '.') return 'other';
   const bytes = typeof name === 'string' ? write(name, type, isLost) : undefined;
-  if (bytes === undefined) return { fault: `it asks for ${quoted(name)}, which is no name` };
+  if (bytes === undefined)
+    return { fault: `it asks for ${quoted(name)}, which is not a valid name` };
   const question = questionIn(bytes);
   if (question === undefined) return 'other';
   const protocol = protocolOf(asked.protocol, client.address);

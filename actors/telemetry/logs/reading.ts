@@ -162,7 +162,7 @@ async function* steps(work: Work, how: Following): AsyncGenerator<Step> {
       const isMissing = news.kind === 'missing';
       if (isMissing || news.kind === 'fileEnd') checkLog(log.path);
       if (isMissing && !wasMissing) {
-        entries.report.log('warn', `${log.path} does not exist yet: it is waited for`);
+        entries.report.log('warn', `${log.path} does not exist yet: waiting for it`);
       }
       wasMissing = isMissing;
       if (news.kind === 'fileEnd') yield* endOfFile(work, news.fault);

@@ -141,7 +141,7 @@ export const logFault = (log: string): string | undefined => {
   try {
     const stat = statSync(file, { throwIfNoEntry: false });
     if (stat === undefined) return undefined;
-    if (!stat.isFile()) return `${file} is no regular file: give the path of the log itself`;
+    if (!stat.isFile()) return `${file} is not a regular file: give the path of the log itself`;
     accessSync(file, constants.R_OK);
     return undefined;
   } catch (error) {

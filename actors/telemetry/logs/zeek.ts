@@ -214,7 +214,7 @@ export const zeekFormat = (): LogFormat => {
   };
   const columns = (text: string): Told => {
     if (names === undefined) {
-      return { fault: 'no line with #fields stands above it: give the log as Zeek writes it' };
+      return { fault: 'no #fields line precedes it: give the log as Zeek writes it' };
     }
     const told = LOGS.get(path);
     // Another log is refused line by line, and the node's log says which it is.
@@ -239,7 +239,7 @@ export const zeekFormat = (): LogFormat => {
       }
       if (!text.startsWith('{')) return columns(text);
       const fields = objectIn(text);
-      if (fields === undefined) return { fault: 'it is no whole JSON object' };
+      if (fields === undefined) return { fault: 'it is not a complete JSON object' };
       return zeekLineOf(fields);
     },
     remedy: "it tells of no connection: give Zeek's conn.log",

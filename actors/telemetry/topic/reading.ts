@@ -53,7 +53,7 @@ type Work = {
 /** More than one answer of the brokers has: what they sent together is merged together. */
 const RECORDS_MAX = 100_000;
 
-const LATE = 'a flow was told too late after its last packet: raise source.waitS';
+const LATE = 'a flow arrived too long after its last packet: raise source.waitS';
 
 const leaveOut = (work: Work, why: string, partition: number, offset: number): void => {
   const { report, reasons, source, open } = work;

@@ -13,7 +13,7 @@ export const brokers = z
 export const tls = z
   .strictObject({
     ca: file('PEM file of the authority that signed the certificates of the brokers'),
-    cert: file('PEM file of our certificate, where the brokers want one'),
+    cert: file('PEM file of the client certificate, if the brokers require one'),
     key: file('PEM file of its private key'),
     servername: z
       .string()

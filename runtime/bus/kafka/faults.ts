@@ -110,10 +110,16 @@ const ofNetwork = ({ code, broker, message }: Clues): Fault | undefined => {
         'use a name of the certificate in brokers, or give it as tls.servername',
       );
     case 'ECONNREFUSED':
-      return passing(`nothing listens at ${broker} (${code})`, 'start the broker or mend brokers');
+      return passing(
+        `nothing listens at ${broker} (${code})`,
+        'start the broker, or correct the setting brokers',
+      );
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return passing(`the host of ${broker} has no address (${code})`, 'mend brokers or the DNS');
+      return passing(
+        `the host of ${broker} has no address (${code})`,
+        'correct the setting brokers, or the DNS',
+      );
     case 'EHOSTUNREACH':
     case 'ENETUNREACH':
     case 'ETIMEDOUT':
@@ -122,7 +128,7 @@ const ofNetwork = ({ code, broker, message }: Clues): Fault | undefined => {
   }
   if (NOT_OURS.test(code)) {
     return permanent(
-      `${broker} wants another certificate of us, or any at all (${code})`,
+      `${broker} requires a client certificate, or a different one (${code})`,
       'give tls.cert and tls.key, signed by an authority that it trusts',
     );
   }
@@ -179,7 +185,7 @@ const ofProtocol = ({ type, message }: Clues): Fault | undefined => {
     case 'KAFKA_STORAGE_ERROR':
       return passing(
         `a broker cannot write to its disk (${type})`,
-        'look at its log: make room on the disk of log.dirs, or mend it, and start the broker again',
+        'look at its log: make room on the disk of log.dirs, or repair it, and start the broker again',
       );
     case UNKNOWN_TOPIC:
       return passing('a topic is missing', 'make it, or give create');
@@ -200,7 +206,7 @@ export const faultOf = (error: unknown): Fault => {
   const clues = cluesOf(error);
   // The driver could not read a file of `bus.sasl` or `bus.tls`. kafkajs puts words of its own before that message.
   const own = /bus\.(?:sasl|tls)[.:].*/.exec(clues.message);
-  if (own !== null) return passing(own[0], 'mend the file: it is read again by itself');
+  if (own !== null) return passing(own[0], 'correct the file: it is read again automatically');
   if (/SASL/.test(clues.name) || /SASL (?:PLAIN|SCRAM)/.test(clues.message)) {
     // kafkajs gives this name to every failure while logging in, also to a broker that ends in the middle of it.
     const closed = /clos(?:ed|ing)|timed? ?out|Not connected/i.test(clues.message);
@@ -209,11 +215,14 @@ export const faultOf = (error: unknown): Fault => {
       ? permanent(clues.message, 'choose sasl.mechanism as the broker offers it')
       : permanent(
           'the broker refuses user or password',
-          'mend sasl; a password file that changes is read again, the rest at the next start',
+          'correct sasl; a password file that changes is read again, the rest at the next start',
         );
   }
   if (/ServerDoesNotSupportApiKey/.test(clues.name) || clues.type === 'UNSUPPORTED_VERSION') {
-    return permanent(`the broker is of another age (${clues.message})`, 'use Kafka 3.9 or 4.x');
+    return permanent(
+      `the broker's version is not supported (${clues.message})`,
+      'use Kafka 3.9 or 4.x',
+    );
   }
   return (
     ofProtocol(clues) ??

@@ -160,7 +160,7 @@ const flush = async (book: Book, group: string, forMs = 0): Promise<boolean> => 
 /** Tries twice, because the first attempt may find that the connection has ended with its coordinator. */
 const flushLast = async (book: Book, group: string): Promise<void> => {
   const worked = (await flush(book, group, CLOSE_MS)) || (await flush(book, group));
-  if (!worked) throw new Error(`the marks of ${nameOf(book, group)} are not written`);
+  if (!worked) throw new Error(`the offsets of ${nameOf(book, group)} are not committed`);
 };
 
 const schedule = (book: Book, group: string, ms: number): void => {
@@ -204,7 +204,10 @@ export const openMarks = (link: Link, settings: KafkaSettings, health: Health): 
       try {
         await within(CLOSE_MS, 'the broker', last());
       } catch {
-        settings.say('warn', 'closing with marks that were not written: a little is read again');
+        settings.say(
+          'warn',
+          'closing with offsets that were not committed: some records will be read again',
+        );
       }
     },
   };

@@ -218,7 +218,7 @@ const mended = async (
       'error',
       lost
         ? `${topic} dropped records that ${group} had not read`
-        : `${topic} is shorter than what ${group} has read: it was made anew`,
+        : `${topic} is shorter than what ${group} has read: it was recreated`,
       {
         partition,
         position,

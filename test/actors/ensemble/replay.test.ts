@@ -112,7 +112,7 @@ test('with another table of rules their answers stand as they were given, and it
   rmSync(folder, { recursive: true });
   expect(replayed).toMatchObject({ value: { same: true, judged: [] } });
   const why = replayed.ok ? replayed.value.taken.find(({ engine }) => engine === 'rules')?.why : '';
-  expect(why).toContain('the table of rules was another one then');
+  expect(why).toContain('the rule file was different at that time');
 });
 
 test('evidence of an earlier version says what it lacks, and any other JSON is answered', () => {

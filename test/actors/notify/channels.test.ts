@@ -136,7 +136,7 @@ test('what a chat answers does not bring its secret address into the log', async
 
 test('a file without a web address is a reason that does not show what stands in it', async () => {
   const attempt = await sendBy('slack', { urlFile: secretFile });
-  expect(attempt.detail).toContain('is no web address');
+  expect(attempt.detail).toContain('is not a URL');
   expect(attempt.detail).not.toContain('a secret of ours');
 });
 

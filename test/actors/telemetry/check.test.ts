@@ -35,7 +35,7 @@ test('a log may come later, but a folder is none', () => {
   expect(check(topology({ kind: 'eve', path: '/' }))).toEqual([
     {
       path: 'detection.telemetry.config.source.path',
-      message: '/ is no regular file: give the path of the log itself',
+      message: '/ is not a regular file: give the path of the log itself',
     },
   ]);
 });

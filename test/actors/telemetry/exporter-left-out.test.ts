@@ -20,9 +20,9 @@ const HEAD = { seconds: SECONDS, uptimeMs: 100_000 };
 
 test.each([
   [4, 'name no protocol'],
-  [2, 'count no packets'],
-  [8, 'name no source or no destination'],
-  [12, 'name no source or no destination'],
+  [2, 'without a packet or byte count'],
+  [8, 'without a source or destination'],
+  [12, 'without a source or destination'],
 ])('records without element %i are left out, and the log says what to export', (id, cause) => {
   const { read, said, counters } = reader();
   const at = FIELDS.findIndex(([one]) => one === id);

@@ -63,7 +63,7 @@ test('NetFlow v5: of a sample the packets that were looked at are counted, and i
   const { read, flows, said } = reader();
   read(packet5(HEAD, [FLOW5, FLOW5], 100));
   expect(flows[0]).toMatchObject({ sampling: 100, forward: { packets: 12, bytes: 3_000 } });
-  expect(said).toEqual(['an exporter looks at one packet of 100: only those are counted']);
+  expect(said).toEqual(['an exporter samples one packet of 100: only those are counted']);
 });
 
 test('NetFlow v9: the records of the RFC, read by their template', () => {
@@ -106,7 +106,7 @@ test('an exporter that leaves out the flags of TCP is named, once', () => {
   for (let k = 0; k < 100; k += 1) tell(k % 20 === 0 ? 0x1b : 0, 30 * k);
   expect(said).toEqual([]);
   for (let k = 100; k < 200; k += 1) tell(0, 30 * k);
-  expect(said).toEqual([expect.stringContaining('tells no TCP flags')]);
+  expect(said).toEqual([expect.stringContaining('sends no TCP flags')]);
 });
 
 test('records that come before their template are read when it comes', () => {
@@ -333,7 +333,7 @@ test('what no flow can be is counted and left out, and the log says why', () => 
   );
   expect(flows).toHaveLength(1);
   expect(counters.exporter_records_malformed).toBe(4);
-  const causes = ['no flow can have', 'no flow can have', 'before they begin', 'after the packet'];
+  const causes = ['impossible', 'impossible', 'before they begin', 'after their export time'];
   expect(said).toEqual(causes.map((cause) => expect.stringContaining(cause)));
 });
 

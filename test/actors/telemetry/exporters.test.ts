@@ -66,7 +66,7 @@ test('flows that are told late are counted, and the log says that all wait longe
     uptimes: [59_000, 60_000] as const,
   }));
   send(flows);
-  await expect.poll(() => reader.log.join('\n')).toMatch(/exporters tell flows late.*"waitS":\d\d/);
+  await expect.poll(() => reader.log.join('\n')).toMatch(/exporters send flows late.*"waitS":\d\d/);
   expect(reader.counters.exporter_flows_delayed).toBe(30);
 });
 

@@ -181,7 +181,7 @@ const inTar = (name: string): Uint8Array => {
 };
 
 test.each([
-  ['pcap', gzipSync(gzipSync(capture(3))), /is packed twice: unpack it once/],
+  ['pcap', gzipSync(gzipSync(capture(3))), /is compressed twice: decompress it once/],
   ['pcap', gzipSync(inTar('x.pcap')), /is a tar archive: unpack it first/],
   ['pcap', TABLE, /is not a capture but a table of flows: set kind of the source to flows/],
   ['flows', capture(3), /is a capture, not a table of flows: set kind of the source to pcap/],
@@ -190,7 +190,7 @@ test.each([
   [
     'pcap',
     Buffer.from('TRSNIFF data\0\x1a'),
-    /what else Wireshark opens, editcap -F pcap converts/,
+    /editcap -F pcap converts other formats that Wireshark opens/,
   ],
 ] as const)(
   'a source of %s that is something else is refused with what it is: %#',
@@ -223,7 +223,7 @@ test.each([
     'pcap',
     'text-mode.pcap',
     Buffer.from(Buffer.from(capture(3)).toString('latin1').replaceAll('\0\0', '\0\r'), 'latin1'),
-    /text-mode.pcap has no record behind packet \d+, .* a transfer as text damages captures/,
+    /text-mode.pcap has no valid record after packet \d+, .* a transfer in text mode causes such damage/,
   ],
   ['pcap', 'header.pcap', capture(3).subarray(0, 20), /truncated after packet 0/],
   ['pcap', 'damaged.pcap.gz', damagedGzip(), /packet 0: the gzip stream is damaged/],

@@ -153,7 +153,7 @@ test.each([
 test('where no day tells, the column is refused by name; the setting decides', () => {
   const open = dated('5/7/2017 15:05', '7/7/2017 15:05');
   expect(read(open).fault).toBe(
-    '5/7/2017 15:05 may be two dates, and no row of it tells: set dates of the source to day-first or month-first',
+    '5/7/2017 15:05 is an ambiguous date, and no other row decides it: set dates of the source to day-first or month-first',
   );
   expect(firstMs(read(open, 'day-first'))).toBe(JULY_5);
   expect(firstMs(read(open, 'month-first'))).toBe(Date.UTC(2017, 4, 7, 15, 5));

@@ -62,7 +62,7 @@ onBroker('the driver', () => {
     for (const wrong of [{ brokers, tls }, foreign]) {
       const refused = await refusalOf(openBus(broker, ['mtls'], wrong));
       expect(refused).toMatch(
-        /127\.0\.0\.1:\d+ wants another certificate .*tls\.cert and tls\.key/,
+        /127\.0\.0\.1:\d+ requires a client certificate.*tls\.cert and tls\.key/,
       );
     }
   });

@@ -64,7 +64,7 @@ onBroker('the topic of a mailbox', () => {
     using store = new DatabaseSync(path.join(made.path, topic, 'letters.sqlite'));
     store.exec('DROP TABLE IF EXISTS last_records; PRAGMA user_version = 1');
   };
-  const anew = [expect.stringMatching(/was deleted and made anew: it is read from its beginning/)];
+  const anew = [expect.stringMatching(/was deleted and recreated: it is read from its beginning/)];
 
   test.each([
     ['remade', () => {}],

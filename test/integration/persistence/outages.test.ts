@@ -121,7 +121,7 @@ describe.skipIf(!hasPostgres)(`outages of a server ${NEEDS_POSTGRES}`, () => {
       [urlWith({ password: 'hunter2' }), /the password is refused: correct it in passwordFile/],
       [urlWith({ password: '' }), /asks for a password: give passwordFile or PGPASSWORD/],
       [urlWith({ pathname: '/missing' }), /the database does not exist: make it with createdb/],
-      [urlWith({ username: 'locked' }), /lets this user not in: .*pg_hba/],
+      [urlWith({ username: 'locked' }), /does not admit this user: .*pg_hba/],
       [urlWith({ username: 'nobody' }), /lacks a right: grant CREATE on the schema/],
       [
         urlWith({}, { options: '-c default_transaction_read_only=on' }),
@@ -157,7 +157,7 @@ describe.skipIf(!hasPostgres)(`outages of a server ${NEEDS_POSTGRES}`, () => {
     });
   });
 
-  test('a server that wants a certificate of ours takes the right one, and says what to do without it', async () => {
+  test('a server that requires a client certificate takes the right one, and says what to do without it', async () => {
     const { cert, key } = clientCertificate('certified');
     await server.execute('CREATE ROLE certified LOGIN');
     await server.execute('GRANT USAGE, CREATE ON SCHEMA public TO certified');
@@ -169,7 +169,7 @@ describe.skipIf(!hasPostgres)(`outages of a server ${NEEDS_POSTGRES}`, () => {
     const trusted = { sslmode: 'verify-full', sslrootcert: server.certificate };
     const user = { hostname: 'localhost', username: 'certified', password: '' };
     const refused = await opening(urlWith(user, trusted));
-    expect(refused.reason).toMatch(/wants a certificate of ours: give sslcert and sslkey/);
+    expect(refused.reason).toMatch(/requires a client certificate: give sslcert and sslkey/);
     const certified = { ...trusted, sslcert: cert, sslkey: key };
     expect(await opening(urlWith(user, certified))).toMatchObject({ kind: 'opened' });
   });

@@ -81,7 +81,7 @@ test('wrong arguments are refused with 2 and a word about them', async () => {
   for (const [args, fault] of [
     [['trace', '--max', '0'], '--max takes 1 to 100000'],
     [['trace', '--rate', '5000'], '--rate takes 1 to 1000 messages a second'],
-    [['trace', 'ticker'], 'ticker is no trace id: 4 to 32 hexadecimal digits'],
+    [['trace', 'ticker'], 'ticker is not a trace id: 4 to 32 hexadecimal digits'],
     [['trace', '--for', 'soon'], '--for: expected a duration'],
     [['trace', 'abcd', '--kind', 'tick'], 'abcd and --kind do not go together'],
     [['trace', '--ratio', '0.1'], '--ratio needs --record'],
@@ -222,7 +222,7 @@ test('replay runs into the exception of a crash report', async () => {
   const none = await run('replay', path.join(ROOT, 'config', first!));
   expect(none).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('this is no crash report'),
+    stderr: expect.stringContaining('this is not a crash report'),
   });
   expect(await run('replay', 'nowhere.json')).toMatchObject({
     code: 1,

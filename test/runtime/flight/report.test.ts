@@ -177,7 +177,7 @@ test('the newest reports are kept, a storm leaves some out, and what is too long
 
 test('what is no report is refused', () => {
   driver = openDriver();
-  expect(() => parseReport('nonsense')).toThrow('this is no crash report: not JSON');
-  expect(() => parseReport('null')).toThrow('this is no crash report of version 1');
-  expect(() => parseReport('{"version":2}')).toThrow('this is no crash report of version 1');
+  expect(() => parseReport('nonsense')).toThrow('this is not a crash report: not JSON');
+  expect(() => parseReport('null')).toThrow('this is not a crash report of version 1');
+  expect(() => parseReport('{"version":2}')).toThrow('this is not a crash report of version 1');
 });

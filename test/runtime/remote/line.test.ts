@@ -97,7 +97,7 @@ test('another release is understood where it has added optional fields, or refus
   const other = pair({ score: row }, { score: { ...row, id: str } });
   await settle(other);
   expect(other[0].log).toEqual([
-    'scorer on away is of a release that does not fit: score.id differs',
+    'scorer on away runs an incompatible release: score.id differs',
     'away is reached',
   ]);
 });
@@ -145,7 +145,7 @@ test('who does not keep to that loses the connection', async () => {
   await expect(settle(nodes)).rejects.toThrow('more than 1048576 bytes wait for one actor');
   expect(away.said).toHaveLength(1);
   expect(away.log.at(-1)).toBe(
-    'home sends what cannot be, its connection ends: more than 1048576 bytes wait for one actor',
+    'home has violated the protocol, and its connection is closed: more than 1048576 bytes wait for one actor',
   );
 });
 
@@ -156,7 +156,7 @@ test('a message that cannot be read ends the session, and the next frame the con
   away.line.refuse(new RangeError('it ends too early'));
   await settle(nodes);
   expect(away.log.slice(-2)).toEqual([
-    'home sends what cannot be, its connection ends: it ends too early',
+    'home has violated the protocol, and its connection is closed: it ends too early',
     'home is unreachable',
   ]);
   const item = plainItem('tell', SENDER, { to: SCORER });

@@ -74,9 +74,9 @@ test(`damaged messages of another node end its connection with their cause, and 
   const a = await begin('a', network.open('a'));
   await begin('b', openDamaged);
   // A damaged greeting may also name an actor wrongly.
-  const isNamed = /^b: .*(sends what cannot be|runs no |is of a release that does not fit)/;
+  const isNamed = /^b: .*(has violated the protocol|runs no |runs an incompatible release)/;
   const crashes = (): readonly string[] => said.filter((text) => !isNamed.test(text));
-  const cause = /its connection ends: (it ends too early|.* of a message)/;
+  const cause = /its connection is closed: (it ends too early|.* of a message)/;
   const isEnough = (): boolean => said.length > 10 && cause.test(said.join('\n'));
   // How much is under way when it is damaged depends on the machine.
   for (let k = 0; (k < ROUNDS || !isEnough()) && crashes().length === 0; k++) {

@@ -95,7 +95,7 @@ test('a decider is a module beside the file, for a group and for a pool', async 
 });
 
 test.each([
-  [sender(0, ', durable: true'), /sender\.durable: nothing is delivered to sender/],
+  [sender(0, ', durable: true'), /sender\.durable: sender receives only tells and requests/],
   [receiver('durable: { topic: a b }'), /receiver\.durable\.topic: letters, digits and/],
   [receiver('durable: true, pool: { size: 2 }'), /receiver\.durable: .* route consistent-hash/],
   [receiver('durable: true', 'mailboxes'), /mailboxes.*: this name is taken/],

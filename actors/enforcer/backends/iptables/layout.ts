@@ -58,7 +58,7 @@ export const refuses = (claims: readonly FirewallRule[]): string | undefined => 
   let count = 0;
   for (const { protocol, ports, effect } of claims) {
     if (effect.packets > LIMIT_PACKETS_MAX || effect.windowS > LIMIT_WINDOW_S_MAX) {
-      return `at most ${LIMIT_PACKETS_MAX} packets in ${LIMIT_WINDOW_S_MAX} s can be told`;
+      return `at most ${LIMIT_PACKETS_MAX} packets in ${LIMIT_WINDOW_S_MAX} s can be expressed`;
     }
     if (ports === undefined) continue;
     if (!PORT_NAMES.has(protocol ?? 0)) return `ipset has no ports of protocol ${protocol}`;

@@ -33,9 +33,9 @@ export const wishOf = (
     return ok({ entry, claims: [], networks: [], namespaces: [], isPartial: false });
   }
   if (rule.action === 'rate_limit') {
-    return err('a NetworkPolicy lets through or not: it knows no rates');
+    return err('a NetworkPolicy cannot limit rates');
   }
-  if (rule.action === 'reject') return err('a NetworkPolicy drops: it sends no refusal');
+  if (rule.action === 'reject') return err('a NetworkPolicy can only drop, and cannot reject');
   if (Object.keys(target.selectors ?? {}).length > 0) {
     return err(
       'selectors name workloads; here addresses are denied to the pods of kubernetes.podLabels',

@@ -129,7 +129,10 @@ test('where nobody can write down who it was the brake holds all the same, and t
   mkdirSync(auditFile(folder.path));
   await agent.tell(pull);
   expect(agent.replies()).toMatchObject([
-    { outcome: 'done', text: expect.stringMatching(/nobody can read later who it was: EISDIR/) },
+    {
+      outcome: 'done',
+      text: expect.stringMatching(/it could not be recorded who did this: EISDIR/),
+    },
   ]);
   expect(agent.acks()).toEqual(['applied', 'failed panic']);
   expect(await shown(agent)).toMatchObject({ coverage: 0, brake: { by: 'somebody' } });
