@@ -1,8 +1,8 @@
 /**
- * Custody of native calls. Terminating a thread inside native code kills the process, so a thread says when it is there:
- * one shared word a thread goes idle -> native by compare-and-swap and back, and the supervisor terminates only after
- * idle -> killed. A second word asks the thread to begin no further native call. A third counts those that have come back.
- * A fourth says which thread of the kernel it is, so that one that hangs can be told from one that gets no processor.
+ * Tracks native calls, because terminating a thread inside native code kills the process. Each thread has a shared word that it
+ * switches from idle to native and back by compare-and-swap, and the supervisor terminates it only after switching that word from
+ * idle to killed. A second word asks the thread to begin no further native call, and a third counts the calls that have returned. A
+ * fourth holds the kernel's thread id, so that a hung thread can be distinguished from a starved one.
  */
 import { kernelThread, waitedMs } from './processor.ts';
 

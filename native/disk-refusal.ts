@@ -1,6 +1,6 @@
 /**
- * A disk that takes nothing, full or read-only, told apart from every other failure: it is no fault of who writes. In a file
- * of its own, for every thread loads it: node:fs is a millisecond.
+ * Distinguishes a full or read-only disk from other failures, because it is not the writer's fault. This is a separate file because
+ * every thread loads it, and importing node:fs takes a millisecond.
  */
 import { dirname } from 'node:path';
 

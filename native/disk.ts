@@ -1,4 +1,4 @@
-/** A disk that takes nothing, full or read-only: known when something is written, and told (disk-refusal.ts). */
+/** File writes that report a full or read-only disk as such (disk-refusal.ts). */
 import {
   accessSync,
   closeSync,

@@ -1,7 +1,7 @@
 /**
- * What `nft` would do, without a process: the program is a thin shell over libnftables, and this is another one. Each call
- * has a context of its own, as each run of the program has. Only the small process of spawner.ts calls it: the library
- * ends its process where it lacks memory or netlink.
+ * Does what `nft` would do, without a process: both are thin wrappers around libnftables. Each call gets its own context, as each
+ * run of the program does. Only the helper process of spawner.ts calls it, because the library exits its process if it lacks memory
+ * or netlink.
  */
 import { accessSync, closeSync, constants, openSync } from 'node:fs';
 import { join } from 'node:path';

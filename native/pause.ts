@@ -1,4 +1,4 @@
-/** A wait that can be called off. */
+/** A wait that can be aborted. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Resolves after `ms`, or as soon as `signal` is aborted. The caller tells which of both it was by the signal. */

@@ -1,6 +1,6 @@
 /**
- * How a PostgreSQL or CockroachDB server is reached, and what its refusals mean to somebody who can do
- * something about them. No text from here holds a password.
+ * Connection settings for PostgreSQL and CockroachDB, and the cause and remedy for each of their errors. No text from here contains
+ * a password.
  */
 import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';

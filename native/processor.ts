@@ -1,4 +1,4 @@
-/** How a thread stands in line where processors are short, and how long it stood there. */
+/** Sets the scheduling priority of a thread, and reads how long it has waited for a processor. */
 const REFUSED: ReadonlySet<unknown> = new Set(['EACCES', 'EPERM']);
 
 const NS_PER_MS = 1e6;

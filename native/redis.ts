@@ -1,6 +1,6 @@
 /**
- * A connection to Redis that comes and goes: what needs it asks whether it is there, and does without it where it
- * is not. No text from here holds a password.
+ * A Redis connection that reconnects by itself. Its users check whether it is available, and work without it otherwise. No text from
+ * here contains a password.
  */
 import { readFileSync } from 'node:fs';
 import { createSecureContext, type SecureContext } from 'node:tls';

@@ -1,6 +1,6 @@
 /**
- * The small process that starts programs for a large one: see spawner.ts. It lives as long as its channel, and what it
- * has running dies with it, so nothing is written for somebody who is not there any more.
+ * The helper process that starts programs for a large one; see spawner.ts. It exits when its channel closes, and its children die
+ * with it, so nothing is changed on behalf of a process that is gone.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { byLibrary } from './nft-library.ts';

@@ -1,8 +1,8 @@
 /**
- * Programs, started by a small process of ours, or what they would do, done by it (nft-library.ts). To start one itself,
- * a process of some hundred MiB copies the table of its pages: 20 to 60 ms in which the calling thread stands and every
- * other thread of it stumbles (docs/benchmarks.md). The small one needs 2 ms. It is started at the first
- * call of a thread, kept for the next ones, started anew when it has died, and never holds up the end of the process.
+ * Starts programs through a small helper process, which can also call libnftables itself (nft-library.ts). A process of several
+ * hundred MiB copies its page tables to start a program, which blocks the calling thread for 20 to 60 ms and slows all others
+ * (docs/benchmarks.md). The helper needs 2 ms. It is started at a thread's first call, reused, and restarted if it has died, and it
+ * never delays the exit of the process.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

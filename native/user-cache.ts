@@ -1,4 +1,4 @@
-/** A folder for what can be made again and is worth keeping between runs, whatever data folder a node has. */
+/** A cache folder, shared by all data folders, for files that can be recreated but are worth keeping between runs. */
 import { lstatSync, mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Maps of bounded size, in which the oldest entry gives way. */
+/** Bounded maps that evict their oldest entry. */
 
 /** Removes the oldest entry where there is no room for another one. */
 export const makeRoom = <K>(map: Map<K, unknown>, sizeMax: number): void => {

@@ -1,6 +1,6 @@
 /**
- * Clues that a host obeys somebody else: what the words of TCP segments tell of them, as bits. None of them accuses anybody
- * alone. A packet has those of its own words, and a flow all that its packets told, with those that take several to see.
+ * Signs of remote control in TCP payloads, as bits. None of them is enough for an accusation. A packet has the bits of its own
+ * payload, and a flow those of all its packets, plus those that only a sequence of packets shows.
  */
 export const CLUE = {
   /** A web request that brings something (POST). */

@@ -1,6 +1,6 @@
 /**
- * What is known of the two ends of a flow from what happened before it and around it, as bits beside those of CLUE and DOUBT. Tables and routers
- * tell none of it.
+ * What earlier and concurrent traffic shows about the two ends of a flow, as bits next to those of CLUE and DOUBT. Flow tables and
+ * routers provide none of it.
  */
 import { FLOW } from './flow-batch.ts';
 

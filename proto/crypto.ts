@@ -1,6 +1,6 @@
 /**
- * What pure code may ask of cryptography; node:crypto stands behind it in `native/crypto.ts`. Whoever implements it, or
- * `Sign`, keeps none of the bytes: they may be lent (`concatLent`).
+ * The cryptography that pure code may use; `native/crypto.ts` implements it with node:crypto. An implementation of it, or of `Sign`,
+ * must not keep the bytes that it is given, because they may be lent (`concatLent`).
  */
 export type Crypto = {
   /** 32 bytes. */

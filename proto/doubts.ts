@@ -1,6 +1,6 @@
 /**
- * What is ordinary alone, and seldom comes together: bits beside those of CLUE. `math` weighs what a host shows of them with one
- * stranger. A packet has those of its own words, and a flow all that its packets told, with those of its beginning.
+ * Signs that are harmless alone and rarely occur together, as bits next to those of CLUE. `math` adds up those that a host shows
+ * with one external server. A packet has the bits of its own payload, and a flow those of all its packets and of how it began.
  */
 export const DOUBT = {
   /** A web request does not say which program asks. */

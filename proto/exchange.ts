@@ -1,7 +1,7 @@
 /**
- * A request and its answer, as a log tells them apart from their connection: a web request, or a login. It has a row of FLOW with the mark
- * `excerpt`, whose `nameHash` is that of the request and whose `payloadBytes` are those of the answer. Its `domainHead` is a hash of the
- * address where that is all that the request says, and else 0.
+ * A request and its response, which a log records separately from their connection: a web request or a login. It is a row of FLOW
+ * with the mark `excerpt`. Its `nameHash` is the hash of the request, and its `payloadBytes` are those of the response. Its
+ * `domainHead` is a hash of the URL if the request consists of nothing else, and otherwise 0.
  */
 import { FLOW, recordsOf } from './flow-batch.ts';
 

@@ -1,4 +1,4 @@
-/** What an operator allows so that an incident which is meant to be leads to no policy again. */
+/** The allowance that keeps an expected incident from leading to a policy again. */
 import { isGroup } from './group-address.ts';
 import { formatIp, parseIp } from './ip.ts';
 

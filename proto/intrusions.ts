@@ -1,6 +1,6 @@
 /**
- * What single segments show of somebody who breaks in, or has: the kinds, and how a window counts them. A window has room for
- * one number, so each kind has three bits of it, and seven of a kind are as many as there can be.
+ * The kinds of intrusion signs in single segments, and how a window counts them. A window has one number for all of them, so each
+ * kind has three bits and its count saturates at seven.
  */
 
 /** In the order of their bits; a packet names its kind by the place here, from 1. */

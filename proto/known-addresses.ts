@@ -1,6 +1,6 @@
 /**
- * Texts of addresses in records. Few hosts have most of the traffic, so the text of an address is mostly there already, and a
- * map that is asked for it need not look at its letters again.
+ * Caches the text of addresses in records. A few hosts have most of the traffic, so the text is usually cached, and a map that is
+ * keyed by it need not hash it again.
  */
 
 import { hex } from './bytes.ts';

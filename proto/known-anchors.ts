@@ -1,7 +1,7 @@
 /**
- * Proofs of many policies of one block rest on the same two certificates. What was verified of these is verified once,
- * and known again by its exact bytes: a proof that begins with other bytes, be it another signature of the same quorum,
- * is verified whole. Pure but for its memory, which belongs to one trust and holds only what that trust has accepted.
+ * The proofs of all policies in one block share two certificates, which are verified once and then recognised by their exact bytes.
+ * A proof that begins with other bytes, even another signature of the same quorum, is verified in full. The cache belongs to one
+ * trust configuration, and holds only what that has accepted.
  */
 import { equal } from './bytes.ts';
 import {

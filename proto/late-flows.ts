@@ -1,6 +1,7 @@
 /**
- * Logs and many exporters tell a flow that nobody has closed after minutes of silence, when the flows of its time have long been judged.
- * Half-open connections of a flood are among these. Such a flow is counted whole minutes later, so that many of them keep their pace.
+ * Logs and many exporters report an unclosed flow only after minutes of silence, when the flows of its time have long been analysed.
+ * That includes the half-open connections of a flood. Such a flow is counted a whole number of minutes later, so that many of them
+ * keep their rate.
  */
 
 const STEP_S = 60;

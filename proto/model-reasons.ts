@@ -1,7 +1,8 @@
 /**
- * Why a flow got its score, as far as a forest can say cheaply: the model and its cut, and the features that stand furthest
- * from the median of benign training flows, in robust deviations of the logarithm. Of a flood each flow is accused, and hardly
- * any is told: so the model says once what it measures flows by, and whoever tells one works out its reasons.
+ * The reasons for a flow's score, as far as a tree ensemble gives them cheaply: the model and its threshold, and the features that
+ * are furthest from the median of the benign training flows, in robust deviations of the logarithm. In a flood every flow is flagged
+ * and hardly any is reported. So the model sends its reference values once, and the reasons are computed only for flows that are
+ * reported.
  */
 import { fromUtf8, utf8 } from './bytes.ts';
 import { FEATURE_COUNT, FEATURE_NAMES } from './features.ts';

@@ -1,6 +1,6 @@
 /**
- * `make`, remembered for each key for as long as the key lives: for what follows from the key alone, so that remembering it
- * changes no outcome. What else is given counts the first time.
+ * Memoises `make` for each key, for as long as the key lives. Use it only for results that follow from the key alone; further
+ * arguments count only at the first call.
  */
 export const oncePer = <K extends WeakKey, Rest extends unknown[], V extends object>(
   make: (key: K, ...rest: Rest) => V,

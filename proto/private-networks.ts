@@ -1,4 +1,4 @@
-/** Addresses that the Internet does not route: of the own network, or of somebody's behind the same NAT. */
+/** Addresses that the Internet does not route: those of the local network, or of another one behind the same NAT. */
 import type { Address } from './ip.ts';
 
 const V4_MAPPED = 0xffff;

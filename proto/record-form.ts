@@ -1,7 +1,7 @@
 /**
- * The form in which packets, flows, windows and verdicts travel, as one text. Machines are upgraded one after the other, and whoever
- * reads records that are laid out in another way accuses the innocent. So it stands in the declarations of messages with records:
- * nodes that differ in it refuse each other (runtime/remote/wire.ts).
+ * The layout of packets, flows, windows and verdicts, as one text. Machines are upgraded one at a time, and an engine that misreads
+ * another layout would accuse innocent hosts. So this text is part of the declaration of each message with records, and nodes that
+ * differ in it refuse each other (runtime/remote/wire.ts).
  */
 import { FEATURE_NAMES, FLOW, PACKET, WINDOW } from './flow-batch.ts';
 import { THREATS } from './threats.ts';

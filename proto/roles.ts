@@ -1,4 +1,7 @@
-/** Whose key is whose, by the genesis file. Plain data: an actor's state that holds it can be copied and written down. */
+/**
+ * Maps keys to their owners and roles, according to the genesis file. It is plain data, so an actor's state that holds it can be
+ * copied and saved.
+ */
 import { hex } from './bytes.ts';
 import type { Genesis } from './genesis.ts';
 import type { KeyRole } from './wire/control.ts';

@@ -1,4 +1,4 @@
-/** Ports by which more than one part of detection knows a kind of service, where its words are not heard. */
+/** Ports by which several parts of detection recognise a kind of service when its payload is not seen. */
 
 /** Where web servers stand that are meant for strangers. */
 export const WEB_PORTS: ReadonlySet<number> = new Set([

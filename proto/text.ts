@@ -1,4 +1,4 @@
-/** Text of others: files as editors, shells and spreadsheets save them, and lines that are shown to people. */
+/** Handles text from others: files as editors, shells and spreadsheets save them, and lines that are shown to people. */
 
 export type TextEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 

@@ -1,8 +1,6 @@
 /**
- * The public vocabulary of the runtime: what the author of an actor sees.
- *
- * An actor is a value. Its core is a function of (state, message, time); what it does to the world it
- * says to `fx`, which is write-only. So a core runs the same in production, in a test and in a replay.
+ * The public API for writing actors. An actor is a value. Its core is a function of state, message and time, and requests all side
+ * effects through `fx`, which is write-only. So a core runs the same in production, in a test and in a replay.
  */
 
 import type { z } from 'zod';

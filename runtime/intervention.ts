@@ -1,6 +1,6 @@
 /**
- * What people do to a node other than through its API: by a command, or by a call over its control socket. An actor of the
- * node may write it down (`record` in its `cli.ts`).
+ * What operators do to a node other than through its API: commands, and calls over its control socket. An actor of the node may
+ * record it (`record` in its `cli.ts`).
  */
 import { randomUUID } from 'node:crypto';
 

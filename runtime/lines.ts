@@ -1,6 +1,6 @@
 /**
- * Lines to a file descriptor, at once and in order. One that takes nothing (a full disk, a reader that is gone or slow) stops
- * nobody: up to WAITING_BYTES_MAX wait and are tried again, further lines are counted and dropped.
+ * Writes lines to a file descriptor, synchronously and in order. A descriptor that accepts nothing (a full disk, a closed or slow
+ * reader) blocks nobody: up to WAITING_BYTES_MAX wait and are retried, and further lines are counted and dropped.
  */
 import { writeSync } from 'node:fs';
 

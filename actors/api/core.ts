@@ -1,6 +1,6 @@
 /**
- * Answers HTTP requests from what other actors know: asks, each with a deadline, and composes. It keeps nothing
- * but the requests in hand, whose number the HTTP side bounds.
+ * Answers HTTP requests by asking other actors, each with a deadline, and composing their answers. Its only state is the requests in
+ * progress, whose number the HTTP side bounds.
  */
 import type { Crypto } from '#proto/crypto.ts';
 import { err, type Result, unreachable } from '#proto/result.ts';

@@ -1,4 +1,4 @@
-/** `audit`: the log of a node, read from its files; and what commands are written down by. */
+/** The command `audit`, which reads a node's log from its files, and the hook by which other commands are recorded. */
 import { join } from 'node:path';
 import { type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { didYouMean } from '#runtime/topology/nearest.ts';

@@ -1,6 +1,6 @@
 /**
- * Takes what others say was done, in its order, and answers when it is on the disk. While the disk takes nothing entries
- * wait here, and nobody who acts is held up by that: the emergency brake has to work on a full disk, too.
+ * Records what other actors report, in order, and answers when it is on disk. While the disk is not writable, entries wait here
+ * without blocking anybody, because the emergency brake must work on a full disk too.
  */
 import { unreachable } from '#proto/result.ts';
 import type { Core, Effects, MessagesTo, ReplyTo } from '#runtime/actor.ts';

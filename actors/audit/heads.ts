@@ -1,6 +1,6 @@
 /**
- * Nodes hold the heads of each other's logs, which they give out over the bus: who makes a log anew, with the node's own key
- * even, cannot do so unseen.
+ * Nodes exchange the heads of their audit logs over the bus, so that a log cannot be rewritten unnoticed, even with the node's own
+ * key.
  */
 import { utf8 } from '#proto/bytes.ts';
 import { AUDIT_TOPIC } from '#proto/wire/topics.ts';

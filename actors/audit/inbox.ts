@@ -1,6 +1,6 @@
 /**
- * What people do by commands, whether the node runs or not: a file for each, which the actor takes up into its log. It is
- * there before the command acts, and again with the outcome.
+ * Records commands whether or not the node runs. Each command writes a file, before it acts and again with its outcome, and the
+ * actor moves it into the log.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

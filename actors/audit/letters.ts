@@ -1,4 +1,4 @@
-/** The letters of the inbox, each given once and kept until it is written down. */
+/** The files in the inbox. Each is delivered once, and kept until it is in the log. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Letter } from './inbox.ts';

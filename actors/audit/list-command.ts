@@ -1,4 +1,4 @@
-/** `audit list` and `audit export`: entries that fit, for people and for collectors of logs. */
+/** `audit list` and `audit export` print the matching entries, for people and for log collectors. */
 import { err, ok, type Result } from '#proto/result.ts';
 import { plain } from '#proto/text.ts';
 import { type Parsed, readArguments, readDuration } from '#runtime/cli/arguments.ts';

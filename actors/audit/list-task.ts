@@ -1,4 +1,7 @@
-/** The task that reads entries for who shows them (protocol.ts): whole files of JSON, so not on the thread of an actor. */
+/**
+ * The pool task that reads entries for display (protocol.ts). It parses whole files of JSON, so it does not run on an actor's
+ * thread.
+ */
 import path from 'node:path';
 import type { Sealed } from './entry.ts';
 import { newest } from './reading.ts';

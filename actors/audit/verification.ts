@@ -1,4 +1,4 @@
-/** Whether a log is whole, by itself: lines in their order go in, the first that does not fit comes out. */
+/** Verifies the internal consistency of a log: it takes the lines in order, and returns the first invalid one. */
 import type { Crypto } from '#proto/crypto.ts';
 import { plain } from '#proto/text.ts';
 import { BEGINNING, hashOf, opened, type Sealed } from './entry.ts';

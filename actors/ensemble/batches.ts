@@ -1,4 +1,7 @@
-/** Batches that wait for their engines, and what the engines said: copies, since views end with the step. */
+/**
+ * Batches that wait for their engines, with the verdicts received so far. Both are copied, because views of shared memory are valid
+ * only during a step.
+ */
 import { floatsOf } from '#proto/flow-batch.ts';
 import { THREAT_COUNT } from '#proto/threats.ts';
 import type { MessagesTo } from '#runtime/actor.ts';

@@ -1,4 +1,4 @@
-/** Commands of the ensemble: `explain`, which tells its decision to a person, and `replay` of one. */
+/** The commands of the ensemble: `explain` describes a decision, and `replay` recomputes it. */
 import type { CliModule, Command } from '#runtime/cli/command.ts';
 import { NODE_USAGE } from '#runtime/cli/running-node.ts';
 import { summaries } from './summaries.ts';

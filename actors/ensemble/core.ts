@@ -1,6 +1,6 @@
 /**
- * Collects the verdicts on each batch, decides the batches in their order, hands what is told to the signer, and
- * lets telemetry go on when every detection of a batch has its fate. All state is of one epoch.
+ * Collects the verdicts on each batch, decides the batches in order and passes detections to the signer. Telemetry may read on once
+ * the signer has answered for every detection of a batch. All state belongs to one epoch.
  */
 import { type feedback, learning } from '#actors/feedback/protocol.ts';
 import { math } from '#actors/math/protocol.ts';

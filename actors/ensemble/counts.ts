@@ -1,4 +1,4 @@
-/** How much an incident was: flows and windows see the same packets, and neither sees all of them. Lower bounds. */
+/** The size of an incident. Flows and windows count the same packets, and neither sees all of them, so the counts are lower bounds. */
 import type { Subject } from './subjects.ts';
 
 type Counts = { flows: number; packets: number; bytes: number };

@@ -1,4 +1,4 @@
-/** Decides one batch: every window and flow is voted on, what is sure enough joins its incident. */
+/** Decides one batch: each window and flow is voted on, and those with enough confidence are added to their incidents. */
 import type { Crypto } from '#proto/crypto.ts';
 import { F, FLOW, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';

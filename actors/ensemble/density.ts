@@ -1,7 +1,7 @@
 /**
- * Whether flows come close enough to each other to keep a server busy. A model that sees each flow by itself takes those of a
- * quiet connection, which are cut every few minutes, for requests that never end: five of them in ten minutes deny nobody
- * anything.
+ * Whether flows follow each other closely enough to keep a server busy. The model scores each flow alone, so it mistakes the pieces
+ * of a quiet connection, which is cut every few minutes, for requests that never end. Five of those in ten minutes are no denial of
+ * service.
  */
 const SPAN_MS = 60_000;
 

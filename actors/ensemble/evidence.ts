@@ -1,4 +1,4 @@
-/** The payload and the evidence of one telling: a function of capture, settings and engines' answers alone. */
+/** The payload and the evidence of one report. They depend only on the capture, the settings and the engines' verdicts. */
 import { type AnomalyPayload, encodeAnomalyPayload } from '#proto/anomaly-payload.ts';
 import { hex } from '#proto/bytes.ts';
 import type { Crypto } from '#proto/crypto.ts';

@@ -1,6 +1,6 @@
 /**
- * What an engine said beside its scores. In a flood it accuses every flow, and hardly any of them is told: each finding is read
- * when somebody asks for it.
+ * The reasons that an engine gave with its scores. In a flood it flags every flow and hardly any is reported, so each finding is
+ * parsed only on demand.
  */
 import { fromUtf8 } from '#proto/bytes.ts';
 import { vectorAt } from '#proto/flow-batch.ts';

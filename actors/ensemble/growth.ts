@@ -1,7 +1,7 @@
 /**
- * Hours of a recording are read in seconds. Nobody would read ten messages of the same attack then, each with larger numbers,
- * so what comes after the first one is told together. When it is due follows from the batches alone: what is told of a
- * recording does not depend on how fast it is read.
+ * Merges the updates of an incident in a recording. Hours of traffic are read in seconds, and ten reports of the same attack with
+ * growing counts would help nobody. When an update is due depends only on the batches, so the reports do not depend on the reading
+ * speed.
  */
 import type { Decision } from './evidence.ts';
 

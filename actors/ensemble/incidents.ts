@@ -1,7 +1,7 @@
 /**
- * One attack is one incident: sightings of the same (source, target, threat) within the cool-down. It is told when
- * it is first sure, and again when its source turns out to be one that may be dropped, when it has grown by the growth factor, or
- * when it has gone on for `repeatS`, citing the first.
+ * One attack is one incident: all sightings of the same source, target and threat within the cool-down. It is reported when it first
+ * has enough confidence. It is reported again, citing the first report, when its source becomes eligible for a drop, when it has
+ * grown by the growth factor, or after `repeatS`.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { unreachable } from '#proto/result.ts';

@@ -1,4 +1,4 @@
-/** The thresholds in force: those of the settings, as people's words on earlier incidents have moved them. */
+/** The thresholds in force: the configured ones, as operators' verdicts on earlier incidents have adjusted them. */
 import type { Answered, Effects, Listing } from '#runtime/actor.ts';
 import type { feedback, learning } from '../feedback/protocol.ts';
 import type { EnsembleConfig } from './config.ts';

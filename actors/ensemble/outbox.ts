@@ -1,7 +1,7 @@
 /**
- * Detections between the decision and the signer's answer. Of one batch one is on its way at a time, so that an answer
- * with a new id belongs to it beyond doubt; telling it again after a crash of the signer may be answered
- * twice, with the same id. A growing incident waits until the id of its first telling is known.
+ * Detections that wait for the signer's answer. Only one per batch is in flight, so an answer with a new id is unambiguous. One that
+ * is resent after a crash of the signer may be answered twice, with the same id. An update of an incident waits until the id of its
+ * first report is known.
  */
 import type { signer } from '#actors/signer/protocol.ts';
 import { makeRoom } from '#proto/bounded-map.ts';

@@ -1,7 +1,7 @@
 /**
- * What an engine said of an address not long ago, so that a flow hears what its window said (rules, math) and a window
- * what its flows said (ml): one attack, seen twice. Only what speaks for an attack is remembered: that a
- * host was not flooded says nothing about one of its flows.
+ * Remembers the engines' recent scores for an address. A flow can then be voted on together with the scores of its window (rules,
+ * math), and a window with those of its flows (ml), because both show the same attack. Only scores that indicate an attack are kept:
+ * that a host was not flooded says nothing about one of its flows.
  */
 import { makeRoom, renew } from '#proto/bounded-map.ts';
 import type { Threat } from '#proto/threats.ts';

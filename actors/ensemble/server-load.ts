@@ -1,9 +1,8 @@
 /**
- * Whether a client's flows that `ml` accuses are enough to burden its server. The model sees each flow by itself, and on a fast network
- * one request of a flood looks like any download: a dozen files fetched at once get the highest score. What a flood cannot avoid is
- * to keep the server busy, so a flow that was answered weighs by the time for which it was open. A flood also gets the same answer
- * again and again, while a mirror or an installer fetches different files. Each client is weighed by itself: hundreds who come
- * once are a crowd, and floods of many hosts are left to the rules.
+ * Whether the flows of a client that `ml` flags are enough to burden its server. The model scores each flow alone, and on a fast
+ * network one request of a flood looks like any download, so a dozen parallel downloads get the highest score. A flood must keep the
+ * server busy, so an answered flow is weighted by how long it was open. A flood also gets the same response again and again, while a
+ * mirror or an installer fetches different files. Each client is weighed separately, and distributed floods are left to the rules.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { CONTEXT } from '#proto/context.ts';

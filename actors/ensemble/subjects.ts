@@ -1,4 +1,4 @@
-/** What a flow or a window says of who did what to whom: the facts that an incident is made of. */
+/** Extracts the facts of an incident from a flow or a window: who did what to whom. */
 import { CONTEXT, hasPresumedFlags } from '#proto/context.ts';
 import {
   F,

@@ -1,5 +1,5 @@
 /**
- * From the engines' scores on one subject to at most one confidence for each threat. Pure arithmetic: what `explain`
+ * Combines the engines' scores for one subject into at most one confidence per threat. It is pure arithmetic, which `explain`
  * repeats.
  */
 import type { Threat } from '#proto/threats.ts';

@@ -1,7 +1,7 @@
 /**
- * What in the committed state falls due when: nonces to forget, policies to sweep, anomalies to let go. It is
- * derived from the state alone and never hashed, so a restart rebuilds it from the stored keys. Anomalies and evidence stay
- * for weeks and are many: those that are due later than `notedMs` are left on disk until their time comes near.
+ * The schedule of expiries in the committed state: nonces, policies and anomalies. It is derived from the state and never hashed, so
+ * a restart rebuilds it from the stored keys. Anomalies and evidence are many and stay for weeks, so those that expire after
+ * `notedMs` are left on disk until shortly before that.
  */
 
 import type { GenesisParameters } from '#proto/genesis.ts';

@@ -1,4 +1,4 @@
-/** What operators let through: while it lasts, no policy that touches it comes into the state. */
+/** Operators' allowances. While one lasts, no policy against its addresses enters the state. */
 import type { Cidr } from '#proto/ip.ts';
 import { type PolicyRule, targetNetworks } from '#proto/policy.ts';
 import { ALLOWED_KEY, type AllowedState } from '#proto/state.ts';

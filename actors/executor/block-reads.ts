@@ -1,6 +1,6 @@
 /**
- * Blocks leave the store only as they were agreed on, whoever asks: peers that catch up, the SQL projection, dispatch, the
- * API. What this process has written or checked is known again by its digest, which costs one hash.
+ * Verifies each block that leaves the store, whoever asks for it: peers that catch up, SQL, dispatch or the API. A block that this
+ * process has written or verified is recognised by its digest, which costs one hash.
  */
 import { crypto } from '#native/crypto.ts';
 import { equal } from '#proto/bytes.ts';

@@ -1,7 +1,6 @@
 /**
- * What a block does before its transactions: forgets nonces, sweeps expired policies, lets old records go. Bounded,
- * in one order on every replica, and a function of the branch alone: how much of it is committed here or there
- * makes no difference.
+ * The housekeeping that a block does before its transactions: it removes expired nonces, policies and old records. It is bounded,
+ * has the same order on every replica, and depends only on the branch, not on how much of that is committed locally.
  */
 import { activeKey, type PolicyState, policyKey, type StateKey, TOTALS_KEY } from '#proto/state.ts';
 import {

@@ -1,7 +1,7 @@
 /**
- * Packets to flows to vectors, and beside them the windows. For a recording, a function of the batches of one epoch alone, so reading
- * it again gives the same bytes again. A network that is watched goes on with the relations between its hosts. Output batches have their
- * own numbers; `passed` tells telemetry how far an input batch went.
+ * Turns packets into flows, feature vectors and windows. For a recording the output depends only on the batches of one epoch, so
+ * reading it again gives the same bytes. A live source also inherits the relations between hosts from before a restart. Output
+ * batches have their own sequence numbers, and `passed` tells telemetry which of them an input batch has produced.
  */
 import { ensemble } from '#actors/ensemble/protocol.ts';
 import { math } from '#actors/math/protocol.ts';

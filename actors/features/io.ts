@@ -1,4 +1,4 @@
-/** Keeps on disk who works with whom, so that a restart does not turn monitors into scanners and cameras into floods. */
+/** Saves the relations between hosts, so that after a restart monitors are not taken for scanners, nor cameras for floods. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';

@@ -1,4 +1,7 @@
-/** The commands of feedback: `judge`, by which people say what an incident was, and `detection`, what came of that. */
+/**
+ * The commands of feedback: `judge` records a verdict on an incident, and `detection` shows how verdicts have changed the
+ * thresholds.
+ */
 import type { Command } from '#runtime/cli/command.ts';
 import { summaries } from './summaries.ts';
 

@@ -1,7 +1,7 @@
 /**
- * The lifecycle in Redis, for whoever reads it there: a hash and a place in the timelines for each anomaly, and
- * counts by the hour. The own store stays the truth; it keeps a list of what Redis does not have yet, so an outage
- * is caught up with, and a Redis that came back empty is filled anew.
+ * Mirrors the state of anomalies into Redis for other programs: a hash and a timeline entry for each anomaly, and hourly counts. The
+ * local store remains authoritative. It lists what Redis does not have yet, so Redis catches up after an outage, and is refilled if
+ * it comes back empty.
  */
 import { randomUUID } from 'node:crypto';
 import { explainRedis, openRedis, type RedisLink } from '#native/redis.ts';

@@ -1,4 +1,4 @@
-/** Answers each batch with what its windows and flows say against what was normal before them. */
+/** Scores the windows and flows of each batch against what was normal before them. */
 import { ensemble } from '#actors/ensemble/protocol.ts';
 import { recordsOf } from '#proto/flow-batch.ts';
 import { unreachable } from '#proto/result.ts';

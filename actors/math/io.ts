@@ -1,4 +1,4 @@
-/** Keeps the habits of hosts on disk, so that a restart does not cost a day of their past. */
+/** Saves the habits of hosts, so that a restart does not lose a day of history. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';

@@ -1,7 +1,7 @@
 /**
- * What needs no past to be judged: how the attempts of a host end. Ordinary clients succeed at most of what they try, and
- * use what they open; whoever scans, guesses or floods does not (threshold random walk: Jung, Paxson, Berger, Balakrishnan,
- * IEEE S&P 2004). So the engine has an opinion of its own from the first minute, and on hosts that it has never seen.
+ * Scores how a host's attempts end, which needs no baseline. Ordinary clients succeed at most attempts and use the connections that
+ * they open, while scanners, guessers and floods do not (threshold random walk: Jung, Paxson, Berger, Balakrishnan, IEEE S&P 2004).
+ * So the engine can score from the first minute on, even for hosts that it has never seen.
  */
 import { repeatedRequests, WINDOW } from '#proto/flow-batch.ts';
 import { isPrivate } from '#proto/private-networks.ts';

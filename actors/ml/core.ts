@@ -1,8 +1,7 @@
 /**
- * Scores finished flows with one model and answers each batch to the ensemble, in the order of the
- * batches. It abstains where the model knows nothing (windows, flows of other protocols or of one
- * packet, vectors that are not finite) and on a whole batch when the run fails, is late, or too
- * many batches wait.
+ * Scores finished flows with one model, and answers the batches in order. It abstains on what the model does not know: windows,
+ * flows of other protocols or of one packet, and vectors that are not finite. It abstains on a whole batch if the run fails or is
+ * late, or too many batches wait.
  */
 
 import { ensemble } from '#actors/ensemble/protocol.ts';

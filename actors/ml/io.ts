@@ -1,7 +1,4 @@
-/**
- * The ONNX session: one run at a time, in native custody, so that nobody ends the thread in the
- * middle.
- */
+/** The ONNX session. It does one run at a time, in native custody, so that the thread is not terminated in the middle of one. */
 import { floatsOf } from '#proto/flow-batch.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
 import type { MlConfig } from './config.ts';

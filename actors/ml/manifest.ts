@@ -1,6 +1,6 @@
 /**
- * What stands beside the models: their hashes, shapes, masks, what they were trained on and what
- * they know. Written by training/train.py; a model that does not agree with it is refused.
+ * The manifest of the models: their hashes, shapes, masks, training data and known classes. training/train.py writes it, and a model
+ * that does not match it is rejected.
  */
 import { z } from 'zod';
 import { FEATURE_COUNT, FEATURE_NAMES } from '#proto/features.ts';

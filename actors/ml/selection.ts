@@ -1,4 +1,4 @@
-/** Which flows of a batch a model may be asked about. */
+/** Selects the flows of a batch that the model can score. */
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, isVector, vectorAt } from '#proto/flow-batch.ts';

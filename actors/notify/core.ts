@@ -1,6 +1,6 @@
 /**
- * Tells people what they would want to hear of without looking: incidents, policies that wait or did harm, agents that
- * refuse or are silent, a committee without a quorum. All of it comes from signed messages of the bus.
+ * Notifies operators of incidents, of policies that are held or have done harm, of agents that refuse or are silent, and of a lost
+ * quorum. All of it comes from signed messages on the bus.
  */
 import type { Crypto } from '#proto/crypto.ts';
 import { unreachable } from '#proto/result.ts';

@@ -1,6 +1,6 @@
 /**
- * What people are told of, and when. A matter is told once, and again when something about it has changed. Of many
- * within a minute the most severe are told one by one, and the others in a summary.
+ * Decides what is reported, and when. A matter is reported once, and again when it changes. If there are many within a minute, the
+ * most severe are sent singly and the rest as a summary.
  */
 import { utf8 } from '#proto/bytes.ts';
 import { uuidOf } from '#proto/wire/ai-signature.ts';

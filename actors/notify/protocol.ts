@@ -1,4 +1,4 @@
-/** Tells people who do not look. It reads the bus, and nobody tells it anything. */
+/** The actor that sends notifications. It reads the bus, and receives no messages. */
 import { address } from '#runtime/actor.ts';
 
 export const notify = address('notify', {});

@@ -1,4 +1,4 @@
-/** Quiet hours, on the clock of the people who sleep then. */
+/** Quiet hours, in the operators' time zone. */
 import type { QuietHours } from './config.ts';
 
 /** Such as 22:00. Times of the day in this form compare as text. */

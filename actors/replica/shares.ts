@@ -1,6 +1,6 @@
 /**
- * Each peer has a share of the replica's mailbox. One that has used it up waits, so it can neither
- * fill the mailbox nor keep timers and other peers waiting behind its messages.
+ * Each peer has a share of the replica's mailbox, and waits when that is used up. So it can neither fill the mailbox nor delay
+ * timers and other peers.
  */
 import type { HashHex } from '#proto/consensus/shape.ts';
 import type { Commands, Self } from './messages.ts';

@@ -1,4 +1,4 @@
-/** Reads the table at the start and looks at it now and then: a watch misses what editors and mounts do. */
+/** Reads the rule file at the start and then polls it, because a file watch misses changes by some editors and mounts. */
 import { readFile } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';

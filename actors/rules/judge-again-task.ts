@@ -1,4 +1,4 @@
-/** Judges a window once more, from the record that the evidence of a detection has of it. */
+/** Scores a window again, from its record in the evidence of a detection. */
 import { readFileSync } from 'node:fs';
 import { crypto } from '#native/crypto.ts';
 import { hex, utf8 } from '#proto/bytes.ts';

@@ -1,4 +1,4 @@
-/** Counts events of many keys over a sliding window of capture time, bounded: the oldest key gives way. */
+/** Counts events for many keys over a sliding window of capture time. The number of keys is bounded, and the oldest is evicted. */
 export type Tally = {
   readonly windowMs: number;
   readonly keysMax: number;

@@ -1,4 +1,4 @@
-/** What of a source could be used, and what was left out for which reason. */
+/** Accounts for how much of a source was usable, and what was skipped for which reason. */
 export type Account = {
   readonly what: 'packets' | 'rows';
   readonly read: number;

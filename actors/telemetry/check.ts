@@ -1,6 +1,4 @@
-/**
- * What can be known of a source before the start: its files are there and are what the source says.
- */
+/** Checks a source before the start: its files exist, and are of the configured kind. */
 import { actorsOf, type TopologyCheck } from '#runtime/topology/view.ts';
 import { config, type SourceConfig } from './config.ts';
 import { usableFiles } from './inspect.ts';

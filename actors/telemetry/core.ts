@@ -1,6 +1,6 @@
 /**
- * Hands out batches, at most so many that are not yet processed to their end, and moves the durable
- * position at the end of each file, when everything of it is. Reading itself is io's.
+ * Emits batches, with a bounded number in flight, and saves the position at the end of each file once all of it is processed. The
+ * reading itself is done by io.
  */
 import { features } from '#actors/features/protocol.ts';
 import { unreachable } from '#proto/result.ts';

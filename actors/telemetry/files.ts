@@ -1,6 +1,6 @@
 /**
- * The files of a source: found, and opened as one stream of bytes each, unpacked where packed. A pipe is a file that
- * comes once: nothing of it can be looked at before it is read.
+ * Finds the files of a source, and opens each as a stream of bytes, decompressed if necessary. A pipe can be read only once, so it
+ * cannot be inspected in advance.
  */
 import {
   closeSync,

@@ -1,4 +1,6 @@
-/** What people give instead of a capture or a table of flows, by its first bytes, and what to do with it. */
+/**
+ * Recognises, by their first bytes, other kinds of files that users give instead of a capture or a flow table, and names the remedy.
+ */
 import { packingOf } from './unpacking/unpacking.ts';
 
 const CAPTURE = 'editcap -F pcap, of Wireshark, makes a capture of it';

@@ -1,4 +1,4 @@
-/** How the source of the settings is read. What only one kind of source needs is loaded for it alone. */
+/** Opens the configured source. Modules that only one kind of source needs are loaded on demand. */
 import { unreachable } from '#proto/result.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import type { TelemetryConfig } from './config.ts';

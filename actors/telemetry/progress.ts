@@ -1,4 +1,4 @@
-/** How far a stream has been judged: its durable position follows, once a second and at its end. */
+/** Saves how far a stream has been analysed, once a second and at its end. */
 import type { TableMark } from './position.ts';
 import type { Reading } from './step.ts';
 

@@ -1,7 +1,4 @@
-/**
- * One reading of one source: batches for as long as there are any. Everything here touches the
- * world.
- */
+/** The interface to an open source, which returns batches until it ends. Everything here does I/O. */
 import { pause } from '#native/pause.ts';
 import { captureSteps } from './capture/file-reading.ts';
 import type { SyntheticConfig, TelemetryConfig } from './config.ts';

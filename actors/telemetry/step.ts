@@ -1,4 +1,4 @@
-/** What a reading of a source gives, batch by batch, and what it says on its way. */
+/** The batches that an open source returns, and how it reports counters and log lines. */
 import type { LogFields, LogLevel } from '#runtime/actor.ts';
 import type { Account } from './account.ts';
 import type { SourceBatch } from './core.ts';

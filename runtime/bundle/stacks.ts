@@ -1,6 +1,6 @@
 /**
- * Stacks name lines of the bundle; whoever reports one names the lines of the sources instead. The maps are read only then, so
- * no start pays for them.
+ * Translates stack traces from lines of the bundle to lines of the sources. The source maps are read only when a stack is reported,
+ * so they cost nothing at the start.
  */
 import { readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';

@@ -1,6 +1,6 @@
 /**
- * Where compiled code is kept, of commands and of every node whatever its data folder: it halves what a short command costs, and
- * a node's threads find there what the first one has compiled.
+ * The compile cache that all commands and nodes share. It halves the cost of a short command, and lets a node's threads reuse what
+ * the first one has compiled.
  */
 import { enableCompileCache } from 'node:module';
 import { fileURLToPath } from 'node:url';

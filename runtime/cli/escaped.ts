@@ -1,4 +1,4 @@
-/** What commands print may quote peers, users and traffic. */
+/** Escapes what commands print, because it may quote peers, users and traffic. */
 
 /** What steers a terminal or turns the direction of reading. Tabs and the ends of lines do neither. */
 const STEERING = /(?![\t\n]|\r\n)[\p{Cc}\p{Bidi_Control}]/gu;

@@ -1,4 +1,4 @@
-/** Brings a checked topology to life: the lock on its data folder, what its actors prepare, the system. */
+/** Starts a checked topology: locks its data folder, lets its actors prepare, and starts the system. */
 import type { Observable } from 'rxjs';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';

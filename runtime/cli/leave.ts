@@ -1,6 +1,6 @@
 /**
- * The end of a process whose threads native calls may hold. `process.exit` waits for every thread: for one whose call never
- * returns it waits for ever, and whoever restarts ended processes would not notice.
+ * Exits a process whose threads may be stuck in native calls. `process.exit` waits for every thread, so it would hang for ever, and
+ * a process manager would not notice.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 

@@ -1,4 +1,4 @@
-/** One process a data folder: a lock file that names its holder and outlives no holder. */
+/** Allows one process for each data folder, by a lock file that names its holder and is released when that ends. */
 import {
   closeSync,
   mkdirSync,

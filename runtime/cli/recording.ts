@@ -1,4 +1,4 @@
-/** Commands that change something about a node are written down by the actor of its topology that does so. */
+/** Commands that change a node are recorded by the actor of its topology that keeps the audit log. */
 import { existsSync } from 'node:fs';
 import { operatorName } from '#runtime/control/operator-name.ts';
 import {

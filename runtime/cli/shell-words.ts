@@ -1,4 +1,4 @@
-/** Commands that are printed to be typed: names and addresses may come from others. */
+/** Quotes the words of commands that are printed for copying, because names and addresses may come from others. */
 
 const PLAIN = /^[\w.:/@%+,=-]+$/;
 

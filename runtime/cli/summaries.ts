@@ -1,4 +1,4 @@
-/** The runtime's commands, a line each. The list of commands needs no more of them. */
+/** The one-line summaries of the runtime's commands, so that listing them loads none. */
 export const SUMMARIES = {
   start: 'run a node, e.g. start config/local.yaml',
   check: 'list all errors in a topology file',

@@ -1,4 +1,4 @@
-/** The actor that keeps what is delivered to another one: it has the other's messages, and a core and io of its own. */
+/** The actor behind a durable mailbox. It accepts the messages of its receiver, and has its own core and io. */
 import type { Actor, Address } from '../actor.ts';
 import type { Message } from '../mailbox/message.ts';
 import { hashOf, rendezvous } from '../mailbox/router.ts';

@@ -1,6 +1,6 @@
 /**
- * Stands before an actor with a durable mailbox: keeps what is delivered to that actor, says so to the sender, and delivers
- * it until the actor has confirmed it.
+ * The core of a durable mailbox. It stores each delivery, acknowledges it to the sender, and redelivers it until the receiver has
+ * confirmed it.
  */
 import type { Address, Core, Delivered, DeliveryOutcome } from '../actor.ts';
 import type { Message, Received } from '../mailbox/message.ts';

@@ -1,6 +1,6 @@
 /**
- * Writes what arrives to disk, many messages in one transaction, and hands it to the core, so many at a time. With a topic it
- * goes there, and comes to the disk of the actor's node from there.
+ * Writes arriving messages to disk, many in one transaction, and passes them to the core in bounded batches. With a topic, messages
+ * go there first, and the receiver's node copies them to its disk.
  */
 import { join } from 'node:path';
 import type { Declaration, Delivered, Io, IoPort } from '../actor.ts';

@@ -1,6 +1,6 @@
 /**
- * A delivery as it is kept: by whom it was sent, with which number, and its message in the layout of the release that sent it.
- * A later release may have other optional fields; what does not fit is named and stays where it is.
+ * A stored delivery: its sender, its sequence number, and its message in the layout of the release that sent it. A later release may
+ * have other optional fields. An incompatible message is logged and stays stored.
  */
 import { type Declaration, type Declared, isDelivery } from '#native/lanes/fields.ts';
 import { encodeNested } from '#native/lanes/nested.ts';

@@ -1,7 +1,7 @@
 /**
- * Letters on disk, until their receiver has confirmed them. Of each sender the last number is remembered, so that what it
- * delivers again is recognised, in whatever life. A topic keeps order only within a partition, and a sender writes into another
- * one when the topic gets more of them. So there is a last number for each: later letters must not hide those that they overtake.
+ * Stores letters on disk until their receiver has confirmed them. The last sequence number of each sender is kept, so that
+ * duplicates are recognised across restarts. A topic keeps order only within a partition, and a sender moves to another one when
+ * partitions are added. So there is a last number for each partition, and later letters cannot hide those that they overtake.
  */
 import { lockFile } from '#native/file-lock.ts';
 import { openStore, type Store } from '#native/store.ts';

@@ -1,4 +1,4 @@
-/** What waits here for each actor of what another node has sent, and when that node hears that there is room again. */
+/** Flow control between nodes: how much from another node waits here for each actor, and when that node is granted more. */
 
 /** What may be under way to one actor, and one message more: so much memory it may take up on the other side. */
 export const GRANTED_BYTES = 1 << 20;

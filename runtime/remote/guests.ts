@@ -1,7 +1,7 @@
 /**
- * Actors that another node has started at run time, and that deliver to actors here (travellers.ts). Deliveries are counted by
- * their sender, so each guest needs a stand-in and a place, which the main thread lends at its first delivery. The place outlives
- * a session as that of any stand-in does, so a delivery that comes again is recognised.
+ * Actors that another node has started at run time, and that deliver to actors here (travellers.ts). Deliveries are numbered for
+ * each sender, so each guest needs a stand-in and a place, which the main thread assigns at its first delivery. The place outlives a
+ * session, as that of any stand-in does, so a repeated delivery is recognised.
  */
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { CAUSE } from '../trace/ring.ts';

@@ -1,7 +1,7 @@
 /**
- * One node as another one sees it: whether it can be reached, and which actors run there. The two agree on a session first.
- * When one of them loses the other, or begins anew, the session is over on both sides, and with it whatever was under way:
- * the actors of the other node have ended for everybody here, as `unreachable`.
+ * The connection to another node: whether it is reachable, and which actors run there. The two nodes first agree on a session. When
+ * one loses the other or restarts, the session ends on both sides, together with everything in flight, and the other node's actors
+ * count as terminated with the reason `unreachable`.
  */
 import type { EndReason } from '#native/lanes/register.ts';
 import type { Declaration } from '../actor.ts';

@@ -1,4 +1,4 @@
-/** Speaks for the program of another node, which is no actor: what it tells and asks here comes from this one. */
+/** Represents the program of another node, which is not an actor: its tells and requests arrive here from this sender. */
 import { address, type Core, defineActor } from '../actor.ts';
 
 const core: Core<object, null, never> = { init: () => null, step: () => {} };

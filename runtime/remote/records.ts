@@ -1,6 +1,6 @@
 /**
- * Messages that one actor tells another one travel as they lie in its lane: many in one item, and nobody reads them on their
- * way. They are copied into the lane to the actor itself, after a look at whether they are what they say.
+ * Tells travel between nodes in their lane format, many in one item and without being decoded. They are validated, and then copied
+ * into the receiver's lane.
  */
 import type { Lane } from '#native/lanes/lane.ts';
 import type { Memory, Protocol } from '#native/lanes/layout.ts';

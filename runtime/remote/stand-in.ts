@@ -1,6 +1,6 @@
 /**
- * The core of a stand-in: an actor that takes the place of one on another node. What is written to it goes there, and it says
- * here what the other one says. So everybody meets a neighbour with a mailbox, a life and a place in the tree.
+ * The core of a stand-in, which is the local proxy of an actor on another node. It forwards what is sent to it, and sends here what
+ * the remote actor sends. So a remote actor has a mailbox, a life cycle and a place in the tree like a local one.
  */
 import { monotonicMs } from '#native/clock.ts';
 import { encodeNested } from '#native/lanes/nested.ts';

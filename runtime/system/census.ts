@@ -1,6 +1,6 @@
 /**
- * Who stands where in the tree. Lines can be added and taken away at run time; whoever came at the start keeps its place.
- * Shared memory is reserved for as many as may come. It takes up memory only when somebody uses it.
+ * The places of actors in the tree. Children can be added and removed at run time, while those from the start keep their places.
+ * Shared memory is reserved for the largest number, and takes physical memory only when it is used.
  */
 import { metricsBytes } from '../metrics/metrics.ts';
 import type { StartFailure } from '../outcomes.ts';

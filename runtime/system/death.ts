@@ -1,6 +1,6 @@
 /**
- * The crash of a whole thread, of which nobody is left to tell: who had what in hand stands in the shared memory that it leaves
- * behind. To be read before the thread is buried.
+ * Finds out what a dead thread was doing. The message that each of its actors was handling is in the shared memory that it leaves
+ * behind, which must be read before the thread is cleaned up.
  */
 import type { Declaration } from '#native/lanes/fields.ts';
 import type { Suspect } from '#native/lanes/hand.ts';

@@ -1,6 +1,6 @@
 /**
- * Code of a program that says what becomes of a child that failed. It runs on the main thread, between two decisions of the
- * supervisors, so its time has a bound. When it fails itself, its supervisor has failed.
+ * Runs a program's own restart decisions. They run on the main thread between two decisions of the supervisors, so their time is
+ * bounded. If one fails, its supervisor has failed.
  */
 import { Script } from 'node:vm';
 import type { Directive, Failure } from '#supervisors/decide.ts';

@@ -1,4 +1,4 @@
-/** The first start of a system: who has begun, who may begin now, and who waits for it. */
+/** The first start of a system: which actors have started, which may start now, and who waits for them. */
 import type { SupervisorSpec } from '../spec.ts';
 import { inLull } from './lull.ts';
 import type { Population } from './population.ts';

@@ -1,4 +1,7 @@
-/** Tells threads beforehand which of their actors they may restart by themselves: those that would come back alone and at once. */
+/**
+ * Tells threads in advance which of their actors they may restart by themselves: those that their supervisor would restart alone and
+ * at once.
+ */
 import { monotonicMs } from '#native/clock.ts';
 import { comesBackAlone, forgetsAtMs } from '#supervisors/grant.ts';
 import type { Judgement } from './judgement.ts';

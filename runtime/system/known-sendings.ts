@@ -1,6 +1,6 @@
 /**
- * What the actors of a system send, kept beside the compiled code. The next start lays the lanes before it has loaded a module,
- * so that each actor begins when its own thread is up and not when the last of all threads is.
+ * Caches, next to the compiled code, which addresses each actor sends to. The next start can then create the lanes before it has
+ * loaded any module, so that each actor starts when its own thread is ready, and not when all are.
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * The lanes of a system, as the main thread knows them: laid before the first start from what the actors say that they send,
- * and by the actors themselves for whom they meet later. They belong to the supervisor, so they survive both ends.
+ * The lanes of a system, as the main thread knows them. They are created before the first start from each actor's `sends`, and later
+ * by actors that learn of new addresses. They belong to the supervisor, so they survive the crash of either end.
  */
 import { giveUpMemory } from '#native/lanes/ballast.ts';
 import { WRAP } from '#native/lanes/lane.ts';

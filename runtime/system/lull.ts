@@ -1,4 +1,4 @@
-/** Work that may wait begins when this process has little to do: those who serve already need the processors first. */
+/** Delays work that can wait until the process is nearly idle, because the actors that already run need the processors first. */
 
 export type Lull = {
   /** So long the process has had little to do. */

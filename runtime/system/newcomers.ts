@@ -1,4 +1,4 @@
-/** Actors that came at run time and have not begun yet, and who waits for them. */
+/** Actors that were added at run time and have not started yet, and the callers that wait for them. */
 import type { Member } from './member.ts';
 
 type Waiting = { readonly began: () => void; readonly fail: (error: Error) => void };

@@ -1,6 +1,6 @@
 /**
- * The actors and threads of a system, and what is done to them: start an actor, note its end, bury a dead thread.
- * Decides nothing.
+ * The actors and threads of a system, and the operations on them: starting an actor, noting its exit, and cleaning up after a dead
+ * thread. It makes no decisions.
  */
 import { availableParallelism } from 'node:os';
 import type { Declaration } from '#native/lanes/fields.ts';

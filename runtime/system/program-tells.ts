@@ -1,6 +1,6 @@
 /**
- * What the program has told an actor stays here until its step has begun, so that it outlives the actor's thread as a message in
- * a lane does. The actor writes the number of each into shared memory before that step: none is handled twice.
+ * A message from `system.tell` is kept here until its step has begun, so that it survives the actor's thread as a message in a lane
+ * does. The actor writes its number into shared memory before that step, so none is handled twice.
  */
 import type { Message } from '../mailbox/message.ts';
 import { Queue } from '../mailbox/queue.ts';

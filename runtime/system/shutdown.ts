@@ -1,7 +1,7 @@
 /**
- * Coordinated shutdown: the actors drain phase by phase, within a phase in start order; then everything stops in reverse
- * start order. Each phase has its time, and what those before it have left over, and nobody gets more than half of what is
- * left while others wait; what does not stop in its time is terminated.
+ * Coordinated shutdown. The actors drain phase by phase, and within a phase in start order; then all stop in reverse start order.
+ * Each phase has its own time plus what earlier ones have left over. No actor gets more than half of the remaining time while others
+ * wait, and one that does not stop in time is terminated.
  */
 import type { RuntimeEvent } from '../events.ts';
 import { PHASE_DEFAULT, type ShutdownPhase } from '../spec.ts';

@@ -1,4 +1,4 @@
-/** Places in shared memory whose actors have ended for good. Each is free as soon as nobody has anything to do with it any more. */
+/** Places in shared memory whose actors have terminated permanently. Each is reused as soon as nothing refers to it. */
 import { giveUpMemory } from '#native/lanes/ballast.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';

@@ -1,9 +1,8 @@
 /**
- * Looks after the threads once a second: a thread that does not answer for half a minute outside native code, to which no native
- * call comes back for two minutes, or which holds more memory outside its heap than it may, is treated as crashed (of the
- * silent one it is told where it was), actors that wait for each other in a circle are relieved, those that wait for a
- * slab are named, and after a death the slabs are swept. A thread that rests is asked more seldom. Time in which a thread
- * was ready to run and had no processor is not held against it.
+ * Checks the threads once a second, and idle ones less often. A thread is treated as crashed if it does not respond for half a
+ * minute outside native code, if no native call returns for two minutes, or if it exceeds its limit of memory outside the heap. For
+ * a silent thread, the report says where it was. Time spent waiting for a processor does not count. The watchdog also breaks
+ * deadlocks between actors, names those that wait for a slab, and sweeps the slabs after a thread has died.
  */
 
 import { monotonicMs } from '#native/clock.ts';

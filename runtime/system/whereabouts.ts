@@ -1,4 +1,4 @@
-/** Where a thread that does not come back spends its time, from profiles that are taken of it from outside. */
+/** Finds where an unresponsive thread spends its time, by profiling it from outside. */
 
 /** What is read of a profile in the format of V8 (Chrome's .cpuprofile). Lines and columns count from 0. */
 type Profile = {

@@ -1,4 +1,4 @@
-/** The next life of an actor: its ends of the lanes as its predecessor left them, and its mailbox. */
+/** Creates the next incarnation of an actor: its mailbox, and its ends of the lanes as its predecessor left them. */
 import type { Declaration } from '#native/lanes/fields.ts';
 import { Hand } from '#native/lanes/hand.ts';
 import { Lane } from '#native/lanes/lane.ts';

@@ -1,4 +1,7 @@
-/** What a thread does for its actors: the register of lives, random numbers, and the way to the main thread. */
+/**
+ * The services that a thread provides to its actors: the register of incarnations, random numbers, and the channel to the main
+ * thread.
+ */
 import { unixMs } from '#native/clock.ts';
 import { isDiskRefusal } from '#native/disk-refusal.ts';
 import { type Crash, TELLS_UNHANDLED } from '../events.ts';

@@ -1,6 +1,6 @@
 /**
- * What an actor thread does: imports what it is told to, waits until it is told who lives on it, and binds the residence to
- * the ports that the main thread gave.
+ * The life of an actor thread: it imports the given modules, waits for its actors to be assigned, and connects their residence to
+ * the main thread's ports.
  */
 import { flushCompileCache } from 'node:module';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';

@@ -1,4 +1,7 @@
-/** How a thread takes its messages: fewer in a row, and visible sooner, the longer a step of its actors is. */
+/**
+ * Adapts the batching of a thread: the longer a step takes, the fewer messages it handles in a row, and the sooner their effects are
+ * published.
+ */
 
 /** Of one lane, before the next one gets its turn. */
 const QUANTUM = 64;

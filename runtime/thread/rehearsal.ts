@@ -1,6 +1,6 @@
 /**
- * Small lives of an actor, lived to their end before a spare thread houses anybody. V8 compiles a function when it is first
- * called, and no cache keeps that: a thread that has rehearsed its part takes over in half the time.
+ * Warms up a spare thread by running small actors on it before it is needed. V8 compiles a function at its first call, and no cache
+ * keeps that, so a thread that has rehearsed takes over in half the time.
  */
 import { MessageChannel } from 'node:worker_threads';
 import { expose, wrap } from 'comlink';

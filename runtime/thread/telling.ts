@@ -1,4 +1,4 @@
-/** What a thread tells the main thread: in order, and what takes long to put into words a moment later. */
+/** Sends a thread's events to the main thread in order. Those that are expensive to format are sent a moment later. */
 import type { ThreadEvent } from '../system/thread.ts';
 
 export class Telling {

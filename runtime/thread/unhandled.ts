@@ -1,6 +1,6 @@
 /**
- * Reports told messages that end with an actor which is closed, because they are in its private memory and in no lane: those that it
- * has put off, those that wait for room at their receivers, and those of another node that its stand-in has not passed on.
+ * Reports the tells that are lost when an actor is closed, because they are in its private memory and not in a lane: stashed
+ * messages, those that wait for room at their receivers, and those from another node that its stand-in has not passed on.
  */
 import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';

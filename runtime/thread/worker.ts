@@ -1,4 +1,4 @@
-/** Entry of an actor thread: everything else of ours is found the short way. */
+/** The entry point of an actor thread, which installs the fast resolver for our own modules first. */
 import { findOwnModules } from '../own-modules.ts';
 
 findOwnModules();

@@ -1,4 +1,4 @@
-/** Who calls, and whether they may: known before anything of a request's body is read. */
+/** Authenticates and authorises a caller, before any of the request's body is read. */
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { ProblemError } from '../http/conventions.ts';

@@ -1,4 +1,4 @@
-/** Who shows a certificate that the authority of `api.tls.ca` has signed. */
+/** Authenticates a client by a certificate that the authority in `api.tls.ca` has signed. */
 import type { TLSSocket } from 'node:tls';
 import type { FastifyRequest } from 'fastify';
 import { plainAddress } from '../http/networks.ts';

@@ -1,4 +1,4 @@
-/** The cookies of somebody who has logged in: never shown to scripts, other sites or plain connections. */
+/** The cookies of a login. They are never exposed to scripts, other sites or unencrypted connections. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 
 const YEAR_S = 365 * 86_400;

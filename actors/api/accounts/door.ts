@@ -1,4 +1,4 @@
-/** The door of an API with accounts: who it is by token, session or address, and whether they have the role. */
+/** Access control for an API with accounts: identifies the caller by token, session or address, and checks the role. */
 
 import cookie from '@fastify/cookie';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';

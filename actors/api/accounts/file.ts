@@ -1,4 +1,4 @@
-/** The file of accounts: who may log in, and which programs have a token. Passwords and tokens are in it as hashes only. */
+/** The accounts file, with users and tokens. It stores only hashes of passwords and tokens. */
 import { closeSync, fstatSync, mkdirSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';

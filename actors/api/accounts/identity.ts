@@ -1,4 +1,4 @@
-/** Who calls the API, and what a route asks of them. */
+/** The identity of a caller, and the role that a route requires. */
 
 /** Each may do all that those before it may. */
 export const ROLES = ['viewer', 'operator', 'admin'] as const;

@@ -1,4 +1,4 @@
-/** How much one client may ask. */
+/** Rate limits for each client. */
 import rateLimit from '@fastify/rate-limit';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { ProblemError } from '../http/conventions.ts';

@@ -1,4 +1,4 @@
-/** What the claims of a provider of OpenID Connect mean here. */
+/** Maps the claims of an OpenID Connect provider to a user name and a role. */
 import { plain } from '#proto/text.ts';
 import type { OidcSettings } from '../config.ts';
 import { ProblemError } from '../http/conventions.ts';

@@ -1,6 +1,6 @@
 /**
- * Who may write through the API: whoever shows the token of the token file. A page in a browser cannot: it knows no
- * token, sends none by itself, and a request with one is preceded by a question that this server refuses (no CORS).
+ * Authorises changes by the operator's token. A web page cannot make them: it knows no token, browsers send none automatically, and
+ * a request with one needs a CORS preflight, which this server refuses.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Checks passwords so that nobody can guess them, and nobody can lock out whoever has the right one: wrong ones count against
- * the address that they come from, and a browser that has logged in before has an allowance of its own.
+ * Checks passwords so that they cannot be guessed, and their owner cannot be locked out. Failures count against the address that
+ * they come from, and a browser that has logged in before has its own allowance.
  */
 import { randomBytes } from 'node:crypto';
 import { normalizeIP } from '@fastify/rate-limit';

@@ -1,4 +1,4 @@
-/** Passwords as they are kept: scrypt of the platform, with all that it takes to check them, as the PHC string format says. */
+/** Password hashes: scrypt with its parameters, in the PHC string format. */
 import { randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from 'node:crypto';
 import { utf8Bytes } from '#proto/bytes.ts';
 import { err, ok, type Result } from '#proto/result.ts';

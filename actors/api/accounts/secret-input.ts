@@ -1,4 +1,7 @@
-/** A password from whoever types it, which nobody sees, or from a program. It is never an argument, which others can read. */
+/**
+ * Reads a password from a terminal without echo, or from standard input. It is never an argument, because other users can read
+ * those.
+ */
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import type { ReadStream } from 'node:tty';

@@ -1,4 +1,4 @@
-/** Logging in and out, and who one is: each answers with who one is then. */
+/** The routes for login, logout and the current session. Each returns the caller's resulting identity. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { AnswerOf } from '../client.ts';
 import { addOpenRoute, PREFIX } from '../http/routes.ts';

@@ -1,4 +1,4 @@
-/** Anomalies and their lives, as the feedback actor keeps them. */
+/** Anomalies and their states, as the feedback actor tracks them. */
 import { anomalyKey, decodeState } from '#proto/state.ts';
 import { SKIPPED_MAX } from '../requests/parameters.ts';
 import type { RequestOf } from '../requests/request.ts';

@@ -1,4 +1,4 @@
-/** What stands in the chain about a committed anomaly: its content, its evidence, and the policy that came of it. */
+/** What the chain records about a committed anomaly: its content, its evidence and the resulting policy. */
 import { fromHex } from '#proto/bytes.ts';
 import { blockOf, type CommittedBlock, decodeCommittedList } from '#proto/consensus/committed.ts';
 import type { Transaction } from '#proto/consensus/transaction.ts';

@@ -1,6 +1,6 @@
 /**
- * An answer is composed from answers of other actors. A composer looks at what it has and either wants more, or
- * gives a view, or a problem; it is called again when everything that it wanted has come or failed.
+ * A response is composed from the answers of other actors. A composer looks at what it has, and returns further requests, a view or
+ * a problem. It is called again when all its requests have been answered or have failed.
  */
 import type { Crypto } from '#proto/crypto.ts';
 import type { Result } from '#proto/result.ts';

@@ -1,4 +1,4 @@
-/** Evidence that the chain keeps: what detections were judged by, and what validators were convicted of. */
+/** The evidence on the chain: the data behind detections, and proofs of validators' misbehaviour. */
 import { blockOf, decodeCommittedList } from '#proto/consensus/committed.ts';
 import { parseJsonObject } from '#proto/json.ts';
 import { evidenceKey } from '#proto/state.ts';

@@ -1,6 +1,6 @@
 /**
- * Policies, as they stand in the state of the chain, under one root: nothing is called active that the chain does not call
- * active. What an enforcement agent of this node says of them is an addition.
+ * Policies as the chain's state has them under one root, so only what the chain calls active is shown as active. The status from
+ * this node's agent is added to that.
  */
 import {
   decodeState,

@@ -1,4 +1,4 @@
-/** What is written down of whoever has changed something. */
+/** Reads the audit log for the API. */
 import type { FastifyInstance } from 'fastify';
 import type { IoPort } from '#runtime/actor.ts';
 import { LIST_TASK } from '../../audit/protocol.ts';

@@ -1,6 +1,6 @@
 /**
- * Calls on their way into the audit log. A client has its answer when its call is written down, or when that takes too long:
- * a log that cannot be written must not keep anybody from pulling the emergency brake.
+ * Passes calls on to the audit log. A client gets its response once the call is recorded, or when that takes too long, because a log
+ * that cannot be written must not block the emergency brake.
  */
 import type { Answered, Effects, Listing } from '#runtime/actor.ts';
 import type { audit, auditing, Via } from '../../audit/protocol.ts';

@@ -1,7 +1,4 @@
-/**
- * Keeps pages of others from changing anything in the name of whoever looks at them: browsers say of a request where it comes
- * from, and no page can make them lie.
- */
+/** Prevents cross-site request forgery. Browsers state where a request comes from, and no page can change that. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { ProblemError } from './conventions.ts';
 import { READING } from './methods.ts';

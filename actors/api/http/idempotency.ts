@@ -1,6 +1,6 @@
 /**
- * A client that has heard no answer can send a change again: with the same `Idempotency-Key` it is made once, and answered with
- * the first answer.
+ * Lets a client retry a change whose response it has missed. With the same `Idempotency-Key` the change is made once, and the first
+ * response is repeated.
  */
 import { createHash } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';

@@ -1,6 +1,6 @@
 /**
- * While many ask, those who ask the same within a second get one answer, which is composed and written once: a thousand
- * clients cost the actors of the node as much as a few. Whoever asks alone gets what holds now.
+ * Under load, identical requests within a second share one response, which is composed and serialised once. A thousand clients then
+ * cost the node's actors as much as a few. A single client always gets a fresh response.
  */
 import { createHash } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';

@@ -1,4 +1,4 @@
-/** The genesis of the chain as this node has it: whoever checks proofs holds it against the hash that they know. */
+/** The genesis of the chain as this node has it. A client that checks proofs compares it with the hash that it knows. */
 import { readFile } from 'node:fs/promises';
 import type { FastifyInstance } from 'fastify';
 import type { JsonObject } from '#proto/json.ts';

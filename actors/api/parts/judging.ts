@@ -1,4 +1,4 @@
-/** What people say of incidents, over HTTP; `node runtime judge` says the same on the machine itself. */
+/** Records verdicts on incidents over HTTP, as `node runtime judge` does on the machine itself. */
 import type { FastifyInstance } from 'fastify';
 import { allowanceFor, NO_TOPOLOGY } from '#proto/expected.ts';
 import type { Answer } from '../core.ts';

@@ -1,4 +1,4 @@
-/** When what happened in an incident: from the first packet to the end of its policy. Pure. */
+/** The timeline of an incident, from its first packet to the end of its policy. Pure. */
 import type { AnomalyDetail, IncidentView, PolicyDetail } from '../views.ts';
 
 type Event = IncidentView['timeline'][number];

@@ -1,4 +1,4 @@
-/** From the words of an HTTP request to a checked one. An error names the parameter and the remedy. */
+/** Validates the parameters of an HTTP request. An error names the parameter and the remedy. */
 import type { z } from 'zod';
 import { err, ok, type Result } from '#proto/result.ts';
 import { type Problem, problem } from '../http/problem.ts';

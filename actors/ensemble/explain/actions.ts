@@ -1,4 +1,4 @@
-/** What a person can do now, as commands that can be typed as they stand. */
+/** What an operator can do next, as commands that can be copied unchanged. */
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { allowanceFor, NO_TOPOLOGY } from '#proto/expected.ts';
 import { quoted } from '#runtime/cli/shell-words.ts';

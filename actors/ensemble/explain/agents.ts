@@ -1,4 +1,4 @@
-/** What the agents have made of a policy, in words. */
+/** Describes what the agents did with a policy. */
 
 import { holderOf } from '#proto/ack-codes.ts';
 import { lookupTable } from '#proto/lookup-table.ts';

@@ -1,4 +1,4 @@
-/** Gathers what the HTTP API of a running node knows of an incident. */
+/** Collects what the API of a running node knows about an incident. */
 import { z } from 'zod';
 import type { PolicyRule } from '#proto/policy.ts';
 import { err, ok, type Result } from '#proto/result.ts';

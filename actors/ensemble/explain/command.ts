@@ -1,4 +1,4 @@
-/** Carries out `explain`: asks the node, and prints. */
+/** Runs `explain`: queries the node and prints the result. */
 import { type CliIo, type Command, EXIT } from '#runtime/cli/command.ts';
 import { explain } from './explanation.ts';
 import { lookUpIncident } from './incident-lookup.ts';

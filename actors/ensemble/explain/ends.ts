@@ -1,6 +1,6 @@
 /**
- * Between whom an incident took place. Its payload names only what a policy may name; the evidence also has the addresses that
- * are protected, and the other ends of what is held against a source alone.
+ * The source and the target of an incident. The payload names only addresses that a policy may name. The evidence also has protected
+ * addresses, and the peers in an incident that accuses only its source.
  */
 
 import { z } from 'zod';

@@ -1,4 +1,4 @@
-/** What other actors load to have an incident explained (protocol.ts): the same words as those of the command. */
+/** The module that other actors load to explain an incident (protocol.ts), so that they use the same texts as the command. */
 import { ok, type Result } from '#proto/result.ts';
 import { type Get, gather } from './asking.ts';
 import { type Explanation, explain } from './explanation.ts';

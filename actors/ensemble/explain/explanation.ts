@@ -1,4 +1,7 @@
-/** Why an incident was reported and what was done about it. Pure: nothing is said that is not known, and gaps are named. */
+/**
+ * Explains why an incident was reported and what was done about it. It is pure, states only what is known, and names what is
+ * missing.
+ */
 import { type AnomalyPayload, checkAnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';
 import { type Action, actionsOf, type Site } from './actions.ts';

@@ -1,6 +1,6 @@
 /**
- * What is known of an incident, as the HTTP API of the node tells it. Only what is used here is looked at; a node of
- * another version may tell less, and then the part is missing.
+ * An incident as the node's API returns it. Only the fields that are used here are validated. A node of another version may return
+ * fewer, and those parts are then reported as missing.
  */
 import { z } from 'zod';
 

@@ -1,4 +1,4 @@
-/** Which packets show an incident: where they are, and how to see them. Of flows and logs, what to look for there. */
+/** How to find the packets of an incident, or for flow records and logs, the entries to look for. */
 import { z } from 'zod';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';

@@ -1,4 +1,6 @@
-/** The policy that answers a repeated report. The chain says only that there was one, so it is found by what it names. */
+/**
+ * Finds the policy that already covers a repeated report. The chain records only that one exists, so it is looked up by its targets.
+ */
 import { z } from 'zod';
 import { crypto } from '#native/crypto.ts';
 import { checkAnomalyPayload } from '#proto/anomaly-payload.ts';

@@ -1,4 +1,7 @@
-/** An explanation for a terminal. Names and reasons come from traffic and peers: none of them can steer the terminal. */
+/**
+ * Formats an explanation for a terminal. Names and reasons come from traffic and peers, so control sequences in them are
+ * neutralised.
+ */
 import { NO_TOPOLOGY } from '#proto/expected.ts';
 import type { Action } from './actions.ts';
 import type { Explanation, Judgement } from './explanation.ts';

@@ -1,4 +1,4 @@
-/** Carries out `replay` of a decision: asks the node for its evidence, calculates, and compares. */
+/** Runs `replay` for a decision: fetches its evidence from the node, recomputes it and compares the result. */
 import { checkAnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { JsonObject } from '#proto/json.ts';
 import { err, ok, type Result } from '#proto/result.ts';

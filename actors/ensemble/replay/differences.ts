@@ -1,4 +1,4 @@
-/** Where two JSON values differ, by the names that lead there. */
+/** Lists the paths at which two JSON values differ. */
 import { isJsonObject, type Json } from '#proto/json.ts';
 
 export type Difference = {

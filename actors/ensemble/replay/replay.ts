@@ -1,6 +1,6 @@
 /**
- * Calculates a decision again from the evidence that its detector has signed. Pure but for what judges the window: given the
- * same answers and settings, the same bytes must come out.
+ * Recomputes a decision from the evidence that its detector signed. It is pure except for the function that scores the window, so
+ * the same verdicts and settings give the same bytes.
  */
 import { z } from 'zod';
 import { crypto } from '#native/crypto.ts';

@@ -1,4 +1,4 @@
-/** Gathers the clues of a flow from those of its packets, and sees what no single one can tell (proto/clues.ts). */
+/** Combines the clues of a flow's packets, and adds those that only a sequence of packets shows (proto/clues.ts). */
 import { CLUE } from '#proto/clues.ts';
 import { PACKET, SPEECH } from '#proto/flow-batch.ts';
 import { S, totalOf } from './state.ts';

@@ -1,7 +1,7 @@
 /**
- * How hosts come to know the addresses that they call. Programs ask for a name first; malware often has a number in it. The
- * answers to names are heard here, and each flow that begins is told whether one of them has led to where it goes
- * (proto/doubts.ts). Where a host asks nobody for names, or was not heard doing so, nothing is said of its flows.
+ * Whether a host has resolved the address that it connects to. Ordinary programs look up a name first, while malware often has an IP
+ * address built in. DNS answers are recorded here, and each new flow is marked with whether one of them led to its destination
+ * (proto/doubts.ts). The flows of a host whose DNS queries were never seen are not marked.
  */
 import { makeRoom } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';

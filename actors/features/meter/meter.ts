@@ -1,10 +1,9 @@
 /**
- * The flow meter: packets in, finished flows out. Rules of the corrected CICFlowMeter (Engelen,
- * Rimmer, Joosen, "Troubleshooting an Intrusion Detection Dataset", WTMC 2021; Liu et al., CNS
- * 2022): a TCP connection has ended after FIN both ways and an ACK, or after RST; what still comes
- * belongs to it until a SYN begins the next one. Ours besides: an ended flow is handed out
- * `lingerMs` after its last packet, one that is silent for the flow timeout at once, and the least
- * recently used one where the table is full.
+ * The flow meter turns packets into finished flows, by the rules of the corrected CICFlowMeter (Engelen, Rimmer, Joosen,
+ * "Troubleshooting an Intrusion Detection Dataset", WTMC 2021; Liu et al., CNS 2022). A TCP connection ends after a FIN in each
+ * direction and an ACK, or after a RST, and later packets belong to it until a SYN begins the next one. We add three rules: a closed
+ * flow is emitted `lingerMs` after its last packet, a flow that has been silent for the flow timeout is emitted at once, and a full
+ * table emits its least recently used flow.
  */
 import { DOUBT } from '#proto/doubts.ts';
 import {

@@ -1,7 +1,6 @@
 /**
- * The flows that are open: a hash table over the 5-tuple (either direction finds it) of fixed
- * capacity, and two lists in order of their last packet, one of open and one of ended flows, from
- * which the oldest leave.
+ * The open flows: a fixed-size hash table keyed by the 5-tuple in either direction. Two lists, of open and of closed flows, are
+ * ordered by last packet, so that the oldest can be evicted.
  */
 import { PACKET } from '#proto/flow-batch.ts';
 import { ROW } from './state.ts';

@@ -1,6 +1,4 @@
-/**
- * The state of a finished flow as its 79 features and its side columns. Never NaN, never infinite.
- */
+/** Writes a finished flow as its 79 features and its metadata columns. No value is NaN or infinite. */
 import { CLOSE_REASONS, type CloseReason, F, FEATURE_COUNT, FLOW } from '#proto/flow-batch.ts';
 import {
   BULK,

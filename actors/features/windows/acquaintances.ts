@@ -1,7 +1,7 @@
 /**
- * Pairs of hosts that have talked with each other. A camera sends its pictures unanswered over UDP, and a second connection
- * tells it to; so what an acquaintance sends unanswered weighs less than what a stranger does. It is not nothing: an attacker
- * can make an acquaintance.
+ * Pairs of hosts that have communicated before. A camera streams unanswered UDP because a second connection asked for it, so
+ * unanswered packets from a known peer count less than those from a stranger. They still count, because an attacker can become a
+ * known peer.
  */
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { pairOfEquals } from './sketch.ts';

@@ -1,6 +1,6 @@
 /**
- * Whether the answers that a web client gets are different files. Pages with their images, packages and mirrors have files of all
- * sizes. Whoever floods a server or guesses passwords gets much the same answer again and again.
+ * Whether the responses to a web client are different files. Pages with their images, packages and mirrors have files of all sizes,
+ * while a flood or password guessing gets nearly the same response every time.
  */
 import { isWeb, type Turn } from './turn.ts';
 

@@ -1,4 +1,4 @@
-/** How far a conversation may have come, and what is remembered of each. */
+/** The states that a conversation can reach, and the fields that are stored for each conversation. */
 import type { Turn } from './turn.ts';
 
 export const STATE = {

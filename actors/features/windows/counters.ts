@@ -1,6 +1,4 @@
-/**
- * What is counted of a host, second by second: a bucket for its newest packets, and rings of them for the spans of windows.
- */
+/** The per-second counters of a host: one bucket for the current second, and rings of buckets for the spans of the windows. */
 
 /** Counters of a bucket: first those that nearly all hosts need, then the rest. */
 export const COUNTERS = [

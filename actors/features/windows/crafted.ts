@@ -1,4 +1,4 @@
-/** Packets that no system sends: somebody has made them, to see how their receiver answers, or to bring it down. */
+/** Packets that no ordinary network stack sends. They are crafted to fingerprint their receiver, or to crash it. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { C, plus } from './counters.ts';
 import type { Host } from './host.ts';

@@ -1,6 +1,6 @@
 /**
- * Datagrams without an answer are a flood, or go to a service that is away. Each counts until it is answered: a busy name
- * server owes hundreds of answers at any moment.
+ * Unanswered datagrams are either a flood or addressed to a service that is down. Each counts only until it is answered, because a
+ * busy DNS server has hundreds of queries outstanding at any moment.
  */
 import { UNNUMBERED_STREAM } from '#proto/flow-batch.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';

@@ -1,4 +1,4 @@
-/** At which ports a host deals, and with whom: counted alike, whether packets or finished flows tell it. */
+/** Counts the ports and the peers of a host, in the same way for packets and for finished flows. */
 import { samplePeer } from './crowd.ts';
 import {
   type Host,

@@ -1,4 +1,4 @@
-/** Servers that may do next what an intruder has told them. */
+/** Servers that have just received an exploit, and whose next connection may be its effect. */
 import { renew } from '#proto/bounded-map.ts';
 /** Servers that were asked to do something, and by which address. */
 export type Exposed = Map<number, { readonly by: DataView; readonly second: number }>;

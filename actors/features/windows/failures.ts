@@ -1,4 +1,4 @@
-/** What a host asks for in vain: the one thing that no scan can avoid. */
+/** Counts the failed attempts of a host, which no scan can avoid. */
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { acquaint, areAcquainted, isOneHouse } from './acquaintances.ts';

@@ -1,6 +1,6 @@
 /**
- * What a finished flow says, where flows are all there is. It is put into the words of packets as well (a segment of its initiator,
- * and what that did to the conversation), so that what excuses a packet excuses a flow.
+ * The facts of a finished flow, for sources without packets. They are also expressed as a segment from the initiator and its effect
+ * on the conversation, so that the exemptions for packets apply to flows too.
  */
 import { hidesOpenConnections, isOfLog } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';

@@ -1,6 +1,6 @@
 /**
- * Who sent and got how much in the last hour, in steps of ten seconds of capture time: what a person wants to see around an
- * incident. Of each step the busiest addresses are kept. Nothing is detected by it.
+ * The traffic of the busiest addresses in the last hour, in steps of ten seconds of capture time. It is shown around an incident,
+ * and not used for detection.
  */
 import type { WindowSide } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';

@@ -1,7 +1,7 @@
 /**
- * The addresses of one side that are worth remembering: bounded. An address is a candidate first and gets its memory
- * with its third packet, so that a flood of invented sources costs a number each; a full table gives
- * the place of the lightest of a few neighbours (space-saving by sampling, in a fixed order).
+ * A bounded table of the hosts on one side, sources or destinations. An address is only a candidate until its third packet, so a
+ * flood from spoofed sources costs one number for each. A full table evicts the least active of a few neighbouring entries
+ * (space-saving with sampling, in a fixed order).
  */
 import { makeRoom } from '#proto/bounded-map.ts';
 import type { WindowSide } from '#proto/flow-batch.ts';

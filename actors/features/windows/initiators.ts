@@ -1,6 +1,6 @@
 /**
- * What the windows know of those who began flows. Neither a flow nor the window of its target shows that others are behind the
- * address of its source.
+ * Adds what the windows know about a flow's initiator. Neither the flow nor the window of its target shows that its source address
+ * is shared.
  */
 import { CONTEXT } from '#proto/context.ts';
 import { FLOW, isServedByMany, WINDOW } from '#proto/flow-batch.ts';

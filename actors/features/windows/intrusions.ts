@@ -1,4 +1,4 @@
-/** Who breaks in, and what the hosts do next that were broken into: held against the host that is to blame. */
+/** Attributes exploits, and what their victims do next, to the host that is responsible. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { intrusionCode } from '#proto/intrusions.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';

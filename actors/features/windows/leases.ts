@@ -1,6 +1,6 @@
 /**
- * Who asks for an address (DHCP), and whether anybody uses it. All questions are counted at one place, whoever they were sent to: the
- * pool of addresses behind them is one.
+ * Counts DHCP requests, and whether the addresses are then used. All requests count towards one target, whichever server they go to,
+ * because they drain the same address pool.
  */
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { C, plus } from './counters.ts';

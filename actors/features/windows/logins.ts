@@ -1,4 +1,4 @@
-/** Which finished sessions look as if nobody got in. */
+/** Recognises finished sessions that look like failed logins. */
 import { SPEECH } from '#proto/flow-batch.ts';
 import { acquaint, areAcquainted, isOneHouse, RETRY_WEIGHT } from './acquaintances.ts';
 import { C, plus } from './counters.ts';

@@ -1,6 +1,6 @@
 /**
- * A flood of questions makes its names up, so that no cache has them. Honest clients ask for the same missing ones again and again:
- * a pod of Kubernetes tries each name below three domains before the right one.
+ * A DNS flood uses random names, so that no cache has them. Legitimate clients repeat the same nonexistent names: a Kubernetes pod
+ * tries three search domains before the right one.
  */
 import { PACKET, QUESTION } from '#proto/flow-batch.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';

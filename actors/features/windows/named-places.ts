@@ -1,6 +1,6 @@
 /**
- * Where a name has led somebody. Whoever opens a page calls thirty hosts by their names, and behind a captive portal or a strict
- * firewall none of them answers: that is no scan, which has addresses instead of names.
+ * The networks that a host has resolved by name. A browser contacts thirty hosts for one page, and behind a captive portal or a
+ * strict firewall none of them answers. That is not a scan, because scanners use addresses instead of names.
  */
 import { CUT_OFF, networkAt } from '#proto/named-networks.ts';
 import { acquaint, areAcquainted } from './acquaintances.ts';

@@ -1,4 +1,4 @@
-/** What a request and its answer add to the windows, where a log tells them apart from their connection. */
+/** Adds a request and its response to the windows, for logs that record them separately from their connection. */
 import { EXCHANGE, intrusionCodeOf } from '#proto/exchange.ts';
 import { FLOW, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { noteAnswerSize } from './answer-sizes.ts';

@@ -1,6 +1,6 @@
 /**
- * What one finished flow adds to the windows, where flows are all there is: at the time of its first packet. Exporters tell
- * flows in the order of their last packets, so there it is that one.
+ * Adds a finished flow to the windows, for sources without packets. A row of a table counts at the time of its first packet. An
+ * exported flow counts at the time of its last one, because exporters send flows in that order.
  */
 import { hasPresumedFlags } from '#proto/context.ts';
 import { FLOW, type WindowSide } from '#proto/flow-batch.ts';

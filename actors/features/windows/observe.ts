@@ -1,4 +1,4 @@
-/** What one packet adds to the windows: volume to its sender and receiver, connections to who began them. */
+/** Adds one packet to the windows: its volume counts for its sender and its receiver, and its connection for the initiator. */
 import { PACKET, PACKET_MARK, QUESTION, TCP_FLAG } from '#proto/flow-batch.ts';
 import { ARP_PROTOCOL } from '#proto/ip.ts';
 import { noteAnswerSize } from './answer-sizes.ts';

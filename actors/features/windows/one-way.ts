@@ -1,7 +1,6 @@
 /**
- * Whether the sensor hears only one direction of what crosses the border of its site: a mirror port copies what it receives and
- * not what it sends, or answers take another line. TCP shows that, since its conversations go on without their other half. No
- * datagram seems to be answered then.
+ * Detects that the sensor sees only one direction of the traffic with other networks, because a mirror port copies only one or
+ * routing is asymmetric. TCP reveals it, since connections continue without their other half. All datagrams then look unanswered.
  */
 import { CLIENT_PORT_FROM } from '#proto/ip.ts';
 import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';

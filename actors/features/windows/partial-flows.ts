@@ -1,7 +1,8 @@
 /**
- * Floods in a sample of the packets, or in one direction of them. Nobody knows there what became of any one conversation, but the
- * sums show it: a server gets more packets of connections than SYN, and sends about as many datagrams as it gets. Each flow counts
- * once, so that a download or a stream is one among thousands, and a flood from many addresses or ports is many.
+ * Detects floods in sampled traffic, or in one direction of it. The outcome of a single conversation is unknown there, but the
+ * totals are not: a server receives more packets of established connections than SYNs, and sends about as many datagrams as it
+ * receives. Each flow counts once, so a download or a stream is one among thousands, while a flood from many addresses or ports
+ * counts many times.
  */
 import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 import { ACQUAINTED_WEIGHT, isOneHouse } from './acquaintances.ts';

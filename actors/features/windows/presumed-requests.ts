@@ -1,6 +1,6 @@
 /**
- * Exporters tell no web requests, and logs none over TLS. A client that asks again and again over one connection shows all the same: it
- * sends many more packets than it takes to acknowledge the answers, and they are not full.
+ * Estimates web requests, which exporters never report, and logs do not over TLS. A client that sends many requests on one
+ * connection sends far more packets than it needs to acknowledge the responses, and they are not full-sized.
  */
 import { F, FEATURE_COUNT } from '#proto/flow-batch.ts';
 import { TLS_WEB_PORTS } from '#proto/service-ports.ts';

@@ -1,6 +1,6 @@
 /**
- * Who works with whom: the tables that excuse cameras, monitors and the clients of a service that is down. They take up to an hour to
- * learn, so a sensor that watches a network keeps them across its restarts.
+ * The relations between hosts: the tables that exempt cameras, monitors and the clients of a service that is down. They take up to
+ * an hour to learn, so a sensor with a live source keeps them across its restarts.
  */
 import { resumeAcquaintances } from './acquaintances.ts';
 import { resumeRoutines } from './routines.ts';

@@ -1,6 +1,6 @@
 /**
- * Whether a client asks the same again and again, and gets the same: only sizes are compared, so it shows over TLS as well. Busy
- * programs that have work to do ask for different things, or bring them.
+ * Whether a client repeats one request and gets the same response. Only sizes are compared, so this also works over TLS. Legitimate
+ * busy programs request or send different things.
  */
 import { REPEATS_MAX, REPEATS_UNIT } from '#proto/flow-batch.ts';
 import type { Segment } from './segment.ts';

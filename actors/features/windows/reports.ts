@@ -1,6 +1,6 @@
 /**
- * Routers and hosts tell the sender of a packet what became of it (RFC 792: unreachable, time exceeded). A scanner gets hundreds
- * of such reports, and has asked for each of them. Only those count as a flood that exceed what a host has sent in vain.
+ * ICMP errors tell a sender what happened to its packet (RFC 792: unreachable, time exceeded). A scanner gets hundreds of them and
+ * has caused each one, so only those beyond a host's own failed packets count as a flood.
  */
 import { C, plus } from './counters.ts';
 import { countSender } from './dealings.ts';

@@ -1,4 +1,4 @@
-/** What the windows count apart, and how much they may remember. */
+/** The settings of the windows: ports that are treated specially, and limits on memory. */
 export type WindowSettings = {
   /** Addresses remembered on each side: 20 KiB as a source, 10 as a destination. */
   readonly hostsMax: number;

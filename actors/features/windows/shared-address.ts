@@ -1,4 +1,7 @@
-/** Whether others are behind an address, who would be blocked with whoever attacks from it: a NAT, a proxy, a balancer. */
+/**
+ * Whether an address is shared by several clients, as that of a NAT, a proxy or a load balancer is. Blocking one attacker there
+ * would block all of them.
+ */
 import { PACKET_MARK } from '#proto/flow-batch.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { areVaried, countBits, sizeClassOf } from './answer-sizes.ts';

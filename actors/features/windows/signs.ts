@@ -1,4 +1,4 @@
-/** What single segments have shown of intruders: the newest signs against a host. */
+/** The most recent signs of intrusion that single segments have shown for a host. */
 import { withIntrusion } from '#proto/intrusions.ts';
 
 const SIGNS_KEPT = 32;

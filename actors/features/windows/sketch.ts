@@ -1,7 +1,7 @@
 /**
- * Small deterministic sketches with capture time in them: memory is fixed, nothing is random, and what they say of a span
- * needs no rotation. All sketches of a host lie in two arrays, so that a packet touches few lines of the processor's cache;
- * the functions are told where.
+ * Small deterministic sketches that store capture time. Their memory is fixed, they use no randomness, and they answer for any time
+ * span without being rotated. All sketches of a host lie in two arrays, so that a packet touches few cache lines; each function
+ * takes the offset.
  */
 
 /**

@@ -1,6 +1,7 @@
 /**
- * Whether somebody got in over SSH. All is encrypted, but sizes show: first the server accepts the service (17 bytes, RFC 4253, 10),
- * a refusal has 14 and more, and a success a single one (RFC 4252, 5.1). So whoever got in was sent less than anything before it.
+ * Whether an SSH login succeeded, judged by the sizes of encrypted messages. The server first accepts the service with 17 bytes (RFC
+ * 4253, 10). A rejection has 14 or more, and a success has one (RFC 4252, 5.1). So a successful login gets a smaller message than
+ * any before it.
  */
 import { SPEECH } from '#proto/flow-batch.ts';
 import { type Connections, E, REFUSALS_MAX } from './conversation.ts';

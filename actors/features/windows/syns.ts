@@ -1,7 +1,6 @@
 /**
- * Which SYNs are those of clients that wait for a service. It is started anew, and they try until it is there: it refuses their SYN, or
- * is silent. A server that is flooded answers, so whatever gets its SYN-ACK is not excused, unless it is a health check that
- * frees its place at once.
+ * Recognises the SYNs of clients that wait for a restarting service, which refuses them or stays silent. A flooded server does
+ * answer, so a SYN that gets a SYN-ACK is not exempt, unless it is a health check that resets the connection at once.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { RETRY_WEIGHT } from './acquaintances.ts';

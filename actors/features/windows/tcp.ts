@@ -1,4 +1,4 @@
-/** One more segment of a TCP conversation that the table knows. */
+/** Updates a known TCP conversation with its next segment. */
 import { PACKET_MARK, SPEECH, TCP_FLAG } from '#proto/flow-batch.ts';
 import { LOGIN_IN_HEADER, SENT_TO_LOGIN, UNKNOWN_LOGIN } from '#proto/web-logins.ts';
 import { type Connections, E, REFUSALS_MAX, STATE } from './conversation.ts';

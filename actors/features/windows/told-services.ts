@@ -1,4 +1,4 @@
-/** Services whose requests or logins a log tells: nothing has to be presumed from the sizes of their flows. */
+/** Services whose requests or logins appear in a log, so that nothing has to be inferred from the sizes of their flows. */
 import { acquaint, areAcquainted } from './acquaintances.ts';
 import { mix } from './sketch.ts';
 import type { Windows } from './windows.ts';

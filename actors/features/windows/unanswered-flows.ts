@@ -1,4 +1,4 @@
-/** What a flow of datagrams weighs of which no answer was told. Long ones are told in pieces, each direction at its own time. */
+/** The weight of a UDP flow without a reported response. Long flows are exported in pieces, and each direction at its own time. */
 import {
   ACQUAINTED_WEIGHT,
   acquaint,

@@ -1,6 +1,6 @@
 /**
- * Whether the way to the Internet is open. When it is cut, everybody asks dozens of servers in vain, which looks like as many
- * scanners; but then nobody outside answers anybody.
+ * Detects an outage of the Internet uplink. Every host then fails to reach dozens of servers and looks like a scanner, but no
+ * external host answers anybody.
  */
 import { isPrivateAt } from '#proto/private-networks.ts';
 import type { Segment } from './segment.ts';

@@ -1,8 +1,7 @@
 /**
- * Sliding windows of 1, 10 and 60 s for each address that matters, by capture time. The windows are a function of the
- * packets and their order alone: not of batches, not of a clock. A host's records are made when a second
- * closes in which it was active, and within a second at 32, 64, 128 ... packets, so that a flood
- * is seen while it grows.
+ * Sliding windows of 1, 10 and 60 s of capture time for each active address. They depend on the packets and their order, and not on
+ * batches or the wall clock. A host's records are written at the end of each second in which it was active, and within a second
+ * after 32, 64, 128 ... packets, so that a flood is seen while it grows.
  */
 import { LOGIN_DOUBT, WINDOW, WINDOWS_MAX, type WindowSide } from '#proto/flow-batch.ts';
 import { type Acquaintances, forgetAcquaintances, newAcquaintances } from './acquaintances.ts';

@@ -1,4 +1,4 @@
-/** Carries out `judge`: writes into the store of feedback, beside a running node or without one. */
+/** Runs `judge`, which writes into the store of feedback whether or not the node is running. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { openStore, type Store } from '#native/store.ts';

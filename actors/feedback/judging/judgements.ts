@@ -1,6 +1,6 @@
 /**
- * What people said of incidents, in the store of feedback. The actor writes here for the API, and the command `judge` by
- * itself, so that it needs no running node; nobody keeps a copy in memory that could be older.
+ * Operators' verdicts, in the store of feedback. The actor writes them for the API, and the command `judge` writes them directly, so
+ * it needs no running node. Nobody caches them, because a cache could be stale.
  */
 import type { Store } from '#native/store.ts';
 import type { Judgement } from '../protocol.ts';

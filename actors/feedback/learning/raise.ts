@@ -1,6 +1,6 @@
 /**
- * How far people's words raise the threshold of a threat, as pure functions. Nobody else has a say: neither validators nor
- * traffic move anything. Every incident in the evidence has another address, so a storm of reports counts once.
+ * How far verdicts raise the threshold of a threat, as pure functions. Neither validators nor traffic can change a threshold. Each
+ * incident in the evidence has a different address, so a storm of reports counts once.
  */
 
 /** Hundredths of confidence, as all raises here. */

@@ -1,6 +1,6 @@
 /**
- * What a host began within a minute, as a point for the forest. Bytes and packets are left out: the first download, call or
- * backup of any size is far from everything before it, and floods and exfiltration have names of their own.
+ * The activity that a host initiated within a minute, as a point for the isolation forest. Bytes and packets are left out, because
+ * the first large download, call or backup would be an outlier, and floods and exfiltration have their own detectors.
  */
 import { WINDOW } from '#proto/flow-batch.ts';
 

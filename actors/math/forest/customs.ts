@@ -1,4 +1,4 @@
-/** What the forest takes a day to learn. It is saved with the habits. */
+/** The state of the isolation forest that takes a day to learn. It is saved with the habits. */
 import { completed } from './conduct.ts';
 import { newSample, type Sample } from './sample.ts';
 import { newSpells, type Spells } from './spells.ts';

@@ -1,6 +1,6 @@
 /**
- * Finds a host that behaves as no host of this network does. Windows slide, so that one burst is in sixty of them: of each host
- * only the fullest window of a minute is judged and learnt, when that minute is over. It speaks of `anomaly` alone.
+ * Finds a host that behaves unlike any other on this network, and scores only the threat `anomaly`. Windows slide, so one burst
+ * appears in sixty of them. Only each host's busiest window of a minute is therefore scored and learned, when that minute is over.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { FLOW, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';

@@ -1,4 +1,4 @@
-/** The forest of one hour, and what it holds against a point. */
+/** The isolation forest of the current hour, and the score and reasons that it gives for a point. */
 import type { Reason } from '../habits/reasons.ts';
 import { countOf, type Point, TRAITS, unlikeness } from './conduct.ts';
 import { blameOf, growTrees, isolationOf, SUBSAMPLE, type Trees } from './trees.ts';

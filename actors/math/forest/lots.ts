@@ -1,4 +1,4 @@
-/** Seeded chance (mulberry32) whose state is plain data, so that it is saved with what it has drawn. */
+/** A seeded random generator (mulberry32) whose state is plain data, so that it is saved together with its sample. */
 export type Lots = { state: number };
 
 /** Uniform in [0, 1). */

@@ -1,4 +1,7 @@
-/** Which strange minutes are worth a person's time: those that last, that are new for their host, and that it has for itself. */
+/**
+ * Selects the anomalous minutes that are worth reporting: those that last, are new for their host, and are not shared by other
+ * hosts.
+ */
 import { renew } from '#proto/bounded-map.ts';
 import { type Point, unlikeness } from './conduct.ts';
 import { UNLIKE_MIN } from './grown.ts';

@@ -1,8 +1,8 @@
 /**
- * An isolation forest (Liu, Ting and Zhou, ICDM 2008): random cuts part what is few and different from the rest sooner than what
- * is common. The original gives a point far outside its sample the path of the outermost point inside, and never cuts a trait that
- * was always the same, which is where new behaviour shows. So, as in random cut forests (Guha, Mishra, Roy and Schrijvers, ICML
- * 2016), a trait is cut in proportion to its range, and a path is as long as it would be had the point been in the sample.
+ * An isolation forest (Liu, Ting and Zhou, ICDM 2008): random cuts isolate rare and different points sooner than common ones. The
+ * original gives a point far outside its sample the path of the outermost point inside, and never cuts a feature that was constant,
+ * which is where new behaviour shows. So, as in random cut forests (Guha, Mishra, Roy and Schrijvers, ICML 2016), a feature is cut
+ * in proportion to its range, and a path is as long as it would be if the point had been in the sample.
  */
 import { type Point, TRAITS } from './conduct.ts';
 import { draw, type Lots } from './lots.ts';

@@ -1,6 +1,6 @@
 /**
- * A program that was fetched over the web, from a server that hardly anybody knows, shows by what comes next whether it was meant to be
- * there: a host that speaks to strangers in an unknown protocol soon after is likely to be led by it.
+ * Detects a download followed by unknown traffic. A host that fetches an executable from a little-known web server, and soon
+ * afterwards talks to external hosts in an unknown protocol, is probably controlled by that program.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';

@@ -1,4 +1,4 @@
-/** The questions to name servers (DNS) within one flow. */
+/** The DNS queries within one flow. */
 import { DOMAIN_LETTERS, FLOW } from '#proto/flow-batch.ts';
 
 export type Asks = {

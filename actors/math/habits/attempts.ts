@@ -1,4 +1,4 @@
-/** Whether the source of a TCP flow has asked for anything. The first host that a sensor hears is not always the one that began. */
+/** Whether the source of a TCP flow really initiated it. The first host that a sensor sees is not always the client. */
 import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 
 const { get } = FLOW;

@@ -1,9 +1,9 @@
 /**
- * Malware asks its master for orders, again and again: short conversations of the same size, with gaps that vary by no more
- * than its jitter (RITA, by Active Countermeasures, measures the same). Many programs ask their makers that way, too. What is
- * left after four questions is suspicious: Does hardly anybody else here call that address? Does the host call few
- * addresses so regularly, unlike a monitor? Is it at least every 90 seconds, where programs keep a connection open, or did it
- * begin after the host had been known for an hour? Is there nothing but small talk?
+ * Detects beaconing. Malware polls its C2 server with short conversations of the same size, at intervals that vary only by its
+ * jitter (RITA, by Active Countermeasures, measures the same). Many programs poll their vendors like that, so four more conditions
+ * must hold. Hardly any other local host contacts that address. The host polls few addresses this regularly, unlike a monitor. The
+ * interval is at most 90 seconds, at which ordinary programs keep a connection open, or the polling began after the host had been
+ * known for an hour. And all messages are small.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';

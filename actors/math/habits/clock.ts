@@ -1,6 +1,6 @@
 /**
- * Time that was really watched. The time of the traffic also passes while the sensor is off, and jumps with its clock. A host must not
- * count as known for such hours, and its past must not fade in them.
+ * The time during which the sensor really watched. Capture time also passes while the sensor is off, and jumps with its clock. Such
+ * hours must neither count towards how long a host has been known, nor age its history.
  */
 import type { Span } from './reading.ts';
 

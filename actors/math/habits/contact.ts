@@ -1,4 +1,4 @@
-/** One finished flow as the habits of its host see it; what its source could not measure makes it no contact at all. */
+/** One finished flow as the habits of its host see it. A flow whose source could not measure the necessary fields is ignored. */
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { isExchange } from '#proto/exchange.ts';

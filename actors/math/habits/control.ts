@@ -1,7 +1,7 @@
 /**
- * Whoever has taken one host of a network starts his programs on others: he brings a file over their shares, has their
- * services, tasks or management run it, and it calls him back. Administrators do each of these; two of them between the same
- * two hosts, within minutes, are how psexec, wmiexec and their like work, and the distribution of software.
+ * Detects remote execution. An intruder copies a file to another host's share, starts it as a service, a task or through WMI, and
+ * gets a connection back. Administrators do each of these too. Two of them between the same hosts within minutes are how psexec and
+ * wmiexec work, and also how software is deployed.
  */
 import { CLUE } from '#proto/clues.ts';
 import { type Contact, has } from './contact.ts';

@@ -1,6 +1,6 @@
 /**
- * Malware has a list of masters, and most of them are gone: it tries one number after the other until somebody answers. Programs that
- * people install ask for names, and find somebody there.
+ * Malware has a list of C2 addresses, most of them dead, and tries one after the other until one answers. Ordinary programs resolve
+ * names, and their servers answer.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { DOUBT } from '#proto/doubts.ts';

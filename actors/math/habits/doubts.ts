@@ -1,8 +1,7 @@
 /**
- * What an analyst would hold against a stranger outside: each point is ordinary, and most of them never come together. A host that
- * brings him coded bytes and gets bytes called text, meets him under no name, and keeps the line open by a word every ten
- * seconds has no innocent program that does all of this. Nets of equals (P2P) talk like that with anybody, so who has many such
- * partners is left alone.
+ * Adds up points against an external server. Each sign is harmless alone, and most of them never occur together. No legitimate
+ * program sends encoded data, gets binary data that is declared as text, uses no name, and also keeps the connection alive every ten
+ * seconds. P2P software talks like that to everybody, so a host with many such peers is exempt.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';

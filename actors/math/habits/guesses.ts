@@ -1,6 +1,6 @@
 /**
- * Passwords that are guessed so slowly that no minute tells: strangers do so for hours, a try every few seconds or minutes. Who has
- * forgotten to change a password in a program is refused as regularly, but by mail and web services, which are left out.
+ * Detects password guessing that is too slow for a window of one minute: an external host tries every few seconds or minutes, for
+ * hours. A program with an outdated password fails as regularly, but mostly at mail and web servers, which are therefore excluded.
  */
 
 import { renew } from '#proto/bounded-map.ts';

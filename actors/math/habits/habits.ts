@@ -1,6 +1,6 @@
 /**
- * What takes minutes to days: whom a host calls, how much it sends away, where it logs in. Each finished flow adds to the
- * habits of the host that began it, and is accused where it is the one that shows them for what they are.
+ * Detection that takes minutes to days: whom a host contacts, how much it uploads, and where it logs in. Each finished flow updates
+ * the habits of its initiator, and is flagged if it completes a suspicious pattern.
  */
 import { hex } from '#proto/bytes.ts';
 import { floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';

@@ -1,7 +1,6 @@
 /**
- * Which addresses belong to the network that is watched. Private ones do. Of public ones, those whose network talks with many
- * others: wherever the recorder stands, one end of nearly every conversation is at home, so that a network outside meets
- * hardly anybody but this one.
+ * Which addresses belong to the monitored network. Private ones do, and so do public ones whose network talks to many others.
+ * Wherever the sensor is, one end of nearly every conversation is local, so an external network is seen talking to hardly any other.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';

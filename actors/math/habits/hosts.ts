@@ -1,4 +1,4 @@
-/** What is remembered of each host that begins conversations, and of who else talks with its partners. */
+/** What is remembered of each host that initiates conversations, and of the other hosts that contact its peers. */
 import { renew } from '#proto/bounded-map.ts';
 import { type Clock, newClock, watchedAt } from './clock.ts';
 import { evict } from './kept.ts';

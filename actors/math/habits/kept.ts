@@ -1,6 +1,6 @@
 /**
- * A map of bounded size that forgets what came once before what came again: of the thousands of hosts that a browser meets
- * in an hour hardly any matters, and one that is called every hour does.
+ * A bounded map that evicts entries that were seen once before those that were seen again. Hardly any of the thousands of hosts that
+ * a browser contacts in an hour matters, but one that is contacted every hour does.
  */
 import { renew } from '#proto/bounded-map.ts';
 

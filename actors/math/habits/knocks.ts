@@ -1,7 +1,7 @@
 /**
- * Ransomware tells its master who has been taken, and hides him in a list of a hundred honest sites: each is brought the same few
- * words over TLS once, by no browser, and never called again. People look at one site after the other, and at its pictures; readers of
- * news bring nothing.
+ * Detects C2 that is hidden in a list of legitimate sites. Ransomware reports its victim by sending the same short message over TLS
+ * to a hundred sites, once each and not from a browser. People load one site after the other with its images, and feed readers
+ * upload nothing.
  */
 
 import { renew } from '#proto/bounded-map.ts';

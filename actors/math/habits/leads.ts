@@ -1,7 +1,7 @@
 /**
- * Programs that are led. Whoever opens a connection wants something, so after a pause it is mostly he who speaks first. Where the
- * one that was called does so again and again, and is answered each time, the caller waits for orders: that is how remote
- * control by malware works, whatever it speaks. Services that call back like this by design have ports of their own.
+ * Detects remote control. The client of a connection normally speaks first after a pause. If the server does so repeatedly and the
+ * client always responds, the client is waiting for commands, whatever the protocol. Services that work like this by design have
+ * their own ports.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';

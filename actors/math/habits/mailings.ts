@@ -1,6 +1,6 @@
 /**
- * Hosts that send advertising and threats for somebody else hand over mail to servers all over the world. A mail server does so, too,
- * but asks for the names of the others first, and says its own; and who writes mail himself has an account at a few providers.
+ * Detects spam bots, which deliver mail to servers all over the world. A mail server does that too, but it resolves their names
+ * first and greets them with its own. A person's mail client has accounts at only a few providers.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { DOUBT } from '#proto/doubts.ts';

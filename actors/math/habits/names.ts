@@ -1,8 +1,8 @@
 /**
- * Names that a host asks for (DNS). A channel through other people's resolvers needs long names below one domain, and always
- * new ones, since what was asked before is answered from memory. Malware that looks for its master among made-up domains gets
- * no answer from nearly all of them. Mail servers ask for long names too, of lists that mostly do not have them; and what many
- * hosts ask for, such as virus scanners do, is a service.
+ * Detects DNS tunnels and generated domains (DGA). A tunnel needs long names below one domain, and always new ones, because repeated
+ * names are answered from caches. Malware that looks for its C2 server among generated domains gets NXDOMAIN for nearly all of them.
+ * Mail servers also query long names, in blocklists that mostly do not contain them. A domain that many hosts query, as virus
+ * scanners do, counts as a service.
  */
 import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';

@@ -1,6 +1,6 @@
 /**
- * Databases and shares are for the own network. Where one can be reached from outside, sooner or later a stranger takes what is in it,
- * in the clear. Whoever offers files to everybody has a public address for them; and who fetches his backup says a password.
+ * Detects an exposed data store. Databases and shares are meant for the local network, and one that is reachable from outside is
+ * sooner or later read by a stranger in plain text. Servers of public files have public addresses, and backup clients authenticate.
  */
 
 import { CLUE } from '#proto/clues.ts';

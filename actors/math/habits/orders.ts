@@ -1,7 +1,6 @@
 /**
- * What programs do on the web that no person does, and honest ones have no reason for: they bring something to addresses that
- * were made up, fetch a program under the name of a page, or get the same answer to whatever they ask. Each of these takes two
- * signs, since any single one has an innocent explanation.
+ * Detects HTTP behaviour that neither people nor legitimate programs show: POSTs to random paths, an executable served under the
+ * name of a page, or the same response to every request. Each needs two signs, because any single one has an innocent explanation.
  */
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';

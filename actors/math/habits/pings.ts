@@ -1,6 +1,6 @@
 /**
- * Pings say the same each time: a pattern, and the time in front of it. Whoever puts a file into them, piece by piece, has an echo of
- * each that proves it has arrived. Programs that talk by pings get longer answers than that (the rule `ping_channel`).
+ * Detects exfiltration over ICMP. Ordinary pings repeat one pattern behind a timestamp, while these each carry a different piece of
+ * a file, which the echo confirms. Two-way tunnels get longer replies, and are detected by the rule `ping_channel`.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';

@@ -1,4 +1,4 @@
-/** What speaks against somebody, as points that are added up; `explain` has words for their names. */
+/** Suspicious signs as points that are added up; `explain` has the texts for their names. */
 export type Point = { readonly name: string; readonly points: number };
 
 export const pointsIf = (isSo: boolean, name: string, points: number): Point[] =>

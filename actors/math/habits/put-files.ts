@@ -1,6 +1,6 @@
 /**
- * Files that are put on a server by TFTP (RFC 1350), which knows neither names nor passwords. Within a network routers keep their
- * settings like that; whoever has them sent across the Internet wants those of somebody else.
+ * Detects TFTP uploads (RFC 1350) to external servers. TFTP has no authentication. Routers save their configuration with it inside a
+ * network, and an upload across the Internet is probably the theft of one.
  */
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';

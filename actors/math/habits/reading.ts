@@ -1,6 +1,6 @@
 /**
- * How a source that begins again relates to the flows that were counted. After an interruption it repeats some of them. Otherwise
- * it goes on behind them, or it is another recording, whose hosts are others.
+ * How a restarted source relates to the flows that were already counted. After an interruption it repeats some of them. Otherwise it
+ * continues after them, or it is another recording with other hosts.
  */
 import { FLOW, FLOW_MARK, recordsOf } from '#proto/flow-batch.ts';
 

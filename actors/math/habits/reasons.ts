@@ -1,4 +1,7 @@
-/** Why somebody is accused, in numbers: the first has just passed its limit, or is beyond it. A limit of 0 is none. */
+/**
+ * The reasons for an accusation, as values and limits. The first value has reached its limit, and a limit of 0 means that there is
+ * none.
+ */
 import { unreachable } from '#proto/result.ts';
 import { GAP_SPREAD_MAX, type Regular, SIZE_SPREAD_MAX } from './callbacks.ts';
 import { CONTROL_SIGNS, type Grasp } from './control.ts';

@@ -1,6 +1,6 @@
 /**
- * Names can be asked for over TLS (DoH, RFC 8484), where nobody reads the questions. People ask a few before each page, and none while
- * they read; whoever carries something in questions asks on, since only questions get answers: his longest pause is the same all the time.
+ * Detects tunnels in DNS over HTTPS (RFC 8484), whose queries are encrypted. People send a few queries before each page and none
+ * while they read. A tunnel must keep polling to get any data back, so its longest pause is always the same.
  */
 import { type Address, isV4 } from '#proto/ip.ts';
 import type { Contact } from './contact.ts';

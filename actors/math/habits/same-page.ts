@@ -1,6 +1,6 @@
 /**
- * Some malware hides its master among dozens of honest sites: it asks all of them for the same folder, of which most have never
- * heard, with a long question behind it, or for the same page, and brings coded bytes to each. People go to other pages on other sites.
+ * Detects C2 among decoys. Some malware requests the same folder with a long query string from dozens of legitimate sites, most of
+ * which do not have it, or posts encoded data to the same page on each. People visit different pages on different sites.
  */
 
 import { CLUE } from '#proto/clues.ts';

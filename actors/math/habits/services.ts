@@ -1,4 +1,4 @@
-/** Ports at which servers speak first by design, and whom they belong to. */
+/** Ports on which the server speaks first by design, with the services that use them. */
 import { type Address, isV4 } from '#proto/ip.ts';
 
 /** Where anything passes a firewall: what is no web there may still be a messenger, so more is asked of it. */

@@ -1,6 +1,6 @@
 /**
- * Whoever has taken one host logs in to others from there. An administrator does so every day; so it counts only from a host
- * that is suspected already: it calls somebody regularly, its passwords were guessed, or such a host has logged in to it.
+ * Detects lateral movement: logins from a compromised host to others. Administrators do that every day, so it counts only for a host
+ * that is already suspected, because it beacons, its passwords were guessed, or a suspected host has logged in to it.
  */
 
 import { renew } from '#proto/bounded-map.ts';

@@ -1,7 +1,7 @@
 /**
- * Conversations over TLS say little, but their beginning does: malware brings its own certificate, which nobody else vouches for,
- * calls its master by number, and at whatever port is free. Each of these has innocent examples. A host that has several of them
- * with one stranger, and comes back for a few words again and again, is led.
+ * Detects C2 over TLS by its handshake. Malware brings an untrusted certificate, contacts its server by IP address, and uses any
+ * free port. Each sign has innocent examples, so a host is flagged only if it shows several with one server and keeps returning for
+ * short exchanges.
  */
 import { CLUE } from '#proto/clues.ts';
 import type { Contact } from './contact.ts';

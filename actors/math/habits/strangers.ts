@@ -1,7 +1,6 @@
 /**
- * A host that was taken looks for others of its kind: it tries strangers all over the Internet, at the ports where such hosts
- * can be logged in to. Who looks after machines elsewhere has reached them before, and who scans a customer stays within his
- * network.
+ * Detects worm scanning: a compromised host tries login ports all over the Internet. An administrator of remote machines has reached
+ * them before, and a commissioned scan stays within the customer's network.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { hex } from '#proto/bytes.ts';

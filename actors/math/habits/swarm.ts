@@ -1,7 +1,7 @@
 /**
- * Malware without a master asks its own kind: a list of addresses that was made weeks ago, of which most have gone. So a host sends
- * small datagrams in a language of their own to strangers all over the Internet, whom no name has led to, and many never answer.
- * Nets in which files are shared do so, too, but are known by what they say.
+ * Detects P2P malware, which contacts a list of peers that is weeks old and mostly dead. The host sends small datagrams in an
+ * unknown protocol to addresses all over the Internet that no name has led to, and many never answer. File sharing does that too,
+ * but is recognised by its protocols.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { DOUBT } from '#proto/doubts.ts';

@@ -1,6 +1,6 @@
 /**
- * A host need not be known for a day to see that something is carried off (uploads.ts): much more leaves than comes back, and who
- * gets it, how, and what was done before have each a point against them. Backups and releases have one or two of those, too.
+ * Detects exfiltration by points, without the day of history that uploads.ts needs. Much more data leaves than returns, and the
+ * recipient, the method and the preceding activity each add points. Backups and releases get only one or two of them.
  */
 
 import { renew } from '#proto/bounded-map.ts';

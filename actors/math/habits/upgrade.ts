@@ -1,4 +1,4 @@
-/** Habits that an earlier version of this engine saved, which kept fewer of them. */
+/** Migrates the habits that an earlier version saved, which had fewer fields. */
 import type { MathConfig } from '../config.ts';
 import { upgradeCustoms } from '../forest/customs.ts';
 import { newClock } from './clock.ts';

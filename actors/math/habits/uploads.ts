@@ -1,6 +1,7 @@
 /**
- * Who steals data sends out far more than he gets, and more than his host ever did. A host is judged after a day, when its
- * nightly backups are part of its past; and what it sends to a network that others here use as well is a shared service.
+ * Detects exfiltration by volume: a host uploads far more than it receives, and more than it ever has. A host is judged only after a
+ * day, when its nightly backups are part of its history. Uploads to a network that other local hosts also use count as a shared
+ * service.
  */
 import { watchedAt } from './clock.ts';
 import type { Contact } from './contact.ts';

@@ -1,7 +1,7 @@
 /**
- * Passwords that are guessed where nobody can listen, over TLS or in a protocol of its own. A guess cannot avoid three things: it
- * is a short session, the refusal is as long each time, and there are very many of them. People and programs that get in have
- * answers of all lengths; what asks whether a service is up does so by the clock.
+ * Detects password guessing in encrypted or unknown protocols. Guesses cannot avoid three things: the sessions are short, every
+ * rejection has the same length, and there are very many of them. Successful logins get responses of all lengths, and health checks
+ * are strictly periodic.
  */
 
 import { CLUE } from '#proto/clues.ts';

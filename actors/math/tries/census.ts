@@ -1,6 +1,6 @@
 /**
- * An intruder who takes stock of a domain. He has its directory tell him everything, and asks one host after the other who is logged
- * in there and what it shares. People read a page of a directory at a time, and meet a few servers.
+ * Detects domain enumeration. An intruder reads the whole directory, and then asks one host after the other for its sessions and
+ * shares. Ordinary users read a page of the directory at a time, and contact a few servers.
  */
 import { renew } from '#proto/bounded-map.ts';
 import type { Contact } from '../habits/contact.ts';

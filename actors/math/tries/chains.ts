@@ -1,6 +1,6 @@
 /**
- * An intruder goes from one machine to the next, and from there to another one, while he stays logged in to all of them. Administrators
- * go by one machine in between; programs that log in everywhere do so from one place.
+ * Detects chained logins: an intruder goes from one machine to the next and on to a third, and stays logged in to all of them.
+ * Administrators use one jump host, and programs that log in everywhere do so from one place.
  */
 import type { Contact } from '../habits/contact.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Passwords that are guessed from within the network, and slowly. A program with an old password comes back every quarter of a
- * minute at most; whoever guesses does not stop at five a minute.
+ * Detects slow password guessing by an internal host. A program with an outdated password retries at most every 15 seconds, while a
+ * guesser tries five times a minute or more.
  */
 import { addRefusals, type Refusals } from './refusals.ts';
 

@@ -1,6 +1,6 @@
 /**
- * What only domain controllers do, and what nobody needs at once: a copy of the whole directory, with all passwords, and tickets
- * for dozens of services within seconds, whose passwords can then be guessed at home.
+ * Detects DCSync and Kerberoasting. Only domain controllers replicate the whole directory with its passwords, and no user needs
+ * tickets for dozens of services within seconds, whose passwords can then be cracked offline.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { DOUBT } from '#proto/doubts.ts';

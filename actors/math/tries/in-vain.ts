@@ -1,6 +1,6 @@
 /**
- * Scans that take their time. What a scanner cannot avoid is to ask for what is not there; whoever waits a minute between two
- * ports is not seen by windows of a minute, so it is counted over an hour.
+ * Detects slow port scans. A scanner cannot avoid trying closed ports. If it waits a minute between them, no window sees it, so the
+ * failures are counted over an hour.
  */
 import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 import { pairDigitsAt } from '#proto/known-addresses.ts';

@@ -1,6 +1,6 @@
 /**
- * Scans that find something wherever they look. Somebody from outside calls one host after the other at the port where people log in,
- * hears what is there, and says next to nothing. Search engines and those who watch over web sites do so at web servers.
+ * Detects banner sweeps, in which every attempt succeeds. An external host connects to a login port of one host after the other,
+ * reads the banner and sends almost nothing. Search engines and site monitors do that only on web ports.
  */
 
 import { renew } from '#proto/bounded-map.ts';

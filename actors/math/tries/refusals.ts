@@ -1,4 +1,4 @@
-/** Logins that an address has refused, or was refused, at one port: over longer than a window has them. */
+/** Counts the rejected logins of an address on one port, as client or as server, over a longer time than any window. */
 
 import { renew } from '#proto/bounded-map.ts';
 import { WINDOW } from '#proto/flow-batch.ts';

@@ -1,6 +1,6 @@
 /**
- * Passwords that a herd of bots guesses, each of them once or twice, so slowly that no minute has many. The server shows it: within
- * an hour it refuses strangers from all over, and hardly lets anybody in.
+ * Detects slow distributed password guessing, in which each bot tries once or twice. It shows at the server, which within an hour
+ * rejects many external hosts and accepts hardly any.
  */
 import { WINDOW } from '#proto/flow-batch.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';

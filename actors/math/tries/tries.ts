@@ -1,6 +1,6 @@
 /**
- * What somebody tries again and again, over minutes to an hour, and what it has in common. Each finished flow is looked at once, and
- * is accused where it is one too many.
+ * Detects attempts that are repeated over minutes to an hour. Each finished flow is examined once, and is flagged if it takes a
+ * count over its limit.
  */
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';

@@ -1,6 +1,6 @@
 /**
- * Devices that report to their service all day, by the clock and in words that nobody else can read. Nothing but the form of these
- * words tells them from malware that asks for orders.
+ * Recognises appliances that report to their service periodically in a proprietary protocol. Only the format of their messages
+ * distinguishes them from malware that polls for commands.
  */
 import { lettersAt } from './letters.ts';
 

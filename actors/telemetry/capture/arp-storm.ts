@@ -1,6 +1,6 @@
 /**
- * Tells the ARP messages that are too many for any network. A host repeats a question once a second (RFC 1122, 2.3.2.1), and a
- * network that has just come up asks for everybody once. A loop between switches or a program does not stop at either.
+ * Detects more ARP messages than any network needs. A host repeats a request once a second (RFC 1122, 2.3.2.1), and a network that
+ * has just come up asks once for each host. A switching loop or an attack tool exceeds both.
  */
 
 /** Mirror ports copy a broadcast several times, and who takes over an address announces that five times. */

@@ -1,6 +1,6 @@
 /**
- * What the certificate that a TLS server shows tells against him (RFC 5280, 4.1): it vouches for itself, as its issuer has the name of
- * its owner, and that name is one that comes with a program.
+ * Suspicious properties of a TLS server's certificate (RFC 5280, 4.1): it is self-signed, because issuer and subject are the same,
+ * or it has the default name of a known tool.
  */
 import { DOUBT } from '#proto/doubts.ts';
 import { lettersAt } from './letters.ts';

@@ -1,6 +1,6 @@
 /**
- * Names that nobody keeps for long: below some endings they cost next to nothing, and those who need dozens of them have the letters
- * drawn by lot. Shops and clubs have such names, too, but people go there with a browser.
+ * Recognises throwaway domains: they are under top-level domains that cost almost nothing, or their letters are random. Shops and
+ * clubs have such names too, but people visit those with a browser.
  */
 const ENDINGS: ReadonlySet<string> = new Set(
   `top xyz icu cyou sbs lat click shop online site website space fun pw buzz monster rest bond cfd quest hair

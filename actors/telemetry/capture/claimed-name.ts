@@ -1,6 +1,6 @@
 /**
- * Names that a host says are its own, when somebody asks the whole network for them (LLMNR, RFC 4795; NetBIOS, RFC 1002, 4.2). An
- * intruder answers to each, so that passwords are brought to him; an honest host has one or two.
+ * The names that a host claims in response to LLMNR (RFC 4795) and NetBIOS (RFC 1002, 4.2) queries. A poisoner claims every name in
+ * order to collect credentials, while a legitimate host has one or two.
  */
 import { PACKET } from '#proto/flow-batch.ts';
 import { intrusionCode } from '#proto/intrusions.ts';

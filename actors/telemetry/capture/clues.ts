@@ -1,6 +1,6 @@
 /**
- * What the payload of a TCP segment tells of a host that obeys orders from elsewhere (proto/clues.ts). Most segments cost the
- * look at their first two bytes. Much is known from 70 bytes, since many captures keep no more.
+ * Extracts signs of remote control from a TCP payload (proto/clues.ts). For most segments only the first two bytes are read. Many
+ * signs need only 70 bytes, because many captures keep no more.
  */
 
 import { CLUE } from '#proto/clues.ts';

@@ -1,6 +1,6 @@
 /**
- * Code that only the inside of a program would run, wherever in a request it stands: in an address, a form, an object or a header.
- * Texts are decoded and in lower case. In the trace of an error, Java has files and lines behind its methods.
+ * Patterns of injected code, which may appear in a URL, a form, an object or a header. The texts are decoded and in lower case. A
+ * Java stack trace differs from such code by the files and line numbers behind its methods.
  */
 import type { Pattern } from './exploit-patterns.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Web answers in which a server tells what a command of its system has said. No exploit can do without that, unless it works blindly,
- * and pages are written in another way.
+ * Recognises HTTP responses that contain the output of a system command. Only a blind exploit can do without that, and ordinary
+ * pages do not look like it.
  */
 
 /** It stands at the beginning, or behind the first fields of a document. */

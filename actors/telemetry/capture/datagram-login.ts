@@ -1,6 +1,6 @@
 /**
- * Logins over UDP: telephones that register (SIP, RFC 3261, 22), tickets of Kerberos (RFC 4120, 5.9) and the boards by which servers
- * are managed (IPMI 2.0, 13.20 to 13.24). As with the forms of web pages, nothing but a hash of what was tried is kept, and 1 where it was refused.
+ * Recognises logins over UDP: SIP registrations (RFC 3261, 22), Kerberos tickets (RFC 4120, 5.9) and IPMI sessions (IPMI 2.0, 13.20
+ * to 13.24). As with web forms, only a hash of the attempt is kept, and 1 for a rejection.
  */
 import { hashOfLetters, lettersAt } from './letters.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Whether a datagram begins in a protocol that programs have in common: sound and pictures, keys, games and the nets in which files
- * are shared. What is left is the own language of a program.
+ * Whether a datagram begins with a common protocol: audio and video, key exchange, games or file sharing. Anything else counts as an
+ * unknown protocol.
  */
 import { DOUBT } from '#proto/doubts.ts';
 import { UNNUMBERED_STREAM } from '#proto/flow-batch.ts';

@@ -1,6 +1,6 @@
 /**
- * Mails that are handed over in the clear, and files that are stored elsewhere (FTP), with what they are called (proto/doubts.ts):
- * programs that look over somebody's shoulder send home what they saw, and name it by what it is.
+ * Signs in plain-text mail and FTP uploads, by their subjects and file names (proto/doubts.ts). Spyware sends home what it has
+ * collected, and names it after its content.
  */
 import { DOUBT } from '#proto/doubts.ts';
 import { wordOf } from './letters.ts';

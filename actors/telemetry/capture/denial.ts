@@ -1,6 +1,6 @@
 /**
- * Logins that are refused in words, in whatever protocol they stand: programs of all kinds tell people why they do not get in, and
- * put binary numbers around it. Those that have a form of their own are known in speech.ts.
+ * Recognises rejected logins by their error text, in any protocol, because even binary protocols contain a message for people.
+ * Protocols with a fixed format for rejections are in speech.ts.
  */
 import { lettersAt } from './letters.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Domain controllers copy their directory from each other, with all passwords in it (MS-DRSR, 4.1.10). Whoever else does so has to
- * name the interface, and call the same operation.
+ * Recognises directory replication (MS-DRSR, 4.1.10), by which domain controllers copy all passwords. An intruder who does the same
+ * must bind the same interface and call the same operation.
  */
 import { DOUBT } from '#proto/doubts.ts';
 import { RPC_5_0 } from './smb.ts';

@@ -1,6 +1,6 @@
 /**
- * Domains that say something of whoever asks for names below them: there he learns his own address, gets a name at once
- * (dynamic DNS), or leaves files without an account. Each has ordinary users, and programs that nobody knows of like them, too.
+ * Domains whose lookup is a sign: services that return the caller's public address, dynamic DNS, and file drops without accounts.
+ * Each has ordinary users, and malware likes them too.
  */
 import { DOMAIN_LETTERS, QUESTION } from '#proto/flow-batch.ts';
 

@@ -1,4 +1,4 @@
-/** One capture file as steps of a reading, with a word on everything in it that is not used. */
+/** Reads one capture file in steps, and reports everything in it that is skipped. */
 import { type Account, leftOutIn, reasonsOf } from '../account.ts';
 import type { SourceBatch } from '../core.ts';
 import type { OpenFile, SourceFile } from '../files.ts';

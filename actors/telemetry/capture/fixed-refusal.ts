@@ -1,4 +1,4 @@
-/** Refusals of logins that are the same bytes each time, in protocols that speak no text. */
+/** Recognises rejected logins in binary protocols whose rejection is always the same bytes. */
 
 /** Consoles of game servers (Source RCON): a message of ten bytes whose number is -1, behind an empty one or alone. */
 const CONSOLE_BYTES = 10;

@@ -1,4 +1,4 @@
-/** How a TLS client introduces itself (RFC 8446, 4.1.2), as far as it tells whom it wants to talk with. */
+/** Parses a TLS ClientHello (RFC 8446, 4.1.2), as far as it shows which server the client wants. */
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { PACKET } from '#proto/flow-batch.ts';

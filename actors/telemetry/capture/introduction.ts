@@ -1,6 +1,6 @@
 /**
- * What bots tell their master first: which machine, user and system he has got. Some do so where programs say their own name, and some
- * behind a few bytes that say how long the message is.
+ * Recognises the system report that bots send first, with the names of the machine, its user and its operating system. Some send it
+ * as their user agent, and some behind a length field.
  */
 import { isPrinted, lettersAt } from './letters.ts';
 

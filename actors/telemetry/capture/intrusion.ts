@@ -1,6 +1,4 @@
-/**
- * What the payload of a TCP segment shows of somebody who breaks in, or has. Most segments cost one comparison.
- */
+/** Extracts signs of an attempted or successful intrusion from a TCP payload. Most segments cost one comparison. */
 import { PACKET, SPEECH } from '#proto/flow-batch.ts';
 import { intrusionCode } from '#proto/intrusions.ts';
 import { isOutputIn } from './command-output.ts';

@@ -1,6 +1,6 @@
 /**
- * Files on shares that get another ending behind their own, as programs leave them that take data hostage. People who put a file aside
- * call it a copy, and programs say whether they are done with one.
+ * Recognises files on shares that get a second extension, as ransomware leaves them. Extensions for copies and for unfinished files,
+ * which people and ordinary programs use, do not count.
  */
 import { lettersAt } from './letters.ts';
 import { SMB2, SMB2_COMMAND_AT } from './smb.ts';

@@ -1,6 +1,6 @@
 /**
- * Logins by the forms of web pages: a refusal is a page like any other, or sends the browser back to the login. What shows a
- * guess is that the next name or password follows. Of both, nothing but a hash is kept.
+ * Recognises logins through web forms. A rejection is an ordinary page or a redirect to the login, so a guess shows only by the next
+ * user name or password that follows it. Only a hash of both is kept.
  */
 import { PACKET, SPEECH } from '#proto/flow-batch.ts';
 import { intrusionCode } from '#proto/intrusions.ts';

@@ -1,4 +1,4 @@
-/** Where the answer to a question for a name leads (DNS; RFC 1035, 4.1.3): the networks of the first two addresses in it. */
+/** Extracts the networks of the first two addresses in a DNS answer (RFC 1035, 4.1.3). */
 import { PACKET } from '#proto/flow-batch.ts';
 import { CUT_OFF, networkAtV4, networkAtV6 } from '#proto/named-networks.ts';
 

@@ -1,7 +1,7 @@
 /**
- * Hosts that ask for one neighbour after the other (ARP, RFC 826). Everybody asks for a few, and those questions are left out. From
- * the one who asks for dozens that are not there, they are attempts like any other: whoever scans his own network begins so, and of
- * dead hosts nothing else is to be seen. The messages of a storm (arp-storm.ts) become packets for the broadcast address.
+ * Detects ARP sweeps (RFC 826). Every host asks for a few neighbours, and those requests are ignored. If one asks for dozens that do
+ * not exist, they count as failed attempts, because that is all that a scan of the local network shows for dead hosts. The messages
+ * of a storm (arp-storm.ts) become packets to the broadcast address.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { PACKET } from '#proto/flow-batch.ts';

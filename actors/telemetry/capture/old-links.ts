@@ -1,6 +1,6 @@
 /**
- * Web requests whose answer may well be that there is no such thing: crawlers and those who look after a site follow old links, pages have lost their pictures, and
- * programs look for a package in one store after the other. Whoever looks for weak spots asks for short names, and does not say where he is from.
+ * Recognises web requests for which a 404 is normal: crawlers and link checkers follow old links, pages have lost their images, and
+ * package managers try one repository after the other. A vulnerability scanner requests short names and sends no referrer.
  */
 
 const AGENT = /\r\nUser-Agent: ?([^\r]{1,240})/i;

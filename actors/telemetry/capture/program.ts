@@ -1,4 +1,4 @@
-/** How programs for Windows and Linux begin. */
+/** The magic numbers of Windows and Linux executables. */
 const ELF_MAGIC = 0x7f454c46;
 const MZ = 0x4d5a;
 const PROGRAM_BYTES = 16;

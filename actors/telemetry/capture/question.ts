@@ -1,6 +1,6 @@
 /**
- * What a DNS message asks (RFC 1035, 4.1). Of the name only this is kept: under which registered domain it is, how long the part
- * below that is, and a hash to know it again. Whoever sends data in questions needs long names, always new ones.
+ * Parses the question of a DNS message (RFC 1035, 4.1). Of the name, only the registered domain, the length of the part below it and
+ * a hash are kept. A tunnel needs long names, and always new ones.
  */
 import { DOMAIN_LETTERS, PACKET, QUESTION } from '#proto/flow-batch.ts';
 import { isCheapName } from './cheap-names.ts';

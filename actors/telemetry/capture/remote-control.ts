@@ -1,6 +1,6 @@
 /**
- * How programs are started on other machines with Windows: through its services, its tasks, or its management (WMI). Whoever
- * does so has to name the interface, before anything is encrypted (C706, 12.6; MS-RPCE).
+ * Recognises remote execution on Windows through services, scheduled tasks or WMI. The caller must bind the RPC interface before
+ * anything is encrypted (C706, 12.6; MS-RPCE).
  */
 import { CLUE } from '#proto/clues.ts';
 import { lettersAt } from './letters.ts';

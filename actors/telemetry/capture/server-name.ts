@@ -1,6 +1,6 @@
 /**
- * The name by which a TLS client calls a server (RFC 6066, 3). Systems remember names for hours, and browsers ask for them over TLS, so
- * that a capture often has no question for it.
+ * Extracts the server name (SNI) of a TLS connection (RFC 6066, 3). Systems cache DNS answers for hours and browsers resolve names
+ * over TLS, so a capture often has no query for it.
  */
 import { QUESTION } from '#proto/flow-batch.ts';
 import { isCheapName } from './cheap-names.ts';

@@ -1,4 +1,4 @@
-/** What shares of Windows (MS-SMB2, MS-CIFS) and the calls to other machines that they carry (C706, 12.6) are known by. */
+/** The signatures of SMB (MS-SMB2, MS-CIFS) and of the RPC calls that it carries (C706, 12.6). */
 
 /** Behind the NetBIOS length: the first letters of both versions. */
 export const SMB1 = 0xff534d42;

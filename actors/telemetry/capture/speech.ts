@@ -1,6 +1,6 @@
 /**
- * What the first words of a TCP payload say of the conversation: a service is known by how it answers, whatever its port.
- * Nothing of the content is kept but this one number.
+ * Classifies a conversation by the first bytes of its TCP payload, so that a service is recognised by how it answers, whatever its
+ * port. Only the resulting number is kept, and none of the content.
  */
 import { SPEECH } from '#proto/flow-batch.ts';
 import { isRefusedTicket, STALE } from './datagram-login.ts';

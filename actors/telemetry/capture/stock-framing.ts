@@ -1,6 +1,6 @@
 /**
- * How programs for remote control part their messages, where random bytes and honest protocols do not look like that by chance: each
- * form has several fields that have to fit each other.
+ * Recognises the message framing of known remote access trojans. Each format has several fields that must agree, so random bytes and
+ * legitimate protocols do not match by chance.
  */
 import { isPrinted } from './letters.ts';
 

@@ -1,6 +1,6 @@
 /**
- * What a web request and its answer show of the program behind them (proto/doubts.ts). Browsers say who they are and which
- * languages they want; what they bring is a form, and what they get is what its type says.
+ * Signs of the program behind a web request and its response (proto/doubts.ts). Browsers send a user agent and their languages, post
+ * forms, and get content of the declared type.
  */
 
 import { DOUBT } from '#proto/doubts.ts';

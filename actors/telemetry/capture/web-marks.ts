@@ -1,4 +1,7 @@
-/** What a web request costs its server, and whether somebody wants to read the answer: as bits of PACKET_MARK. */
+/**
+ * Classifies a web request by what it costs its server, and by whether a person is likely to read the response, as bits of
+ * PACKET_MARK.
+ */
 import { PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { lettersAt, webTextAt } from './letters.ts';
 

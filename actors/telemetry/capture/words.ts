@@ -1,4 +1,4 @@
-/** What the first words of a payload of TCP tell, whether a capture has them or a log. */
+/** Everything that the first bytes of a TCP payload show, whether they come from a capture or from a log. */
 import { PACKET, SPEECH } from '#proto/flow-batch.ts';
 import { putIntrusion } from './intrusion.ts';
 import { putLogin } from './login-form.ts';

@@ -1,7 +1,7 @@
 /**
- * Flows wait here until both of their directions have been told, and leave in the order of their last packets: routers tell
- * one that was closed at once, and one that fell silent only after their timeout. One that is told when those of its time have
- * left takes a later turn. Bounded by time and by number.
+ * Flows wait here until both of their directions have been exported, and leave in the order of their last packets. Routers export a
+ * closed flow at once, and an idle one only after their timeout. A flow that arrives after its second has left is moved to a later
+ * one. The wait is bounded by time and by count.
  */
 import { randomInt } from 'node:crypto';
 import { delayOf } from '#proto/late-flows.ts';

@@ -1,6 +1,6 @@
 /**
- * What is remembered of those who send: of each exporter, and of each of its observation domains (a line card, say), which
- * number their templates and packets by themselves. All of it is bounded; who was silent longest gives way.
+ * The state of each exporter and of each of its observation domains, such as a line card, which number their templates and packets
+ * separately. All of it is bounded, and the one that was silent longest is evicted.
  */
 import { newScale, type Scale } from './scaled-counts.ts';
 import { newSequence, type Sequence } from './sequence.ts';

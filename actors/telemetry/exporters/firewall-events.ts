@@ -1,4 +1,4 @@
-/** Firewalls tell what has happened to a connection instead of a flow, as Cisco's ASA does (NSEL). Here that becomes one. */
+/** Turns firewall events about a connection, such as Cisco ASA's NSEL, into flow records. */
 import { isV4 } from '#proto/ip.ts';
 import { type Cells, N } from './elements.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES, UDP_HEADER_BYTES } from './headers.ts';

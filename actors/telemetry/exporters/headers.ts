@@ -1,4 +1,4 @@
-/** Sizes of headers, for those who know of a flow only its packets and bytes. */
+/** Header sizes, for sources that report only the packets and bytes of a flow. */
 
 export const ipHeaderBytes = (isIp4: boolean): number => (isIp4 ? 20 : 40);
 

@@ -1,6 +1,6 @@
 /**
- * Packets that have come and are not read yet. The kernel keeps a few thousand, and drops what comes then; routers tell thousands
- * of flows at once. So packets are taken from it as soon as they are there, and read when no more come.
+ * Received packets that are not decoded yet. The kernel buffers a few thousand and then drops the rest, and routers export thousands
+ * of flows at once. So packets are taken from the kernel immediately, and decoded when no more arrive.
  */
 
 export type Inbox<P> = {

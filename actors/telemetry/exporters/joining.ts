@@ -1,4 +1,4 @@
-/** How two records of one conversation become one: its two directions, what a router tells twice, and what two routers tell. */
+/** Merges two records of one conversation: its two directions, a duplicate from one router, or the records of two routers. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, isEchoRequest } from '#proto/ip.ts';
 import { hasNoFlags, isRefusal } from './presumed-flags.ts';

@@ -1,6 +1,6 @@
 /**
- * How long flows have to wait, learned from how late they are told. A router tells the direction of a connection that was reset
- * at once, and the other one after its inactive timeout: both meet only if the first one waits for as long.
+ * Learns how long flows must wait from how late they are exported. A router exports the direction of a connection that was reset at
+ * once, and the other one after its inactive timeout, so they meet only if the first waits that long.
  */
 
 /** Covers the inactive timeouts of routers, which go up to a minute. */

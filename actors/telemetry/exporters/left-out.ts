@@ -1,4 +1,4 @@
-/** Why records of an exporter are left out, and what its owner can do about it. */
+/** Why records of an exporter are skipped, and the remedy for each cause. */
 import type { Said } from './record.ts';
 
 const ENDS_AHEAD =

@@ -1,4 +1,4 @@
-/** When a flow was, by our own clock: exporters count from their start, from 1970 or back from the packet. */
+/** Converts the times of a flow to our clock. Exporters count from their boot, from 1970, or backwards from the packet's time. */
 import type { Clock } from './domain.ts';
 import { N } from './elements.ts';
 

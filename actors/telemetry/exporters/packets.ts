@@ -1,6 +1,6 @@
 /**
- * Packets of NetFlow v5, v9 (RFC 3954), IPFIX (RFC 7011) and sFlow v5 as flow records. Pure: who sent a packet and when it came is
- * given. Nothing that a packet holds throws; what cannot be read is counted.
+ * Decodes NetFlow v5, v9 (RFC 3954), IPFIX (RFC 7011) and sFlow v5 into flow records. It is pure: the sender and the arrival time
+ * are arguments. No packet makes it throw, and unreadable ones are counted.
  */
 import {
   type Clock,

@@ -1,6 +1,6 @@
 /**
- * Firewalls that export their table of connections tell no flags of TCP, and some routers only those of first packets. Most of what
- * flags would say follows from the sizes of the packets, and from whether the conversation was told before.
+ * Infers missing TCP flags. Firewalls that export their connection table send none, and some routers only those of the first packet.
+ * Most of them follow from the packet sizes, and from whether the conversation was exported before.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { CLIENT_PORT_FROM, isV4, SEGMENT_REPEATS_MAX } from '#proto/ip.ts';

@@ -1,4 +1,4 @@
-/** A flow as an exporter tells it, whatever the version of its packets. */
+/** A flow record, independent of the export protocol. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 
 /** What went one way. */

@@ -1,4 +1,4 @@
-/** The ways in which an option or a record says that its exporter looks at one packet of so many (RFC 3954, RFC 5477). */
+/** The ways in which an option or a record gives the sampling rate (RFC 3954, RFC 5477). */
 import { N } from './elements.ts';
 
 const ifPossible = (every: number): number | undefined =>

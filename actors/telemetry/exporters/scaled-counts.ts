@@ -1,6 +1,6 @@
 /**
- * For IPFIX, Open vSwitch looks at one packet of so many, multiplies what it counts by that, and does not say so. One datagram that
- * it meets by chance would be a flood. It shows in the counts of packets, which all have that divisor.
+ * Detects counts that were scaled by a sampling rate. For IPFIX, Open vSwitch samples packets and multiplies its counts without
+ * announcing it, so one sampled datagram would be a flood. All its packet counts are then multiples of that rate.
  */
 import type { FlowRecord, Way } from './record.ts';
 

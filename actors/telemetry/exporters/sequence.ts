@@ -1,4 +1,4 @@
-/** What was lost on the way, by the sequence numbers of one domain: of packets, or of records. */
+/** Counts lost packets or records, by the sequence numbers of one observation domain. */
 
 /** So many are missing among the numbers from `from` up to, but without, `to`. */
 type Gap = { readonly from: number; readonly to: number; missing: number; readonly atUs: number };

@@ -1,6 +1,6 @@
 /**
- * sFlow v5 (sflow.org, sflow_version_5.txt): switches send the beginnings of single packets, one of so many. Each becomes a
- * record of a flow; those of one flow are put together where they wait.
+ * Decodes sFlow v5 (sflow.org, sflow_version_5.txt), in which switches send the first bytes of sampled packets. Each sample becomes
+ * a flow record, and those of one flow are merged while they wait.
  */
 import { PACKET, recordsOf } from '#proto/flow-batch.ts';
 import { newTunnels, readDatagram } from '../capture/datagram.ts';

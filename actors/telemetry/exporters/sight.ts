@@ -1,4 +1,4 @@
-/** Whether an exporter sees both directions: only then is a flow without an answer one that got none. */
+/** Whether an exporter sees both directions. Only then does a flow without a reverse record mean that there was no response. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { SEGMENT_REPEATS_MAX } from '#proto/ip.ts';
 import type { Sight } from './domain.ts';

@@ -1,6 +1,6 @@
 /**
- * Flow records that wait for others, as numbers side by side: hundreds of thousands do, and the garbage collector would look at
- * as many objects again and again. Their memory is kept for those that come later.
+ * Stores waiting flow records in typed arrays. There are hundreds of thousands, which as objects the garbage collector would visit
+ * again and again. Freed slots are reused.
  */
 import type { Exporter } from './domain.ts';
 import { ADDRESSES_BYTES, type FlowRecord, type Way } from './record.ts';

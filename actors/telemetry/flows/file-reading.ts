@@ -1,4 +1,4 @@
-/** One table of flows as steps of a reading, with a word on everything in it that is not used. */
+/** Reads one flow table in steps, and reports everything in it that is skipped. */
 import { bytesOf } from '#proto/flow-batch.ts';
 import { type Account, countReason, leftOutIn, mostOf, type Reasons } from '../account.ts';
 import type { SourceBatch } from '../core.ts';

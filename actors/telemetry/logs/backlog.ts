@@ -1,6 +1,6 @@
 /**
- * The lines of a log that were read and are not judged yet. Flows go on in the order of time, so some wait while those of later
- * lines have been judged. A restart begins at the oldest one that waits, and passes over those that were judged.
+ * The lines of a log that have been read but not analysed. Flows leave in time order, so some still wait when those of later lines
+ * are done. A restart resumes at the oldest waiting line, and skips those that were analysed.
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { LogPlace, LogPosition } from './rotation.ts';

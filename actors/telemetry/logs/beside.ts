@@ -1,6 +1,6 @@
 /**
- * Beside conn.log, Zeek writes the names that were asked for into dns.log, the handshakes of TLS into ssl.log, and web requests into
- * http.log. They are read as far as the connections have come, so that all go on in the order of time.
+ * Next to conn.log, Zeek writes DNS queries to dns.log, TLS handshakes to ssl.log and web requests to http.log. These are read as
+ * far as conn.log has been, so that all records leave in time order.
  */
 import path from 'node:path';
 import { type Entries, type Entry, put, read } from './entries.ts';

@@ -1,4 +1,4 @@
-/** A log to which nothing is added any more, whatever its encoding, packed or not. */
+/** Reads a finished log, in any encoding, compressed or not. */
 import { TextDecoder } from 'node:util';
 import { encodingOf } from '#proto/text.ts';
 import { firstBytes, isPacked, openBytes } from '../files.ts';

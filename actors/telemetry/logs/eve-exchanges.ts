@@ -1,4 +1,4 @@
-/** Suricata's events that tell of a request and its answer: those of the web, and logins by FTP, SMB, MQTT and Kerberos. */
+/** Parses Suricata's events about a request and its response: HTTP, and logins by FTP, SMB, MQTT and Kerberos. */
 
 import { EXCHANGE } from '#proto/exchange.ts';
 import { textOfValue } from '#proto/text.ts';

@@ -1,6 +1,6 @@
 /**
- * Suricata's EVE log: one event a line, as JSON, of which those of type `flow` tell what has ended, those of type `dns`
- * what was asked, those of type `tls` how a connection began, and others what was said in it (docs.suricata.io, output/eve/eve-json-format).
+ * Parses Suricata's EVE log, which has one JSON event per line (docs.suricata.io, output/eve/eve-json-format). Events of type `flow`
+ * describe finished flows, `dns` queries, `tls` handshakes, and some others the requests within a connection.
  */
 import { EXCHANGE_EVENTS } from './eve-exchanges.ts';
 import { fieldsOf, flowEventOf, idOf, partOf } from './eve-flow.ts';

@@ -1,4 +1,4 @@
-/** Chunks of a log as lines with the place behind each. What has not ended yet stays until it does. */
+/** Splits the chunks of a log into lines, each with the offset of its end. An unfinished line is kept until it is complete. */
 import { LINE_BYTES_MAX } from '../flows/cells.ts';
 
 /** Events of Suricata have up to some hundred KiB, with what was in their packets. */

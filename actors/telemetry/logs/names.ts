@@ -1,7 +1,4 @@
-/**
- * Questions to name servers (DNS) as logs tell them. Each is written down as the packet that it was, so that the name reads
- * the same as in captures.
- */
+/** DNS queries from logs. Each is rebuilt as its packet, so that the name is parsed in the same way as in captures. */
 import { PACKET, QUESTION } from '#proto/flow-batch.ts';
 import { DNS_PORT, putQuestion } from '../capture/question.ts';
 import { type Question, recordOf } from '../exporters/record.ts';

@@ -1,7 +1,7 @@
 /**
- * Logs tell a flow when it is over for their program: one that was closed at once, one that fell silent only after a timeout.
- * Here flows wait until those before them can have been told, and leave in the order of their last packets. The clock is
- * that of the log, so reading it again gives the same.
+ * Restores the time order of logged flows. A closed flow is logged at once, and an idle one only after a timeout. Flows wait here
+ * until all earlier ones can have been logged, and leave in the order of their last packets. The clock is the log's own, so reading
+ * it again gives the same result.
  */
 import { delayOf } from '#proto/late-flows.ts';
 import type { FlowRecord } from '../exporters/record.ts';

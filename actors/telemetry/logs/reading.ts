@@ -1,6 +1,6 @@
 /**
- * A log of flows as one stream over all its rotations, so that what the engines remember outlasts them. What has been judged is
- * behind the durable position, whatever still waits.
+ * Reads a flow log as one stream across its rotations, so that the engines keep their state. The saved position covers everything
+ * that has been analysed, even while earlier lines still wait.
  */
 import { bytesOf } from '#proto/flow-batch.ts';
 import { type Account, leftOutIn, mostOf, OTHER_ROWS_MIN } from '../account.ts';

@@ -1,6 +1,6 @@
 /**
- * Where reading of a log goes on. Programs rotate their logs: they rename the file or copy and empty it, and pack old ones.
- * So a file is known again by how it begins, whatever its name is now.
+ * Finds where reading resumes in a rotated log. Programs rename their log, or copy and truncate it, and compress old ones. So a file
+ * is recognised by its first bytes, whatever its name is now.
  */
 import { createHash } from 'node:crypto';
 import { accessSync, constants, existsSync, readdirSync, statSync } from 'node:fs';

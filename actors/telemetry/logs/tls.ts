@@ -1,6 +1,6 @@
 /**
- * How a connection over TLS began, as logs tell it: the same clues that its first packets would have given. A log tells them at once and
- * the connection when it is over, so they wait here for its row.
+ * Derives from a logged TLS handshake the same clues as from its packets. A handshake is logged at once and its connection only when
+ * it ends, so the clues wait here for that row.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';

@@ -1,6 +1,6 @@
 /**
- * Web requests as logs tell them. Request and answer are written down as the segments that they began with, so that they read the
- * same as in captures. Logs have no bodies, and of the headers only a few.
+ * Web requests from logs. Request and response are rebuilt as their first segments, so that they are parsed in the same way as in
+ * captures. Logs have no bodies, and only a few headers.
  */
 import { EXCHANGE, withIntrusionCode } from '#proto/exchange.ts';
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';

@@ -1,4 +1,4 @@
-/** Pages of a table, one after the other, from a server that may go and come back. Memory: two pages. */
+/** Reads a table page by page, and survives outages of its server. At most two pages are in memory. */
 
 import pg from 'pg';
 import { pause } from '#native/pause.ts';

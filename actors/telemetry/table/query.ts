@@ -1,6 +1,6 @@
 /**
- * The questions to a table of flows, in what PostgreSQL and CockroachDB both take. Pages go by a key that orders
- * the rows and is unique, so the database finds each by its index, however far down it is.
+ * The queries for a flow table, in SQL that PostgreSQL and CockroachDB both accept. Pages are selected by a unique, ordered key, so
+ * the database finds each one through its index.
  */
 export type TablePlace = { readonly table: string; readonly key: string };
 

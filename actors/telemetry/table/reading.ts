@@ -1,7 +1,7 @@
 /**
- * A table of flows. One that is read once comes as segments of so many rows: each is what a file is for other sources, an epoch of
- * its own behind which the position is durable. Segments begin and end at the same keys whoever reads them, so one that a crash has
- * cut off comes again byte for byte. One that grows is a stream, so that what the engines remember is never cut off.
+ * Reads a flow table. A table that is read once is split into segments, and each is an epoch after which the position is saved, as a
+ * file is for other sources. Segments always begin and end at the same keys, so one that a crash interrupts is repeated byte for
+ * byte. A growing table is one stream, so that the engines keep their state.
  */
 import { pause } from '#native/pause.ts';
 import { bytesOf } from '#proto/flow-batch.ts';

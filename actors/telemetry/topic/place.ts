@@ -1,6 +1,6 @@
 /**
- * How far a topic has been read, by partition. Flows leave in the order of time, so some that were read have to wait while
- * later ones have gone on already: those are named, and after a restart they alone are read again.
+ * The position in each partition of a topic. Flows leave in time order, so some still wait when later ones are done. The position
+ * lists those, and only they are read again after a restart.
  */
 import { z } from 'zod';
 

@@ -1,6 +1,6 @@
 /**
- * A topic of flow records without an end. Partitions are read together in the order of their flows; what has been judged is
- * behind the durable position, whatever still waits.
+ * Reads an endless topic of flow records, and merges its partitions in time order. The saved position covers everything that has
+ * been analysed, even while earlier records still wait.
  */
 import { pause } from '#native/pause.ts';
 import { bytesOf, FEATURE_COUNT, FLOW } from '#proto/flow-batch.ts';

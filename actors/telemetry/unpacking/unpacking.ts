@@ -1,4 +1,4 @@
-/** Packed files as what is in them. Which packer it was, the first bytes say, not the name. */
+/** Decompresses files. The format is recognised by the first bytes, and not by the name. */
 import { Readable } from 'node:stream';
 import { constants, createGunzip, gunzipSync, zstdDecompressSync } from 'node:zlib';
 import { type Chunks, through } from './through.ts';

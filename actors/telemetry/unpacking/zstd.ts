@@ -1,6 +1,6 @@
 /**
- * A zstd file may hold several frames one after the other (RFC 8878, 3), as parallel packers and `cat` make them. The
- * decoder of Node ends with the first one, so each gets a decoder of its own.
+ * A zstd file may hold several frames in a row (RFC 8878, 3), as parallel compressors and `cat` produce them. Node's decoder stops
+ * after the first, so each frame gets its own.
  */
 import { createZstdDecompress } from 'node:zlib';
 import { type Chunks, through } from './through.ts';

@@ -1,4 +1,4 @@
-/** Settings of whoever speaks to a Kafka cluster: where its brokers are, and who we are to them. */
+/** The connection settings for a Kafka cluster: its brokers, TLS and authentication. */
 import { z } from 'zod';
 
 const file = (what: string) =>

@@ -1,4 +1,4 @@
-/** What the settings name (files, variables) as brokers want it. */
+/** Reads the credentials that the settings name, from files and variables, into the form that the client needs. */
 import { readFileSync } from 'node:fs';
 import type { SaslSettings, TlsSettings } from './access.ts';
 import type { Sasl, Tls } from './settings.ts';

@@ -1,6 +1,6 @@
 /**
- * The answers of which the first sentence is made. The browser has asked for them since it saw the page, so they are there when
- * the script is, and everything is drawn once instead of anew with each of them.
+ * The responses that the headline needs. The browser requests them as soon as it has the HTML, so they are there when the script
+ * starts, and the page is drawn only once.
  */
 import { hearFirst } from './live.ts';
 import { askFirstLists } from './queries.ts';

@@ -1,6 +1,6 @@
 /**
- * The live overview of the node, one stream for the whole page. It says how old its last word is, and comes back by itself; where
- * the node has no room for one more listener, it is asked again and again instead.
+ * The node's live overview, as one stream for the whole page. It tracks the age of the last event and reconnects by itself. If the
+ * node accepts no further listener, it polls instead.
  */
 import { useSyncExternalStore } from 'react';
 import { FIRST } from '#actors/api/client.ts';

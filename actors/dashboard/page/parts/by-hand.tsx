@@ -1,4 +1,4 @@
-/** Blocks an address that nobody has accused, or lets one through whatever is detected. */
+/** The form that blocks an address by hand, or allows one whatever is detected. */
 import { Order } from './order.tsx';
 
 const HOUR_S = 3600;

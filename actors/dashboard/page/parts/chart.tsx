@@ -1,4 +1,4 @@
-/** Lines over time. Who cannot see it has the sentence that says what it shows. */
+/** A line chart over time, with a text alternative for screen readers. */
 import { useEffect, useRef } from 'react';
 import uPlot from 'uplot';
 import { clock } from './moment.tsx';

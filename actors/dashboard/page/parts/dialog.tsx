@@ -1,4 +1,4 @@
-/** A question that holds everything else up. The browser keeps the focus in it, and Escape leaves it. */
+/** A modal dialog. The browser keeps the focus in it, and Escape closes it. */
 import { type ReactNode, useEffect, useId, useRef } from 'react';
 
 type Props = { readonly title: string; readonly onClose: () => void; readonly children: ReactNode };

@@ -1,6 +1,6 @@
 /**
- * Catches what a page throws, so that the way to the other pages stays. Most often its code could not come, since the node was
- * away.
+ * An error boundary, so that navigation still works when a page throws. The usual cause is that its code could not be loaded while
+ * the node was down.
  */
 import { Component, type ReactNode } from 'react';
 import { Blank } from './states.tsx';

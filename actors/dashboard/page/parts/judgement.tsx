@@ -1,4 +1,4 @@
-/** Whether an incident was right, as people say: thresholds learn from it. */
+/** The form for a verdict on an incident, from which thresholds are learned. */
 import type { WholeAnomaly } from '../node/answers.ts';
 import { Moment } from './moment.tsx';
 import { Order } from './order.tsx';

@@ -1,4 +1,4 @@
-/** Who one is, and the ways to say so that this node has. */
+/** Shows who is logged in, and the login methods of this node. */
 import { type FormEvent, useState } from 'react';
 import { ask, PREFIX } from '../node/api.ts';
 import { client } from '../node/queries.ts';

@@ -1,4 +1,4 @@
-/** Times and ages: short for the eye, exact for whoever points at them. */
+/** Times and ages in short form, with the exact value on hover. */
 import { type PointerEvent, useEffect, useState } from 'react';
 import { useLive } from '../node/live.ts';
 import { ago, clockOf } from '../words/format.ts';

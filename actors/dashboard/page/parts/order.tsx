@@ -1,4 +1,4 @@
-/** Something that a person can do. It says what happens, asks for a reason once, and tells what came of it. */
+/** An action that an operator can take. It describes its effect, asks for a reason, and shows the outcome. */
 import { type FormEvent, type ReactNode, useState } from 'react';
 import { ask } from '../node/api.ts';
 import { client } from '../node/queries.ts';

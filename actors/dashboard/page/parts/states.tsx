@@ -1,4 +1,4 @@
-/** What stands where an answer is not, or not yet: each says which, and what to do. */
+/** Placeholders for data that is loading, missing or has failed. Each says which, and what to do. */
 import type { UseQueryResult } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
 import { Refusal } from '../node/api.ts';

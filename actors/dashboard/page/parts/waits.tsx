@@ -1,4 +1,4 @@
-/** What waits for a person, with the buttons where a click is all that is asked for. */
+/** The items that wait for an operator, with buttons where one click is enough. */
 import { Link } from 'wouter';
 import type { Overview, Policy } from '../node/answers.ts';
 import { usePolicies } from '../node/queries.ts';

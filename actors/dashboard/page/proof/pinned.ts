@@ -1,6 +1,6 @@
 /**
- * The genesis that this browser trusts: the first that it was shown, until a person says otherwise. Every proof is checked against
- * it, so a node that lies later is seen, and one that lied from the start is, as soon as somebody compares the hash.
+ * The genesis that this browser trusts: the first one that it saw, until the user replaces it. Every proof is checked against it, so
+ * a node that lies later is detected. One that lied from the start is detected when somebody compares the hash.
  */
 import type { Crypto } from '#proto/crypto.ts';
 import { checkGenesis, type Genesis } from '#proto/genesis.ts';

@@ -1,6 +1,6 @@
 /**
- * Whether lists have to be asked for again. They follow the counters of the node, but only every few seconds: a flood of reports
- * must not become a flood of questions.
+ * Decides when lists must be fetched again. They follow the node's counters, but only every few seconds, so that a flood of reports
+ * does not cause a flood of requests.
  */
 
 /** Each changes with what stands in a list. */

@@ -1,6 +1,6 @@
 /**
- * A busy node answers an overview without those who were late. What was known a moment ago still holds then, and nobody is called
- * silent for one late answer: a page that cries wolf is not read.
+ * Smooths over late components. A busy node returns an overview without them, so their previous values are kept for a moment, and
+ * one late answer does not mark a component as silent.
  */
 
 type Frame = {

@@ -1,4 +1,4 @@
-/** The way of an attack from its first packet into the firewalls, with the time that each step took. */
+/** The stages of an attack from its first packet to the firewalls, with the time that each took. */
 import { type Attack, isDry } from './attacks.ts';
 
 export type Step = {

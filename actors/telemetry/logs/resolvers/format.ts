@@ -1,6 +1,6 @@
 /**
- * The query logs of resolvers, alone or among other lines. A question is told at its own line, so that it counts once whether
- * answers are logged or not, and over a restart. While it waits for its turn, a later line may add that there is no such name.
+ * Parses the query logs of resolvers, alone or mixed with other lines. A query is recorded at its own line, so it counts once
+ * whether or not answers are logged, and across a restart. While it waits, a later line may add that the name does not exist.
  */
 import { renew } from '#proto/bounded-map.ts';
 import { unreachable } from '#proto/result.ts';

@@ -1,4 +1,4 @@
-/** The time with which a line begins, as syslog, journalctl and the resolvers themselves write it. */
+/** Parses the timestamp at the start of a line, as syslog, journalctl and the resolvers write it. */
 import { microsecondsOf } from '../format.ts';
 
 export type Stamp = {
