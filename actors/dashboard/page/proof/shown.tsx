@@ -1,5 +1,4 @@
 /** Says whether a policy is what the committee agreed on, as this browser has found out. */
-import './no-eval.ts';
 import { useState } from 'react';
 import type { WholePolicy } from '../node/answers.ts';
 import { useAnswer } from '../node/queries.ts';
