@@ -8,7 +8,7 @@ import type { RuntimeEvent } from './events.ts';
 import type { NodesOptions } from './remote/nodes.ts';
 import type { ShutdownPhase, SystemSpec } from './spec.ts';
 import { type System, startSystem as startSpec } from './system.ts';
-import { nodeSection } from './topology/schema.ts';
+import { nodeSection } from './topology/sections.ts';
 import { openReporter } from './unwatched.ts';
 
 export type SystemOptions = Omit<GroupOptions, 'name' | 'restart' | 'significant' | 'start'> &

@@ -5,7 +5,7 @@ import { keyPairIn } from '#native/crypto.ts';
 import { parsed } from '../child-spec.ts';
 import type { Nodes, SystemSpec } from '../spec.ts';
 import { nodesSection } from '../topology/nodes-section.ts';
-import { nodeSection } from '../topology/schema.ts';
+import { nodeSection } from '../topology/sections.ts';
 import { spread } from './spread.ts';
 
 export type NodesOptions = {

@@ -6,7 +6,7 @@ import type { KnownActor } from './actors.ts';
 import { get, type Located, nearest, plain, text } from './document.ts';
 import { didYouMean } from './nearest.ts';
 import type { Problem } from './problem.ts';
-import { SECTION_NAMES, THREADS_MAX } from './schema.ts';
+import { SECTION_NAMES, THREADS_MAX } from './sections.ts';
 import { type Line, linesOf } from './tree.ts';
 import type { TopologyView } from './view.ts';
 

@@ -1,8 +1,8 @@
 /** The settings that are in force: as a topology file again, or line by line with their origins. */
 import { get, type Located, plain } from './document.ts';
 import type { SourceLocation } from './problem.ts';
-import { ACTOR_SECTIONS } from './schema.ts';
 import { redact } from './secrets.ts';
+import { ACTOR_SECTIONS } from './sections.ts';
 import type { CheckedLine, Topology } from './topology.ts';
 
 /** One setting in force. */

@@ -3,7 +3,8 @@
  * settings of each actor.
  */
 import { actorNames, loadActor } from './actors.ts';
-import { actorLine, groupLine, SECTIONS, superviseSection, template, useLine } from './schema.ts';
+import { actorLine, groupLine, superviseSection, template, useLine } from './schema.ts';
+import { SECTIONS } from './sections.ts';
 import { type Shape, shapeOf } from './shape.ts';
 
 type Json = { [key: string]: unknown };

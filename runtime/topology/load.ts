@@ -20,14 +20,8 @@ import { checkMailboxes } from './mailboxes.ts';
 import { actorsNamed, applyToLines, applyToSections } from './overrides.ts';
 import { checkName, checkPlaces, viewsOfNodes } from './places.ts';
 import { type Problem, type SourceLocation, sortProblems } from './problem.ts';
-import {
-  ACTOR_SECTIONS,
-  actorLine,
-  groupLine,
-  SECTION_NAMES,
-  SECTIONS,
-  superviseSection,
-} from './schema.ts';
+import { actorLine, groupLine, superviseSection } from './schema.ts';
+import { ACTOR_SECTIONS, SECTION_NAMES, SECTIONS } from './sections.ts';
 import { environmentSettings, flagSettings } from './settings.ts';
 import { type Shape, shapeOf } from './shape.ts';
 import type { CheckedLine, GroupSettings, Sections, Topology } from './topology.ts';

@@ -5,7 +5,8 @@
 import { get, type Located, text } from './document.ts';
 import { unknownKey } from './issues.ts';
 import type { Problem } from './problem.ts';
-import { actorLine, groupLine, SECTION_NAMES } from './schema.ts';
+import { actorLine, groupLine } from './schema.ts';
+import { SECTION_NAMES } from './sections.ts';
 import { assign, matching, type Setting } from './settings.ts';
 import { type Shape, shapeOf } from './shape.ts';
 import { type Line, linesOf } from './tree.ts';

@@ -1,6 +1,7 @@
 import type { z } from 'zod';
 import type { Located } from './document.ts';
-import type { actorLine, groupLine, SECTIONS, superviseSection } from './schema.ts';
+import type { actorLine, groupLine, superviseSection } from './schema.ts';
+import type { SECTIONS } from './sections.ts';
 import type { Line } from './tree.ts';
 import type { TopologyView } from './view.ts';
 

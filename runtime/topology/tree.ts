@@ -2,7 +2,7 @@
 import { type Entry, get, items, type Located, plain, scalar, text } from './document.ts';
 import { didYouMean } from './nearest.ts';
 import type { Problem, SourceLocation } from './problem.ts';
-import { ACTOR_SECTIONS } from './schema.ts';
+import { ACTOR_SECTIONS } from './sections.ts';
 
 /** One line. `settings` holds its keys except `children`; `config` is among them. */
 export type Line = {

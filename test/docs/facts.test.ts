@@ -8,7 +8,7 @@ import { defaultParameters } from '#proto/genesis.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { STAGES } from '#runtime/metrics/snapshot.ts';
 import { ACTORS_ROOT, actorNames, loadActor } from '#runtime/topology/actors.ts';
-import { nodeSection } from '#runtime/topology/schema.ts';
+import { nodeSection } from '#runtime/topology/sections.ts';
 import { type Shape, shapeOf } from '#runtime/topology/shape.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 import { ROUTES } from './api-routes.ts';

@@ -10,14 +10,8 @@ import { policyRuleSchema } from '#proto/policy-rule.ts';
 import { WIRE_LIMITS } from '#proto/wire/topics.ts';
 import { ACTORS_ROOT, loadActor } from '#runtime/topology/actors.ts';
 import { nodesSection } from '#runtime/topology/nodes-section.ts';
-import {
-  actorLine,
-  databaseSection,
-  genesisSection,
-  groupLine,
-  nodeSection,
-  useLine,
-} from '#runtime/topology/schema.ts';
+import { actorLine, groupLine, useLine } from '#runtime/topology/schema.ts';
+import { databaseSection, genesisSection, nodeSection } from '#runtime/topology/sections.ts';
 import { type Shape, shapeOf } from '#runtime/topology/shape.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 import type { Page } from './pages.ts';
