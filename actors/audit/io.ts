@@ -21,7 +21,8 @@ export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
   const log = await openLogFile(port.dataDir, config, keys, crypto);
   const deliver = (message: Self): void => {
     // One result a command, and few commands at a time: a full mailbox here is a bug, not load.
-    if (!port.deliver(message)) throw new Error('audit cannot take its own result');
+    if (!port.deliver(message))
+      throw new Error('the mailbox of audit has no room for its own result');
   };
   const inbox = openInbox(port.dataDir, port.now);
   const ownKey = hex(keys.publicKey);

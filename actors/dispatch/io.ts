@@ -13,7 +13,7 @@ const MIGRATIONS = [
 ];
 
 const deliver = (port: IoPort<Self>, message: Self): void => {
-  if (!port.deliver(message)) throw new Error('dispatch does not take its own results');
+  if (!port.deliver(message)) throw new Error('the mailbox of dispatch is full of its own results');
 };
 
 const signedBy = ({ publicKey, sign }: KeyPair, work: Notices): readonly Uint8Array[] => {

@@ -169,7 +169,8 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
   );
   const deliver = (message: Self): void => {
     // One result a question that is itself bounded: a full mailbox here is a bug, not load.
-    if (!port.deliver(message)) throw new Error('feedback cannot take its own result');
+    if (!port.deliver(message))
+      throw new Error('the mailbox of feedback has no room for its own result');
   };
   return {
     commands: {

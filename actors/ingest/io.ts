@@ -17,7 +17,7 @@ const VERIFY_TASK = new URL('../../native/verify-task.ts', import.meta.url);
 const POOL_CLAIMS_MIN = 16;
 
 const deliver = (port: IoPort<Self>, message: Self): void => {
-  if (!port.deliver(message)) throw new Error('ingest does not take its own results');
+  if (!port.deliver(message)) throw new Error('the mailbox of ingest is full of its own results');
 };
 
 /** Copies the bytes. A view would take the whole buffer of the batch along to the other thread. */

@@ -74,7 +74,8 @@ export const io: Io<NotifyConfig, Self, Commands> = async (config, port) => {
   const end = new AbortController();
   const deliver = (message: Self): void => {
     // One result a command, and few commands at a time: a full mailbox here is a bug, not load.
-    if (!port.deliver(message)) throw new Error('notify cannot take its own result');
+    if (!port.deliver(message))
+      throw new Error('the mailbox of notify has no room for its own result');
   };
   return {
     commands: {

@@ -260,7 +260,7 @@ export const io: Io<PersistenceConfig, Self, Commands> = (config, port) => {
     deliver: (message) => {
       // At most two results a command, and commands go one at a time: a full mailbox here is a bug.
       if (port.deliver(message) || session.closing.signal.aborted) return;
-      throw new Error('persistence cannot take its own result');
+      throw new Error('the mailbox of persistence has no room for its own result');
     },
   };
   const tried = (work: () => Promise<Self>) => inTurn(session, () => attempt(session, work));

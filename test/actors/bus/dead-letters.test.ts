@@ -177,7 +177,10 @@ test('a replay goes in parts that a bus can take, and again where it was away fo
 
 test('what is not clear is refused: nothing chosen, a strange id, an unknown action or topic', async () => {
   expect(await dlq('replay')).toMatchObject({ code: 2, err: expect.stringMatching(/say which/) });
-  expect(await dlq('show', 'x')).toMatchObject({ code: 2, err: expect.stringMatching(/no id/) });
+  expect(await dlq('show', 'x')).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(/not the id/),
+  });
   expect(await dlq('lst')).toMatchObject({
     code: 2,
     err: expect.stringMatching(/did you mean list/),

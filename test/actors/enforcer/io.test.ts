@@ -25,7 +25,7 @@ test('after a call that failed the next ones have their turn, and the end closes
     deliver: (message: Self) => !isFull && told.push(message) > 0,
   };
   const { commands, close } = await io(config.parse({ key }), port);
-  await expect(commands.reconcile([])).rejects.toThrow(/cannot take its own result/);
+  await expect(commands.reconcile([])).rejects.toThrow(/no room for its own result/);
   isFull = false;
   await commands.reconcile([]);
   expect(told).toMatchObject([{ kind: 'reconciled', found: { isEqual: true } }]);

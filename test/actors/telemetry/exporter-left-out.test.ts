@@ -19,7 +19,7 @@ const FLOW = ['198.18.1.12', '10.5.12.254', 12, 3_000, 17, 90_000, 95_000] as co
 const HEAD = { seconds: SECONDS, uptimeMs: 100_000 };
 
 test.each([
-  [4, 'name no protocol'],
+  [4, 'without a protocol'],
   [2, 'without a packet or byte count'],
   [8, 'without a source or destination'],
   [12, 'without a source or destination'],

@@ -169,7 +169,7 @@ onBroker('changes', () => {
       insist(byPassword, message('password', 'k', 'after')),
       insist(byTls, message('certificate', 'k', 'after')),
     ];
-    await until(isSaid(byPassword, /refuses user or password: mend sasl/), PATIENCE_MS, 50);
+    await until(isSaid(byPassword, /refuses user or password: correct sasl/), PATIENCE_MS, 50);
     expect(JSON.stringify(byPassword.said)).not.toContain(USER.password);
     const untrusted = /is not signed by an authority that we trust.*tls\.ca/;
     await until(isSaid(byTls, untrusted), PATIENCE_MS, 50);

@@ -78,7 +78,7 @@ onBroker('the driver', () => {
       await (await openBus(broker, ['sasl'], both)).close();
       const wrong = { mechanism, username: USER.username, password: 'wrong-donkey' };
       const refused = await refusalOf(openBus(broker, ['sasl'], { brokers, sasl: wrong }));
-      expect(refused).toMatch(/refuses user or password: mend sasl/);
+      expect(refused).toMatch(/refuses user or password: correct sasl/);
       expect(refused).not.toContain('donkey');
     });
   }
@@ -92,7 +92,7 @@ onBroker('the driver', () => {
     await bus.close();
     const sasl = { ...right.sasl, password: 'wrong-donkey' };
     const refused = await refusalOf(openBus(broker, ['sasl'], { ...right, sasl }));
-    expect(refused).toMatch(/refuses user or password: mend sasl/);
+    expect(refused).toMatch(/refuses user or password: correct sasl/);
   });
 
   test('a listener that wants a password, and one that has another mechanism, are named', async () => {

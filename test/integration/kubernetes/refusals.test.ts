@@ -287,11 +287,11 @@ test('where a Service hides its clients from the pods, none can be kept from the
 });
 
 const WISHES: readonly (readonly [string, Wish, RegExp])[] = [
-  ['a rate', { action: 'rate_limit', target: { ips: [ATTACKER] } }, /no rates/],
+  ['a rate', { action: 'rate_limit', target: { ips: [ATTACKER] } }, /cannot limit rates/],
   [
     'a refusal that the sender sees',
     { action: 'reject', target: { ips: [ATTACKER] } },
-    /no refusal/,
+    /cannot reject/,
   ],
   ['pings alone', { target: { ips: [ATTACKER], protocols: ['icmp'] } }, /not protocol 1/],
   ['a tunnel alone', { target: { ips: [ATTACKER], protocols: ['tcp', 'gre'] } }, /not protocol 47/],

@@ -94,7 +94,7 @@ test('a file that is damaged, open to others or of a newer release is refused by
     writeFileSync(broken, text, { mode });
     return () => readAccounts(broken);
   };
-  expect(read('{')).toThrow(/no JSON/);
+  expect(read('{')).toThrow(/not valid JSON/);
   expect(read('{"version":2}')).toThrow(/version 2, which a newer release wrote/);
   expect(read('{"version":1,"users":[{}],"tokens":[]}')).toThrow(/damaged at users.0/);
   const faults: string[] = [];

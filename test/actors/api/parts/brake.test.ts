@@ -120,7 +120,7 @@ test('a body that is no such order is refused by the name of its field', async (
     [{ forS: 10, reason: '' }, 'reason', /reason/],
     [{ forS: 10, reason: 'ü'.repeat(129) }, 'reason', /256 bytes/],
     [{ forS: 10, reason: 'x', until: 1 }, 'until', /unknown field until; known here: forS, reason/],
-    [[], 'body', /no JSON object/],
+    [[], 'body', /not a JSON object/],
   ];
   for (const [body, parameter, why] of cases) {
     const answer = await send(one, { body: JSON.stringify(body) });

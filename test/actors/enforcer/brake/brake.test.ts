@@ -152,7 +152,7 @@ test('what cannot be taken away at once is said, and stands in the audit log', a
     {
       kind: 'brakeAnswered',
       outcome: 'failed',
-      text: expect.stringMatching(/pulled.*\(rejected: nft: busy\)/),
+      text: expect.stringMatching(/engaged.*\(rejected: nft: busy\)/),
     },
   ]);
   const events = readFileSync(auditFile(folder.path), 'utf8');
