@@ -17,6 +17,7 @@ import { inSources } from '../bundle/stacks.ts';
 import { endpoint } from '../control/endpoint.ts';
 import type { Crash } from '../events.ts';
 import { entryFile, isBundled } from '../own-modules.ts';
+import { heapLimits } from '../thread/heaps.ts';
 import { crashReason } from '../thread/host.ts';
 import { withDeadline } from '../thread/port.ts';
 import { onPosts } from '../thread/posts.ts';
@@ -120,7 +121,7 @@ export const bootThread = (boot: Boot): Blank => {
     name,
     workerData: { control: control.port1, main: calls.port1, modules, asked, rehearses },
     transferList: [control.port1, calls.port1],
-    ...(memoryMb === undefined ? {} : { resourceLimits: { maxOldGenerationSizeMb: memoryMb } }),
+    resourceLimits: heapLimits(memoryMb),
     ...(codeCache === undefined ? {} : { env: withCache(codeCache) }),
   });
   return { worker, control: control.port2, calls: calls.port2 };

@@ -1,11 +1,24 @@
-/** How much memory the heap of a thread begins with. */
+/** The sizes of a thread's heap. */
 import { setFlagsFromString } from 'node:v8';
+import type { ResourceLimits } from 'node:worker_threads';
 
 /**
  * V8 lets the young generation of a quiet thread shrink to 1 MiB and then collects it about once a second, which was a
  * sixth of what an idle node costs (bench/idle.ts). One of 4 MiB is collected every few seconds.
  */
 const SEMI_SPACE_MIN_MIB = 4;
+
+/**
+ * V8 doubles a young generation whenever enough has survived in it, so that of any steadily working thread reaches 128 MiB within
+ * minutes. This limit counts three semi-spaces, of which two are in memory.
+ */
+const YOUNG_MAX_MIB = 24;
+
+/** Without a limit on its heap, a thread keeps V8's own sizes. */
+export const heapLimits = (memoryMb: number | undefined): ResourceLimits =>
+  memoryMb === undefined
+    ? {}
+    : { maxOldGenerationSizeMb: memoryMb, maxYoungGenerationSizeMb: YOUNG_MAX_MIB };
 
 /** For the threads that are born from now on. */
 export const widenYoungHeaps = (): void => {
