@@ -1,6 +1,7 @@
 /** A login at a provider has no page of ours around it, so a browser that is refused there is shown one. */
 import { createHash } from 'node:crypto';
 import type { FastifyInstance } from 'fastify';
+import { NOTICE_HEAD } from '../http/notice-head.ts';
 import { PROBLEM_TYPE, type Problem } from '../http/problem.ts';
 
 const STYLE =
@@ -11,13 +12,7 @@ const POLICY = `default-src 'none'; style-src 'sha256-${STYLE_HASH}'; img-src da
 const asText = (text: string): string =>
   text.replace(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
 
-const pageOf = ({ detail }: Problem): string => `<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark">
-<link rel="icon" href="data:,">
-<title>CyberMesh</title>
+const pageOf = ({ detail }: Problem): string => `${NOTICE_HEAD}
 <style>${STYLE}</style>
 <h1>The login has failed.</h1>
 <p>${asText(detail)}</p>

@@ -9,6 +9,7 @@ import { gunzipSync } from 'node:zlib';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod } from 'fastify';
 import { FIRST, KNOWN } from '../client.ts';
 import { ProblemError } from './conventions.ts';
+import { NOTICE_HEAD } from './notice-head.ts';
 import { PREFIX } from './routes.ts';
 
 /** Where the files are: `index.html.gz`, and `assets/` with names that change with their content. */
@@ -52,13 +53,7 @@ const linksFor = ({ url }: FastifyRequest): string => {
 
 /** In a checkout the page is built for the first who opens it. Whoever waits for longer is told, and the browser asks again. */
 const PATIENCE_MS = 3000;
-const PREPARING = `<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark">
-<link rel="icon" href="data:,">
-<title>CyberMesh</title>
+const PREPARING = `${NOTICE_HEAD}
 <h1>This page is being built.</h1>
 <p>It was changed since somebody opened it last, and comes by itself in a few seconds.</p>
 </html>
