@@ -2,9 +2,10 @@
  * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
  * is right.
  *
- *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--busy visits] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--timeouts kind] [--zeek | --eve | --suricata] [part of a name ...]
+ *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--coverage] [--busy visits] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--timeouts kind] [--zeek | --eve | --suricata] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
+ * `--coverage` adds the floods that last or change, and for each flood how much of it the policies apply to.
  * `--busy`: the target is a web server with so many visits a second, of about 30 packets each.
  * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
@@ -15,6 +16,7 @@
  */
 import { parseArgs } from 'node:util';
 import { atBusyServer } from '#test/lab/busy-server.ts';
+import { CAMPAIGNS } from '#test/lab/campaigns.ts';
 import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';
 import { TIMEOUTS, type Timeouts } from '#test/lab/router.ts';
 import { isRouterQuirk, ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
@@ -22,6 +24,7 @@ import { SCENARIOS, type Scenario, SPLITS, type Split } from '#test/lab/scenario
 import { markdown } from '../kit/markdown.ts';
 import { type Course, courseOf } from './evaluation/allowance.ts';
 import { expectedOf } from './evaluation/classes.ts';
+import { type Coverage, coverageOf } from './evaluation/coverage.ts';
 import { calibrationTable } from './evaluation/page.ts';
 import { calibrationOf, type Outcome } from './evaluation/score.ts';
 import { type Judged, judgeVariant } from './evaluation/variant.ts';
@@ -65,6 +68,14 @@ const rowOf = (scenario: Scenario, judged: readonly Judged[]): string[] => {
   ];
 };
 
+const coverageCells = (covered: readonly Coverage[]): string[] => {
+  if (covered.length === 0) return ['-', '-', '-'];
+  const shares = covered.map(({ share }) => share);
+  const sum = shares.reduce((all, one) => all + one);
+  const gapS = Math.max(...covered.map((one) => one.gapS));
+  return [percent(sum, shares.length), percent(Math.min(...shares), 1), String(gapS)];
+};
+
 /** What the allowance of a scenario has changed, in all its variants; nothing where it has none. */
 const allowanceLines = async ({ name }: Scenario, judged: readonly Judged[]): Promise<string[]> => {
   const courses: Course[] = [];
@@ -88,6 +99,7 @@ const OPTIONS = {
   first: { type: 'string', default: '1' },
   ml: { type: 'boolean', default: false },
   all: { type: 'boolean', default: false },
+  coverage: { type: 'boolean', default: false },
   router: { type: 'boolean', default: false },
   zeek: { type: 'boolean', default: false },
   eve: { type: 'boolean', default: false },
@@ -151,7 +163,8 @@ const main = async (): Promise<void> => {
   const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
   const wanted = ({ name, class: of }: Scenario): boolean =>
     positionals.length === 0 || positionals.some((part) => `${of} ${name}`.includes(part));
-  const scenarios = SCENARIOS.filter(wanted)
+  const scenarios = [...SCENARIOS, ...(values.coverage ? CAMPAIGNS : [])]
+    .filter(wanted)
     .map((one) => (values.busy === '' ? one : atBusyServer(one, countOf(values, 'busy'))))
     .map((one) => sensed(values, one));
   if (scenarios.length === 0) throw new Error(`no scenario is called ${positionals.join(' or ')}`);
@@ -166,15 +179,19 @@ const main = async (): Promise<void> => {
     '95 % s',
     'false, drops',
     'attacker dropped',
+    ...(values.coverage ? ['packets covered: mean', 'worst', 'longest gap s'] : []),
   ];
   console.log(markdown(head, []));
   const outcomes: Outcome[] = [];
   const allowances: string[] = [];
   for (const scenario of scenarios) {
     const judged: Judged[] = [];
+    const covered: Coverage[] = [];
     for (let variant = first; variant < first + variants; variant += 1) {
-      const one = await judgeVariant(scenario, split, variant, values.ml);
+      const { inbound, ...one } = await judgeVariant(scenario, split, variant, values.ml);
       judged.push(one);
+      const flood = values.coverage && scenario.class === 'ddos' ? inbound() : [];
+      if (flood.length > 0) covered.push(coverageOf(flood, one.told));
       for (const incident of one.incidents) {
         const { confidence } = incident;
         outcomes.push({ confidence, right: isRight(scenario, incident) });
@@ -184,7 +201,8 @@ const main = async (): Promise<void> => {
       if (values.all && isOdd) console.error(`${scenario.name} ${variant}: ${words(one)}`);
     }
     // Each line as soon as it is known: all of them take minutes.
-    console.log(`| ${rowOf(scenario, judged).join(' | ')} |`);
+    const cells = [...rowOf(scenario, judged), ...(values.coverage ? coverageCells(covered) : [])];
+    console.log(`| ${cells.join(' | ')} |`);
     allowances.push(...(await allowanceLines(scenario, judged)));
   }
   for (const line of allowances) console.log(`\n${line}`);

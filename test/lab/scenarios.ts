@@ -24,7 +24,7 @@ import type { Timeouts } from './router.ts';
 import type { RouterQuirk } from './router-quirks.ts';
 import { routines } from './routines.ts';
 import { type Probe, protocolScan, scan, webScan } from './scans.ts';
-import { newScene, recorded, type Scene, type Views } from './scene.ts';
+import { insideOf, newScene, recorded, type Scene, type Views } from './scene.ts';
 import { rushHour } from './services.ts';
 import {
   fewVisitors,
@@ -246,6 +246,8 @@ export type Made = {
   readonly packets: readonly LabPacket[];
   /** When the attack began, microseconds since 1970. */
   readonly attackUs: number;
+  /** The packets of the attack that go to a host of the network. */
+  readonly inbound: () => readonly LabPacket[];
   readonly allowed: Allowed | undefined;
 };
 
@@ -256,10 +258,18 @@ export const make = (scenario: Scenario, split: Split, variant: number): Made =>
   const before = scene.packets.length;
   scenario.make(scene);
   let attackUs = Number.POSITIVE_INFINITY;
-  for (const packet of scene.packets.slice(before)) attackUs = Math.min(attackUs, packet.timeUs);
+  const attack = scene.packets.slice(before);
+  for (const packet of attack) attackUs = Math.min(attackUs, packet.timeUs);
+  const isInside = insideOf(scene);
+  const inbound = (): readonly LabPacket[] => attack.filter(({ to }) => isInside(to));
   const { heard = recorded, sampling = 1 } = scenario;
   const isLookedAt = (): boolean => sampling === 1 || scene.rng.unit() * sampling < 1;
-  return { packets: heard(scene).filter(isLookedAt), attackUs, allowed: scenario.allowed?.(scene) };
+  return {
+    packets: heard(scene).filter(isLookedAt),
+    attackUs,
+    inbound,
+    allowed: scenario.allowed?.(scene),
+  };
 };
 
 export const fileOf = (scenario: Scenario, split: Split, variant: number): string =>

@@ -16,7 +16,7 @@ import type { Allowed } from '#test/lab/allowed-scanner.ts';
 import { captureOf, isArp, type LabPacket, UDP } from '#test/lab/packet.ts';
 import { exportsOf } from '#test/lab/router.ts';
 import { ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
-import { make, type Scenario, type Split } from '#test/lab/scenarios.ts';
+import { type Made, make, type Scenario, type Split } from '#test/lab/scenarios.ts';
 import { address } from '#test/lab/scene.ts';
 import { eveLogOf } from '#test/lab/suricata.ts';
 import { zeekLogsOf } from '#test/lab/zeek.ts';
@@ -158,8 +158,8 @@ export const judgeVariant = async (
   variant: number,
   ml: boolean,
   ensemble: { readonly [setting: string]: unknown } = {},
-): Promise<Judged> => {
-  const { packets, attackUs, allowed } = make(scenario, split, variant);
+): Promise<Judged & Pick<Made, 'inbound'>> => {
+  const { packets, attackUs, inbound, allowed } = make(scenario, split, variant);
   const { incidents, hours, told } = await judge(stepsTo(scenario, packets), { ml, ensemble });
   const expected = expectedOf(scenario.class) ?? [];
   const right = incidents.filter(
@@ -168,5 +168,5 @@ export const judgeVariant = async (
   );
   const alertUs = Math.min(...right.map((one) => one.alertUs));
   const rightS = right.length === 0 ? undefined : (alertUs - attackUs) / 1e6;
-  return { hours, incidents, rightS, told, allowed };
+  return { hours, incidents, rightS, told, allowed, inbound };
 };
