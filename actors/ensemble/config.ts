@@ -124,6 +124,14 @@ export const config = z.strictObject({
     .max(1_000)
     .default(4)
     .describe('An incident is published again when it has grown by this factor'),
+  floodRepeatS: z
+    .int()
+    .min(10)
+    .max(86_400)
+    .default(55)
+    .describe(
+      'In its first two hours, a rate-limited flood is published again at this interval, so that an expired limit is soon replaced',
+    ),
   repeatS: z
     .int()
     .min(10)

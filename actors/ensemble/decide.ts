@@ -3,12 +3,14 @@ import type { Crypto } from '#proto/crypto.ts';
 import { F, FLOW, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';
 import { scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
+import { type AttackVector, plainVector, vectorsIn } from './attack-vectors.ts';
 import type { Pending, Verdict } from './batches.ts';
 import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
-import { findingAt } from './findings.ts';
+import { type Finding, findingAt } from './findings.ts';
 import { type Growth, grown, postpone } from './growth.ts';
-import { type Incidents, isDenial, isFlooding, sight } from './incidents.ts';
+import { isDenial } from './incident.ts';
+import { type Incidents, isFlooding, sight } from './incidents.ts';
 import { continuesFlood } from './lasting-floods.ts';
 import { ENGINES, type Engine } from './protocol.ts';
 import {
@@ -218,19 +220,26 @@ const withReasons = (
   return { ...decided, voices };
 };
 
-const severityOf = (
-  config: EnsembleConfig,
-  batch: Pending,
-  row: number,
-  threat: Threat,
-): number => {
+/** What the rules have found in the subject. */
+const ruledOn = (batch: Pending, row: number, threat: Threat): Finding | undefined => {
   const rules = batch.verdicts.get('rules');
   // Below that they have no finding, and most flows of a flood are below.
   const isFound = rules !== undefined && scoreAt(rules.scores, row, threat) >= RECALLED_FROM;
-  const said = isFound ? (findingAt(rules.findings, row, threat)?.severity ?? 0) : 0;
-  const severity = said > 0 ? said : config.severity[threat];
-  return Math.min(10, Math.max(1, Math.round(severity)));
+  return isFound ? findingAt(rules.findings, row, threat) : undefined;
 };
+
+const severityOf = (config: EnsembleConfig, threat: Threat, said = 0): number =>
+  Math.min(10, Math.max(1, Math.round(said > 0 ? said : config.severity[threat])));
+
+const vectorsOf = (
+  batch: Pending,
+  row: number,
+  subject: Subject,
+  ruled: Finding | undefined,
+): readonly AttackVector[] =>
+  subject.kind === 'flow'
+    ? [plainVector(subject)]
+    : vectorsIn(batch.aggregates, row - batch.flows, subject, ruled?.reasons ?? []);
 
 const MODEL_PREFIX = 'ml.';
 
@@ -303,10 +312,12 @@ const decideSubject = (
     const opinions = withRecalled(recall, keys, subject, suspect, row, heard);
     const decided = voteOf(deciding, nameOf(family, heard, subject), subject, opinions);
     if (decided === undefined || !decided.publish) continue;
-    const severity = severityOf(config, batch, row, decided.threat);
+    const ruled = ruledOn(batch, row, decided.threat);
+    const severity = severityOf(config, decided.threat, ruled?.severity);
+    const vectors = isDenial(decided.threat) ? vectorsOf(batch, row, subject, ruled) : [];
     const about = subjectOf(decided.threat, subject, isOfSource(batch, row, decided.threat));
     const ofOthers = recalledOfOthers(recall, keys, suspect, opinions.slice(heard.length));
-    const sighting = { subject: about, vote: decided, severity, ofOthers };
+    const sighting = { subject: about, vote: decided, severity, ofOthers, vectors };
     const incident = sight(config, deciding.incidents, sighting);
     if (incident === undefined) continue;
     const told = withReasons(decided, recall, keys, row, heard);
@@ -316,7 +327,8 @@ const decideSubject = (
         : windowFacts(batch.aggregates, row - batch.flows);
     const models = modelsOf(batch, row, told);
     const unreached = unreachedBy(batch, row, told);
-    const decision = { incident, subject: about, vote: told, models, facts, unreached };
+    const { limit } = incident;
+    const decision = { incident, limit, subject: about, vote: told, models, facts, unreached };
     if (batch.isRecorded && incident.tellings > 1) postpone(deciding.growth, decision, batch.seq);
     else tellings.push(tellingOf(config, deciding.networks, decision, deciding.crypto));
   }

@@ -5,11 +5,13 @@ import type { Crypto } from '#proto/crypto.ts';
 import { encodeEvidenceBlob } from '#proto/evidence-blob.ts';
 import { type Cidr, contains, parseIp } from '#proto/ip.ts';
 import type { JsonObject } from '#proto/json.ts';
+import { ALL_PORTS } from './attack-vectors.ts';
 import type { EnsembleConfig } from './config.ts';
 import { countsOf } from './counts.ts';
-import { accusersOf, type Incident, isDroppable, sourceOf } from './incidents.ts';
+import { accusersOf, type Incident, isDroppable, sourceOf } from './incident.ts';
 import { NAMES_MAX, soleName } from './names.ts';
 import type { Engine } from './protocol.ts';
+import type { RateLimit } from './rate-limits.ts';
 import type { Subject } from './subjects.ts';
 import type { Reason, Vote } from './vote.ts';
 
@@ -76,8 +78,15 @@ export const modelVersionOf = (models: Models): string =>
 const everyName = (names: ReadonlyMap<string, number>): string[] =>
   names.has('') || names.size >= NAMES_MAX ? [] : [...names.keys()].sort();
 
+const portsOf = ({ ports }: Incident, limit: RateLimit | undefined): number[] => {
+  if (limit === undefined) return [...ports].sort((a, b) => a - b);
+  return limit.port === ALL_PORTS ? [] : [limit.port];
+};
+
 export type Decision = {
   readonly incident: Incident;
+  /** The rate limit that is asked for, if the incident is a flood whose source cannot be dropped. */
+  readonly limit: RateLimit | undefined;
   readonly subject: Subject;
   readonly vote: Vote;
   readonly models: Models;
@@ -91,7 +100,7 @@ export type Decision = {
 export const tellingOf = (
   config: EnsembleConfig,
   networks: readonly Cidr[],
-  { incident, subject, vote, models, facts, unreached }: Decision,
+  { incident, limit, subject, vote, models, facts, unreached }: Decision,
   crypto: Pick<Crypto, 'sha256'>,
 ): Telling => {
   const source = sourceOf(incident);
@@ -100,7 +109,6 @@ export const tellingOf = (
   const shown = (name: string): string => (withheld.includes(name) ? '' : name);
   const counts = countsOf(incident.counted);
   const engines = voicesOf(vote);
-  const ports = [...incident.ports].sort((a, b) => a - b);
   const evidence = encodeEvidenceBlob(
     { evidenceType: 'detection', refs: [], coc: [] },
     {
@@ -131,8 +139,8 @@ export const tellingOf = (
     model_version: modelVersionOf(models),
     src_ip: shown(source),
     dst_ip: shown(target),
-    dst_ports: ports,
-    protocol: subject.protocol,
+    dst_ports: portsOf(incident, limit),
+    protocol: (limit ?? subject).protocol,
     spoofable: !isDroppable(incident, source),
     first_seen_ms: incident.firstMs,
     last_seen_ms: incident.lastMs,

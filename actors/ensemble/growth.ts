@@ -7,8 +7,8 @@ import type { Decision } from './evidence.ts';
 
 type Grown = { decision: Decision; readonly sinceSeq: number };
 
-/** By the number of the incident, oldest first. */
-export type Growth = Map<number, Grown>;
+/** By incident and rate limit, oldest first. Reports that ask for different limits are not merged. */
+export type Growth = Map<string, Grown>;
 
 /** Batches of at most 1,000 flows or packets: some seconds of reading. */
 const BATCHES = 64;
@@ -17,10 +17,11 @@ const INCIDENTS_MAX = 256;
 
 /** The incident has been told, and is due again. What is most certain of all that is told together is told. */
 export const postpone = (growth: Growth, decision: Decision, seq: number): void => {
-  const { incident, vote } = decision;
-  const known = growth.get(incident.number);
+  const { incident, limit, vote } = decision;
+  const key = `${incident.number}|${limit?.protocol}|${limit?.port}`;
+  const known = growth.get(key);
   if (known === undefined) {
-    growth.set(incident.number, { decision, sinceSeq: seq });
+    growth.set(key, { decision, sinceSeq: seq });
     return;
   }
   incident.tellings -= 1;
@@ -30,9 +31,9 @@ export const postpone = (growth: Growth, decision: Decision, seq: number): void 
 /** What is due after the batch `seq`; all of it where the file ends there. */
 export const grown = (growth: Growth, seq: number, isFileEnd: boolean): readonly Decision[] => {
   const due: Decision[] = [];
-  for (const [incident, { decision, sinceSeq }] of growth) {
+  for (const [key, { decision, sinceSeq }] of growth) {
     if (!isFileEnd && seq - sinceSeq < BATCHES && growth.size <= INCIDENTS_MAX) break;
-    growth.delete(incident);
+    growth.delete(key);
     due.push(decision);
   }
   return due;

@@ -32,6 +32,8 @@ export type Proof = {
 
 export type Subject = {
   readonly kind: 'flow' | 'window';
+  /** Of a window. */
+  readonly spanMs?: number;
   /** '' where there are many. */
   readonly source: string;
   readonly target: string;
@@ -239,6 +241,7 @@ export const windowSubject = (view: DataView, row: number): Subject => {
   const other = isSole ? nameAt(view, row * size + offset.topPeer) : '';
   return {
     kind: 'window',
+    spanMs: get.spanMs(view, row),
     source: isSource ? own : other,
     target: isSource ? other : own,
     ports: portsOf(view, row, protocol),

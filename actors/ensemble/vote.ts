@@ -13,6 +13,10 @@ export type Reason = {
   readonly technique?: string;
 };
 
+/** A rule gives its reason as `<rule>.<statistic>`. */
+export const statisticOf = ({ feature }: Pick<Reason, 'feature'>): string =>
+  feature.slice(feature.indexOf('.') + 1);
+
 /** What one engine says of one subject and threat. */
 export type Opinion = {
   readonly engine: Engine;

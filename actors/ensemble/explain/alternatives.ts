@@ -6,7 +6,7 @@ import { LOGIN_DOUBT } from '#proto/flow-batch.ts';
 import type { Json } from '#proto/json.ts';
 import { derivePolicy } from '#proto/policy-derivation.ts';
 import { THREATS } from '#proto/threats.ts';
-import { ACCUSERS_MIN } from '../incidents.ts';
+import { ACCUSERS_MIN } from '../incident.ts';
 import { ENGINES, type Engine } from '../protocol.ts';
 import { ACCUSES_FROM, type Opinion, voteOn } from '../vote.ts';
 import { figure } from './figures.ts';

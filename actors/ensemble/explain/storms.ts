@@ -2,14 +2,13 @@
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { isGroup } from '#proto/group-address.ts';
 import { parseIp } from '#proto/ip.ts';
+import { statisticOf } from '../vote.ts';
 
 /** What the rules have counted beyond their limits, by the names of the statistics. */
 export const countedIn = ({ engines }: AnomalyPayload): readonly string[] =>
   engines
     .filter(({ engine }) => engine === 'rules')
-    .flatMap(({ reasons }) =>
-      reasons.map(({ feature }) => feature.slice(feature.indexOf('.') + 1)),
-    );
+    .flatMap(({ reasons }) => reasons.map(statisticOf));
 
 export const isArpStorm = (payload: AnomalyPayload): boolean =>
   countedIn(payload).includes('arpMessages');

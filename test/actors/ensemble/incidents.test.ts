@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { config } from '#actors/ensemble/config.ts';
 import { countsOf } from '#actors/ensemble/counts.ts';
+import { isDroppable } from '#actors/ensemble/incident.ts';
 import {
   type Incidents,
   incidentKeys,
-  isDroppable,
   isFlooding,
   newIncidents,
   sight,
@@ -112,6 +112,35 @@ test('an attack that goes on without growing is told again when the first policy
     return see(incidents, 'port_scan', { packets, firstMs, lastMs }) !== undefined;
   });
   expect(told).toEqual([0, 11]);
+});
+
+test('a report of growth does not put off the one that replaces an expired policy', () => {
+  const incidents = newIncidents();
+  const told = Array.from({ length: 20 }, (_, minute) => minute).filter((minute) => {
+    const [firstMs, lastMs] = [minute * 60_000, minute * 60_000 + 10_000];
+    const packets = { 0: 1_000, 8: 4_000 }[minute] ?? 1;
+    return see(incidents, 'port_scan', { packets, firstMs, lastMs }) !== undefined;
+  });
+  expect(told).toEqual([0, 8, 11]);
+});
+
+test('of many hosts that flood one target, only one is reported again to renew its limit', () => {
+  const incidents = newIncidents();
+  const toldAt = (lastMs: number): number =>
+    ['a', 'b', 'c'].filter((source) => see(incidents, 'dos', { source, lastMs })).length;
+  expect([2_000, 30_000, 58_000].map(toldAt)).toEqual([3, 0, 1]);
+});
+
+test('an exploit that has worked is reported, though the attempts before it were', () => {
+  const incidents = newIncidents();
+  const told = [4, 5, 7, 7].map((severity) => see(incidents, 'malware_c2', {}, severity)?.severity);
+  expect(told).toEqual([4, undefined, 7, undefined]);
+});
+
+test('botnets that guess passwords at two servers are two incidents', () => {
+  const incidents = newIncidents();
+  const at = (target: string) => see(incidents, 'brute_force', { source: '', target })?.number;
+  expect(['192.0.2.8', '192.0.2.9'].map(at)).toEqual([1, 2]);
 });
 
 test('one attack is told once, and again when it has grown fourfold', () => {

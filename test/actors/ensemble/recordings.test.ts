@@ -57,6 +57,22 @@ const scanned = (h: Host, seq: number, ports: number, score: number, isLast = fa
 const answer = (seq: unknown, id: string): Self =>
   ({ kind: 'published', id, outcome: 'published', epoch: 1, seq }) as Self;
 
+test('the updates of a recorded flood are not merged where they ask for different limits', () => {
+  const h = host({}, { isRecorded: true });
+  const reports = ['tcpPackets', 'udpPackets', 'icmpPackets'].flatMap((counter, k) => {
+    const window = windowOf(A);
+    for (const name of ['tcpPackets', 'synOnly'] as const)
+      WINDOW.set[name](recordsOf(window), 0, 0);
+    WINDOW.set[counter as 'tcpPackets'](recordsOf(window), 0, 100);
+    h.batch(k + 1, window, k === 2);
+    for (const engine of ['math', 'ml'] as const) h.abstains(engine, k + 1);
+    const all = told(h.says('rules', k + 1, 0.95, 'dos'), 'signer');
+    for (const { seq } of all) h.step(answer(seq, `id-${seq}`));
+    return all;
+  });
+  expect(reports.map((one) => payloadOf(one).protocol)).toEqual(['tcp', 'udp', 'icmp']);
+});
+
 test('an attack in a recording is told at once, and its growth together at the end of the file', () => {
   const h = host({}, { isRecorded: true });
   const [first] = told(alarm(h, 1), 'signer');

@@ -1,0 +1,168 @@
+/** What is known of one attack, and whether that is enough to drop its source. */
+import type { Threat } from '#proto/threats.ts';
+import type { AttackVector } from './attack-vectors.ts';
+import { addFlow, addWindow, type Counted, newCounted } from './counts.ts';
+import { beganWithin } from './density.ts';
+import { addName, onlyName, soleName } from './names.ts';
+import { ENGINES, type Engine } from './protocol.ts';
+import type { RateLimit } from './rate-limits.ts';
+import { isProven, type Subject } from './subjects.ts';
+import { ACCUSES_FROM, type Vote } from './vote.ts';
+
+export type Sighting = {
+  readonly subject: Subject;
+  readonly vote: Vote;
+  readonly severity: number;
+  /** Engines whose voice was recalled from what others did to the same target. */
+  readonly ofOthers?: readonly Engine[];
+  /** Of a flood, as far as the sighting shows them. */
+  readonly vectors?: readonly AttackVector[];
+};
+
+export type Incident = {
+  /** From 1, in the order of their beginning. */
+  readonly number: number;
+  threat: Threat;
+  firstMs: number;
+  lastMs: number;
+  readonly counted: Counted;
+  flowSightings: number;
+  /** When the newest flows of a flood that has not been told began. */
+  begins: readonly number[];
+  windowSightings: number;
+  /** Sources that what was sighted could not have come from unless they sent it: nobody forged them. */
+  readonly proven: Set<string>;
+  /** Of its sources, those behind which several clients were seen. */
+  readonly shared: Set<string>;
+  /** Passwords are only presumed to be guessed, by the sizes of flows. */
+  isPresumed?: boolean;
+  /** By source, the engines that have accused it. */
+  readonly accusers: Map<string, Set<Engine>>;
+  readonly sources: Map<string, number>;
+  readonly targets: Map<string, number>;
+  /** The targets again, with those of what is held against the source alone. */
+  readonly peers: Map<string, number>;
+  readonly ports: Set<number>;
+  confidence: number;
+  severity: number;
+  /** Packets when it was told last; 0 = not told yet. */
+  toldPackets: number;
+  /** `lastMs` when it was told last, other than for a rate limit alone. */
+  toldMs: number;
+  /** `lastMs` of the newest report from which a policy may have come. */
+  policyMs: number;
+  toldSeverity: number;
+  /** The rate limit on its target that the newest report asks for. */
+  limit: RateLimit | undefined;
+  /** It has been told that its source may be dropped. */
+  toldDroppable: boolean;
+  tellings: number;
+};
+
+export const ACCUSERS_MIN = 2;
+/**
+ * The model judges single flows and `math` a change of habit, so both agree that an API client which has become busier is a flood.
+ * Only a rule knows how much is too much, and only from the score at which it reports by itself.
+ */
+const FLOOD_RULE_FROM = 0.9;
+
+export const isDenial = (threat: Threat): boolean => threat === 'dos' || threat === 'ddos';
+
+/** The engines that have accused this source; without one, those that have spoken for the incident at all. */
+export const accusersOf = ({ accusers }: Incident, source: string): Engine[] =>
+  ENGINES.filter((engine) =>
+    source === ''
+      ? accusers.values().some((engines) => engines.has(engine))
+      : accusers.get(source)?.has(engine),
+  );
+
+/**
+ * Whether everything of this source may be dropped: nobody forged its address, nobody else is behind it, and two engines
+ * that know nothing of each other accuse it. Any of them can be wrong; who is blocked by mistake pays for it.
+ */
+export const isDroppable = (incident: Incident, source: string): boolean => {
+  const { proven, shared, isPresumed } = incident;
+  if (source === '' || !proven.has(source) || shared.has(source) || isPresumed) return false;
+  const accusers = accusersOf(incident, source);
+  if (isDenial(incident.threat) && !accusers.includes('rules')) return false;
+  return accusers.length >= ACCUSERS_MIN;
+};
+
+const PORTS_MAX = 64;
+
+export const newIncident = (number: number, { subject, vote }: Sighting): Incident => ({
+  number,
+  threat: vote.threat,
+  firstMs: subject.firstMs,
+  lastMs: subject.lastMs,
+  counted: newCounted(),
+  flowSightings: 0,
+  begins: [],
+  windowSightings: 0,
+  proven: new Set(),
+  shared: new Set(),
+  accusers: new Map(),
+  sources: new Map(),
+  targets: new Map(),
+  peers: new Map(),
+  ports: new Set(),
+  confidence: 0,
+  severity: 0,
+  toldPackets: 0,
+  toldMs: 0,
+  policyMs: 0,
+  toldSeverity: 0,
+  limit: undefined,
+  toldDroppable: false,
+  tellings: 0,
+});
+
+const addStanding = (incident: Incident, { subject, vote, ofOthers }: Sighting): void => {
+  const { source } = subject;
+  if (isProven(vote.threat, subject)) incident.proven.add(source);
+  if (subject.isShared === true) incident.shared.add(source);
+  if (subject.isForgeable === true) return;
+  const accusers = incident.accusers.get(source) ?? new Set();
+  incident.accusers.set(source, accusers);
+  for (const { engine, score } of vote.voices) {
+    const from = engine === 'rules' && isDenial(vote.threat) ? FLOOD_RULE_FROM : ACCUSES_FROM;
+    if (score >= from && !ofOthers?.includes(engine)) accusers.add(engine);
+  }
+};
+
+export const add = (incident: Incident, sighting: Sighting): void => {
+  const { subject, vote, severity } = sighting;
+  incident.firstMs = Math.min(incident.firstMs, subject.firstMs);
+  incident.lastMs = Math.max(incident.lastMs, subject.lastMs);
+  if (subject.kind === 'flow') {
+    addFlow(incident.counted, subject);
+    incident.flowSightings += 1;
+    if (isDenial(vote.threat) && incident.tellings === 0) {
+      incident.begins = beganWithin(incident.begins, subject.firstMs);
+    }
+  } else {
+    incident.windowSightings += 1;
+    addWindow(incident.counted, subject);
+  }
+  addName(incident.sources, subject.source);
+  // Only the sources that are kept can be named, and no others may take their places.
+  if (incident.sources.has(subject.source)) addStanding(incident, sighting);
+  if (vote.threat === 'brute_force' && subject.isPresumed === true) incident.isPresumed = true;
+  addName(incident.targets, subject.target);
+  addName(incident.peers, subject.peer ?? subject.target);
+  for (const port of subject.ports) if (incident.ports.size < PORTS_MAX) incident.ports.add(port);
+  if (vote.confidence >= incident.confidence) {
+    incident.confidence = vote.confidence;
+    incident.threat = vote.threat;
+  }
+  incident.severity = Math.max(incident.severity, severity);
+};
+
+/** Where several flood a target, its windows name none of them. They must not hide a source that its own windows convict. */
+export const sourceOf = (incident: Incident): string => {
+  const only = onlyName(incident.sources);
+  return isDroppable(incident, only) ? only : soleName(incident.sources);
+};
+
+export const hasDroppable = (incident: Incident): boolean =>
+  incident.proven.size > 0 && isDroppable(incident, sourceOf(incident));
