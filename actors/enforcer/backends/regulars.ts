@@ -9,7 +9,7 @@ import type { Contents, Element } from './set-elements.ts';
 export const TALKER_MS = 600_000;
 /** How long somebody has to have been there. An attack is noticed within seconds. */
 export const REGULAR_MS = 300_000;
-/** Who was silent for longer only looks as if it had been there all the time. */
+/** After a longer silence the count begins anew. A flooder is noted before its limit and again when that ends, but not in between. */
 const SILENT_MS = 60_000;
 export const CLIENT_MS = 3_600_000;
 
@@ -19,12 +19,13 @@ export const regulars = () => {
   return {
     /** `talkers` as the firewall shows them at `atMs`; returns those that limits are to let through. */
     observe: (talkers: Contents, atMs: number): readonly Element[] => {
-      since = new Map([...talkers.keys()].map((key) => [key, since.get(key) ?? atMs]));
-      return [...talkers].flatMap(([key, expiresMs]) => {
-        const isThere = expiresMs - TALKER_MS > atMs - SILENT_MS;
-        const isRegular = isThere && atMs - since.get(key)! >= REGULAR_MS;
-        return isRegular ? [{ key, expiresMs: atMs + CLIENT_MS }] : [];
-      });
+      const present = [...talkers].filter(
+        ([, expiresMs]) => expiresMs - TALKER_MS > atMs - SILENT_MS,
+      );
+      since = new Map(present.map(([key]) => [key, since.get(key) ?? atMs]));
+      return [...since]
+        .filter(([, sinceMs]) => atMs - sinceMs >= REGULAR_MS)
+        .map(([key]) => ({ key, expiresMs: atMs + CLIENT_MS }));
     },
   };
 };
