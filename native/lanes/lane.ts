@@ -182,9 +182,17 @@ export class Lane {
   }
 
   /** Messages that have been written, and whose room the consumer has not given back. */
-  backlog(): number {
+  private backlog(): number {
     this.seenTaken = Atomics.load(this.control, TAKEN);
     return (this.sequence - this.seenTaken) | 0;
+  }
+
+  /**
+   * Messages that wait for the consumer, or 0 once it has taken the last one. It gives their room back only after it has published
+   * its answers, so `backlog` still counts a question whose answer is here.
+   */
+  unread(): number {
+    return Atomics.load(this.control, CURSOR) === this.tail ? 0 : this.backlog();
   }
 
   /** Writes the header. The record becomes visible with `publish`. */

@@ -240,7 +240,7 @@ export class Routes {
   private loadOf({ target, lane, answers, protocol }: Route): number {
     if (this.register.life(target) !== 'up') return Number.POSITIVE_INFINITY;
     const questions = answers.bespoken / Math.max(1, protocol.answerWords);
-    return Math.max(this.loadWith(target, lane?.backlog() ?? 0), questions);
+    return Math.max(this.loadWith(target, lane?.unread() ?? 0), questions);
   }
 
   private poolRoute(address: Address, members: readonly number[], place: PoolPlace): Route {

@@ -120,6 +120,23 @@ test('each pool has its own turn, and an idle member gets the next message', asy
   }
 });
 
+test('a member is idle as soon as it has answered, so the next question does not wait for a busy one', async () => {
+  await start('chaser', SHARED);
+  await start('pair', { pool: { size: 2, threads: 1, route: 'least-loaded' } });
+  await system.inside.suspend('pair.pair-1');
+  await run(system, 'chaser', ({ fx, to, state }) => {
+    fx.tell(to('pair.pair-1'), { kind: 'note', key: '', n: 1, text: '' });
+    let left = 3_000;
+    state.answered = () => {
+      if (left-- > 0) fx.ask(to('pair'), { kind: 'who', key: '' }, { kind: 'answered' }, 600_000);
+    };
+    state.answered();
+  });
+  const waiting = () => numbersOf(system, 'pair.pair-1')!.depth;
+  await until(() => numbersOf(system, 'chaser')!.counters.answered === 3_000 || waiting() > 1);
+  expect(waiting()).toBe(1);
+});
+
 test('a member that is in the middle of a long step gets no more while another one is idle', async () => {
   await start('busy', { pool: { size: 2, threads: 2, route: 'least-loaded' } });
   const [begun, done] = [join(folder.path, 'begun'), join(folder.path, 'done')];
