@@ -60,13 +60,14 @@ export const syntheticReading = (
   return {
     next: async () => {
       if (!isFull) {
-        const waitMs = givenMs + config.batchDelayMs - now();
+        const waitMs = Math.min(0, givenMs - now()) + config.batchDelayMs;
         if (waitMs > 0) {
           await pause(waitMs, aborted.signal);
         }
       }
       const atMs = now();
-      if (atMs - givenMs > BEHIND_MAX_MS + config.batchDelayMs) {
+      // The clock may also have been set back.
+      if (Math.abs(atMs - givenMs) > BEHIND_MAX_MS + config.batchDelayMs) {
         traffic = generator(source, atMs * 1000);
       }
       givenMs = atMs;

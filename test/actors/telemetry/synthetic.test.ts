@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { config as featuresConfig } from '#actors/features/config.ts';
 import { createMeter, type FlowBatch } from '#actors/features/meter/meter.ts';
 import { config, type SyntheticConfig } from '#actors/telemetry/config.ts';
+import { syntheticReading } from '#actors/telemetry/reading.ts';
 import { type Attack, LABELS } from '#actors/telemetry/synthetic/attacks.ts';
 import { generator } from '#actors/telemetry/synthetic/generator.ts';
 import { BATCH_MAX, FLOW, flowHandshake, PACKET, recordsOf } from '#proto/flow-batch.ts';
@@ -109,4 +110,14 @@ test('guesses and the HTTP flood complete their handshakes, forged SYNs never do
   expect([...(seen.http_flood ?? [])]).toEqual(['complete']);
   expect([...(seen.syn_flood ?? [])]).toEqual(['syn']);
   expect([...(seen.port_scan ?? [])].sort()).toEqual(['complete', 'syn']);
+});
+
+test('traffic goes on when the clock is set back by an hour', async () => {
+  let nowMs = START_US / 1000;
+  const reading = syntheticReading(settings(), config.parse({ batchDelayMs: 10 }), () => nowMs);
+  await reading.next();
+  nowMs -= 3_600_000;
+  await reading.next();
+  nowMs += 1_000;
+  expect((await reading.next()).batch.count).toBeGreaterThan(0);
 });
