@@ -5,12 +5,12 @@
 import { execFileSync } from 'node:child_process';
 import { chownSync, mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
-import { launch, NODE, ROOT, type Running } from '../node/processes.ts';
+import { launch, ROOT, type Running } from '../node/processes.ts';
 import type { Sandbox } from './systemd-sandbox.ts';
 
 /** A user whom nobody has, as `DynamicUser=` picks one. */
 const USER = 61_184;
-const SANDBOX = path.join(ROOT, 'test/kit/machine/systemd-sandbox.ts');
+const SANDBOX = 'test/kit/machine/systemd-sandbox.ts';
 /** The first address families of Linux (include/linux/socket.h). */
 const FAMILIES = 46;
 const FAMILY: ReadonlyMap<string, number> = new Map([
@@ -82,10 +82,14 @@ const give = (folder: string): void => {
   }
 };
 
-/** Everything but the folder of the unit's state is read-only, and processes of others cannot be seen. */
+/**
+ * Everything but the folder of the unit's state is read-only, and processes of others cannot be seen. The checkout is mounted in that folder,
+ * because the unit's user may not be allowed to enter the folders above it.
+ */
 const MOUNTS = `
 state=$1; shift
 mount --bind "$state" "$state"
+mount --rbind -o ro "$1" "$2"; shift 2
 mount -o remount,bind,ro /
 mount -t proc -o hidepid=2 proc /proc
 umask "$1"; shift
@@ -107,7 +111,8 @@ export const startUnit = ({ unit, state, netns, settings }: UnitStart): Running 
   const value = (name: string): string => directives.findLast(([one]) => one === name)?.[1] ?? '';
   const given = directives.flatMap(([name, text]) => (name === 'Environment' ? [text] : []));
   const temporary = path.join(state, 'tmp');
-  mkdirSync(temporary, { recursive: true });
+  const installed = path.join(state, 'installed');
+  for (const folder of [temporary, installed]) mkdirSync(folder, { recursive: true });
   give(state);
   const capabilities = (name: string): string =>
     [
@@ -123,8 +128,13 @@ export const startUnit = ({ unit, state, netns, settings }: UnitStart): Running 
     `--inh-caps=${capabilities('AmbientCapabilities')}`,
     `--ambient-caps=${capabilities('AmbientCapabilities')}`,
   ];
-  const sandbox = [NODE, '--no-warnings', SANDBOX, JSON.stringify(sandboxOf(value))];
-  const command = value('ExecStart').replaceAll('/opt/cybermesh', ROOT).split(' ');
+  const sandbox = [
+    path.join(installed, 'node_modules/.bin/node'),
+    '--no-warnings',
+    path.join(installed, SANDBOX),
+    JSON.stringify(sandboxOf(value)),
+  ];
+  const command = value('ExecStart').replaceAll('/opt/cybermesh', installed).split(' ');
   const environment = [
     ...['PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'HOME=/'],
     ...[`TMPDIR=${temporary}`, ...given],
@@ -142,6 +152,8 @@ export const startUnit = ({ unit, state, netns, settings }: UnitStart): Running 
       MOUNTS,
       'sh',
       state,
+      ROOT,
+      installed,
       value('UMask'),
     ],
     ...['env', '-i', ...environment, ...user, ...sandbox, ...command],

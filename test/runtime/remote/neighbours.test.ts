@@ -92,6 +92,8 @@ test('a tell that crashes its actor is tried again, unless the program of the sa
   /** A note follows from the same sender, so it is handled after the last attempt. */
   const fallen = async (notes: number, crashes: number): Promise<void> => {
     await counted(away, 'fickle', 'note', notes);
+    // The actor may handle the note before the main thread has heard that it runs again.
+    await until(() => numbersOf(away, 'fickle')!.state === 'running');
     const { incarnation } = await away.inside.inspect('fickle');
     expect(incarnation).toBe(crashes);
   };
