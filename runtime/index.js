@@ -6,6 +6,7 @@
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { isatty } from 'node:tty';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { madeBundle } from './bundle/folder.js';
 
@@ -37,17 +38,27 @@ const main = () => {
   return folder === undefined ? `${root}runtime/main.ts` : `${folder}runtime.main.mjs`;
 };
 
+/**
+ * The live view of a terminal makes enough garbage for the young generation of the main thread to grow to 128 MiB. Other threads are
+ * limited when they are made (thread/heaps.ts); this one can be limited only by a flag. Flags that the user has given stay as they are.
+ */
+const hasLiveView = process.argv[2] === 'start' && isatty(1);
+const hasOwnFlags =
+  process.execArgv.length > 0 || /semi.space/.test(process.env.NODE_OPTIONS ?? '');
+const needsFlag = hasLiveView && !hasOwnFlags;
+const again = [
+  ...(needsFlag ? ['--max-semi-space-size=8'] : process.execArgv),
+  fileURLToPath(import.meta.url),
+  ...process.argv.slice(2),
+];
+
 /** Starts the pinned Node and stands for it: its signals, its exit code, its death. */
 const delegate = () => {
   // The channel tells the child when we are killed without a chance to forward anything: see main.ts.
-  const child = spawn(
-    pinned,
-    [...process.execArgv, fileURLToPath(import.meta.url), ...process.argv.slice(2)],
-    {
-      stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
-      env: { ...process.env, PINNED_NODE: pinned },
-    },
-  );
+  const child = spawn(pinned, again, {
+    stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+    env: { ...process.env, PINNED_NODE: pinned },
+  });
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2']) {
     process.on(signal, () => child.kill(signal));
   }
@@ -63,6 +74,9 @@ const delegate = () => {
 };
 
 if (isRecent) {
+  // The channel to a parent, such as a process manager, would not survive.
+  if (needsFlag && !process.connected)
+    process.execve(process.execPath, [process.execPath, ...again], process.env);
   await import(pathToFileURL(main()).href);
 } else if (process.env.PINNED_NODE === pinned) {
   console.error(

@@ -1,6 +1,6 @@
 /** What a person sees of a start: a program on a terminal of its own, and when something new is on its screen. */
 import { stripVTControlCharacters } from 'node:util';
-import { launch } from '#test/kit/node/processes.ts';
+import { launch, type Running, type RunOptions } from '#test/kit/node/processes.ts';
 import type { Figures } from './rounds.ts';
 
 /** The counts of the live status, below the names of the stages. */
@@ -8,6 +8,9 @@ const FLOWS = /flows +vectors[^\n]*\n *([\d,]+)/g;
 
 const quoted = (words: readonly string[]): string =>
   words.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ');
+
+export const onTerminal = (words: readonly string[], options: RunOptions): Running =>
+  launch('script', ['-qfec', quoted(words), '/dev/null'], options);
 
 /** Until the first flow is shown, ms; and the longest time before that in which the screen stayed as it was. */
 export const watchScreen = async (
@@ -19,7 +22,7 @@ export const watchScreen = async (
   let newestMs = beganMs;
   let silentMs = 0;
   let frame = '';
-  const shown = launch('script', ['-qfec', quoted(words), '/dev/null'], { cwd, env });
+  const shown = onTerminal(words, { cwd, env });
   const news = (): void => {
     const frames = stripVTControlCharacters(shown.stdout().split('\u001b[J').at(-1)!);
     if (frames === frame) return;

@@ -28,6 +28,7 @@ import {
 import { onStopSignals } from './stop-signals.ts';
 import { SUMMARIES } from './summaries.ts';
 import { printProblems } from './terminal.ts';
+import { keepTrimming } from './trimming.ts';
 import { viewHeader } from './view-header.ts';
 
 /** What a native call may still take when everything else has stopped, and after a second Ctrl-C. */
@@ -188,6 +189,10 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
     const record = await recordOf(topology.view, actorsRoot);
     launched = openNode(topology, genesis.value, (event) => events.next(event), record);
     tellStart(launched, display);
+    keepTrimming((reason) => {
+      const text = 'freed memory cannot be given back to the system';
+      display.say({ level: 'info', actor: 'runtime', text, fields: { reason } });
+    });
     const failed = Promise.race([launched.failed, givenUp]);
     const end = await sessionEnd({ ...launched, failed }, complete, signals, forMs);
     if (end.why === 'unstarted') {

@@ -25,6 +25,7 @@ import { Links } from './links.ts';
 import { type Member, residentOf } from './member.ts';
 import { sharedMemory } from './shared-memory.ts';
 import { openSpares, type Spares } from './spares.ts';
+import { urgentModules } from './start-order.ts';
 import type { Link, MainControl, Seed, Sending, ThreadSetup } from './thread.ts';
 import {
   bootThread,
@@ -82,7 +83,7 @@ export class Population {
     this.links = new Links(this.memory.arena, this.wakers, this.register);
     const { spares, memoryMb, codeCache } = spec;
     // Unasked for, the one that stands ready knows no actor yet: it costs little, and spares the boot.
-    const like = { preload: spares === undefined ? [] : this.modules(), memoryMb };
+    const like = { preload: spares === undefined ? [] : urgentModules(spec.root), memoryMb };
     this.spares = openSpares(spares ?? 1, like, codeCache, on.broken);
   }
 

@@ -1,6 +1,6 @@
 /**
- * Threads kept ready to take the place of a dead one: started, with the modules that they are given imported (those of every
- * actor, or none), rehearsed, and asleep. They cost memory (docs/recovery.md), and no processor time.
+ * Threads kept ready to take the place of a dead one: started, with the modules that they are given imported (those of the
+ * urgent actors, or none), rehearsed, and asleep. They cost memory (docs/recovery.md), and no processor time.
  */
 import { onPosts } from '../thread/posts.ts';
 import { inLull } from './lull.ts';

@@ -33,9 +33,17 @@ const linesOf = (spec: SupervisorSpec, above: Omit<Line, 'child'>): readonly Lin
   });
 };
 
+const ROOT = { path: '', after: [], inBackground: false } as const;
+
+/** The modules that a spare thread holds ready. An actor that starts in the background can also wait for its own after a crash. */
+export const urgentModules = (root: SupervisorSpec): readonly string[] => {
+  const urgent = linesOf(root, ROOT).filter((line) => !line.inBackground);
+  return [...new Set(urgent.flatMap(({ child }) => (child.kind === 'actor' ? child.module : [])))];
+};
+
 /** By the path of each actor. Those in the background begin one after the other when all others run. */
 export const turnsOf = (root: SupervisorSpec): ReadonlyMap<string, Turn> => {
-  const lines = linesOf(root, { path: '', after: [], inBackground: false });
+  const lines = linesOf(root, ROOT);
   const before = lines.filter((line) => !line.inBackground).map((line) => line.path);
   const turns = new Map<string, Turn>();
   for (const { path, after, inBackground } of lines) {

@@ -12,6 +12,9 @@ import { loadAll, preload, sendingsOfAll } from './loading.ts';
 import { marked } from './posts.ts';
 import { Residence } from './residence.ts';
 
+/** Node keeps a copy of all cached code that a thread has read, until the cache is flushed. By now its modules are loaded. */
+const LOADED_MS = 45_000;
+
 type Data = {
   /** Calls from the main thread, and calls to it. A listening port keeps this thread alive: a parked shell does not. */
   readonly control: MessagePort;
@@ -40,4 +43,5 @@ parentPort!.once('message', (setup: ThreadSetup) => {
     exit: () => process.exit(1),
   });
   expose(thread, endpoint(control));
+  setTimeout(flushCompileCache, LOADED_MS).unref();
 });

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type { ActorSpec, ChildSpec, Start, Strategy, SupervisorSpec } from '#runtime/spec.ts';
 import { FirstStart } from '#runtime/system/first-start.ts';
-import { turnsOf } from '#runtime/system/start-order.ts';
+import { turnsOf, urgentModules } from '#runtime/system/start-order.ts';
 
 const actor = (name: string, start?: Start): ActorSpec => ({
   ...{ kind: 'actor', name, actor: name, module: '', config: {}, thread: 'own' },
@@ -108,4 +108,11 @@ test('a foreground that never rests lets the background begin after three second
   } finally {
     vi.useRealTimers();
   }
+});
+
+test('a spare thread holds no module that only actors in the background need', () => {
+  const of = (name: string, module: string, start?: Start) => ({ ...actor(name, start), module });
+  const late = group('late', 'one_for_one', [of('c', 'api'), of('d', 'bus')], 'background');
+  const root = group('', 'one_for_one', [of('a', 'bus'), of('b', 'bus'), late]);
+  expect(urgentModules(root)).toEqual(['bus']);
 });

@@ -15,6 +15,8 @@ export const LAUNCHER = path.join(ROOT, 'runtime', 'index.js');
 const PATIENCE_MS = 1_800_000;
 
 export type RunOptions = {
+  /** It is killed after so long; by default after as long as a test waits. */
+  readonly limitMs?: number;
   /** Which Node; default the pinned one. */
   readonly node?: string;
   readonly cwd?: string;
@@ -120,7 +122,7 @@ export const launch = (
     }
   };
   const done = new Promise<Finished>((resolve, reject) => {
-    const timer = setTimeout(() => signal('SIGKILL'), PATIENCE_MS);
+    const timer = setTimeout(() => signal('SIGKILL'), options.limitMs ?? PATIENCE_MS);
     child.on('error', reject);
     child.on('close', (code, name) => {
       clearTimeout(timer);

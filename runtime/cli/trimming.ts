@@ -1,0 +1,13 @@
+/** A running node gives freed memory back to the system. A program that uses the library decides that for itself. */
+
+const TRIM_EVERY_MS = 60_000;
+
+/** `unable` hears once why it cannot be done on this machine. Nothing is loaded during the start. */
+export const keepTrimming = (unable: (reason: string) => void): void => {
+  const begin = async (): Promise<void> => {
+    const trim = (await import('#native/allocator.ts')).openTrim();
+    trim();
+    setInterval(trim, TRIM_EVERY_MS).unref();
+  };
+  setTimeout(() => begin().catch((fault: unknown) => unable(String(fault))), TRIM_EVERY_MS).unref();
+};
