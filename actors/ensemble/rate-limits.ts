@@ -57,7 +57,7 @@ const newLimit = (
   };
 };
 
-/** `isDue`: it has to be asked for now, and counts as asked for. */
+/** `isDue`: a report has to ask for it with this sighting, and is taken to have done so. */
 export type Wanted = { readonly limit: RateLimit; readonly isDue: boolean };
 
 /**
