@@ -5,7 +5,7 @@ import { parseFailsafe } from './guardrails/failsafe-ports.ts';
 
 type Source = { readonly kind: string; readonly port?: number };
 
-/** UDP ports on which telemetry listens. Of a free port, which 0 takes, nobody knows the number beforehand. */
+/** UDP ports on which telemetry listens. Port 0 is skipped, because it picks a free port that is not known in advance. */
 const portsOfRouters = (topology: TopologyView): readonly number[] =>
   actorsOf(topology, 'telemetry').flatMap(({ config }) => {
     const { kind, port } = (config as { readonly source: Source }).source;

@@ -26,7 +26,7 @@ const PANIC_MS_MAX = 86_400_000;
 
 const configOf = (actor: ActorView): EnforcerConfig => config.parse(actor.config);
 
-/** `start` calls it: an agent that could enforce nothing is refused by name before anything runs. */
+/** `start` calls this before anything runs. It returns an error that names the first agent whose backend cannot work. */
 export const prepare = async (topology: TopologyView): Promise<Result<Prepared, string>> => {
   for (const actor of actorsOf(topology, 'enforcer')) {
     const settings = configOf(actor);
@@ -41,7 +41,7 @@ export const prepare = async (topology: TopologyView): Promise<Result<Prepared, 
   return ok({});
 };
 
-/** Takes what is ours out of the kernel for every agent of the topology. True when all of it is gone. */
+/** Removes our rules for every agent of the topology. Returns true if all of them were removed. */
 const clearAll = async (topology: TopologyView, io: CliIo): Promise<boolean> => {
   let done = true;
   for (const actor of actorsOf(topology, 'enforcer')) {
@@ -69,7 +69,7 @@ const tellUnsaid = (io: CliIo, unsaid: string): void => {
   if (unsaid !== '') io.err(`it could not be recorded who did this: ${unsaid}`);
 };
 
-/** What is in the firewall goes in any case; without the brake a running agent brings it back. */
+/** Returns whether the brake was saved. The caller removes the rules either way, but without the brake an agent restores them. */
 const pull = (io: CliIo, dataDir: string, order: BrakeFile): boolean => {
   try {
     tellUnsaid(io, engageBrake(dataDir, order));

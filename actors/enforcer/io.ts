@@ -48,12 +48,12 @@ const surveys = (
   };
 };
 
-/** One call of the backend after the other, in the order of the commands, whatever came of those before. */
+/** Runs backend calls one at a time, in the order of the commands, even if an earlier call failed. */
 const queue = () => {
   let last: Promise<unknown> = Promise.resolve();
   return (work: () => Promise<void>): Promise<void> => {
     const done = last.then(work);
-    // Who asked hears of the failure.
+    // The caller receives the failure through `done`.
     last = done.catch(() => undefined);
     return done;
   };
@@ -70,7 +70,7 @@ export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
   const pair = readPrivateKey(isAbsolute(config.key) ? config.key : join(keys, config.key));
   const verifications = verificationPool(port);
   const deliver = (message: Self): void => {
-    // One result a command, commands come in batches of one fetch: a full mailbox here is a bug.
+    // Each command yields one result, and commands are batched per fetch, so a full mailbox here is a bug.
     if (!port.deliver(message))
       throw new Error('the mailbox of the enforcer has no room for its own result');
   };

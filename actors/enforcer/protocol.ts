@@ -4,22 +4,24 @@
  */
 import { address, blob, bool, oneOf, question, str, u32 } from '#runtime/actor.ts';
 
-/** in-topology: the switch in the topology stays on, whatever the brake file says. */
+/** `in-topology` means that `killSwitch` is set in the topology, so the brake stays engaged regardless of the brake file. */
 const HANDLED = oneOf('done', 'failed', 'in-topology');
 
-/** The module that carries out what operators order; whoever takes such orders loads it then. */
+/** The module that carries out operators' orders. An actor that accepts such orders loads it on demand. */
 export const DECISIONS_MODULE = new URL('./decisions/decisions-task.ts', import.meta.url).href;
 
 export const enforcer = address('enforcer', {
-  /** Newest first, at most `limit`. JSON: a list of PolicyView (policies.ts). */
+  /** Returns at most `limit` policies, newest first, as a JSON list of PolicyView (policies/registry.ts). */
   list: question({ activeOnly: bool, limit: u32 }, { policies: blob }),
-  /** JSON: backend, policies by status, coverage ratio, packets met, brake (panic, kill switch), fault, limitations. */
+  /**
+   * Returns JSON with the backend, policy counts by status, coverage, matched packets, brake or kill switch, fault and limitations.
+   */
   summary: question({}, { json: blob }),
   /**
-   * Pulls the brake of the node for a time: every agent on its data folder takes away what it enforces, as after the
-   * command `panic`. Answered when this agent has; whoever asks has made sure that somebody may.
+   * Engages the node's brake for `lastsS` seconds: every agent on its data folder removes its rules, as after the command `panic`.
+   * The reply is sent once this agent has removed its rules. The sender must have checked that the request is authorized.
    */
   brake: question({ lastsS: u32, by: str, reason: str }, { outcome: HANDLED, text: str }),
-  /** Releases it before its time; what is committed comes into force again. */
+  /** Releases the brake early, so that the committed policies come into force again. */
   release: question({ by: str }, { outcome: HANDLED, text: str }),
 });

@@ -21,42 +21,42 @@ import type { Entry, Registry } from './policies/registry.ts';
 import type { Chain, Refusal, VerifiedUpdate } from './proof/verification.ts';
 import type { enforcer } from './protocol.ts';
 
-/** What is proven of the messages of one fetch, in their order. */
+/** The verification results for the messages of one fetch, in order. */
 export type Verifications = readonly Result<VerifiedUpdate, Refusal>[];
 
 /** One fetch of the bus that is not judged yet. */
 export type FetchedBatch = {
   readonly id: number;
   readonly positions: readonly BusPosition[];
-  /** undefined while the pool is at it. */
+  /** undefined while the thread pool is verifying the batch. */
   verifications: Verifications | undefined;
-  /** When the agent heard of it, Unix ms. */
+  /** When the agent received the batch, Unix ms. */
   readonly sinceMs: number;
-  /** In which what comes of it goes on; undefined: in that of its step. */
+  /** The trace in which work on the batch continues. If undefined, the trace of the current step is used. */
   readonly trace: string | undefined;
 };
 
-/** What one fetch, or the clock, asks of the backend. */
+/** The work for the backend that results from one fetch or timer. */
 export type Batch = {
   readonly apply: readonly Entry[];
   readonly remove: readonly Entry[];
-  /** In force already, on a newer proof. */
+  /** Policies that are already in force and have received a newer proof. */
   readonly renewed: readonly Entry[];
-  /** Beyond the caps; `refused` says why. */
+  /** Policies that exceed a cap. `refused` has the reasons. */
   readonly held: readonly Entry[];
   readonly refused: readonly Refusal[];
-  /** Of those in `apply` that are new in force here. */
+  /** The admissions of the policies in `apply` that come into force here for the first time. */
   readonly admitted: readonly Admission[];
   readonly positions: readonly BusPosition[];
-  /** When the agent heard of it, Unix ms. */
+  /** When the agent learned of these changes, Unix ms. */
   readonly sinceMs: number;
 };
 
-/** What came of a hand on the brake. */
+/** The result of engaging or releasing the brake. */
 export type BrakeAnswer = {
   readonly replyTo: MessagesOf<'brake'>['replyTo'];
   readonly outcome: 'done' | 'failed' | 'in-topology';
-  /** Why not, in a sentence; '' when done. */
+  /** A sentence that says what went wrong; '' if nothing did. */
   readonly text: string;
 };
 
@@ -84,9 +84,9 @@ export type Self =
       /** Oldest first. */
       readonly admitted: readonly Admission[];
       readonly host: HostNetwork;
-      /** Where the topic of policies is read on, by partition; never empty. */
+      /** The offsets at which reading of the policy topic resumes, by partition; never empty. */
       readonly positions: readonly number[];
-      /** When this agent began, before all its restarts, Unix ms. */
+      /** When this agent first started, Unix ms. Restarts do not change it. */
       readonly sinceMs: number;
     }
   | { readonly kind: 'fetched'; readonly result: Answered<typeof bus, 'fetch'> }
@@ -105,10 +105,10 @@ export type Self =
       readonly desired: readonly Entry[];
       readonly found: Reconciled;
     }
-  /** The brake was pulled, or released: then `why` is undefined. */
+  /** The brake was engaged or released. `why` is undefined if it was released. */
   | { readonly kind: 'brakeChanged'; readonly why: Brake | undefined }
   | ({ readonly kind: 'brakeAnswered' } & BrakeAnswer)
-  /** Who has approved which policies, by their ids. */
+  /** `by` maps the id of each approved policy to the name of its approver. */
   | { readonly kind: 'approved'; readonly by: ReadonlyMap<string, string> }
   | { readonly kind: 'survey' }
   | { readonly kind: 'surveyed'; readonly host: HostNetwork }
@@ -116,7 +116,7 @@ export type Self =
 
 export type Commands = {
   open: null;
-  /** What is proven of many messages: `records` as the bus gave them. */
+  /** Verifies a batch of messages. `records` is encoded as it came from the bus. */
   verify: { readonly id: number; readonly records: Uint8Array };
   enforce: Batch;
   save: {
@@ -127,25 +127,25 @@ export type Commands = {
     readonly positions: readonly BusPosition[];
   };
   acked: { readonly id: string };
-  /** Everything that is to be in force, written whole, before anything else. */
+  /** Writes all desired policies from scratch. It is sent before any other change to the backend. */
   restore: readonly Entry[];
-  /** Everything that is to be in force: the backend is made equal to it. */
+  /** Makes the backend match this complete list of desired policies. */
   reconcile: readonly Entry[];
   engageBrake: BrakeOrder;
   releaseBrake: { readonly by: string; readonly replyTo: BrakeAnswer['replyTo'] };
-  /** Looks whether the brake is pulled, and what was approved. */
+  /** Checks the brake file and the approvals for changes. */
   look: null;
   survey: null;
 };
 
-/** What the policies in force come to, for the next one that is judged. */
+/** Totals over the policies in force, against which the next policy is judged. */
 export type ActiveTotals = {
-  /** Peers that they cut off. */
+  /** The peers that these policies cut off. */
   readonly cut: CutOffPeers;
-  /** Their number, without what lets through, and when the first of them runs out, Unix ms. */
+  /** The number of these policies, not counting allowances, and the time at which the first of them expires, Unix ms. */
   active: number;
   activeUntilMs: number;
-  /** What operators let through; some may have run out since. */
+  /** The operators' allowances. Some may have expired since the totals were computed. */
   allowed: readonly Entry[];
 };
 
@@ -153,12 +153,12 @@ export type State = {
   readonly config: EnforcerConfig;
   readonly crypto: Crypto;
   readonly updates: Subscription;
-  /** Fetched and not judged, oldest first. */
+  /** Batches that are fetched but not yet judged, oldest first. */
   readonly fetchedBatches: FetchedBatch[];
   fetchedCount: number;
   /** The policies of each batch that was judged and is not durable yet, oldest first. */
   readonly unsavedPolicies: ReadonlySet<string>[];
-  /** Undefined when it must be counted anew. */
+  /** Undefined when the totals must be recomputed. */
   activeTotals: ActiveTotals | undefined;
   registry: Registry;
   readonly lifetimes: Lifetimes;
@@ -168,20 +168,20 @@ export type State = {
   chain: Chain | undefined;
   signer: Signer | undefined;
   host: HostNetwork;
-  /** In force of what is committed, 0..1, as the backend said last. */
+  /** The share of committed policies that were in force at the last comparison, from 0 to 1. */
   coverage: number;
   packets: Inspection['packets'];
   /** Why nothing is enforced. */
   brake: Brake | undefined;
   approved: ReadonlyMap<string, string>;
-  /** Why the backend could not be read last; undefined when it could. */
+  /** Why the last read of the backend failed; undefined if it succeeded. */
   fault: Fault | undefined;
-  /** When the last comparison was asked for, Unix ms, and how long it took with what stood before it. */
+  /** When the last comparison was requested, Unix ms, and how long it took, including its time in the queue. */
   comparedAtMs: number;
   comparingMs: number;
   /** A comparison is due because something was written. */
   readBackDue: boolean;
-  /** The last comparison repaired something; another one soon says whether it holds, once in a row. */
+  /** Whether the last comparison repaired drift. Only the first repair in a row is followed by an early comparison to check it. */
   repaired: boolean;
   draining: boolean;
 };

@@ -13,7 +13,7 @@ export type Ack = { readonly id: string; readonly policyId: string; readonly byt
 /** An acknowledgement on its way to the bus, with its id in the store. */
 export type PostedAck = Outgoing & { readonly id: string };
 
-/** One that is not signed yet: `signAcks` does that for all that come about together. */
+/** An acknowledgement that is not signed yet. `signAcks` signs all acknowledgements of a batch together. */
 export type UnsignedAck = UnsignedControl<'policy-ack'>;
 
 export type Signer = {
@@ -71,7 +71,7 @@ const draftOf = (said: AckContent, signer: Signer, atMs: number): UnsignedAck =>
   };
 };
 
-/** In their order. */
+/** Signs the drafts and returns the acknowledgements in the same order. */
 export const signAcks = (
   drafts: readonly UnsignedAck[],
   { pair, crypto }: Signer,

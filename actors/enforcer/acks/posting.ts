@@ -44,7 +44,7 @@ export const published = (
     fx.emit('stage_acked', 1);
     fx.io('acked', { id: record.id });
   } else {
-    // It stays on disk and is published again after the next start, when the bus may have been set right.
+    // The acknowledgement stays on disk and is published again after the next start, when the bus may have been fixed.
     fx.log('error', 'the bus refuses an acknowledgement', { policy: record.key, outcome });
   }
   settle(state, fx);

@@ -11,49 +11,49 @@ export type FaultCode =
   | 'missing-program'
   /** The process may not change the firewall: it lacks CAP_NET_ADMIN, or CAP_NET_RAW for iptables. */
   | 'no-capability'
-  /** The kernel lacks nf_tables, ipset or a match of theirs. */
+  /** The kernel lacks nf_tables, ipset or one of their match extensions. */
   | 'no-kernel-support'
   | 'timed-out'
-  /** The program said no; the reason is its first line. */
+  /** The program or the API server rejected the request. The reason quotes the start of its error message. */
   | 'rejected'
-  /** It was written, but it was not there when the firewall was read back. */
+  /** A change was written, but was missing when the firewall was read back. */
   | 'not-verified'
-  /** The rule asks for what this backend cannot do. */
+  /** The rule needs a feature that this backend does not have. */
   | 'not-enforceable'
   | 'expired'
-  /** No kubeconfig that can be used; the reason says what is wrong with it. */
+  /** There is no usable kubeconfig. The reason says what is wrong. */
   | 'bad-kubeconfig'
-  /** Nobody answers at the address of the API server. */
+  /** The API server does not answer, or answers with a server error. */
   | 'unreachable'
-  /** Whoever answers there has no certificate that the given authority signed. */
+  /** The API server has no valid certificate from the configured certificate authority. */
   | 'bad-certificate'
-  /** 401: the token or certificate that we show is not known, or not any more. */
+  /** 401: our token or client certificate is unknown or no longer valid. */
   | 'not-authenticated'
   /** 403: the reason names the permission that is missing. */
   | 'no-permission'
-  /** 429 or 503, again and again. */
+  /** The API server keeps answering 429 or 503. */
   | 'too-busy'
-  /** Others change what we write as fast as we write it. */
+  /** Another client changes our objects as fast as we write them. */
   | 'conflict'
-  /** Somebody pulled the brake: nothing is enforced. */
+  /** The brake is engaged, so nothing is enforced. */
   | 'panic'
   | 'kill-switch';
 
 export type Fault = { readonly code: FaultCode; readonly reason: string };
 
-/** Why nothing is enforced, and who wants it so. */
+/** Why enforcement is suspended, and who suspended it. */
 export type Brake = Fault & {
-  /** Why they pulled it, in their own words; '' where nobody has said. */
+  /** The reason that the operator gave for engaging the brake; '' if none was given. */
   readonly said: string;
   readonly by: string;
-  /** Unix ms; null where nobody has said. */
+  /** Unix ms; null if the time is unknown. */
   readonly sinceMs: number | null;
   readonly untilMs: number | null;
 };
 
 /**
- * What became of one policy. The `reason` of a policy that is in force says how it is enforced ('noop', 'dry_run'), and
- * is '' where it is enforced as asked.
+ * The outcome for one policy. The `reason` of a policy that is in force says how it is enforced ('noop', 'dry_run'), and is '' if it
+ * is enforced as requested.
  */
 export type Applied =
   | { readonly id: string; readonly ok: true; readonly reason: string }
@@ -65,29 +65,29 @@ export type Inspection = {
   readonly ids: ReadonlySet<string>;
   /** How many of our elements and rules were altered, or added by somebody else. */
   readonly foreign: number;
-  /** Packets that matched our rules, by what happened to them. Those of a dry run passed. */
+  /** Packets that matched our rules, by action. Packets counted for a dry run were let through. */
   readonly packets: { readonly [action in PacketCount]: number };
   /**
-   * By id: what limits do, and policies that stopped packets of known clients. Empty where the backend does not count
-   * packets.
+   * The effects of rate limits, and of policies that stopped packets from known clients, by policy id. The map is empty if the
+   * backend does not count packets.
    */
   readonly effects: ReadonlyMap<string, PolicyEffect>;
 };
 
-/** What a policy does to the clients of the host, since it came into force. */
+/** How a policy has affected the clients of the host since it came into force. */
 export type PolicyEffect = {
-  /** Packets that it stopped of clients that were there before the attack. */
+  /** Packets that the policy stopped from clients that were known before the attack. */
   readonly knownPackets: number;
-  /** Those of them that came from an address that the policy does not drop by name. */
+  /** The part of `knownPackets` that came from addresses which the policy does not block individually. */
   readonly collateralPackets: number;
-  /** Of a limit: packets a second that it had to look at lately; undefined while that is not known. */
+  /** For a rate limit, the packets per second that it recently had to meter; undefined until that is measured. */
   readonly strangersPerS: number | undefined;
 };
 export const PACKET_COUNTS = ['drop', 'reject', 'rate_limit', 'dry_run'] as const;
 export type PacketCount = (typeof PACKET_COUNTS)[number];
 export const NO_PACKETS: Inspection['packets'] = { drop: 0, reject: 0, rate_limit: 0, dry_run: 0 };
 
-/** A backend is called once at a time. It never changes rules or objects of others. */
+/** Calls to a backend never overlap. A backend never changes rules or objects that it does not own. */
 export type Backend = {
   readonly name: BackendName;
   /** Finds out whether the backend can work here. The reason of a fault says what the operator can do. */
@@ -109,7 +109,7 @@ export type Backend = {
   ): Promise<readonly Applied[]>;
   /** Reads what is in force. */
   inspect(atMs: number): Promise<Result<Inspection, Fault>>;
-  /** What the backend cannot do on this host, one sentence for each thing. It is known once rules were written. */
+  /** What the backend cannot do on this host, one sentence per limitation. The list is known once rules have been written. */
   limitations(): readonly string[];
   /** Removes everything of ours. */
   clear(): Promise<Result<void, Fault>>;

@@ -3,7 +3,7 @@
  * would refuse a host inside a network, or merge the two and lose one of their end times. Pure.
  */
 
-/** Addresses low..high times ports from..to, both ends included, until `expiresMs` (Unix ms). */
+/** The addresses low..high combined with the ports from..to, both inclusive, valid until `expiresMs` (Unix ms). */
 export type Box = {
   readonly low: bigint;
   readonly high: bigint;
@@ -15,9 +15,9 @@ export type Box = {
 type Ports = Pick<Box, 'from' | 'to' | 'expiresMs'>;
 
 /**
- * Disjoint boxes that cover exactly what `boxes` cover, each with the latest expiry of those that cover
- * it, sorted by address, then port. Neighbours with the same expiry are one. Because an expiry is only
- * ever the latest, a box that runs out leaves the other pieces as they are.
+ * Returns disjoint boxes that cover exactly what `boxes` cover, sorted by address, then port. Each piece gets the latest expiry of
+ * the boxes that cover it, and adjacent pieces with the same expiry are merged. Because only the latest expiry counts, the remaining
+ * pieces do not change when a box expires.
  */
 export const disjoint = (boxes: readonly Box[]): Box[] => {
   const starts = [...boxes].sort((a, b) => order(a.low, b.low));
@@ -58,7 +58,7 @@ const order = (a: bigint, b: bigint): number => {
   return a < b ? -1 : 1;
 };
 
-/** Where the set of covering boxes may change, ascending, each once. */
+/** The addresses at which the set of covering boxes may change, in ascending order and without duplicates. */
 const edgesOf = (boxes: readonly Box[]): bigint[] => {
   const edges = new Set<bigint>();
   for (const { low, high } of boxes) {

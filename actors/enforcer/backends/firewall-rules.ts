@@ -10,27 +10,27 @@ export type Family = 4 | 6;
 export type Direction = 'in' | 'out';
 
 export type Effect = {
-  /** `allow`: packets from the network pass the limits on those to whom they go. */
+  /** With `allow`, packets from the network bypass the rate limits on their destination. */
   readonly action: 'drop' | 'reject' | 'rate_limit' | 'allow';
-  /** Counts what it would have dropped and lets it pass. */
+  /** A dry run counts the packets that it would have dropped, and lets them pass. */
   readonly dryRun: boolean;
-  /** Of a rate_limit: so many packets a window pass; else 0. */
+  /** The packets that a rate_limit lets through per window; 0 for other actions. */
   readonly packets: number;
   readonly windowS: number;
 };
 
-/** One network of one policy. Addresses are numbers of the family's own size. */
+/** The rule for one network of one policy. Addresses are 32-bit numbers for IPv4 and 128-bit numbers for IPv6. */
 export type FirewallRule = {
   readonly family: Family;
   readonly direction: Direction;
   readonly effect: Effect;
   readonly low: bigint;
   readonly high: bigint;
-  /** Within the family. */
+  /** The prefix length: up to 32 for IPv4 and up to 128 for IPv6. */
   readonly prefix: number;
-  /** IANA number; undefined for all of them. */
+  /** The IANA protocol number; undefined for all protocols. */
   readonly protocol: number | undefined;
-  /** Both ends included; undefined for all of them, and for protocols without ports. */
+  /** An inclusive range; undefined for all ports, and for protocols without ports. */
   readonly ports: { readonly from: number; readonly to: number } | undefined;
 };
 
@@ -57,11 +57,11 @@ const WITH_PORTS: ReadonlySet<number> = new Set([TCP, UDP, 33, 132, 136]);
 const EVERY_PROTOCOL: ReadonlySet<string> = new Set(['any', 'all', '*']);
 const PROTOCOL_MAX = 255;
 const V4_MASK = 0xffff_ffffn;
-/** The last of the IPv6 addresses that stand for those of IPv4. */
+/** The last IPv4-mapped IPv6 address. */
 const MAPPED_LAST = 0xffff_ffff_ffffn;
 const BYTE_BITS = 8n;
 
-/** What the firewall of a host cannot do is said, not left out. */
+/** Returns an error if a host firewall cannot enforce some part of the rule, instead of silently omitting that part. */
 export const firewallRulesOf = (rule: PolicyRule): Result<readonly FirewallRule[], string> => {
   const { target } = rule;
   if (rule.action === 'remove') return err('a removal asks for nothing');
@@ -87,18 +87,18 @@ export const firewallRulesOf = (rule: PolicyRule): Result<readonly FirewallRule[
 const ALLOW: Effect = { action: 'allow', dryRun: false, packets: 0, windowS: 0 };
 
 /**
- * The agent writes no policy that names one of these networks. A limit on a victim names nobody who talks to it, so the
- * firewall itself has to know them.
+ * Makes the rules that exempt these networks from rate limits. The agent enforces no policy that targets one of them, but a limit on
+ * a victim applies to senders that it does not name, so the firewall itself has to know the exempt networks.
  */
 export const exemptionsOf = (networks: readonly Cidr[]): readonly FirewallRule[] =>
   networks
     .map((network) =>
       firewallRuleOf(network, 'in', ALLOW, { protocol: undefined, ports: undefined }),
     )
-    // The end of a network such as ::/80 is spelled as IPv4, which nft refuses in a set of IPv6. No packet comes from there.
+    // The last address of a network such as ::/80 prints as IPv4, which nft rejects in an IPv6 set. No packet comes from there.
     .filter(({ high }) => high !== MAPPED_LAST);
 
-/** Without a direction the target is cut off: nothing from it, nothing to it. */
+/** A policy without a direction applies to packets both from and to the target. */
 const directionsOf = (direction: PolicyRule['target']['direction']): readonly Direction[] => {
   if (direction === undefined) return ['in', 'out'];
   return direction === 'ingress' ? ['in'] : ['out'];
@@ -114,7 +114,7 @@ const effectOf = ({ action, criteria, guardrails }: PolicyRule): Effect => {
   return { action, dryRun, packets, windowS };
 };
 
-/** Empty for all of them. */
+/** Converts protocol names to IANA numbers. An empty list means all protocols. */
 export const protocolsOf = (names: readonly string[]): Result<readonly number[], string> => {
   const numbers = new Set<number>();
   for (const name of names) {
@@ -127,7 +127,7 @@ export const protocolsOf = (names: readonly string[]): Result<readonly number[],
   return ok([...numbers]);
 };
 
-/** Those of the protocols that have ports, for a rule that names ports; no protocols at all are TCP and UDP. */
+/** Selects the protocols that have ports, for a rule that names ports. An empty list stands for TCP and UDP. */
 export const protocolsWithPorts = (protocols: readonly number[]): readonly number[] =>
   (protocols.length === 0 ? [TCP, UDP] : protocols).filter((number) => WITH_PORTS.has(number));
 
@@ -170,7 +170,7 @@ const firewallRuleOf = (
     low,
     high: low + size - 1n,
     prefix,
-    // One word for the operator, two protocols on the wire.
+    // Operators write `icmp` for both families, but ICMPv6 has its own protocol number.
     protocol: family === 6 && protocol === ICMP ? ICMPV6 : protocol,
     ports,
   };
@@ -182,7 +182,7 @@ const numberOf = (address: Address): bigint => {
   return value;
 };
 
-/** The one spelling of an address of a family. */
+/** Formats an address in its canonical form. */
 export const addressText = (family: Family, value: bigint): string => {
   const bytes = new Uint8Array(ADDRESS_BYTES);
   let rest = family === 4 ? value | (0xffffn << 32n) : value;
@@ -193,15 +193,15 @@ export const addressText = (family: Family, value: bigint): string => {
   return formatIp(bytes);
 };
 
-/** As in the name of a set: `drop`, `dry_reject`, `limit_100_1`. */
+/** The effect as it appears in the name of a set: `drop`, `dry_reject`, `limit_100_1`. */
 export const effectName = ({ action, dryRun, packets, windowS }: Effect): string => {
   const name = action === 'rate_limit' ? `limit_${packets}_${windowS}` : action;
   return dryRun ? `dry_${name}` : name;
 };
 
 /**
- * A token bucket in the words of netfilter: whole packets a unit, with the allowance of one window as
- * burst. The rate is rounded to the nearest that netfilter can say and is at least one packet a day.
+ * Expresses a limit as the rate of a netfilter token bucket, in whole packets per time unit. The burst is the allowance of one
+ * window. The rate is rounded to the nearest value that netfilter can express, and is at least one packet per day.
  */
 export const rateOf = ({
   packets,

@@ -12,13 +12,13 @@ type Counts = ReadonlyMap<string, number>;
 
 /** What the firewall has counted, by address. A counter begins at 0 again when its address was quiet for an hour. */
 export type Observed = {
-  /** Who has completed a TCP handshake lately. */
+  /** Addresses that recently completed a TCP handshake. */
   readonly clients: Contents;
-  /** Who sends datagrams that no limit looks at. */
+  /** Addresses that send datagrams which no limit meters. */
   readonly talkers: Contents;
-  /** Packets of such clients that policies stopped. */
+  /** Packets from addresses in `clients` that policies stopped. */
   readonly hits: Counts;
-  /** By limited address: the packets of everybody who is no such client. */
+  /** Packets from senders that are not in `clients`, by limited address. */
   readonly strangers: Counts;
 };
 
@@ -29,18 +29,18 @@ export const NOTHING_OBSERVED: Observed = {
   strangers: new Map(),
 };
 
-/** An attacker completes handshakes, too. Only who was a client for so long before the commit of a policy was one before the attack. */
+/** Attackers complete handshakes too, so a client predates an attack only if it was known this long before the policy's commit. */
 export const KNOWN_BEFORE_MS = 300_000;
 const MS_PER_S = 1000;
 /** An address has this many bits, whatever its family. */
 const ADDRESS_BITS = 128;
 
-/** As much of an entry as is needed here. */
+/** The fields of an entry that this module needs. */
 export type PolicyFacts = {
   readonly id: string;
   readonly rule: PolicyRule;
   readonly committedMs: number;
-  /** Counted before this agent was restarted. */
+  /** The count from before this agent was restarted. */
   readonly knownPackets?: number;
 };
 
@@ -65,7 +65,7 @@ const growth = (before: Counts, now: Counts): readonly (readonly [string, number
 const sum = (counts: readonly Counted[]): number =>
   counts.reduce((total, { packets }) => total + packets, 0);
 
-/** A drop of a single address is meant for that address: its evidence cannot be forged. All else that is hit is collateral. */
+/** A block of a single address hits it on purpose, because its evidence cannot be forged. Every other hit is collateral damage. */
 const isMeant = ({ isLimit, networks }: Policy, address: Address): boolean =>
   !isLimit && networks.some((one) => one.bits === ADDRESS_BITS && contains(one, address));
 
@@ -89,7 +89,7 @@ const effectOf = (
 
 export const policyEffects = () => {
   const policies = new Map<string, Policy>();
-  /** Since when each client has been there, Unix ms. */
+  /** When each client was first seen, Unix ms. */
   let clientSince = new Map<string, number>();
   let last: { readonly observed: Observed; readonly atMs: number } | undefined;
 
@@ -104,7 +104,7 @@ export const policyEffects = () => {
     });
 
   return {
-    /** A policy that comes into force, or is written again. */
+    /** Registers a policy that comes into force or is written again. */
     put: ({ id, rule, committedMs, knownPackets = 0 }: PolicyFacts, atMs: number): void => {
       const networks = rule.target.direction === 'egress' ? [] : targetNetworks(rule.target);
       const known = policies.get(id);
@@ -123,7 +123,7 @@ export const policyEffects = () => {
     keep: (ids: ReadonlySet<string>): void => {
       for (const id of policies.keys()) if (!ids.has(id)) policies.delete(id);
     },
-    /** Takes in what the firewall shows at `atMs`. */
+    /** Updates the effects from the counters that were read at `atMs`. */
     observe: (observed: Observed, atMs: number): void => {
       const before = last?.observed;
       clientSince = new Map(
@@ -138,7 +138,7 @@ export const policyEffects = () => {
       }
       last = { observed, atMs };
     },
-    /** Of the policies that have any. */
+    /** Returns the effects of all limits, and of the policies that stopped packets from known clients. */
     effects: (): ReadonlyMap<string, PolicyEffect> =>
       new Map(
         [...policies]

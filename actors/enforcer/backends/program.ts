@@ -5,7 +5,7 @@ import { type Ran, runInTurn } from '#native/spawner.ts';
 import { err, ok, type Result, unreachable } from '#proto/result.ts';
 import type { Fault, FaultCode } from './backend.ts';
 
-/** `next`: arguments of a second call, made at once where the first one succeeds; then its output is the answer. */
+/** `next` holds the arguments of a second call, which runs right after a successful first call and whose output is then returned. */
 export type Program = (
   args: readonly string[],
   input?: string,
@@ -13,16 +13,16 @@ export type Program = (
 ) => Promise<Result<string, Fault & { readonly text: string }>>;
 
 export type ProgramOptions = {
-  /** As `nft`. */
+  /** The name of the program, such as `nft`. */
   readonly name: string;
-  /** Debian package that brings it. */
+  /** The Debian package that provides the program. */
   readonly packageName: string;
   /** Name of a network namespace (`ip netns`), '' for that of this process. */
   readonly netns: string;
   readonly timeoutMs: number;
 };
 
-/** What the programs write, by what it means; the first that matches counts. */
+/** Maps the error messages of the programs to fault codes. The first match wins. */
 const MEANINGS: readonly (readonly [RegExp, FaultCode])[] = [
   [
     /operation not permitted|must be root|permission denied|can't open socket to ipset/i,

@@ -10,24 +10,24 @@ export type ProxyOptions = {
   readonly windowScale: number;
 };
 
-/** The largest segments of an Ethernet, by address family. */
+/** The TCP maximum segment size on Ethernet, by address family. */
 export const SEGMENT_BYTES = { 4: 1460, 6: 1440 } as const;
 
-/** For the operator of a host whose kernel lacks the proxy. */
+/** The message for the operator of a host whose kernel lacks the SYN proxy. */
 export const NO_PROXY =
   'the kernel of this host has no SYN proxy: under a flood of forged connection requests new clients may have to try again';
 
-/** The largest receive buffer of TCP, which each network namespace has for itself. */
+/** The maximum TCP receive buffer, which is set per network namespace. */
 const OWN = '/proc/sys/net/ipv4/tcp_rmem';
-/** The largest one of any socket, which holds for the whole machine. */
+/** The maximum receive buffer of any socket, which applies to the whole machine. */
 const SHARED = '/proc/sys/net/core/rmem_max';
-/** What Linux comes to with its default buffers. */
+/** The window scale that Linux uses with its default buffer sizes. */
 const SCALE_DEFAULT = 7;
 const SCALE_MAX = 14;
 /** A window of 64 KiB needs no scale. */
 const UNSCALED_BITS = 15;
 
-/** Each text ends with a number of bytes; one that cannot be read counts for nothing. */
+/** Computes the window scale from texts that each end with a buffer size in bytes. A text that cannot be parsed is ignored. */
 export const scaleOf = (texts: readonly string[]): number => {
   const bytes = texts.map((text) => Number(text.trim().split(/\s+/).at(-1)) || 0);
   const most = Math.max(...bytes);

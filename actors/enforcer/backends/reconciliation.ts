@@ -10,17 +10,17 @@ import {
 } from './backend.ts';
 
 export type Reconciled = {
-  /** Of the desired ones, those that were not in force. */
+  /** The desired policies that were not in force. */
   readonly missing: readonly Entry[];
-  /** What was in force, of ours, without being desired. */
+  /** The number of our policies, rules and elements that were in force without being desired. */
   readonly foreign: number;
-  /** Of every desired one, after what was repaired; empty where nothing was written. */
+  /** The outcome for every desired policy after the repair; empty if nothing was written. */
   readonly outcomes: readonly Applied[];
   readonly packets: Inspection['packets'];
   readonly effects: Inspection['effects'];
-  /** What enforces was read, and it is what is desired: nothing more and nothing less. */
+  /** The backend was read, and it enforces exactly the desired policies. */
   readonly isEqual: boolean;
-  /** Why what enforces could not be read. */
+  /** Why the backend could not be read, or could not be cleared for the brake. */
   readonly fault: Fault | undefined;
 };
 
@@ -45,14 +45,14 @@ export const reconcile = async (
   return { missing, foreign, outcomes, packets, effects, isEqual: false, fault: undefined };
 };
 
-/** At the start nothing that stands there is trusted. */
+/** Writes all desired policies without comparing first, because rules that exist at startup are not trusted. */
 export const restore = async (
   backend: Backend,
   desired: readonly Entry[],
   now: () => number,
 ): Promise<Reconciled> => ({ ...NOTHING, outcomes: await backend.restore(desired, now()) });
 
-/** While the brake is pulled: everything of ours away, every policy failed for that reason. */
+/** Runs while the brake is engaged. It removes all of our rules and reports every policy as failed because of the brake. */
 export const suspend = async (
   backend: Backend,
   desired: readonly Entry[],

@@ -37,7 +37,7 @@ import {
 
 export type FirewallOptions = {
   readonly failsafe: readonly FailsafePorts[];
-  /** Networks that pass limits on others for as long as our rules stand. */
+  /** Networks that bypass the rate limits on other addresses for as long as our rules are installed. */
   readonly exempt?: readonly Cidr[];
   /** Name of the network namespace whose firewall is changed; '' for the one of this process. */
   readonly netns: string;
@@ -46,14 +46,14 @@ export type FirewallOptions = {
   readonly now: () => number;
 };
 
-/** What was read of our rules and sets in the kernel. */
+/** Our rules and sets as read from the kernel. */
 export type Listing = {
   readonly sets: ReadonlyMap<string, Contents>;
   readonly observed: Observed;
   readonly packets: Inspection['packets'];
   /** Everything except elements and counters. Two listings with the same text enforce the same. */
   readonly structure: string;
-  /** Rules of others stand before ours, and may accept what ours would drop. */
+  /** Foreign rules precede ours, and may accept packets that ours would drop. */
   readonly isOvertaken?: boolean;
 };
 
@@ -79,8 +79,8 @@ export type Driver = {
     atMs: number,
   ) => Outcome;
   /**
-   * Changes elements of sets that are there: all of them or none. When elements were added, the answer is the structure that the
-   * kernel shows afterwards, which is cheap to read however many elements there are.
+   * Changes the elements of existing sets, either all or none. If elements were added, it returns the structure that the kernel shows
+   * afterwards, which is cheap to read however many elements there are.
    */
   readonly change: (
     changes: readonly SetChange[],
@@ -105,11 +105,11 @@ type Site = {
   readonly effects: PolicyEffects;
   readonly regulars: Regulars;
   /**
-   * How long the slowest write took. The kernel counts the timeouts of elements from the end of a write, so elements may
-   * last so much longer than asked.
+   * How long the slowest write took. The kernel counts the timeouts of elements from the end of a write, so elements may last this
+   * much longer than requested.
    */
   writingMs: number;
-  /** The firewall has refused the regular senders of the last look. */
+  /** The firewall refused to store the regular senders that the last inspection found. */
   isForgetful: boolean;
 };
 
@@ -119,7 +119,7 @@ const FORGETFUL =
 /** Every packet is compared with every set, and each rate needs a set of its own. */
 const SETS_MAX = 256;
 
-/** The exempt networks are wanted like a policy without an end, under an id that no policy can have. */
+/** The exempt networks are stored like a policy that never expires, under an id that no policy can have. */
 const EXEMPT_ID = '';
 
 const withoutPolicies = ({ layout }: Driver, exempt: readonly Cidr[]): DesiredElements => {
@@ -133,7 +133,7 @@ const unverified = (reason: string): Fault => ({
   reason: `the firewall accepted the change, but reading it back shows: ${reason}`,
 });
 
-/** Compares what was read since `atMs` with what is wanted. */
+/** Compares a listing with the desired elements. `atMs` is the time at which reading began. */
 const compared = ({ wanted, now, writingMs }: Site, found: Listing, atMs: number) =>
   wanted.compare(found.sets, atMs, { writingMs, readingMs: now() - atMs });
 
@@ -176,8 +176,8 @@ export const bringsIn = (changes: readonly SetChange[]): boolean =>
   changes.some((one) => one.fresh.length > 0);
 
 /**
- * Writes what has changed. This takes elements only where the kernel has every set that is needed. Otherwise, and when
- * that fails, everything is written anew.
+ * Writes the pending changes. If the kernel has every set that is needed, only elements are changed. Otherwise, or if that fails, all
+ * rules and sets are rewritten.
  */
 const write = async (site: Site): Outcome => {
   const { driver, now, wanted, sets } = site;
@@ -191,7 +191,7 @@ const write = async (site: Site): Outcome => {
   // The kernel has taken every element, but elements do nothing when the rules that refer to them are gone.
   const isOurs = shown.ok && (shown.value === undefined || shown.value === site.structure);
   if (isOurs) return ok(undefined);
-  // Somebody has changed what is ours, or an answer was lost.
+  // Another program has changed our rules, or the result of the call was lost.
   return rewrite(site);
 };
 
@@ -215,8 +215,8 @@ const admit = (
 };
 
 /**
- * Returns one outcome for each of `entries`, then one for each of `ended`. After a write that failed nobody knows what the
- * kernel holds, so the next one writes everything anew.
+ * Returns one outcome for each of `entries`, then one for each of `ended`. After a failed write the state of the kernel is unknown,
+ * so the next write replaces everything.
  */
 const bring = async (
   site: Site,
@@ -249,7 +249,7 @@ const census = async (site: Site, atMs: number): Promise<Result<Inspection, Faul
   const { packets, sets, structure } = site;
   const effects = site.effects.effects();
   const known = found === undefined ? [] : site.regulars.observe(found.observed.talkers, atMs);
-  // This fails while the set of clients is full, and must not keep entries from being repaired. The next look tries again.
+  // This fails while the set of clients is full, which must not prevent repairs. The next inspection tries again.
   const remembered = known.length > 0 ? await site.driver.remember(known, atMs) : undefined;
   site.isForgetful = remembered?.ok === false;
   const isOurs = found?.structure === structure && found.isOvertaken !== true;
@@ -259,9 +259,9 @@ const census = async (site: Site, atMs: number): Promise<Result<Inspection, Faul
   }
   const comparison = compared(site, found, atMs);
   const ids = new Set(comparison.ids);
-  // No policy is missing when exempt networks are, so they count as altered.
+  // Missing exempt networks do not show up as a missing policy, so they are counted as a foreign change.
   const foreign = comparison.foreign + (ids.delete(EXEMPT_ID) ? 0 : 1);
-  // Elements that end before their policies are given more time.
+  // This extends the elements that would expire before their policies.
   const written = await write(site);
   return written.ok ? ok({ ids, foreign, packets, effects }) : written;
 };
@@ -309,7 +309,7 @@ export const setBackend = (
     clear: async () => {
       const seen = await driver.read(now());
       forgetAll(site);
-      // Where nothing of ours is there, the firewall is not touched. Where that cannot be read, all is removed to be sure.
+      // The firewall is left alone if it holds nothing of ours. If it cannot be read, our rules are removed to be safe.
       if (seen.ok && seen.value === undefined) return ok(undefined);
       if (seen.ok && seen.value !== undefined) site.packets = seen.value.packets;
       return driver.remove();

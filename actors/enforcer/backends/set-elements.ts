@@ -5,20 +5,20 @@
 import { type Box, disjoint } from './decomposition.ts';
 import type { Direction, Effect, Family, FirewallRule } from './firewall-rules.ts';
 
-/** A set of the firewall. `ranged`: its elements are pieces of a decomposition. */
+/** A set of the firewall. The elements of a `ranged` set are disjoint ranges (decomposition.ts). */
 export type SetSpec = {
   readonly name: string;
   readonly family: Family;
   readonly direction: Direction;
   readonly effect: Effect;
-  /** What an element consists of, in a word of the backend, such as `port`. */
+  /** The backend's name for the structure of an element, such as `port`. */
   readonly shape: string;
   readonly ranged: boolean;
-  /** Where the set is for one protocol, and its elements do not name that. */
+  /** Present if the whole set is for one protocol, which its elements then omit. */
   readonly protocol?: number;
 };
 
-/** The set of the addresses that limits on others let through; undefined where a family has none. */
+/** Finds the set of addresses that bypass the limits on other addresses; undefined if the family has no such set. */
 export const exemptSetOf = (sets: readonly SetSpec[], family: Family): SetSpec | undefined =>
   sets.find((set) => set.effect.action === 'allow' && set.family === family);
 
@@ -28,14 +28,14 @@ export type SetMember =
   | { readonly set: SetSpec; readonly box: Omit<Box, 'expiresMs'> };
 
 export type Layout = {
-  /** The longest time that an element can be given; undefined where every policy ends sooner. */
+  /** The longest timeout that an element can have; undefined if no policy lasts longer than the firewall allows. */
   readonly lastsMsMax?: number;
   readonly membersOf: (rule: FirewallRule) => readonly SetMember[];
   /** The text of a piece of a ranged set. */
   readonly pieceText: (set: SetSpec, piece: Box) => string;
 };
 
-/** `expiresMs` is Unix ms, or infinite for an element without an end. */
+/** `expiresMs` is Unix ms, or infinite for an element that never expires. */
 export type Element = { readonly key: string; readonly expiresMs: number };
 export type SetChange = {
   readonly set: SetSpec;
@@ -49,14 +49,14 @@ export type Contents = Map<string, number>;
 
 type Table = {
   readonly set: SetSpec;
-  /** Of a set that is not ranged: by element the policies that want it, and until when. */
+  /** For a set that is not ranged, maps each element to the policies that need it and their expiry times. */
   readonly wanted: Map<string, Map<string, number>>;
-  /** Of a ranged set: the boxes of each policy. */
+  /** For a ranged set, the boxes of each policy. */
   readonly boxes: Map<string, Box[]>;
   /** The pieces of the last decomposition, by their text. */
   pieces: Map<string, Box>;
   written: Contents;
-  /** Elements that end before the policies that want them, because the firewall takes no longer time. */
+  /** Elements that expire before their policies, because the firewall accepts no longer timeout. */
   readonly cutShort: Set<string>;
   readonly touched: Set<string>;
   isStale: boolean;
@@ -64,7 +64,7 @@ type Table = {
 
 type Policy = { readonly members: readonly SetMember[]; readonly expiresMs: number };
 
-/** A firewall counts time in larger steps, so it may end an element so much earlier or later than asked. */
+/** Firewall timers are coarse, so an element may expire this much earlier or later than requested. */
 const SLACK_MS = 2500;
 
 /**
@@ -118,12 +118,12 @@ export const desiredElements = (layout: Layout) => {
     has: (id: string): boolean => policies.has(id),
     ids: (): IterableIterator<string> => policies.keys(),
     setNames: (): IterableIterator<string> => tables.keys(),
-    /** Without the sets of exempt addresses, which no number of blocks may keep out. */
+    /** Sets of exempt addresses are not counted, so that no number of blocks can crowd them out. */
     setCount: (): number =>
       tables.values().reduce((count, { set }) => count + Number(set.effect.action !== 'allow'), 0),
     changes,
     everything,
-    /** Finds the policies of which every element was read, and counts elements that nobody asked for. */
+    /** Finds the policies whose elements are all present, and counts the elements that no policy needs. */
     compare: (read: ReadonlyMap<string, Contents>, atMs: number, took: Took) =>
       compare(policies, tables, read, atMs, took),
   };
@@ -180,9 +180,9 @@ const decompose = ({ set, boxes }: Table, layout: Layout): Table['pieces'] =>
   new Map(disjoint([...boxes.values()].flat()).map((box) => [layout.pieceText(set, box), box]));
 
 /**
- * When the firewall should end an element that is wanted until `wantedMs` and now ends at `hasMs`. An element that is wanted
- * for longer than the firewall can be told is written again when half of its time is over. 0 for an element that is not
- * wanted any more.
+ * Returns the expiry to write for an element that is needed until `wantedMs` and currently expires at `hasMs`, or 0 if it is no
+ * longer needed. An element that is needed for longer than the firewall's maximum timeout is renewed when half of that timeout has
+ * passed.
  */
 const endOf = (wantedMs: number, hasMs: number, atMs: number, lastsMsMax: number): number => {
   if (wantedMs <= atMs) return 0;

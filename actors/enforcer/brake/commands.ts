@@ -15,7 +15,7 @@ const IN_TOPOLOGY: Brake = {
   ...{ said: '', by: 'topology', sinceMs: null, untilMs: null },
 };
 
-/** Why nothing is enforced, asked anew before every write. */
+/** Returns a function that says why enforcement is suspended, if it is. The function is called before every write. */
 export const brakeReader = (
   config: Pick<EnforcerConfig, 'killSwitch'>,
   port: Pick<IoPort<Self>, 'node' | 'now'>,
@@ -55,7 +55,7 @@ const done = (unsaid: string): Done => ({
   text: unsaid === '' ? '' : `${NOT_WRITTEN}${unsaid}`,
 });
 
-/** Engaged before anything else; then everything of ours goes, now and not at the next look. */
+/** Engages the brake first, then removes all of our rules without waiting for the next check of the brake file. */
 const writeBrake = async (
   { lastsMs, by, reason }: Omit<BrakeOrder, 'replyTo'>,
   config: Pick<EnforcerConfig, 'backend'>,
@@ -95,12 +95,12 @@ const release = (
 
 type BrakePort = Pick<IoPort<Self>, 'node' | 'now' | 'path'> & {
   readonly brake: () => Brake | undefined;
-  /** Takes everything of ours away, after what is under way. */
+  /** Removes all of our rules once the pending backend calls have finished. */
   readonly clear: () => Promise<Fault | undefined>;
   readonly deliver: (message: Self) => void;
 };
 
-/** The commands that look at the brake and at approvals, pull the brake and release it. */
+/** The commands that poll the brake and the approvals, engage the brake and release it. */
 export const brakeCommands = (
   config: Pick<EnforcerConfig, 'backend' | 'killSwitch'>,
   port: BrakePort,

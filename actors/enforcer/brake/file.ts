@@ -10,7 +10,7 @@ import { appendForOwner } from '#native/ownership.ts';
 
 const panic = z.object({
   atMs: z.number(),
-  /** Unix milliseconds; from then on the file means nothing. */
+  /** When the brake expires, in Unix milliseconds. After that the file is ignored. */
   untilMs: z.number(),
   by: z.string(),
   reason: z.string(),
@@ -21,7 +21,7 @@ const fileOf = (dataDir: string): string => join(dataDir, 'panic.json');
 export const auditFile = (dataDir: string): string => join(dataDir, 'panic.log');
 const PRIVATE = 0o600;
 
-/** A file that cannot be understood counts as a pulled brake: somebody meant it. */
+/** An unreadable or malformed file counts as an engaged brake, because somebody created it to stop enforcement. */
 const BROKEN: BrakeFile = {
   atMs: 0,
   untilMs: Number.POSITIVE_INFINITY,
@@ -29,7 +29,7 @@ const BROKEN: BrakeFile = {
   reason: 'the brake file cannot be read',
 };
 
-/** undefined while nothing stands in the way of enforcing. */
+/** Returns undefined if the brake is not engaged. */
 export const readBrake = (dataDir: string, nowMs: number): BrakeFile | undefined => {
   let text: string;
   try {
@@ -51,8 +51,8 @@ const jsonOf = (text: string): unknown => {
 };
 
 /**
- * It has to work on a full disk, too: a file without content needs no room there, and counts as a brake that holds until
- * somebody ends it. Throws where not even that is possible.
+ * Writes the brake file. On a full disk it writes an empty file, which needs no space and counts as a brake that holds until it is
+ * released. Throws if even that fails.
  */
 const pull = (file: string, found: BrakeFile): void => {
   try {
@@ -63,21 +63,21 @@ const pull = (file: string, found: BrakeFile): void => {
   }
 };
 
-/** Gives why nobody can read later who it was; '' where it is written down. */
+/** Returns the reason why the audit log could not be written, or '' if it was written. */
 export const engageBrake = (dataDir: string, found: BrakeFile): string => {
   const unsaid = auditFault(dataDir, 'panic', found);
   pull(fileOf(dataDir), found);
   return unsaid;
 };
 
-/** As `engageBrake`. */
+/** Returns the audit log's error or '', like `engageBrake`. */
 export const releaseBrake = (dataDir: string, by: string, atMs: number): string => {
   const unsaid = auditFault(dataDir, 'end', { atMs, untilMs: atMs, by, reason: '' });
   rmSync(fileOf(dataDir), { force: true });
   return unsaid;
 };
 
-/** For what must be done whether it can be written down or not: why it could not, or ''. */
+/** Audits an action that must proceed even if the log cannot be written. Returns the error message, or '' on success. */
 export const auditFault = (dataDir: string, event: string, details: object): string => {
   try {
     audit(dataDir, event, details);
@@ -87,7 +87,7 @@ export const auditFault = (dataDir: string, event: string, details: object): str
   }
 };
 
-/** One line of JSON an event. Throws DiskFullError where there is no room for it. */
+/** Appends one line of JSON per event. Throws DiskFullError if the disk is full. */
 export const audit = (dataDir: string, event: string, details: object): void => {
   const line = JSON.stringify({ event, ...details });
   const file = auditFile(dataDir);

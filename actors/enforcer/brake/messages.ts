@@ -8,7 +8,7 @@ type Of<K extends Self['kind']> = Extract<Self, { kind: K }>;
 
 const MS_PER_S = 1000;
 
-/** Somebody with the right to do so wants nothing to be enforced; whether that holds is the API's business. */
+/** Handles a request to suspend enforcement. The API is responsible for checking that the requester is authorized. */
 export const engageBrake = (message: Of<'brake'>, fx: Fx): void => {
   const { lastsS, by, reason, replyTo } = message;
   fx.io('engageBrake', { lastsMs: lastsS * MS_PER_S, by, reason, replyTo });

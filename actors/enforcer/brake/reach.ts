@@ -1,4 +1,4 @@
-/** The brake is a file, which can be written into any folder. So `panic` tells whether a running node reads that one. */
+/** The brake file can be written into any folder, so `panic` reports whether a running node uses the folder that it wrote to. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { CliIo } from '#runtime/cli/command.ts';
 import { connectNode, faultText } from '#runtime/cli/running-node.ts';
@@ -6,7 +6,7 @@ import type { ControlClient } from '#runtime/control/control.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 
-/** An agent looks at the brake every second. */
+/** An agent checks the brake file every second. */
 const PATIENCE_MS = 5000;
 const LOOK_MS = 100;
 
@@ -25,7 +25,7 @@ const doubtOf = async (node: ControlClient, agents: readonly string[]) => {
   }
 };
 
-/** Warns where no node runs on the data folder. Of a brake that `isPulled` it waits until the agents have seen it. */
+/** Warns if no node runs on the data folder. If `isPulled` is true, it waits until the agents have seen the brake. */
 export const tellReach = async (
   io: CliIo,
   topology: TopologyView,

@@ -13,7 +13,7 @@ import type { ChainTrust } from './outcome.ts';
 import { endsOf, GROUP } from './tracking.ts';
 
 const PAGE_RECORDS = 512;
-/** Empty answers in a row before a bus counts as one that does not answer. */
+/** After this many empty or failed fetches in a row, the bus counts as unresponsive. */
 const SILENT_MAX = 50;
 const PAUSE_MS = 100;
 
@@ -23,11 +23,11 @@ export type ActivePolicy = {
   readonly target: PolicyTarget;
   /** Unix ms. */
   readonly expiresMs: number;
-  /** Of the anchor that proves it. */
+  /** The height of the anchor block that proves the policy. */
   readonly height: number;
 };
 
-/** An id, or the network that a policy names. */
+/** Selects policies by id or by target network. */
 export type PolicySelector =
   | { readonly kind: 'id'; readonly id: string }
   | { readonly kind: 'network'; readonly network: Cidr };
@@ -44,7 +44,7 @@ const overlapsAny = (target: PolicyTarget, networks: readonly Cidr[]): boolean =
 const touches = (wanted: PolicySelector, id: string, target: PolicyTarget): boolean =>
   wanted.kind === 'id' ? wanted.id === id : overlapsAny(target, [wanted.network]);
 
-/** What one update proves; undefined for what is forged, broken or about something else. */
+/** Returns the policy state that an update proves; undefined if the update is forged, malformed or not selected. */
 const provenBy = (value: Uint8Array, wanted: readonly PolicySelector[], chainTrust: ChainTrust) => {
   const { trust, roles } = chainTrust;
   const shape = decodeControl('policy-update', value);
@@ -68,7 +68,7 @@ const provenBy = (value: Uint8Array, wanted: readonly PolicySelector[], chainTru
 
 const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
 
-/** All records that a topic holds now, oldest first within a partition. Rejects where the bus does not answer. */
+/** Yields all records that a topic holds now, oldest first within a partition. Throws if the bus does not answer. */
 const recordsOf = async function* (bus: Bus, topic: string): AsyncGenerator<Uint8Array> {
   const ends = await endsOf(bus, topic);
   let positions: readonly number[] = [];
@@ -85,7 +85,7 @@ const recordsOf = async function* (bus: Bus, topic: string): AsyncGenerator<Uint
   }
 };
 
-/** Those in force that are called so, or whose networks touch what is asked for. */
+/** Returns the policies in force that have one of the wanted ids or overlap one of the wanted networks. */
 export const activePolicies = async (
   bus: Bus,
   wanted: readonly PolicySelector[],
@@ -105,8 +105,8 @@ export const activePolicies = async (
 };
 
 /**
- * What goes on blocking addresses of `chosen` once these are taken back. The chain still has the policies that an allowance
- * touches, but agents have taken them out for good.
+ * Returns the policies that still block addresses of `chosen` after `chosen` is removed. Policies that overlap an allowance are left
+ * out: the chain still has them, but the agents have removed them permanently.
  */
 export const stillBlocking = (
   chosen: readonly ActivePolicy[],
@@ -122,7 +122,7 @@ export const stillBlocking = (
   );
 };
 
-/** The policies that are meant by each word; the error says what there is instead. */
+/** `chosen` are the policies that match the selector exactly. `others` only overlap its network, and are named in errors. */
 export const matching = (
   wanted: PolicySelector,
   standing: readonly ActivePolicy[],

@@ -1,6 +1,6 @@
 /**
- * What other actors load to carry out an operator's order (protocol.ts): the very commands `decisions add`, `allow`,
- * `delete` and `approve`, with the topology and the bus of whoever asks.
+ * Other actors load this module to carry out an operator's order (protocol.ts). It runs the commands `decisions add`, `allow`,
+ * `delete` and `approve` with the caller's topology and bus.
  */
 import { err, ok } from '#proto/result.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
@@ -8,11 +8,11 @@ import type { TopologyView } from '#runtime/topology/view.ts';
 import { decisions } from './command.ts';
 
 export type Carried = {
-  /** As the command exits. */
+  /** The exit code of the command. */
   readonly code: number;
-  /** Its JSON; undefined where the arguments are wrong. */
+  /** The JSON output of the command; undefined if the arguments are invalid. */
   readonly said: unknown;
-  /** What it would have told a person: notes, or what is wrong with the arguments. */
+  /** The first line of each message for standard error: a note, or an error in the arguments. */
   readonly notes: readonly string[];
 };
 

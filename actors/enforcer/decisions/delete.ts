@@ -28,7 +28,7 @@ const OTHERS_SHOWN = 5;
 const named = ({ id, target }: ActivePolicy): string =>
   `${id} (${targetNetworks(target).map(formatCidr).join(', ')})`;
 
-/** Each word means at least one policy, or nothing is done. */
+/** Every argument must select at least one policy. Otherwise this returns an error and nothing is removed. */
 const choose = (
   words: readonly string[],
   standing: readonly ActivePolicy[],

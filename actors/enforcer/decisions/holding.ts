@@ -1,11 +1,11 @@
-/** What a policy waits for at an agent, and how a person ends the waiting. */
+/** Explains why an agent holds a policy, and how an operator can bring it into force. */
 import { type Holder, holderOf } from '#proto/ack-codes.ts';
 import { NO_TOPOLOGY } from '#proto/expected.ts';
 
 export type Holding = {
-  /** null where the policy is applied, or has really failed. */
+  /** null if the policy is not held, because it was applied or has failed. */
   readonly heldBy: Holder | null;
-  /** What ends the waiting, as a sentence; '' where nothing waits. */
+  /** A sentence that says how to end the hold; '' if the policy is not held. */
   readonly remedy: string;
 };
 

@@ -12,7 +12,7 @@ import { warnOfNoAgent } from './no-agent.ts';
 
 const MS_PER_S = 1000;
 
-/** Every policy in the store of an agent; undefined where there is none. Reads beside a running agent. */
+/** Reads every policy in an agent's store, even while the agent runs. Returns undefined if there is no store. */
 export const stored = (dataDir: string, actor: ActorView): readonly Entry[] | undefined => {
   const file = path.join(dataDir, ...actor.path.split('.'), 'enforcer.sqlite');
   if (!existsSync(file)) return undefined;

@@ -1,8 +1,8 @@
-/** For commands that act on the agents of one node, which a center or a validator does not have. */
+/** A warning for commands that act on the agents of one node. A center or a validator has no agent. */
 import type { CliIo } from '#runtime/cli/command.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 
-/** True, after a warning, where the node has no agent. */
+/** Prints a warning and returns true if the node has no agent. */
 export const warnOfNoAgent = (io: CliIo, topology: TopologyView): boolean => {
   if (actorsOf(topology, 'enforcer').length > 0) return false;
   const { name } = topology.node;

@@ -10,11 +10,11 @@ import { verifyControl } from '#proto/wire/control.ts';
 import { DLQ_HEADERS, TOPICS } from '#proto/wire/topics.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 
-/** A signed PolicyEvent that lies on the bus. */
+/** A signed PolicyEvent that was published on the bus. */
 export type Order = {
   readonly policyId: string;
   readonly action: 'add' | 'remove';
-  /** Of its params, hex. */
+  /** The hash of the event's params, in hex. */
   readonly ruleHash: string;
   readonly partition: number;
   readonly offset: number;
@@ -28,13 +28,13 @@ export type Acknowledged = {
 };
 
 export type OrderState = {
-  /** Height of the block that carries it; proven. */
+  /** The height of the block that contains the order; undefined until its commit is proven. */
   height: number | undefined;
   /** One for each validator that refused the record, oldest first. */
   readonly refusals: { readonly code: string; readonly detail: string }[];
-  /** By key and name of the agent; the newest word of each. */
+  /** The latest acknowledgement of each agent, by the agent's key and name. */
   readonly acks: Map<string, Acknowledged>;
-  /** Keys of enforcers that have said something. */
+  /** The keys of the enforcers that have sent an acknowledgement. */
   readonly answered: Set<string>;
 };
 
@@ -49,7 +49,7 @@ export const newOrderState = (): OrderState => ({
 
 export const OUTCOME_TOPICS = [TOPICS.dlq, TOPICS.policyUpdates, TOPICS.policyAcks] as const;
 
-/** The code that says most: `guardrail` has its name in the detail. */
+/** Records a refusal under its most specific code. For the code `guardrail`, that is the guardrail's name in the detail. */
 const refused = (state: OrderState, order: Order, { headers }: BusRecord): void => {
   const isOurs =
     headers[DLQ_HEADERS.topic] === TOPICS.policy &&
@@ -99,7 +99,7 @@ const acknowledged = (
   });
 };
 
-/** One record of one of FATE_TOPICS; what is forged or about something else changes nothing. */
+/** Updates the state from a record of one of OUTCOME_TOPICS. Unrelated records and forged updates or acknowledgements are ignored. */
 export const recordMessage = (
   state: OrderState,
   order: Order,
@@ -120,7 +120,7 @@ export const verdictOf = ({ height, refusals }: OrderState): Verdict => {
   return refusals.length > 0 ? 'refused' : 'unanswered';
 };
 
-/** Nothing more is to come: every validator has refused it, or every enforcer of the genesis has spoken. */
+/** True if no further answer is expected: every validator has refused the order, or every enforcer of the genesis has answered. */
 export const isSettled = (state: OrderState, validators: number, enforcers: number): boolean =>
   state.height === undefined
     ? state.refusals.length >= validators

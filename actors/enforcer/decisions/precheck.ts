@@ -66,7 +66,7 @@ const objection = (
 
 const NOTHING_YET = { activePolicies: 0, policiesLastMinute: 0, spoofable: false };
 
-/** `around`: what an agent here would see; NOWHERE where the order comes from another machine. */
+/** `host` is the network as an agent on this machine would see it, or NO_HOST if the order comes from another machine. */
 export const objectionTo = (
   rule: PolicyRule,
   bytes: number,

@@ -16,23 +16,23 @@ export const failure = (io: CliIo, error: string, more: object = {}): number => 
 export type Outcome = {
   readonly policyId: string;
   readonly action: 'add' | 'remove';
-  /** It lets addresses through. */
+  /** Whether the order is an allowance. */
   readonly allows: boolean;
-  /** This name is promised to programs that read the command's JSON. */
+  /** Programs that read the command's JSON rely on this field name. */
   readonly fate: Verdict;
   /** null before the commit. */
   readonly height: number | null;
-  /** Of the first refusal; '' where there is none. */
+  /** The code of the first refusal; '' if there is none. */
   readonly code: string;
   readonly detail: string;
   readonly refusedBy: number;
-  /** `result` is the agent's own word, which is `failed` for what it holds, too. */
+  /** `result` is as the agent reported it, so it is also `failed` for a policy that the agent holds. */
   readonly acks: readonly (Acknowledged & Holding)[];
   /** Enforcers of the genesis that have not answered, by name. */
   readonly silent: readonly string[];
 };
 
-/** Enforcers by their public key, hex. */
+/** The names of enforcers, by their public key in hex. */
 export type Enforcers = ReadonlyMap<string, string>;
 
 export const outcomeOf = (
@@ -57,7 +57,7 @@ export const outcomeOf = (
   };
 };
 
-/** An agent under the brake blocks nobody, and keeps the allowance for afterwards: the operator has what was asked for. */
+/** An allowance that the brake holds counts as a success: the agent blocks nothing now, and applies the allowance afterwards. */
 const passesAnyway = ({ allows }: Outcome, { heldBy }: Holding): boolean =>
   allows && heldBy === 'brake';
 
@@ -84,14 +84,14 @@ const linesOf = (one: Outcome, validators: number): readonly string[] => {
   return [`${name}: committed at height ${one.height}`, ...acks, ...silent];
 };
 
-/** A policy that still blocks addresses that another one does not block any more. */
+/** A policy that still blocks some addresses of a removed policy. */
 export type LeftInForce = {
   readonly policyId: string;
   readonly action: string;
   readonly networks: readonly string[];
 };
 
-/** 0 when every order is committed and no agent has failed or holds it, except an allowance by its brake. */
+/** Returns 0 if every order is committed and no agent has failed or held one. An allowance held by the brake is no failure. */
 export const reportOutcomes = (
   io: CliIo,
   outcomes: readonly Outcome[],

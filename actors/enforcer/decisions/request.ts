@@ -16,7 +16,7 @@ const MS_PER_S = 1000;
 export const KEY_DEFAULT = 'operator.pem';
 export const WAIT_DEFAULT = '30s';
 
-/** What every order takes. */
+/** The options that every order accepts. */
 export const ORDER_OPTIONS = {
   set: { type: 'string', multiple: true },
   reason: { type: 'string' },
@@ -24,7 +24,7 @@ export const ORDER_OPTIONS = {
   wait: { type: 'string' },
   'dry-run': { type: 'boolean' },
 } as const;
-/** And one that has a time. */
+/** The options of an order that has a duration. */
 export const TIMED_OPTIONS = { ...ORDER_OPTIONS, for: { type: 'string' } } as const;
 
 type Given = {
@@ -73,14 +73,14 @@ const agentsOf = (topology: TopologyView): readonly AgentSettings[] =>
     config: config.parse(one.config),
   }));
 
-/** What the agent of this host would see; beside a noop or elsewhere, only where the operator sits. */
+/** Surveys the host as its agent would. Returns NO_HOST if this node has no agent with a backend other than noop. */
 const hostNetworkHere = async (agents: readonly AgentSettings[]): Promise<HostNetwork> => {
   const sshConnection = process.env.SSH_CONNECTION ?? '';
   const real = agents.find((one) => one.config.backend !== 'noop');
   if (real === undefined) return NO_HOST;
   const { netns } = real.config;
   const found = await surveyor({ netns, sshConnection, now: Date.now })();
-  // The agent looks again; a host that cannot be seen from here refuses nothing here.
+  // A failed survey does not refuse the order here, because the agent surveys the host again itself.
   return found.ok ? found.value : NO_HOST;
 };
 
@@ -92,7 +92,7 @@ const notes = (io: CliIo, rule: PolicyRule, agents: readonly AgentSettings[]): v
   }
 };
 
-/** Signs it, publishes it, and says what became of it; the exit code of the command. */
+/** Checks, signs and publishes the request, and prints its outcome. Returns the exit code of the command. */
 export const submitRequest = async (io: CliIo, request: Request): Promise<number> => {
   const { file, set, rule, key, waitMs, dryRun } = request;
   const topology = await io.topology(file, set);

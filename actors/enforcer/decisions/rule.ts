@@ -7,7 +7,7 @@ const ACTIONS = ['drop', 'reject', 'rate_limit'] as const;
 const DIRECTIONS = ['ingress', 'egress'] as const;
 const PORT_MAX = 65_535;
 
-/** As they stand on the command line. */
+/** The option values as given on the command line. */
 export type Words = {
   readonly block?: readonly string[] | undefined;
   readonly cidr?: readonly string[] | undefined;
@@ -20,7 +20,7 @@ export type Words = {
   readonly observe?: boolean | undefined;
 };
 
-/** What no word says. `request` makes the content of each order its own. */
+/** The identity and duration of an order. `request` makes the content of each order unique. */
 export type Stamp = { readonly policyId: string; readonly request: string; readonly ttlS: number };
 
 const oneOf = <T extends string>(
@@ -39,7 +39,7 @@ const hostProblem = (text: string): string | undefined => {
     : `--block takes one address; give the network with --cidr ${text}`;
 };
 
-/** Of a network with bits that its prefix leaves out. */
+/** Returns an error message if the address has bits set beyond the network's prefix. */
 const hostBits = (text: string, network: Cidr): string | undefined => {
   const given = parseIp(text.split('/')[0]!);
   const hasHostBits = given?.some((byte, k) => byte !== network.address[k]) ?? false;
@@ -91,7 +91,7 @@ const targetOf = (words: Words): Result<PolicyTarget, string> => {
   });
 };
 
-/** What all orders have in common. */
+/** Builds a rule with the fields that all orders share, and validates it. */
 const ordered = (
   what: Pick<PolicyRule, 'action' | 'target'>,
   stamp: Stamp,
@@ -118,7 +118,7 @@ export const addition = (words: Words, stamp: Stamp): Result<PolicyRule, string>
   return ordered({ action: action.value, target: target.value }, stamp, words.reason, limits);
 };
 
-/** Each word is an address or a network, whole. */
+/** Each argument is an address or a network. The allowance covers all of its ports and protocols. */
 export const allowance = (
   words: readonly string[],
   stamp: Stamp,
@@ -136,7 +136,7 @@ export const allowance = (
   return ordered({ action: 'allow', target }, stamp, reason);
 };
 
-/** The wire wants a target and a time of every rule; the chain goes by the id. */
+/** The wire format requires a target and a TTL in every rule, but the chain identifies the policy to remove by its id. */
 export const removal = (
   target: PolicyTarget,
   stamp: Stamp,

@@ -18,7 +18,7 @@ import type { ChainTrust } from './outcome.ts';
 
 const MS_PER_S = 1000;
 
-/** Somebody who may give orders on a chain. */
+/** An operator's key, and the chain on which it may sign orders. */
 export type Operator = {
   readonly genesis: Genesis;
   readonly chainTrust: ChainTrust;
@@ -45,11 +45,11 @@ const genesisOf = ({ genesis }: TopologyView): Genesis => {
   return readGenesis({ file: genesis.file, sha256: readFileSync(beside, 'utf8').trim() });
 };
 
-/** A bare name lies under <dataDir>/keys, as in a topology. */
+/** A bare file name is resolved under <dataDir>/keys, as in a topology. */
 const keyFileOf = (dataDir: string, key: string): string =>
   key.includes(path.sep) ? path.resolve(key) : path.join(dataDir, 'keys', key);
 
-/** The errors name the file and the remedy; the key is never in them. */
+/** Loads the genesis and the operator's key. Errors name the file and the remedy, and never contain the key. */
 export const operatorOf = (topology: TopologyView, key: string): Result<Operator, string> => {
   const keyFile = keyFileOf(topology.node.dataDir, key);
   try {
@@ -70,13 +70,13 @@ export const operatorOf = (topology: TopologyView, key: string): Result<Operator
   }
 };
 
-/** A name that no policy has yet, and a mark that makes the content of each order its own. */
+/** Generates a new policy id, and a request id that makes the content of each order unique. */
 export const freshStamp = (): { readonly policyId: string; readonly request: string } => ({
   policyId: `op-${randomUUID()}`,
   request: `request:${randomUUID()}`,
 });
 
-/** A nonce of its own for every order: the time, a random instance, and its number among those of this command. */
+/** Each order gets a unique nonce, made of the time, a random instance number and the order's index within this command. */
 export const signOrders = (rules: readonly PolicyRule[], key: KeyPair, nowMs: number): Signed[] => {
   const instance = randomBytes(4).readUInt32BE();
   return rules.map((rule, k) => {

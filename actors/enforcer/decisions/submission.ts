@@ -7,7 +7,7 @@ import { failure, type LeftInForce, outcomeOf, reportOutcomes } from './report.t
 import { type Operator, signOrders } from './signing.ts';
 import { publishAndTrack } from './tracking.ts';
 
-/** Opens the bus for `work`; whatever goes wrong with it is a sentence. */
+/** Opens the bus, runs `work` and closes the bus. A failure of the bus or of `work` is printed as an error message. */
 export const withBus = async (
   io: CliIo,
   topology: TopologyView,
@@ -25,7 +25,7 @@ export const withBus = async (
   }
 };
 
-/** What a dry run says instead. */
+/** Prints the rules for a dry run, which does not publish them. */
 export const showRules = (io: CliIo, rules: readonly PolicyRule[]): number => {
   if (io.json) io.out(JSON.stringify({ ok: true, dryRun: true, rules }));
   else {

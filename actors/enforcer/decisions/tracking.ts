@@ -14,19 +14,19 @@ import {
 } from './outcome.ts';
 import type { Signed } from './signing.ts';
 
-/** A group that never commits: a command moves no consumer's mark. */
+/** A consumer group that never commits offsets, so that a command does not move the position of any consumer. */
 export const GROUP = 'decisions-reader';
 const PAGE_RECORDS = 512;
 const POLL_MS = 100;
-/** After the first refusal the others are waited for so long: a proof may yet contradict it. */
+/** How long to keep waiting after the first refusal, because a commit proof may still arrive. */
 const REFUSED_MS = 5000;
-/** After the commit, agents have so long to answer. */
+/** How long to wait for the agents' acknowledgements after the commit. */
 const ACK_MS = 15_000;
 const TRIES = 5;
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** A busy broker may need a moment more than one question allows. */
+/** Reads the end offsets of a topic. It retries, because a busy broker may not answer the first request in time. */
 export const endsOf = async (bus: Bus, topic: string): Promise<readonly number[]> => {
   for (let k = 1; ; k++) {
     try {
@@ -40,7 +40,7 @@ export const endsOf = async (bus: Bus, topic: string): Promise<readonly number[]
 
 type Reader = { readonly topic: string; positions: readonly number[] };
 
-/** What has come since the last look; nothing while the bus is busy. */
+/** Fetches the records that arrived since the last call. Returns none while the bus is busy. */
 const newsOf = async (bus: Bus, reader: Reader): Promise<readonly BusRecord[]> => {
   const page = await bus.fetch(reader.topic, GROUP, reader.positions, PAGE_RECORDS);
   if (page.outcome !== 'ok') return [];
@@ -48,7 +48,7 @@ const newsOf = async (bus: Bus, reader: Reader): Promise<readonly BusRecord[]> =
   return page.records;
 };
 
-/** One order with all that is known of it. */
+/** An order together with its current state. */
 export type TrackedOrder = {
   readonly signed: Signed;
   readonly order: Order;
@@ -95,7 +95,7 @@ const publish = async (
   return ok(followed);
 };
 
-/** Until when answers are waited for, on the clock of `performance.now`: less long once the validators have spoken. */
+/** The deadline for answers, on the clock of `performance.now`. It can move earlier once a validator has answered. */
 const deadlineOf = (
   states: readonly OrderState[],
   endMs: number,
@@ -113,7 +113,7 @@ const deadlineOf = (
   return latest;
 };
 
-/** Rejects where the bus goes away: the orders may yet be carried out. */
+/** Rejects if the connection to the bus is lost. The orders may still be carried out in that case. */
 export const publishAndTrack = async (
   bus: Bus,
   orders: readonly Signed[],

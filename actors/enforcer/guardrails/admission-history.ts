@@ -7,21 +7,21 @@ import type { Admission } from './admission.ts';
 
 export const MINUTE_MS = 60_000;
 /**
- * The newest so many are remembered, some 700 bytes each, and those of the last minute however many they are. Whoever
- * asks about more is told so by `knowsSince`.
+ * The history keeps this many of the newest admissions, at about 700 bytes each, and always keeps all admissions of the last minute.
+ * `knowsSince` says whether a query reaches back further than the history.
  */
 export const REMEMBERED_MAX = 32_768;
-/** Places of what is forgotten, before they are given up. */
+/** A list is compacted only when it has at least this many slots of forgotten admissions. */
 const KEPT_MAX = 1024;
 
-/** Oldest first; those before `next` are forgotten. */
+/** A list of admissions, oldest first. The items before index `next` are forgotten. */
 type Line = { items: Admission[]; next: number };
 
-/** Of one target: what came before a milder (a shorter) one is no more needed to find the mildest (the shortest). */
+/** Two monotonic queues for one target. An admission leaves a queue when a later one is at least as mild, or at least as short. */
 type Target = {
-  /** Falling in packets a second: the first since a moment is the mildest since then. */
+  /** Packets per second decrease along this queue, so the first item after a given time is the mildest since then. */
   readonly mildest: Line;
-  /** Rising in seconds: the first since a moment is the shortest since then. */
+  /** TTLs increase along this queue, so the first item after a given time is the shortest since then. */
   readonly shortest: Line;
 };
 
@@ -33,12 +33,12 @@ export type AdmissionHistory = {
   readonly targets: Map<string, Target>;
 };
 
-/** Given with its first, because most targets have one: an array that is pushed to takes room for many. */
+/** Takes the first item up front, because most targets have only one, and a push would make the array reserve room for many. */
 const newLine = (items: Admission[]): Line => ({ items, next: 0 });
 
 const lengthOf = ({ items, next }: Line): number => items.length - next;
 
-/** The place of the first one after `sinceMs`. */
+/** Returns the index of the first admission after `sinceMs`. */
 const firstSince = ({ items, next }: Line, sinceMs: number): number => {
   let low = next;
   let high = items.length;
@@ -63,7 +63,7 @@ const join = (lines: Map<string, Line>, name: string, one: Admission): void => {
   else line.items.push(one);
 };
 
-/** Puts one at the end; those before it that it makes needless go. */
+/** Appends an admission, after dropping the trailing items that it makes redundant. */
 const stand = (line: Line, one: Admission, isCovered: (last: Admission) => boolean): void => {
   while (lengthOf(line) > 0 && isCovered(line.items.at(-1)!)) line.items.pop();
   line.items.push(one);
@@ -94,19 +94,19 @@ const forgetOldest = (history: AdmissionHistory): void => {
   for (const line of [target.mildest, target.shortest]) {
     if (line.items[line.next] === oldest) forgetFirst(line);
   }
-  // The newest of a target stands in both of its lines.
+  // The newest admission of a target is in both queues, so they become empty together.
   if (lengthOf(target.mildest) === 0) history.targets.delete(oldest.target);
 };
 
-/** A clock that was put back stands still here until it has caught up: what came later counts as later. */
+/** Keeps time monotonic, so that admissions stay in order: if the clock is set back, time stands still until it catches up. */
 const steady = ({ all }: AdmissionHistory, atMs: number): number =>
   Math.max(atMs, all.items.at(-1)?.atMs ?? 0);
 
-/** So long before now. */
+/** Returns the time `lengthMs` before now, on the history's monotonic clock. */
 export const before = (history: AdmissionHistory, lengthMs: number, atMs: number): number =>
   steady(history, atMs) - lengthMs;
 
-/** One that comes into force. */
+/** Records a policy that comes into force. Returns the admission with the time under which it was recorded. */
 export const recordAdmission = (history: AdmissionHistory, said: Admission): Admission => {
   const atMs = steady(history, said.atMs);
   const one = atMs === said.atMs ? said : { ...said, atMs };
@@ -124,8 +124,8 @@ export const recordAdmission = (history: AdmissionHistory, said: Admission): Adm
 };
 
 /**
- * Of what was remembered before, oldest first. What is later than now, or than what came after it, is from a clock that
- * was ahead: it counts as of then, so that a restart ends the clock's standing still.
+ * Rebuilds the history from stored admissions, oldest first. A timestamp later than now, or than the next admission, comes from a
+ * clock that was ahead. It is lowered to that bound, so that the history's time no longer stands still after a restart.
  */
 export const newHistory = (
   remembered: readonly Admission[],
@@ -151,7 +151,7 @@ export const newHistory = (
 const countIn = (line: Line | undefined, sinceMs: number): number =>
   line === undefined ? 0 : line.items.length - firstSince(line, sinceMs);
 
-/** Of those remembered; all there were where `knowsSince` says so. */
+/** Counts the remembered admissions after `sinceMs`. The count is complete if `knowsSince` returns true. */
 export const countSince = ({ all }: AdmissionHistory, sinceMs: number): number =>
   countIn(all, sinceMs);
 
@@ -165,11 +165,11 @@ export const countLastMinuteOf = (
   atMs: number,
 ): number => countIn(history[kind].get(name), before(history, MINUTE_MS, atMs));
 
-/** False where something that came after `sinceMs` may be forgotten. */
+/** Returns false if an admission after `sinceMs` may have been forgotten. */
 export const knowsSince = ({ all, rememberedMax }: AdmissionHistory, sinceMs: number): boolean =>
   lengthOf(all) < rememberedMax || all.items[all.next]!.atMs <= sinceMs;
 
-/** Of those for a target that came into force after `sinceMs`; undefined where there is none. */
+/** The mildest rate and the shortest TTL among a target's admissions after `sinceMs`; undefined if there are none. */
 export const mildestSince = (
   { targets }: AdmissionHistory,
   name: string,

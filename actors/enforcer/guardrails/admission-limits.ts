@@ -26,7 +26,7 @@ export type Moment = {
 };
 
 export type AdmissionCheck = {
-  /** Carried by the acknowledgement. */
+  /** The error code in the acknowledgement. */
   readonly code: string;
   /** Why a policy may not come into force now, with the figures. */
   readonly problem: (rule: PolicyRule, moment: Moment) => string | undefined;
@@ -39,7 +39,7 @@ const rateProblem = (
   if (rate_limit === undefined) return undefined;
   const { window_s, max_actions } = rate_limit;
   const count = countSince(history, before(history, window_s * MS_PER_S, atMs));
-  // What is not remembered cannot be counted: an agent lets through no more than it knows.
+  // Forgotten admissions cannot be counted, so the limit is capped at the size of the history.
   const most = Math.min(max_actions, history.rememberedMax);
   return count < most ? undefined : `${count} of at most ${most} in ${window_s} s`;
 };
@@ -97,7 +97,7 @@ export const ADMISSION_CHECKS: readonly AdmissionCheck[] = [
   { code: 'escalation-cooldown', problem: escalationProblem },
 ];
 
-/** The first that speaks against a policy. */
+/** Returns the first limit that the policy exceeds, if any. */
 export const admissionCap = (
   rule: PolicyRule,
   moment: Moment,

@@ -12,7 +12,7 @@ import { protocolsOf, protocolsWithPorts } from '../backends/firewall-rules.ts';
 export type Admission = {
   /** Unix milliseconds. */
   readonly atMs: number;
-  /** '' where the policy names none. */
+  /** '' if the policy names no tenant. */
   readonly tenant: string;
   readonly region: string;
   /** See `targetName`. */
@@ -24,13 +24,13 @@ export type Admission = {
 
 const NAME_BYTES = 16;
 
-/** Whose a policy is by its own word: that of the rule goes before that of its target. '' for nobody's. */
+/** The tenant or region that a policy declares, or '' if none. The rule's value takes precedence over the target's. */
 export const groupOf = (rule: PolicyRule, kind: 'tenant' | 'region'): string =>
   rule[kind] ?? rule.target[kind] ?? '';
 
 /**
- * How many packets a second a policy lets through of what it names. **Harsher** is the policy that lets fewer through:
- * a dry run lets all of them through (Infinity), a rate_limit those of its criteria, drop and reject none.
+ * How many matching packets per second a policy lets through. A policy is **harsher** if it lets fewer through. A dry run lets all
+ * through (Infinity), a rate_limit as many as its criteria say, and drop and reject none.
  */
 export const passesPerS = ({ action, criteria, guardrails }: PolicyRule): number => {
   if (guardrails.dry_run === true) return Number.POSITIVE_INFINITY;
@@ -40,7 +40,7 @@ export const passesPerS = ({ action, criteria, guardrails }: PolicyRule): number
 
 type Ports = NonNullable<PolicyRule['target']['ports']>;
 
-/** Ranges that meet are one, whatever their order. */
+/** Sorts port ranges and merges those that touch or overlap. */
 const portsOf = (ports: Ports): readonly (readonly [number, number])[] => {
   const ranges = ports
     .map((port): [number, number] =>
@@ -56,7 +56,7 @@ const portsOf = (ports: Ports): readonly (readonly [number, number])[] => {
   return joined;
 };
 
-/** Numbers, ascending; a rule that names one unknown has them as it spells them: no backend enforces it. */
+/** Returns the protocol numbers, sorted. If a name is unknown, no backend enforces the rule, and the sorted names are returned. */
 const protocolNames = ({ protocols = [], ports = [] }: PolicyRule['target']) => {
   const known = protocolsOf(protocols);
   if (!known.ok) return protocols.toSorted();
@@ -66,8 +66,8 @@ const protocolNames = ({ protocols = [], ports = [] }: PolicyRule['target']) => 
 };
 
 /**
- * Names what a policy is about: its addresses and networks, direction, ports, protocols, namespace and selectors.
- * Another spelling or order of the same has the same name; labels (scope, tenant, region) are no part of it.
+ * Hashes the target of a policy: its addresses and networks, direction, ports, protocols, namespace and selectors. The hash does not
+ * depend on spelling or order, and does not include labels (scope, tenant, region).
  */
 export const targetName = ({ target }: PolicyRule, crypto: Pick<Crypto, 'sha256'>): string => {
   const what = [

@@ -9,7 +9,7 @@ import { writeWhole } from '#native/disk.ts';
 import { audit } from '../brake/file.ts';
 
 const approvals = z.record(z.string(), z.object({ by: z.string(), untilMs: z.number() }));
-/** By policy id; `untilMs` is the end of the policy. */
+/** Approvals by policy id. `untilMs` is the time at which the policy expires. */
 export type Approvals = z.output<typeof approvals>;
 
 const PRIVATE = 0o600;
@@ -20,18 +20,18 @@ export const readApprovals = (dataDir: string): Approvals => {
     const parsed = approvals.safeParse(JSON.parse(readFileSync(fileOf(dataDir), 'utf8')));
     return parsed.success ? parsed.data : {};
   } catch {
-    return {}; // there is none, or it is no JSON: nothing is approved
+    return {}; // A missing or malformed file approves nothing.
   }
 };
 
 export type Approved = {
   readonly id: string;
   readonly untilMs: number;
-  /** Why the agent holds it. */
+  /** Why the agent holds the policy. */
   readonly held: string;
 };
 
-/** Audit first; approvals of policies that have ended are dropped. */
+/** Writes the audit log first, then saves the approvals. Approvals of expired policies are dropped. */
 export const approve = (
   dataDir: string,
   policies: readonly Approved[],

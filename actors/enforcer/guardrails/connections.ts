@@ -41,8 +41,8 @@ export const parseListeners = (text: string): Connection[] =>
   parseSockets(text).filter(({ state }) => state === LISTENING);
 
 /**
- * Where the holder of these sockets has connected to, or tries to connect to. Connections that others have opened to one
- * of its ports do not count, because anybody can open one.
+ * Returns the addresses to which the owner of these sockets has connected or is connecting. Inbound connections do not count, because
+ * anybody can open one.
  */
 export const parseServices = (text: string, inodes: ReadonlySet<string>): Address[] => {
   const own = parseSockets(text).filter(({ inode }) => inodes.has(inode));

@@ -1,10 +1,10 @@
-/** The networks of `neverBlock` whose packets pass a limit on somebody else. Pure. */
+/** The networks of `neverBlock` whose packets bypass a rate limit on another address. Pure. */
 import { defaultNeverBlock, type Genesis } from '#proto/genesis.ts';
 import { type Cidr, formatCidr } from '#proto/ip.ts';
 import { guardrailLimits } from '#proto/policy.ts';
 
 /**
- * Those that an operator has named, in the genesis or for this agent. The networks that every genesis protects are left out,
+ * Returns the networks that an operator has listed, in the genesis or for this agent. The defaults of every genesis are left out,
  * because an attacker could forge a link-local address against any host without knowing anything about it.
  */
 export const exemptNetworks = (

@@ -24,7 +24,7 @@ export const FAILSAFE_DEFAULT: readonly string[] = [
   'udp/2055',
 ];
 
-/** undefined for a text that names no ports. */
+/** Returns undefined if the text is not a valid port or port range. */
 export const parseFailsafe = (text: string): FailsafePorts | undefined => {
   const [, protocol, first, last = first] = FAILSAFE_PATTERN.exec(text) ?? [];
   if (protocol !== 'tcp' && protocol !== 'udp') return undefined;
@@ -33,7 +33,7 @@ export const parseFailsafe = (text: string): FailsafePorts | undefined => {
   return from > to || to > PORT_MAX ? undefined : { protocol, from, to };
 };
 
-/** `22,67-68`, with the word between the ends of a range that the firewall's language has; '' for none. */
+/** Formats the ports of one protocol, such as `22` and `67-68`. `between` is the firewall's separator for ranges. */
 export const portList = (
   ports: readonly FailsafePorts[],
   protocol: FailsafePorts['protocol'],

@@ -8,7 +8,7 @@ import { type Admission, admissionOf } from './admission.ts';
 import { recordAdmission } from './admission-history.ts';
 import { type Cap, prohibitionOf } from './verdict.ts';
 
-/** Stop, alert, ask: nothing is enforced, and whoever watches hears what to do. */
+/** Marks a policy as held instead of enforcing it, and emits a notice that tells the operator what to do. */
 export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
   entry.status = 'held';
   entry.reason = `${why.code}: ${why.reason}`;
@@ -24,13 +24,13 @@ export const hold = (state: State, entry: Entry, why: Cap, fx: Fx): Refusal => {
   return { policyId: entry.id, ...why, ruleHash: entry.ruleHash };
 };
 
-/** Those that are held until this host has been seen. */
+/** Returns the policies that are held until a survey of this host succeeds. */
 export const heldForHost = (registry: Registry, atMs: number): readonly Entry[] =>
   allHeld(registry, atMs).filter(({ reason }) => reason.startsWith(HOST_UNSEEN));
 
 /**
- * What was approved comes into force for what is left of its time. What has become forbidden meanwhile ends: if it stayed
- * held, its approval would bring it into force at some later restart, when nobody expects that.
+ * Brings approved policies into force for the rest of their lifetime. A policy that has become prohibited meanwhile is removed: if it
+ * stayed held, its approval could unexpectedly bring it into force after a later restart.
  */
 export const approved = (
   state: State,
@@ -48,7 +48,7 @@ export const approved = (
     if (!by.has(entry.id)) continue;
     const why = prohibitionOf(entry, state.agentRules!, state.host, allowed);
     if (why !== undefined) {
-      // One that only waits for a look at the host is judged again after that look.
+      // A policy that only waits for the host survey stays held, and is judged again after the survey.
       entry.reason = `${why.code}: ${why.reason}`;
       if (why.code !== HOST_UNSEEN) Object.assign(entry, { status: 'removed', endedAtMs: atMs });
       held.push(entry);

@@ -21,8 +21,8 @@ export const namesIn = (...folder: readonly string[]): readonly string[] | undef
 };
 
 /**
- * Returns '' for a link that is gone. There always is one: the descriptor by which the folder itself was read, which is
- * closed by then.
+ * Returns '' for a link that no longer exists. This always happens in this process's own fd folder, because the descriptor that was
+ * used to list the folder is closed by then.
  */
 const linkOf = (file: string): string => {
   try {

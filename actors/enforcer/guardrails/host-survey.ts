@@ -47,10 +47,10 @@ export type Surveyor = () => Promise<Result<HostNetwork, Fault>>;
 
 export type SurveyOptions = {
   readonly netns: string;
-  /** As sshd sets it for whoever started this process: `client port server port`. */
+  /** The value of SSH_CONNECTION in the session that started this process: `client port server port`. */
   readonly sshConnection: string;
   readonly now: () => number;
-  /** Below which folder the files of the host are; `/` unless a test says otherwise. */
+  /** The root folder of the host's files, which is `/` except in tests. */
   readonly root?: string;
   readonly pidNamespace?: string;
 };
@@ -68,7 +68,7 @@ const peerMemory = (now: () => number) => {
   };
 };
 
-/** Services are remembered for as long as this process lives, because one that is away comes back. */
+/** Services are remembered for the life of this process, because a service that is disconnected will be needed again. */
 const serviceMemory = () => {
   const services = new Map<string, Cidr>();
   return (connections: string): readonly Cidr[] => {
@@ -101,7 +101,7 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
   const sessionsOn = sshSessions({ root, now, pidNamespace });
   const peersOf = peerMemory(now);
   const servicesIn = serviceMemory();
-  /** Undefined where they cannot be read. A host without IPv6 has only the first file. */
+  /** Returns undefined if the connections cannot be read. A host without IPv6 has only the first file. */
   const connections = async (): Promise<string | undefined> => {
     if (netns !== '') {
       const both = await cat(CONNECTIONS);

@@ -11,13 +11,13 @@ export type HostNetwork = {
   readonly own: readonly Cidr[];
   readonly gateways: readonly Cidr[];
   readonly resolvers: readonly Cidr[];
-  /** Where those who are logged in by ssh come from. */
+  /** The source addresses of logged-in ssh sessions. */
   readonly admins: readonly Cidr[];
-  /** What this process has connected to by itself: its broker, its database, other validators. */
+  /** The addresses that this process has connected to: its broker, its database and other validators. */
   readonly services: readonly Cidr[];
   /** Hosts with an established connection within the last minutes, each once. */
   readonly peers: readonly Address[];
-  /** Why the host could never be looked at, and what to do; absent where it was, or need not be. */
+  /** Why no survey of the host has succeeded, and how to fix that. Absent if one has succeeded or none is needed. */
   readonly unseen?: string;
   /** What the agent cannot see or enforce on this host, each a sentence for the operator. */
   readonly limitations?: readonly string[];
@@ -41,10 +41,10 @@ export type LocalCode =
   | typeof HOST_UNSEEN
   | 'too-many-peers';
 
-/** With fewer peers a share says nothing. */
+/** With fewer peers than this, the share that is cut off is not meaningful. */
 export const PEERS_MIN = 20;
 
-/** Peers that policies in force cut off; grows with every policy that passes. */
+/** The peers that policies in force cut off. Each admitted policy adds its peers to the set. */
 export type CutOffPeers = Set<string>;
 
 const cuts = ({ action, guardrails }: PolicyRule): boolean =>
@@ -69,7 +69,7 @@ const reached = (rule: PolicyRule, peers: readonly Address[]): readonly string[]
 const harmless = ({ action, guardrails }: PolicyRule): boolean =>
   guardrails.dry_run === true || action === 'remove' || action === 'allow';
 
-/** A dry run harms nobody. A host may slow down what reaches its own address, not cut it off. */
+/** A dry run always passes this check. A policy may rate-limit inbound traffic to the host's own address, but not block it. */
 export const checkProtectedAddresses = (
   rule: PolicyRule,
   host: HostNetwork,

@@ -11,7 +11,7 @@ const BEHIND = [
   'run/NetworkManager/no-stub-resolv.conf',
   'run/dnsmasq/resolv.conf',
 ];
-/** Where the manifest for Kubernetes mounts the file of the node: that of the pod names the name server of the cluster. */
+/** Where the Kubernetes manifest mounts the node's resolv.conf. The pod's own file names the cluster's name server. */
 const OF_NODE = 'run/node/resolv.conf';
 
 export const parseResolvers = (text: string): Address[] =>

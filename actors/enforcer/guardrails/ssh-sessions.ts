@@ -12,10 +12,10 @@ import type { Connection } from './connections.ts';
 import { namesIn, socketsOf, textOf } from './host-files.ts';
 
 const SSH_PORT = 22;
-/** Longer than the default of LoginGraceTime by more than the time between two looks. */
+/** This exceeds the default LoginGraceTime by more than the interval between two surveys. */
 const LOGGED_IN_MS = 180_000;
 const LOGIND = 'run/systemd/sessions';
-/** The inode of the first PID namespace (kernel, include/linux/proc_ns.h). In any other one processes of the host are missing. */
+/** The inode of the initial PID namespace (kernel, include/linux/proc_ns.h). Other namespaces do not show all host processes. */
 const HOST_PIDS = 'pid:[4026531836]';
 
 export type SshSessions = {
@@ -27,7 +27,7 @@ export type SshSessions = {
 const titleOf = (root: string, pid: string): string =>
   (textOf(root, 'proc', pid, 'cmdline') ?? '').replaceAll('\0', ' ').trim();
 
-/** Sockets of sshd, by whether somebody is logged in on them. */
+/** Maps the inode of each sshd socket to whether it belongs to a logged-in session. */
 const sshdSockets = (root: string): ReadonlyMap<string, boolean> => {
   const found = new Map<string, boolean>();
   for (const pid of namesIn(root, 'proc') ?? []) {
@@ -45,7 +45,7 @@ const sshdSockets = (root: string): ReadonlyMap<string, boolean> => {
 /** Undefined where logind keeps no sessions that this process may read. */
 const recordedSessions = (root: string): readonly Address[] | undefined =>
   namesIn(root, LOGIND)?.flatMap((id) => {
-    // Beside each session lies a pipe, `ID.ref`. Reading it would last until the session ends.
+    // Each session also has a pipe, `ID.ref`. Reading the pipe would block until the session ends.
     if (id.includes('.')) return [];
     const text = textOf(root, LOGIND, id) ?? '';
     if (/^STATE=closing$/m.test(text)) return [];
@@ -61,7 +61,7 @@ export type SessionOptions = {
   readonly pidNamespace: string;
 };
 
-/** Remembers since when each connection has been there. */
+/** Returns a function that finds the sessions, and that remembers when it first saw each connection. */
 export const sshSessions = ({ root, now, pidNamespace }: SessionOptions) => {
   let since = new Map<string, number>();
   const seesProcesses = (): boolean =>
@@ -69,7 +69,7 @@ export const sshSessions = ({ root, now, pidNamespace }: SessionOptions) => {
   return (open: readonly Connection[], listeners: readonly Connection[]): SshSessions => {
     const atMs = now();
     const sockets = open.length === 0 ? new Map<string, boolean>() : sshdSockets(root);
-    // A port on which a session listens is one that it forwards. Who connects there has not logged in.
+    // A port on which a session listens is a forwarded port. A client that connects to it has not logged in.
     const ofSshd = listeners.filter(({ inode }) => sockets.get(inode) === false);
     const ports = new Set([SSH_PORT, ...ofSshd.map(({ localPort }) => localPort)]);
     const atSsh = open.filter(({ localPort }) => ports.has(localPort));

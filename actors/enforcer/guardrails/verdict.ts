@@ -23,44 +23,45 @@ import {
 
 export type AgentRules = {
   readonly limits: GuardrailLimits;
-  /** 0..1: of the peers seen lately, so many may be cut off. */
+  /** The share of recent peers that may be cut off, from 0 to 1. */
   readonly peersShareMax: number;
-  /** Of policies for canaries those of these scopes are previous here. */
+  /** This agent enforces a canary policy only if its scope is one of these. */
   readonly canaryScopes: ReadonlySet<string>;
-  /** When this agent began, Unix ms. */
+  /** When this agent first started, Unix ms. */
   readonly sinceMs: number;
 };
 
-/** What the agent remembers and counts when it judges. */
+/** The state of the agent against which a policy is judged. */
 export type Situation = {
-  /** What was previous for the policy last. */
+  /** Returns the latest entry for a policy, if there is one. */
   readonly known: (policyId: string) => Entry | undefined;
   readonly active: number;
   readonly lastMinute: number;
-  /** Why a policy comes too soon after others, by its own rule. */
+  /** Returns the limit on the pace of policies that the rule itself sets and would exceed, if any. */
   readonly tooSoon: (rule: PolicyRule) => Cap | undefined;
-  /** In force already, or let through by a person: no cap speaks against it. */
+  /** Whether the policy is already admitted or an operator has approved it. No cap applies to such a policy. */
   readonly isLetThrough: (policyId: string) => boolean;
   readonly host: HostNetwork;
   readonly cut: CutOffPeers;
-  /** What operators let through. */
+  /** The allowances that are in force. */
   readonly allowed: readonly Entry[];
 };
 
 export type Verdict =
   | { readonly kind: 'apply'; readonly entry: Entry }
   | { readonly kind: 'remove'; readonly entry: Entry }
-  /** Beyond what the agent does by itself, or before it has seen its host. */
+  /** The policy needs an operator's approval, or the agent has not yet surveyed its host. */
   | { readonly kind: 'held'; readonly entry: Entry; readonly why: Cap }
   /**
-   * The same policy from another validator, or read again, or over before this agent began: nothing to do, nothing to say.
+   * The update is a duplicate from another validator, was read again, or expired before this agent first started. It needs no action
+   * and no acknowledgement.
    */
   | { readonly kind: 'known'; readonly policyId: string };
 
-/** What a person may lift for one policy; everything else nobody may. */
+/** A limit that an operator may override for one policy by approving it. No other restriction can be overridden. */
 export type Cap = { readonly code: string; readonly reason: string };
 
-/** What nobody may lift. */
+/** A restriction that an approval cannot override. */
 type Prohibition = { readonly code: string; readonly reason: string };
 
 const CAPS: ReadonlySet<string> = new Set(['too-many-active', 'too-many-a-minute']);
@@ -68,7 +69,7 @@ const CAPS: ReadonlySet<string> = new Set(['too-many-active', 'too-many-a-minute
 const entryOf = (update: VerifiedUpdate, rule: PolicyRule): Entry => {
   const { id, ruleHash, height, committedMs, expiresMs, anomaly } = update;
   const { anchorHeight, anchorHash } = update;
-  // One literal, with no copies on the way: there is one of it for each policy.
+  // This runs for every policy, so the entry is built as one literal without intermediate copies.
   return {
     id,
     rule,
@@ -87,7 +88,7 @@ const entryOf = (update: VerifiedUpdate, rule: PolicyRule): Entry => {
   };
 };
 
-/** A trial is for those who were chosen for it. */
+/** A canary policy is enforced only by agents that are configured as canaries for its scope. */
 const canaryProblem = (
   { guardrails, target: { scope } }: PolicyRule,
   { canaryScopes }: AgentRules,
@@ -98,7 +99,7 @@ const canaryProblem = (
   return { code: NOT_CANARY, reason: `for canaries of ${scope}; this agent is one ${here}` };
 };
 
-/** The chain itself keeps to an allow from its block on: only what is older can touch it. */
+/** Newer policies are not checked against an allowance, because the chain itself honours the allowance from its block onwards. */
 const allowedBy = (
   network: Cidr,
   height: number,
@@ -113,8 +114,8 @@ const allowedBy = (
 };
 
 /**
- * Why a policy that was previous once is not any more: an operator may have let its target through since; never-block lists,
- * canary scopes and the host itself may have changed.
+ * Says why a policy must not be enforced here. This can change after the policy was accepted: an operator may have allowed its target
+ * since, and never-block lists, canary scopes and the host itself may have changed.
  */
 export const prohibitionOf = (
   { rule, height }: Pick<Entry, 'rule' | 'height'>,
@@ -134,7 +135,7 @@ export const prohibitionOf = (
   return local.ok ? undefined : local.error;
 };
 
-/** What is proven to a verdict. */
+/** Decides what to do with a verified update. */
 export const judge = (
   update: VerifiedUpdate,
   agentRules: AgentRules,
@@ -145,9 +146,9 @@ export const judge = (
   const { id, ruleHash, action, rule } = update;
   const previous = situation.known(id);
   const known = ok({ kind: 'known', policyId: id } as const);
-  // A clock that was ahead when the agent began hides nothing that is in force.
+  // Taking the minimum keeps a live policy from being skipped if the clock was ahead when the agent first started.
   if (update.expiresMs <= Math.min(agentRules.sinceMs, atMs)) return known;
-  // Validators prove one value at different heights, in any order, and the bus gives records again.
+  // Validators prove the same value at different heights and in any order, and the bus may redeliver records.
   const isSame = previous?.height === update.height;
   if (previous !== undefined && update.anchorHeight <= previous.anchorHeight) {
     if (isSame || update.anchorHeight === previous.anchorHeight) return known;
@@ -161,13 +162,13 @@ export const judge = (
     return isSame ? known : refusal(id, 'expired', 'its time is over', ruleHash);
   }
   if (isSame && inForce(previous)) return ok({ kind: 'apply', entry });
-  // What was taken out for an allowance or a protected address stays out, however late another proof of it comes.
+  // A policy that was removed for an allowance or a protected address stays removed, however late another proof arrives.
   if (isSame && previous.status === 'removed') return known;
-  // It has had its lifetime, though a clock that is behind does not show that.
+  // The policy has used up its lifetime, even if a clock that is behind says otherwise.
   if (isSame && previous.status === 'expired') return known;
   const isTakenBack = previous?.status === 'held' && previous.reason.startsWith(HARMS_CLIENTS);
   if (isTakenBack && isSame && !situation.isLetThrough(id)) return known;
-  // The chain has judged the evidence; the agent repeats what needs no evidence, with its own limits.
+  // The chain has judged the evidence. The agent repeats the checks that need no evidence, with its own limits.
   const isLetThrough = situation.isLetThrough(id);
   const guarded = checkGuardrails(entry.rule, limits, {
     activePolicies: situation.active,
@@ -184,7 +185,7 @@ export const judge = (
   return why === undefined ? ok({ kind: 'apply', entry }) : ok({ kind: 'held', entry, why });
 };
 
-/** Of the caps that the chain cannot know. */
+/** Checks the caps that depend on this agent's state, which the chain does not know. */
 const capOf = (
   rule: PolicyRule,
   agentRules: AgentRules,

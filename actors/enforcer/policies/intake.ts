@@ -28,11 +28,11 @@ import {
   observationsOf,
 } from './registry.ts';
 
-/** Batches that were fetched and wait for those before them. */
+/** The maximum number of fetched batches that wait to be judged. */
 const FETCHED_MAX = 2;
-/** Batches that were judged and are not durable: one with the backend, one behind it. */
+/** The maximum number of judged batches that are not saved yet: one in the backend, and one queued behind it. */
 const UNSAVED_MAX = 2;
-/** So many and more are verified on the pool. Fewer take a few milliseconds here; its threads may have to start. */
+/** Batches of at least this size go to the pool. Smaller ones take a few milliseconds here, and pool threads may have to start. */
 const POOL_MIN = 64;
 const RETRY_MS = 500;
 
@@ -61,7 +61,7 @@ export const fetched = (
   const trace = traceOf(records);
   state.fetchedBatches.push({ id, positions, verifications, sinceMs: atMs, trace });
   if (isForPool && result.ok) {
-    // A copy: the bytes of a fetch are gone when its step ends.
+    // The records are copied, because the bytes of a fetch are valid only during this step.
     fx.io('verify', { id, records: result.value.records.slice() });
   }
   judgeNext(state, fx, atMs);
@@ -79,13 +79,13 @@ export const verified = (
   judgeNext(state, fx, atMs);
 };
 
-/** What came of the oldest batch in hand is durable. */
+/** Called when the outcomes of the oldest unsaved batch are on disk. */
 export const batchSaved = (state: State, fx: Fx, atMs: number): void => {
   state.unsavedPolicies.shift();
   judgeNext(state, fx, atMs);
 };
 
-/** What the messages speak of, whether they are refused or not; some name nothing. */
+/** The policy ids that the messages name, including refused messages. Some messages have no readable id. */
 const policiesOf = (verifications: Verifications): ReadonlySet<string> => {
   const named = new Set(verifications.map((one) => (one.ok ? one.value.id : one.error.policyId)));
   named.delete('');
@@ -112,7 +112,7 @@ const judgeNext = (state: State, fx: Fx, atMs: number): void => {
   pollUpdates(state, fx);
 };
 
-/** What was held until this host could be seen is judged as if it came now. */
+/** Once a host survey has succeeded, judges the policies that were held for it as if they had just arrived. */
 export const judgeHeldForHost = (state: State, fx: Fx, atMs: number): void => {
   if (state.host.unseen !== undefined) return;
   const { entries } = state.registry;
@@ -130,7 +130,7 @@ export const judgeHeldForHost = (state: State, fx: Fx, atMs: number): void => {
 };
 
 type GrowingBatch = {
-  /** By policy, in the order in which they came. */
+  /** Entries by policy id, in order of arrival. */
   readonly apply: Map<string, Entry>;
   readonly remove: Entry[];
   readonly renewed: Entry[];
@@ -139,14 +139,14 @@ type GrowingBatch = {
   readonly admitted: Admission[];
 };
 
-/** Kept from batch to batch: only what leaves force, or another neighbourhood, makes it be counted anew. */
+/** The totals are cached across batches. They are recomputed only after a known policy changes or the host is surveyed again. */
 const activeTotalsNow = (state: State, atMs: number): ActiveTotals => {
   state.activeTotals ??= {
     cut: cutOffPeers(desiredRules(state.registry, atMs), state.host),
     allowed: allowances(state.registry, atMs),
     ...countActive(state.registry, atMs),
   };
-  // One whose time is over makes room for the next, whether that has been noticed or not.
+  // An expired policy frees its slot at once, even if no tick has marked it as expired yet.
   if (state.activeTotals.activeUntilMs <= atMs) {
     Object.assign(state.activeTotals, countActive(state.registry, atMs));
   }
@@ -191,14 +191,14 @@ const judgeAll = (
       const { id, rule, expiresMs } = verdict.value.entry;
       const before = registry.entries.get(id);
       if (verdict.value.kind === 'remove' && before !== undefined && isActive(before, atMs)) {
-        totals.active--; // room for what comes behind it in the same batch
+        totals.active--; // This frees a slot for a later policy in the same batch.
       }
       if (!take(state, verdict.value, batch)) continue;
       if (rule.action === 'allow') {
         totals.allowed = allowances(registry, atMs);
         continue;
       }
-      // What failed before was counted when it came.
+      // A policy that failed earlier was already counted when it first arrived.
       if (before === undefined || !desired(before, atMs)) {
         totals.active++;
         totals.activeUntilMs = Math.min(totals.activeUntilMs, expiresMs);
@@ -210,7 +210,7 @@ const judgeAll = (
   return batch;
 };
 
-/** True for a policy that is to be brought into force. */
+/** Records a verdict in the registry and the batch. Returns true if it adds a policy that is to be brought into force. */
 const take = (
   state: State,
   verdict: Extract<Verdict, { kind: 'apply' | 'remove' }>,
@@ -222,7 +222,7 @@ const take = (
   registry.entries.set(entry.id, entry);
   if (before !== undefined) state.activeTotals = undefined;
   if (kind === 'remove') {
-    // What is undone in the same breath never comes into force.
+    // A policy that is added and removed in the same batch never comes into force.
     batch.apply.delete(entry.id);
     entry.status = 'removed';
     batch.remove.push(entry);

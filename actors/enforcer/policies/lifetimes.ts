@@ -4,10 +4,10 @@
  */
 import type { Entry, Registry } from './registry.ts';
 
-/** By policy: the time that it has left, and the end by the chain for which that was counted. */
+/** By policy id, the remaining lifetime and the chain's expiry time from which it was computed. */
 export type Lifetimes = Map<string, { readonly expiresMs: number; leftMs: number }>;
 
-/** Takes a tick off each policy. Gives those in force that have had their whole lifetime, though the clock says otherwise. */
+/** Subtracts one tick from each lifetime. Returns the applied policies that have used theirs up but have not expired by the clock. */
 export const outlived = (
   lifetimes: Lifetimes,
   { entries }: Registry,

@@ -14,13 +14,13 @@ import { allDesired, allowances, desired, type Entry, isLeaving, viewOf } from '
 import { reviewEffects } from './review.ts';
 
 const MS_PER_S = 1000;
-/** What the backend refused or lost is tried again so soon. */
+/** The delay before policies that the backend refused or lost are retried. */
 const RETRY_MS = 5000;
-/** Lines of the live view that one batch may fill; it shows the newest hundred. */
+/** The maximum number of policies that one batch announces in the live view, which shows the newest hundred lines. */
 const NOTICES_MAX = 16;
-/** After writes, many of them together, every element is read back. */
+/** The delay after a write until all elements are read back. Writes within this time share one read-back. */
 const READ_BACK_MS = 1000;
-/** Where reading takes long: so many times longer passes between two, at most `reconcileMs`. */
+/** If reading is slow, the delay is this multiple of the last comparison's duration, but at most `reconcileMs`. */
 const READ_BACK_PAUSE = 10;
 
 const announce = (entry: Entry, atMs: number, fx: Fx): void => {
@@ -31,7 +31,7 @@ const announce = (entry: Entry, atMs: number, fx: Fx): void => {
   fx.signal({ kind: 'notice', topic: 'policy', text });
 };
 
-/** The new status of an entry and what is said of it. */
+/** Updates the status of an entry from its outcome, and returns the acknowledgement. */
 const recordOutcome = (
   state: State,
   entry: Entry,
@@ -43,7 +43,7 @@ const recordOutcome = (
   const signer = state.signer!;
   entry.reason = outcome.reason;
   if (outcome.ok) {
-    // A limit that is released, or limits again, has been applied before.
+    // A limit that is released or resumed already has the status `applied`, and is not counted again.
     if (entry.status !== 'applied') {
       entry.status = 'applied';
       entry.appliedAtMs = atMs;
@@ -61,14 +61,14 @@ const recordOutcome = (
 };
 
 const end = (entry: Entry, atMs: number, fx: Fx): void => {
-  // What is held may come into force again, and was counted when it was held.
+  // A held policy may come into force again, and was already counted when it was held.
   if (entry.status === 'held') return;
   if (entry.status !== 'expired') entry.status = 'removed';
   entry.endedAtMs = atMs;
   fx.emit(entry.status, 1);
 };
 
-/** An operator's removal is acknowledged like a policy: whoever ordered it hears that the firewall has obeyed. */
+/** A removal is acknowledged like a policy, so that the operator learns whether the firewall has carried it out. */
 const recordRemoval = (
   state: State,
   entry: Entry,
@@ -118,7 +118,7 @@ export const enforced = (
   for (const refused of batch.refused) {
     fx.emit('refused', 1);
     fx.log('warn', 'a policy is refused', { ...refused });
-    // What names no policy cannot be acknowledged; it is counted and logged.
+    // A message without a policy id cannot be acknowledged, so it is only counted and logged.
     if (refused.policyId !== '') drafts.push(ackFailed(refused, state.signer!, atMs));
   }
   if (outcomes.some((one) => !one.ok)) retrySoon(state, fx);
@@ -139,7 +139,7 @@ const retrySoon = (state: State, fx: Fx): void => compareIn(RETRY_MS, state, fx)
 const compareIn = (ms: number, state: State, fx: Fx): void =>
   fx.after(Math.min(ms, state.config.reconcileMs), { kind: 'reconcile' }, 'reconcile');
 
-/** Only what has changed is said: the acknowledgement of a policy that went on as before stands. */
+/** Only changes of status are acknowledged. For an unchanged policy, the earlier acknowledgement remains valid. */
 export const reconciled = (
   state: State,
   message: Extract<Self, { kind: 'reconciled' }>,
@@ -148,7 +148,7 @@ export const reconciled = (
 ): void => {
   const { found } = message;
   state.comparingMs = atMs - state.comparedAtMs;
-  // What failed before was not in force, so it was not lost.
+  // A policy that had failed was not in force, so its absence is not drift.
   const drifted = found.missing.filter(({ status }) => status !== 'failed').length;
   const changed: Entry[] = [];
   const drafts: UnsignedAck[] = [];
@@ -157,13 +157,13 @@ export const reconciled = (
     const isKnown = state.registry.entries.get(entry.id) === entry && desired(entry, atMs);
     const isNews = outcome.ok ? entry.status !== 'applied' : entry.status !== 'failed';
     if (!isKnown || !isNews) continue;
-    // The same fact has the same id; one that comes about again is another one.
+    // Identical outcomes have the same acknowledgement id. A new turn gives a recurring outcome a new id.
     entry.turn++;
     drafts.push(recordOutcome(state, entry, outcome, fx, atMs));
     changed.push(entry);
   }
   const wanted = new Set(message.desired.map((entry) => entry.id));
-  // A comparison that began before the removal was heard says nothing about it.
+  // A comparison that began before a removal arrived cannot confirm that removal.
   const leaving = [...state.registry.entries.values()].filter(
     (entry) => isLeaving(entry) && !wanted.has(entry.id),
   );
@@ -192,8 +192,8 @@ export const reconciled = (
 };
 
 /**
- * What was found in force, and stays so, of what is committed: of nothing is that known where nothing can be read. What
- * people hold back is not missing; what waits for a look at the host is.
+ * The share of committed policies that were found in force and still are; 0 if the backend cannot be read. Policies that wait for
+ * approval do not count as missing, but policies that wait for the host survey do.
  */
 const coverageOf = (
   { registry }: State,
@@ -226,7 +226,7 @@ const protectedOf = ({ own, gateways, resolvers, admins, services }: HostNetwork
 
 const limitationsOf = ({ limitations = [] }: HostNetwork): string => limitations.join('; ');
 
-/** `status` shows the fact until the agent says otherwise. */
+/** Reports the limitations of the host. `status` shows them until the agent reports new ones. */
 export const tellLimitations = (host: HostNetwork, fx: Fx): void => {
   fx.signal({ kind: 'fact', name: 'limitations', value: limitationsOf(host) });
   for (const one of host.limitations ?? []) fx.log('warn', one);
@@ -240,20 +240,20 @@ export const surveyed = (state: State, host: HostNetwork, fx: Fx, atMs: number):
   if (isNews) removeProhibited(state, fx, atMs);
 };
 
-/** What may not be blocked wins over what is blocked already. */
+/** Removes policies that have become prohibited, because the protection of an address overrides an existing block. */
 const removeProhibited = (state: State, fx: Fx, atMs: number): void => {
   const batch = endProhibited(state, atMs);
   if (batch !== undefined) fx.io('enforce', batch);
 };
 
-/** Marks what may not be blocked as removed. Returns what the backend has to do for that; undefined for nothing. */
+/** Marks prohibited policies as removed. Returns the batch for the backend, or undefined if there is nothing to remove. */
 export const endProhibited = (state: State, atMs: number): Batch | undefined => {
   const remove: Entry[] = [];
   const refused: Refusal[] = [];
   const allowed = allowances(state.registry, atMs);
   for (const entry of allDesired(state.registry, atMs)) {
     const why = prohibitionOf(entry, state.agentRules!, state.host, allowed);
-    // What is in force was allowed when the host was seen last.
+    // A failed survey removes nothing, because the policies in force passed this check after the last successful survey.
     if (why === undefined || why.code === HOST_UNSEEN) continue;
     entry.status = 'removed';
     entry.endedAtMs = atMs;

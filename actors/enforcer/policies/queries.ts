@@ -20,10 +20,10 @@ export const summary = (
   fx: Fx,
   atMs: number,
 ): void => {
-  // Clients read `applied` without looking whether it is there.
+  // Clients read `applied` without checking that it exists.
   const byStatus: Record<string, number> = { applied: 0 };
   for (const entry of state.registry.entries.values()) {
-    // Nobody has to approve what is over.
+    // A held policy that has expired no longer needs approval.
     const isLate = entry.status === 'held' && !isHeld(entry, atMs);
     const status = isLate ? 'expired' : entry.status;
     byStatus[status] = (byStatus[status] ?? 0) + 1;

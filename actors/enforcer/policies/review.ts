@@ -11,7 +11,7 @@ import type { Refusal } from '../proof/verification.ts';
 import type { Fx, State } from '../state.ts';
 import type { Entry } from './registry.ts';
 
-/** What an operator has ordered or approved is not taken back: it was a person's decision. */
+/** A policy that an operator has ordered or approved is never withdrawn here, because a person decided on it. */
 const isHarmful = (state: State, entry: Entry, { collateralPackets }: PolicyEffect): boolean =>
   collateralPackets > state.config.knownPacketsMax &&
   entry.anomaly !== '' &&
@@ -24,7 +24,7 @@ const takeBack = (state: State, entry: Entry, effect: PolicyEffect, fx: Fx): Ref
   return { ...hold(state, entry, { code: HARMS_CLIENTS, reason }, fx), anomaly: entry.anomaly };
 };
 
-/** True when the limit has to be written anew, because it was released or limits again. */
+/** Releases an idle limit, or resumes it when the attack returns. Returns true in both cases, because the limit must be rewritten. */
 const followAttack = (
   entry: Entry,
   { strangersPerS }: PolicyEffect,
@@ -46,7 +46,7 @@ const followAttack = (
   return true;
 };
 
-/** `effects`: what the backend has observed, by policy. */
+/** `effects` holds the backend's observations by policy id. */
 export const reviewEffects = (
   state: State,
   effects: ReadonlyMap<string, PolicyEffect>,

@@ -4,13 +4,13 @@
  */
 
 export type Lent = {
-  /** A copy of what was given. */
+  /** A copy of the input in shared memory. */
   readonly bytes: Uint8Array;
-  /** Nobody looks at it any more. A block that is never given back is lost, not reused. */
+  /** Call this once no thread reads the block any more. A block that is not returned is never reused. */
   readonly giveBack: () => void;
 };
 
-/** At most so many blocks are kept; more are made where more are lent at a time. */
+/** Keeps at most `keptMax` free blocks. More are allocated if more are lent at the same time. */
 export const sharedBlocks = (keptMax: number) => {
   const free: SharedArrayBuffer[] = [];
   return {
@@ -21,7 +21,7 @@ export const sharedBlocks = (keptMax: number) => {
       copy.set(bytes);
       const giveBack = (): void => {
         free.push(block);
-        // The largest stay: what follows fits into them.
+        // The largest blocks are kept, because later batches are most likely to fit into them.
         if (free.length > keptMax) free.sort((a, b) => b.byteLength - a.byteLength).pop();
       };
       return { bytes: copy, giveBack };

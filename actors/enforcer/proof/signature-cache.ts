@@ -6,10 +6,10 @@
 import { hex } from '#proto/bytes.ts';
 import type { Crypto } from '#proto/crypto.ts';
 
-/** Two certificates of a hundred validators for each of some twenty blocks. */
+/** Enough for about twenty blocks, each with two certificates from a hundred validators. */
 const REMEMBERED_MAX = 4096;
 
-/** Only success is remembered, under the hash of everything that was signed and by whom. Pure but for its memory. */
+/** Only valid signatures are cached, keyed by public key, signature and message hash. Pure except for the cache. */
 export const withSignatureCache = (crypto: Crypto): Crypto => {
   const good = new Set<string>();
   return {

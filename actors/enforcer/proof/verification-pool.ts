@@ -8,12 +8,12 @@ import verificationTask, {
 } from './verification-task.ts';
 
 const VERIFICATION_TASK = new URL('./verification-task.ts', import.meta.url);
-/** As many batches as are heard and not judged. */
+/** One block for each batch that can be fetched but not yet judged. */
 const BLOCKS_MAX = 2;
 
 type Port = Pick<IoPort<never>, 'node' | 'pool' | 'log' | 'emit'>;
 
-/** One answer for each record, in order. */
+/** Returns a function that gives one result for each record, in order. */
 export const verificationPool = (
   port: Port,
   blocks = sharedBlocks(BLOCKS_MAX),
@@ -27,7 +27,7 @@ export const verificationPool = (
       lent.giveBack();
       return parseVerifications(text);
     } catch (cause) {
-      // Its block is not given back: a late thread of the pool may yet read it.
+      // The block is not returned, because a slow pool thread may still read it.
       port.log('warn', 'the thread pool has failed, so signatures are verified on this thread', {
         cause,
       });

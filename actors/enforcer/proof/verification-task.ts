@@ -9,13 +9,13 @@ import type { Verifications } from '../state.ts';
 import { updateVerifier, type VerifyUpdate } from './verification.ts';
 
 export type VerificationTask = {
-  /** Its file, and the pinned hash, hex. */
+  /** The genesis file and its pinned hash in hex. */
   readonly genesis: { readonly file: string; readonly sha256: string };
-  /** Of the bus, as `encodeRecords` has them. In shared memory no thread on the way copies them. */
+  /** Bus records in the format of `encodeRecords`. They are in shared memory, so passing them between threads copies nothing. */
   readonly records: Uint8Array;
 };
 
-/** A process has one genesis; a few more are there for tests. */
+/** A process has one genesis. The cache has room for a few more, for tests. */
 const GENESES_MAX = 4;
 const verifiers = new Map<string, VerifyUpdate>();
 
@@ -30,16 +30,16 @@ const verifierFor = (pinned: VerificationTask['genesis']): VerifyUpdate => {
 };
 
 /**
- * One answer for each record, in order; for `beliefsOf`. One text goes from thread to thread for a fraction of what the
- * copying of its objects costs. Throws where the genesis cannot be read or is another one.
+ * Returns one result for each record, in order, as JSON for `parseVerifications`. Passing one string between threads costs a fraction
+ * of cloning the objects. Throws if the genesis cannot be read or does not match the pinned hash.
  */
 const verificationTask = ({ genesis, records }: VerificationTask): string => {
   const verify = verifierFor(genesis);
-  // Written one by one, so that only their texts wait for the end of the batch.
+  // Each result is serialized at once, so that only strings stay in memory until the batch ends.
   return `[${recordValues(records).map((value) => JSON.stringify(verify(value)))}]`;
 };
 
-/** What the task has said. A rule that is no rule has no field. */
+/** Parses the output of the task. An update whose rule is invalid has no `rule` field. */
 export const parseVerifications = (text: string): Verifications =>
   JSON.parse(text) as Verifications;
 

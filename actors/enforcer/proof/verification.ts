@@ -21,12 +21,12 @@ import { anId } from '#proto/wire/structure.ts';
 import type { CommittedPolicy } from '../policies/registry.ts';
 import { withSignatureCache } from './signature-cache.ts';
 
-/** Plain data: it goes from thread to thread. `ruleHash` is the message's. */
+/** This is plain data, so that it can pass between threads. `ruleHash` is taken from the message. */
 export type VerifiedUpdate = CommittedPolicy & {
   readonly action: PolicyUpdateAction;
-  /** undefined where the agreed text is no rule that this release knows. */
+  /** undefined if this release cannot parse the committed text as a rule. */
   readonly rule: PolicyRule | undefined;
-  /** Which field of that text is not known or not right, and why; absent where it is a rule. */
+  /** Which field of the committed text is unknown or invalid, and why. Absent if the rule is valid. */
   readonly problem?: string;
 };
 
@@ -34,7 +34,7 @@ export type Refusal = {
   readonly policyId: string;
   readonly code: string;
   readonly reason: string;
-  /** Hex; '' where not even the rule could be read. */
+  /** In hex; '' if the message was refused before its rule was read. */
   readonly ruleHash: string;
   /** The incident that led to the policy, where the acknowledgement has to name it. */
   readonly anomaly?: string;
@@ -47,29 +47,29 @@ export const refusal = (
   ruleHash = '',
 ): Result<never, Refusal> => err({ policyId, code, reason, ruleHash });
 
-/** Bytes of the bus to what is proven of them. Never throws on received bytes. */
+/** Verifies the bytes of a bus record and returns the update that they prove. It never throws, whatever the bytes are. */
 export type VerifyUpdate = (bytes: Uint8Array) => Result<VerifiedUpdate, Refusal>;
 
-/** Blocks whose certificates are known by their bytes; some 1 KiB each. */
+/** The number of anchor blocks whose verified certificates are cached by their bytes, at about 1 KiB each. */
 const ANCHORS_MAX = 64;
 
-/** What the refusal of a message that is not believed can name; '' where not even that can be read. */
+/** The policy id that an unverified message claims, for use in its refusal; '' if the id cannot be read. */
 const claimedPolicy = (bytes: Uint8Array): string => {
   if (sizeProblem(bytes) !== undefined) return '';
   const { policyId } = policyUpdateWire.parse(bytes).message;
   return anId(policyId) === undefined ? policyId : '';
 };
 
-/** Whom to verify: a genesis, and the committee that it names. */
+/** The chain against which updates are verified: a genesis and the committee that it names. */
 export type Chain = { readonly genesis: Genesis; readonly committee: Committee };
 
-/** The one that remembers for this very chain. Beside any state: a memory of what was verified changes no outcome. */
+/** Returns the caching verifier for this chain. It is kept outside the actor's state, because its cache changes no outcome. */
 export const verifierOf = oncePer(
   ({ genesis, committee }: Chain, crypto: Crypto): VerifyUpdate =>
     updateVerifier(genesis, committee, crypto),
 );
 
-/** Remembers which signatures and certificates were found good; of this genesis alone. */
+/** Creates a verifier for one genesis. It caches the signatures and certificates that it found valid. */
 export const updateVerifier = (
   genesis: Genesis,
   committee: Committee,
@@ -103,7 +103,7 @@ export const updateVerifier = (
       rule: rule.ok ? rule.value : undefined,
       ...(rule.ok ? {} : { problem: `${rule.error.field || 'rule'}: ${rule.error.reason}` }),
       anchorHeight: proven.value.height,
-      // Its certificate is proven to be that of the anchor's hash.
+      // The proof has shown that the block hash in this certificate is the hash of the anchor.
       anchorHash: proven.value.proof.anchor.anchorQc.blockHash,
     });
   };

@@ -17,14 +17,14 @@ export const admissionRows = (store: Store) => {
      VALUES (?, ?, ?, ?, ?, ?)`,
   );
   const lapse = store.statement<[number, number]>(
-    // With whatever stands before it: a clock that was ahead may have written later times there.
+    // All earlier rows are deleted too, because a clock that was ahead may have given them later times.
     `DELETE FROM admissions WHERE seq <= (
        SELECT seq FROM admissions WHERE seq <= (SELECT max(seq) FROM admissions) - ? AND at_ms <= ?
        ORDER BY seq DESC LIMIT 1)`,
   );
   return {
     all: (): readonly Admission[] => all.all(),
-    /** Within a transaction. What the agent forgets goes. */
+    /** Must run in a transaction. It also deletes the admissions that the in-memory history forgets. */
     add: (admitted: readonly Admission[]): void => {
       for (const { atMs, tenant, region, target, passesPerS, ttlS } of admitted) {
         add.run(atMs, tenant, region, target, passesPerS, ttlS);

@@ -23,7 +23,7 @@ const MIGRATIONS = [
   `${READ_MARKS_TABLE}
    INSERT INTO read_marks SELECT '${TOPICS.policyUpdates}', part, next FROM marks;
    DROP TABLE marks;`,
-  // An index of ids, which are random, is written to the disk nearly in whole with every batch.
+  // Ids are random, so an index on them would be rewritten on disk almost entirely with every batch.
   `CREATE TABLE entries (seq INTEGER PRIMARY KEY, id TEXT NOT NULL, body TEXT NOT NULL,
      digest TEXT NOT NULL);
    INSERT INTO entries SELECT rowid, id, body, digest FROM policies;
@@ -31,8 +31,8 @@ const MIGRATIONS = [
    ALTER TABLE entries RENAME TO policies;`,
 ];
 /**
- * Each transaction costs a wait for the disk: what has arrived leaves the outbox with the next save, or when so long
- * nothing more has arrived, or so many have. What a crash leaves there is sent again, and known by its id.
+ * Each transaction waits for the disk, so published acknowledgements leave the outbox in batches: with the next save, after SETTLE_MS
+ * without another, or when there are ACKED_MAX. Any that a crash leaves behind are resent and recognized by their ids.
  */
 const SETTLE_MS = 500;
 const ACKED_MAX = 4096;
@@ -40,23 +40,23 @@ const digestOf = (body: string): string => hex(crypto.sha256(utf8Lent(body)));
 
 type Row = { readonly id: string; readonly body: string; readonly digest: string };
 
-/** A row whose checksum differs is damage that must not become a firewall rule, nor be ignored. */
+/** Throws if the checksum differs, because a corrupt row must neither become a firewall rule nor be ignored. */
 export const entryOf = (row: Row): Entry => {
   if (digestOf(row.body) !== row.digest) {
     throw new Error(`policy ${row.id} in the agent's store is damaged: its checksum differs`);
   }
-  // A row of a release before them has neither.
+  // Rows written by an older release may lack `turn` and `height`.
   return { turn: 0, height: 0, ...(JSON.parse(row.body) as Omit<Entry, 'turn' | 'height'>) };
 };
 
-/** Since when there is this store, Unix ms. */
+/** Returns the time at which this store was created, Unix ms. */
 const beginning = (store: Store, nowMs: number): number => {
   const began = store.statement<[], { atMs: number }>('SELECT at_ms AS atMs FROM began').get();
   if (began === undefined) store.statement<[number]>('INSERT INTO began VALUES (?)').run(nowMs);
   return began?.atMs ?? nowMs;
 };
 
-/** Which row is whose is known here, and not by an index on the disk. */
+/** The map from policy id to row is kept in memory instead of in an index on disk. */
 const policyRows = (store: Store) => {
   const known = store.statement<[], { id: string; seq: number }>(
     'SELECT id, seq FROM policies ORDER BY seq',
@@ -70,26 +70,26 @@ const policyRows = (store: Store) => {
   const drop = store.statement<[number]>('DELETE FROM policies WHERE seq = ?');
   return {
     all: (): readonly Entry[] => all.all().map(entryOf),
-    /** Within a transaction. A row that is given in one that fails is written by the next. */
+    /** Must run in a transaction. If that fails, the policy keeps its row number, and its next `put` writes the row. */
     put: (entry: Entry): void => {
       const body = JSON.stringify(entry);
       const seq = rows.get(entry.id) ?? ++last;
       rows.set(entry.id, seq);
       put.run(seq, entry.id, body, digestOf(body));
     },
-    /** Within a transaction. */
+    /** Must run in a transaction. */
     drop: (id: string): void => {
       const seq = rows.get(id);
       if (seq !== undefined) drop.run(seq);
     },
-    /** After it. */
+    /** Call this after the transaction of `drop` has committed. */
     dropped: (id: string): void => {
       rows.delete(id);
     },
   };
 };
 
-/** Throws StoreError where the file cannot be had. */
+/** Throws StoreError if the file cannot be opened. */
 export const openDisk = (file: string) => {
   const store = openStore(file, { migrations: MIGRATIONS });
   const policies = policyRows(store);
@@ -104,7 +104,7 @@ export const openDisk = (file: string) => {
   const sent = store.statement<[string]>('DELETE FROM outbox WHERE id = ?');
   const acked: string[] = [];
   let timer: NodeJS.Timeout | undefined;
-  /** Within a transaction. What does not come to its end is taken off by another one. */
+  /** Must run in a transaction. If that fails, the ids stay in `acked` and a later transaction deletes their rows. */
   const takeOff = (): void => {
     for (const id of acked) sent.run(id);
   };
@@ -136,7 +136,7 @@ export const openDisk = (file: string) => {
       acked.length = 0;
       return fresh;
     },
-    /** Taken off the outbox with others, soon; what a crash leaves there is sent again. */
+    /** Schedules a published acknowledgement for deletion from the outbox. After a crash before that, it is sent again. */
     acked: (id: string): void => {
       acked.push(id);
       if (acked.length >= ACKED_MAX) settle();

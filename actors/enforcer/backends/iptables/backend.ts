@@ -37,7 +37,7 @@ type Tables = { readonly family: Family; readonly save: Program; readonly restor
 type Tools = {
   readonly ipset: Program;
   readonly families: readonly [Tables, Tables];
-  /** As it was when the rules were read last. */
+  /** Whether the kernel lacked IPv6 when the rules were last read. */
   lacksIpv6: boolean;
   /** Undefined until the kernel has been asked for its SYN proxy. */
   proxy: ProxyOptions | 'missing' | undefined;
@@ -47,7 +47,7 @@ type Tools = {
 
 /** What `iptables-save` shows, by address family. A family that the kernel does not have is missing. */
 type Saved = ReadonlyMap<Family, Standing>;
-/** The table `filter`, and as `late` the table `security`. */
+/** Our rules in the table `filter`. `late` holds our rules in the table `security`. */
 type Standing = Rules & { readonly late: Rules };
 
 /** How ip6tables fails on a host that was started with `ipv6.disable=1`. */
@@ -56,10 +56,10 @@ const NO_IPV6 = 'the kernel of this host has no IPv6: policies are enforced for 
 
 /** How long to wait for another program that has locked the tables. */
 const LOCK_S = '5';
-/** Stands for the structure of rules that are no longer the first, and equals no other. */
+/** Replaces the structure text when foreign rules precede ours. It never equals a real structure. */
 const OVERTAKEN = 'overtaken';
 const RESTORE = ['--noflush', '-w', LOCK_S];
-/** Exists only while the agent finds out what the kernel takes. */
+/** This set exists only while the agent probes what the kernel supports. */
 const TRIAL_SET = `${SET_PREFIX}trial`;
 
 const toolsOf = ({ netns, timeoutMs }: FirewallOptions): Tools => {
@@ -77,7 +77,7 @@ const toolsOf = ({ netns, timeoutMs }: FirewallOptions): Tools => {
   };
 };
 
-/** IPv6 is asked for each time, because its module may be loaded later. */
+/** Reads our rules. IPv6 is tried on every call, because its kernel module may be loaded later. */
 const savedRules = async (tools: Tools, readsLate = true): Promise<Result<Saved, Fault>> => {
   const all = new Map<Family, Standing>();
   for (const { family, save } of tools.families) {
@@ -86,7 +86,7 @@ const savedRules = async (tools: Tools, readsLate = true): Promise<Result<Saved,
       if (family === 4 || !NO_SUCH_FAMILY.test(saved.error.text)) return saved;
       continue;
     }
-    // A kernel may lack this table. Then it has no proxy of ours.
+    // A kernel may lack the table `security`, in which case it holds none of our SYN proxy rules.
     const shown = readsLate ? await save(['-c', '-t', 'security']) : undefined;
     all.set(family, { ...parseRules(saved.value), late: parseRules(shown?.ok ? shown.value : '') });
   }
@@ -153,7 +153,7 @@ const setNames = async (tools: Tools): Promise<Result<readonly string[], Fault>>
   return ok(listed.value.split('\n').filter((name) => name.startsWith(SET_PREFIX)));
 };
 
-/** Whether rules can refer to sets, which takes a capability more than rules and sets by themselves. */
+/** Tests whether rules can refer to sets, which needs one more capability than creating rules and sets does. */
 const trySets = async (tools: Tools): Promise<Result<void, Fault>> => {
   const made = await ipset(tools, `create ${TRIAL_SET} hash:ip -exist`);
   if (!made.ok) return made;

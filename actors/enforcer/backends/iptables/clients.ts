@@ -1,7 +1,7 @@
 /**
- * Sets that the kernel fills by itself while packets pass: who has completed a TCP handshake lately, who sends datagrams,
- * the packets of such clients that a policy stopped, and for each limited address the packets of everybody else. They
- * mean the same as those of the nftables backend. Pure.
+ * Sets that the kernel fills as packets pass: addresses that recently completed a TCP handshake, addresses that send datagrams,
+ * counts of the known clients' packets that a policy stopped, and counts of all other packets for each limited address. The sets mean
+ * the same as in the nftables backend. Pure.
  */
 import type { Family } from '../firewall-rules.ts';
 import { TALKER_MS } from '../regulars.ts';
@@ -48,8 +48,8 @@ export const countFor = (set: string, side: 'src' | 'dst', match: string): strin
   `${match} -m set ! --match-set ${set} ${side} -j SET --add-set ${set} ${side}`;
 
 /**
- * Notes who sends datagrams. It stands behind the limits, because packets that a limit has stopped or let through do not
- * show who was there before an attack.
+ * Records the senders of datagrams. The rule comes after the limits, because packets that a limit has stopped or let through do not
+ * show which senders were active before an attack.
  */
 export const talkerRule = (family: Family): string =>
   `! -p tcp -j SET --add-set ${talkersOf(family)} src --exist --timeout ${TALKER_MS / 1000}`;

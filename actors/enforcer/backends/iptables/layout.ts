@@ -38,7 +38,7 @@ const place = (claim: FirewallRule): readonly SetMember[] => {
   const name = `${SET_PREFIX}${direction[0]}${family}${effectCode(effect)}_${shape}`;
   const set: SetSpec = { name, family, direction, effect, shape, ranged: false };
   const address = addressText(family, low);
-  // ipset has no network of all addresses, so that is given in two halves.
+  // ipset cannot store a /0 network, so it is split into two halves.
   if (prefix === 0) {
     const half = (high + 1n) / 2n;
     return [0n, half].flatMap((from) =>

@@ -10,7 +10,7 @@ import { CHAIN, HOOKS } from './script.ts';
 const MS_PER_S = 1000;
 const HALF_SECOND_MS = 500;
 
-/** ipset writes some IPv6 addresses with a dotted quad at their end. Ours have one spelling. */
+/** Converts a key to our canonical form, because ipset prints some IPv6 addresses with a trailing dotted quad. */
 const spelled = (key: string): string => {
   const [address = '', ...rest] = key.split(/(?=[/,])/);
   if (!address.includes(':') || !address.includes('.')) return key;
@@ -27,14 +27,14 @@ export const parseSets = (text: string, atMs: number): Map<string, Contents> => 
     if (verb !== 'add') continue;
     const at = options.indexOf('timeout');
     const leftS = at < 0 ? Number.POSITIVE_INFINITY : Number(options[at + 1]);
-    // An element without an end has the timeout 0.
+    // An element that never expires has the timeout 0.
     const leftMs = leftS === 0 ? Number.POSITIVE_INFINITY : leftS * MS_PER_S - HALF_SECOND_MS;
     sets.get(name)?.set(spelled(key), atMs + leftMs);
   }
   return sets;
 };
 
-/** What the kernel has counted by itself, from the same output of `ipset save`. */
+/** Reads the sets that the kernel fills, and their packet counters, from the output of `ipset save`. */
 export const parseObserved = (text: string, atMs: number): Observed => {
   const sets = parseSets(text, atMs);
   const counts = new Map<string, Map<string, number>>();
@@ -62,7 +62,7 @@ export type Rules = {
   readonly jumps: readonly string[];
   /** Every rule of ours without its counters. */
   readonly structure: string;
-  /** A rule of somebody else stands before one of our jumps, and may accept a packet that we would drop. */
+  /** A foreign rule precedes one of our jumps, and may accept a packet that we would drop. */
   readonly isOvertaken: boolean;
   readonly packets: Record<PacketCount, number>;
 };

@@ -23,15 +23,15 @@ type Hook = (typeof HOOKS)[number];
 export type Table = 'filter' | 'security';
 
 const STAGES = ['DRY', 'DROP', 'REJECT', 'LIMIT'] as const;
-/** UDP services whose answers are much longer than the questions; at most 15, as many as one rule can name. */
+/** UDP services whose responses are much larger than their requests. One rule can name at most 15 ports. */
 const REFLECTOR_PORTS = '17,19,53,69,111,123,137,161,389,520,1900,3283,3702,5353,11211';
 type Stage = (typeof STAGES)[number];
 const ELEMENTS_MAX = 1_048_576;
 const MS_PER_S = 1000;
 const UDP = 17;
 /**
- * Addresses for which one hashlimit has room. It looks for addresses to forget once a second, so it needs room for more
- * than the set of its limit holds.
+ * The capacity of one hashlimit table. hashlimit removes expired addresses only once a second, so its table must be larger than the
+ * set of its limit.
  */
 const METERS_MAX = 4 * ADDRESSES_MAX;
 /** ICMPv6 types of neighbour discovery. Dropping them would cut off a whole link, not one host. */
@@ -47,14 +47,14 @@ export const CHAINS: readonly string[] = [
   `${CHAIN}-PROXY`,
 ];
 
-/** Undefined for exempt addresses, to whose packets nothing is done. */
+/** Returns undefined for a set of exempt addresses, because no action is taken on their packets. */
 const stageOf = ({ effect }: SetSpec): Stage | undefined => {
   if (effect.action === 'allow') return undefined;
   if (effect.dryRun) return 'DRY';
   return ({ drop: 'DROP', reject: 'REJECT', rate_limit: 'LIMIT' } as const)[effect.action];
 };
 
-/** ipset counts whole seconds, so the last one is rounded up. It takes 0 for an element without an end. */
+/** ipset counts whole seconds, so the remaining time is rounded up. A timeout of 0 means that the element never expires. */
 const secondsLeft = (expiresMs: number, atMs: number): number =>
   Number.isFinite(expiresMs) ? Math.max(1, Math.ceil((expiresMs - atMs) / MS_PER_S)) : 0;
 
@@ -67,19 +67,19 @@ const create = (name: string, { shape, family }: SetSpec): string => {
 const add = (name: string, { key, expiresMs }: Element, atMs: number): string =>
   `add ${name} ${key} timeout ${secondsLeft(expiresMs, atMs)} -exist`;
 
-/** The set that is filled beside another one, until both are swapped. */
+/** The name of the temporary set that is filled and then swapped with the live set. */
 const shadow = (name: string): string => `${name}_`;
 
 /**
- * The two limits of a rate: on an address that the policy names as an attacker, and on those who talk to an address that it
- * names as a victim. Each has a set of the addresses whose packets it counts at the moment.
+ * A rate limit has two meters: `own` limits the target as an attacker, and `victim` limits each address that sends to the target.
+ * Each meter has a set of the addresses whose packets it currently counts.
  */
 const METERS = { own: '_o', victim: '_v' } as const;
 type Meter = keyof typeof METERS;
 
 const meterOf = ({ name }: SetSpec, meter: Meter): string => `${name}${METERS[meter]}`;
 
-/** After two windows without a packet an allowance is whole again, and need not be remembered. */
+/** After two windows without a packet, the token bucket of an address is full again and can be forgotten. */
 const idleS = ({ effect }: SetSpec): number => Math.max(2, 2 * effect.windowS);
 
 const metersOf = (set: SetSpec): readonly string[] => {
@@ -92,7 +92,7 @@ const metersOf = (set: SetSpec): readonly string[] => {
 /** The sets that belong to the limits among `sets`. */
 export const meterNames = (sets: readonly SetSpec[]): readonly string[] => sets.flatMap(metersOf);
 
-/** Tells the sets of limits, which the kernel fills, from the sets of policies. */
+/** Distinguishes the meter sets, which the kernel fills, from the sets that hold the targets of policies. */
 export const isMeter = (name: string): boolean => /_[ov]$/.test(name);
 
 const createMeters = (set: SetSpec): readonly string[] =>
@@ -102,7 +102,7 @@ const createMeters = (set: SetSpec): readonly string[] =>
       `timeout ${idleS(set)} maxelem ${ADDRESSES_MAX} -exist`,
   );
 
-/** Fills every set aside and swaps it in, so that at no moment a set is empty that was not. */
+/** Fills a temporary copy of every set and swaps it in, so that a live set is never briefly empty. */
 export const fillScript = (sets: readonly SetChange[], atMs: number): string =>
   [
     ...createClientSets(),
@@ -131,7 +131,7 @@ export const elementScript = (changes: readonly SetChange[], atMs: number): stri
     })
     .join('\n');
 
-/** Asks for each new element. ipset ends with an error at the first one that is not there. */
+/** Tests for each new element. ipset exits with an error at the first missing element. */
 export const presenceScript = (changes: readonly SetChange[]): string =>
   changes.flatMap(({ set, fresh }) => fresh.map(({ key }) => `test ${set.name} ${key}`)).join('\n');
 
@@ -145,8 +145,8 @@ const matchOf = ({ name, shape }: SetSpec, side: 'src' | 'dst'): string => {
 };
 
 /**
- * Every address has an allowance of its own. hashlimit drops the packets of an address for which it has no room. So it is
- * asked only about addresses that the set of the limit holds; those that do not fit into the set pass.
+ * Every address has its own token bucket. hashlimit drops the packets of an address for which it has no room, so it only gets the
+ * addresses in the meter's set. Addresses that do not fit into that set are not limited.
  */
 const limitOf = (set: SetSpec, match: string, side: 'src' | 'dst', meter: Meter): string[] => {
   const { effect } = set;
@@ -163,8 +163,8 @@ const limitOf = (set: SetSpec, match: string, side: 'src' | 'dst', meter: Meter)
 };
 
 /**
- * A limit names an address without saying whose it is: it may be that of an attacker, or that of a victim of packets with
- * forged sources. So there are rules for both. Those for a victim do not look at addresses of the set `exempt`.
+ * A limit does not say whether its target is an attacker or the victim of packets with forged sources, so there are rules for both
+ * cases. The rules for a victim skip sources in the set `exempt`.
  */
 const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[] => {
   const { direction, family } = set;
@@ -190,8 +190,8 @@ const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[
 };
 
 /**
- * What an exempt address sends to a limited victim leaves our chains before the limits. So a gateway does not count it against
- * the outward half of a limit in both directions either.
+ * Matches packets from an exempt address to a limited victim. They leave our chains before the limits, so a gateway does not count
+ * them against the outbound half of a two-way limit either.
  */
 const exemptMatches = (sets: readonly SetSpec[], exempt: SetSpec | undefined): readonly string[] =>
   exempt === undefined
@@ -229,7 +229,7 @@ const hookRules = (
   for (const protocol of ['tcp', 'udp'] as const) {
     for (const ports of portList(failsafe, protocol, ':')) {
       rules.push(`${chain} -p ${protocol} --dport ${ports} -j RETURN`);
-      // These are answers of our own services. Of incoming packets a stranger chooses the source port, so it opens nothing there.
+      // This lets the replies of our own services out. Inbound there is no such rule, because a sender can choose any source port.
       if (!inward) rules.push(`${chain} -p ${protocol} --sport ${ports} -j RETURN`);
     }
   }
@@ -295,8 +295,8 @@ export const rulesScript = (
 };
 
 /**
- * Writes the part of the SYN proxy that stands behind the filters of others, or removes it where no limit needs it. It ends
- * handshakes, too, so that clients still get in when somebody has flushed the table `filter`.
+ * Writes the part of the SYN proxy that runs after foreign filter rules, or removes it if no limit needs it. This part also completes
+ * handshakes, so that clients can still connect after the table `filter` has been flushed.
  */
 export const lateScript = (
   family: Family,
@@ -325,7 +325,7 @@ export const lateScript = (
   ].join('\n');
 };
 
-/** Asks the kernel whether it takes a rule. The chain of the rule is gone again at the end of the transaction. */
+/** Tests whether the kernel accepts a rule, in a temporary chain that the same transaction deletes. */
 export const trialScript = (table: Table, rule: string): string =>
   [
     `*${table}`,

@@ -21,14 +21,14 @@ const TCP = 'p6';
 const target = (family: Family, { windowScale }: ProxyOptions): string =>
   `-j SYNPROXY --mss ${SEGMENT_BYTES[family]} --wscale ${windowScale} --timestamp --sack-perm`;
 
-/** A limit on TCP packets. One that names no protocol may be about anything. */
+/** Selects the inbound limits that can name TCP. A limit without a protocol is not proxied, because it may concern any traffic. */
 const isProxied = ({ direction, effect, shape }: SetSpec): boolean =>
   direction === 'in' &&
   effect.action === 'rate_limit' &&
   !effect.dryRun &&
   (shape === 'port' || shape === TCP);
 
-/** A rule that the kernel takes only if it has the proxy. */
+/** A rule that the kernel accepts only if it has the SYN proxy. */
 export const proxyTrial = (family: Family, options: ProxyOptions): string =>
   `${IS_SYN} ${target(family, options)}`;
 
@@ -41,7 +41,7 @@ export const proxyRules = (
 ): readonly string[] => {
   const proxied = sets.filter(isProxied);
   if (proxied.length === 0) return [];
-  // An ACK may be that of a known client: another connection may have made it known since its SYN was answered.
+  // ACKs from known clients are matched too: another connection may have made the client known since its SYN was answered.
   const packets = answersSyns ? [IS_ACK, `${IS_SYN} ${isStranger(family)}`] : [IS_ACK];
   return [
     // The proxy cannot carry a connection whose destination is translated, or one that is not tracked.

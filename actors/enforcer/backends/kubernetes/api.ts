@@ -109,7 +109,7 @@ const list = async (
 export type Writing = {
   /** The server checks the request and answers it, but keeps nothing. */
   readonly dryRun: boolean;
-  /** Our object of this name, if there is one. Fields that others have changed in it are taken back. */
+  /** Our existing object of this name, if any. Fields that other managers have changed in it are overwritten. */
   readonly over: Seen | undefined;
 };
 
@@ -144,8 +144,8 @@ export const policyApi = (connection: Connection, owner: string) => {
   return {
     list: (namespace: string) => list(connection, namespace),
     /**
-     * Applies an object. Fields that another manager owns are taken from it only where `over` is an object of ours, and
-     * only while that very object stands there.
+     * Applies an object. Fields that another manager owns are taken over by force only if `over` is given, and only while the object
+     * still has the uid and resource version of `over`.
      */
     apply: async (wanted: Body, { dryRun, over }: Writing): Promise<Result<void, ApiFault>> => {
       const body = replacing(wanted, over);
@@ -163,7 +163,7 @@ export const policyApi = (connection: Connection, owner: string) => {
       { name, namespace, uid }: Pick<Seen, 'name' | 'namespace' | 'uid'>,
       dryRun = false,
     ): Promise<Result<void, ApiFault>> => {
-      // All options go into the body: when there is one, the API server does not read those of the query.
+      // All options go into the body, because the API server ignores the query options of a request that has a body.
       const options = {
         ...(dryRun && { dryRun: ['All'] }),
         ...(uid !== '' && { preconditions: { uid } }),

@@ -27,7 +27,7 @@ import { compareAll, readAll, settle, type View, type Wanted } from './writing.t
 export type KubernetesOptions = ConnectionOptions &
   Site & {
     readonly namespaces: readonly string[];
-    /** As address/prefix. */
+    /** Networks in CIDR notation. */
     readonly clusterNetworks: readonly string[];
     readonly cniEnforces: boolean;
     readonly sourcesPreserved: boolean;
@@ -44,11 +44,11 @@ type Held = {
   /** Ids of policies that were acknowledged as failed because a write failed. They may be in force all the same. */
   readonly owed: Set<string>;
   link: { readonly connection: Connection; readonly api: PolicyApi } | undefined;
-  /** What the cluster could enforce when it was asked last. */
+  /** The cached result of the last check of what the cluster can enforce. */
   ground: { readonly seen: Ground; readonly atMs: number } | undefined;
 };
 
-/** A network plugin is not exchanged from one moment to the next. */
+/** How long that result is cached. The network plugin of a cluster rarely changes. */
 const GROUND_MS = 30_000;
 const ALONE = 'what is neither TCP, UDP nor SCTP is denied with them';
 
@@ -97,7 +97,7 @@ const judged = (held: Held, view: View, { hidden }: Ground, faults: Map<string, 
   };
 };
 
-/** Makes the objects in the cluster equal to what the policies ask for. `faults` gets those that cannot be enforced. */
+/** Makes the objects in the cluster match the desired policies. Policies that cannot be enforced are added to `faults`. */
 const write = async (held: Held, faults: Map<string, Fault>): Promise<Result<void, Fault>> => {
   const link = await linked(held);
   if (!link.ok) return link;
@@ -115,7 +115,7 @@ const write = async (held: Held, faults: Map<string, Fault>): Promise<Result<voi
   );
 };
 
-/** Nobody tells the backend of the end of a policy that failed, so it looks at the time itself. */
+/** Forgets failed policies that have expired. The backend is not notified when they expire, so it checks the time itself. */
 const forgetOwed = ({ owed, wishes }: Held, atMs: number): void => {
   for (const id of owed) {
     const wish = wishes.get(id);
@@ -126,9 +126,8 @@ const forgetOwed = ({ owed, wishes }: Held, atMs: number): void => {
 };
 
 /**
- * Returns one outcome for each of `entries`, then one for each of `ended`. A policy whose write failed is still wished for,
- * so that the next write does not remove what stands of it. It counts as in force only once it was asked for again and
- * written.
+ * Returns one outcome for each of `entries`, then one for each of `ended`. A policy whose write failed stays in `wishes`, so that the
+ * next write does not remove the parts of it that exist. It counts as in force only after it has been requested again and written.
  */
 const bring = async (
   held: Held,
@@ -240,8 +239,8 @@ export const kubernetesBackend = (options: KubernetesOptions): Backend => {
       if (!link.ok) return link;
       return settle(link.value.api, options, options.namespaces, () => () => []);
     },
-    // Policies stay in force when the agent ends. A NetworkPolicy has no end of its own, so the next start of the agent
-    // removes those whose time is over.
+    // Policies stay in force when the agent stops. A NetworkPolicy does not expire by itself, so the next start of the agent
+    // removes the expired policies.
     close: async () => {
       await held.link?.connection.close();
       held.link = undefined;

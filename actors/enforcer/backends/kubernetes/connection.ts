@@ -18,7 +18,7 @@ import type { Fault } from '../backend.ts';
 import { type ApiFault, answerFault, connectionFault } from './faults.ts';
 
 export type ConnectionOptions = {
-  /** Path of the kubeconfig file. With '' the service account of the pod is used in which this process runs. */
+  /** Path of the kubeconfig file. If it is '', the service account of this process's pod is used. */
   readonly kubeconfig: string;
   /** Name of the context in the file. With '' the current context of the file is used. */
   readonly context: string;

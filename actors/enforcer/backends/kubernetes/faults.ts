@@ -5,7 +5,7 @@ import type { Fault, FaultCode } from '../backend.ts';
 export type ApiFault = Fault & {
   /** The HTTP status, or 0 if there was no answer. */
   readonly status: number;
-  /** When another try makes sense. It is undefined where another try would fail in the same way. */
+  /** How long to wait before a retry; undefined if a retry would fail in the same way. */
   readonly retryMs: number | undefined;
   /** True if a 409 means that other managers own fields that we set, and not that somebody wrote before us. */
   readonly isOwned: boolean;
@@ -85,7 +85,7 @@ export type Answer = {
   readonly headers: { readonly [name: string]: string };
 };
 
-/** Explains an answer that is no success. `what` names the call, for example `list networkpolicies in web`. */
+/** Explains an error response. `what` names the call, for example `list networkpolicies in web`. */
 export const answerFault = (what: string, { status, body, headers }: Answer): ApiFault => {
   const { message, details } = statusOf(body);
   const code = MEANINGS[status] ?? (status >= 500 ? 'unreachable' : 'rejected');
@@ -102,7 +102,7 @@ export const answerFault = (what: string, { status, body, headers }: Answer): Ap
   };
 };
 
-/** Explains an error that fetch has thrown. Its reason is found in its causes. */
+/** Explains an error that fetch has thrown. The underlying reason is in the error's `cause` chain. */
 export const connectionFault = (what: string, server: string, error: unknown): ApiFault => {
   const chain: Error[] = [];
   for (let one = error; one instanceof Error && chain.length < 8; one = one.cause) chain.push(one);

@@ -28,7 +28,7 @@ export type GroundOptions = {
 export type Objection = string | undefined;
 export type Ground = {
   readonly objection: Objection;
-  /** Namespaces whose pods do not see who connects to them, and why. */
+  /** Namespaces whose pods do not see the addresses of their clients, each with the reason. */
   readonly hidden: ReadonlyMap<string, string>;
 };
 type Finding = Promise<Result<Objection, ApiFault>>;
@@ -41,7 +41,7 @@ type Page<T> = {
   readonly metadata?: { readonly _continue?: string };
 };
 
-/** Reads the pages of a list one after the other until `look` has seen enough. */
+/** Reads all pages of a list in order, and passes the items of each page to `look`. */
 const eachPage = async <T>(
   ask: (next: { readonly _continue?: string }) => Promise<Result<Page<T>, ApiFault>>,
   look: (items: readonly T[]) => void,
@@ -191,7 +191,7 @@ const hiddenIn = async (
   return read.ok ? ok(objection) : read;
 };
 
-/** Checks all that our policies depend on. Returns the first objection, in the order in which one would solve them. */
+/** Checks all preconditions of our policies, in the order in which an operator would fix them, and returns the first objection. */
 export const surveyGround = async (
   connection: Connection,
   options: GroundOptions,

@@ -40,7 +40,7 @@ export type Spec = {
   readonly ingress?: readonly Rule[];
   readonly egress?: readonly Rule[];
 };
-/** The object that we apply. It has only the fields that we decide about. */
+/** The object that we apply. It has only the fields that we manage. */
 export type Body = {
   readonly apiVersion: 'networking.k8s.io/v1';
   readonly kind: 'NetworkPolicy';
@@ -62,7 +62,7 @@ export type Site = {
 /** A group is all our objects in one namespace for one direction. They select the same pods. */
 export type Group = { readonly namespace: string; readonly direction: Direction };
 
-/** The most exceptions in one object. Such an object is far smaller than etcd's limit of 1.5 MB. */
+/** The maximum number of exceptions in one object. Such an object is far smaller than etcd's limit of 1.5 MB. */
 export const WEIGHT_MAX = 1000;
 
 const MANAGED_BY = 'app.kubernetes.io/managed-by';
@@ -93,7 +93,7 @@ const namePrefix = (owner: string): string => `${MANAGER}-${short(owner)}-`;
 export const groupName = ({ podLabels }: Site, direction: Direction): string =>
   `${direction}-${short(canonicalJson(podLabels))}`;
 
-/** Reads from the name of one of our objects to which group it belongs. */
+/** Extracts the group name from the name of one of our objects. */
 export const groupIn = (name: string, owner: string): string =>
   name.slice(namePrefix(owner).length).split('-', 2).join('-');
 
@@ -181,7 +181,7 @@ const failsafeRules = (
   direction: Direction,
   failsafe: readonly FailsafePorts[],
 ): readonly Rule[] => {
-  // Answers pass in any case, because a NetworkPolicy decides about connections and not about packets.
+  // Replies always pass, because a NetworkPolicy applies to connections, not to single packets.
   if (direction === 'out' || failsafe.length === 0) return [];
   const ports = failsafe.map(({ protocol, from, to }) => {
     const rule = { protocol: protocol.toUpperCase(), port: from };

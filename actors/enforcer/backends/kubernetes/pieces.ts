@@ -41,7 +41,7 @@ export const sizeOf = ({ family, prefix }: Pick<Network, 'family' | 'prefix'>): 
 
 export const everything = (family: Family): Network => ({ family, low: 0n, prefix: 0 });
 
-/** Sorted by address. */
+/** Splits the rules of one address family into disjoint networks, sorted by address. */
 export const piecesOf = (claims: readonly FirewallRule[], family: Family): readonly Piece[] => {
   const edges = edgesOf(claims.filter((claim) => claim.family === family));
   const active = new Map<string, { readonly claim: FirewallRule; count: number }>();

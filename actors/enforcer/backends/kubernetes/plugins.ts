@@ -60,7 +60,7 @@ export const enforcingPlugin = (sets: readonly DaemonSet[]): Enforcing => {
   return { reason: `no network plugin is known to enforce NetworkPolicy: ${found}; ${REMEDY}` };
 };
 
-/** Cilium's ConfigMap. Its ipBlocks mean nodes only where it is told so: "everybody but one" would shut nodes out. */
+/** Cilium's ipBlocks match nodes only if its ConfigMap says so. Otherwise, allowing all addresses but one would block the nodes. */
 export const CILIUM = 'cilium';
 export const CILIUM_CONFIG = 'cilium-config';
 
@@ -78,7 +78,7 @@ export const ciliumObjection = (settings: Settings): string | undefined => {
   return 'cilium leaves nodes out of ipBlocks: our policies would shut them out; set policy-cidr-match-mode: nodes in cilium-config';
 };
 
-/** Policies in other words than NetworkPolicy; beside them ours would open what they close, or mean nothing. */
+/** Policy kinds other than NetworkPolicy. If any exist, our policies could allow traffic that they deny, or have no effect. */
 export const OTHER_KINDS: readonly {
   readonly group: string;
   readonly version: string;

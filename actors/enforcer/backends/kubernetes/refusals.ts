@@ -12,16 +12,16 @@ export type Wish = {
   readonly networks: readonly Cidr[];
   /** The namespaces whose pods are protected by the policy. */
   readonly namespaces: readonly string[];
-  /** Only ports are denied: what is neither TCP, UDP nor SCTP goes with them. */
+  /** The policy denies only some protocols or ports. All protocols other than TCP, UDP and SCTP are then denied as well. */
   readonly isPartial: boolean;
 };
 
-/** The most ports that may be denied to one network. Each of them takes an entry of its own. */
+/** The maximum number of ports that a policy may deny to one network. Each port needs its own entry. */
 const PORTS_MAX = 64;
-/** The most claims of one policy: the number of its networks times the number of its ports. */
+/** The maximum size of one policy: the number of its networks times the number of its ports. */
 const CLAIMS_MAX = 20_000;
 
-/** The reason names what the rule asks for and whose limit it is. */
+/** Converts a policy for this backend. An error names the unsupported part of the rule and the source of the restriction. */
 export const wishOf = (
   entry: Entry,
   served: readonly string[],

@@ -17,7 +17,7 @@ const typesOf = ({ policyTypes, egress }: Spec): readonly string[] =>
 export const governs = ({ spec }: Seen, direction: Direction): boolean =>
   typesOf(spec).includes(direction === 'in' ? 'Ingress' : 'Egress');
 
-/** The first policy of somebody else that may select a pod that we select, in that direction. */
+/** Finds the first foreign policy for this direction that could select one of the pods that we select. */
 export const rivalOf = (
   others: readonly Seen[],
   podLabels: Labels,
@@ -28,7 +28,7 @@ export const rivalOf = (
       governs(seen, direction) && canMeet(seen.spec.podSelector, { matchLabels: podLabels }),
   );
 
-/** Why nothing can be denied beside it. */
+/** Explains why no address can be denied while the rival policy exists. */
 export const rivalReason = (
   rival: Seen,
   direction: Direction,
@@ -41,7 +41,7 @@ export const rivalReason = (
     : `${name} has closed the same pods (${word}), and a policy of ours would open them; narrow its podSelector or kubernetes.podLabels`;
 };
 
-/** Whether it lets something of these networks through, as far as its addresses tell. */
+/** Whether the policy allows any traffic of these networks, judged by its addresses alone. */
 const lets = (spec: Spec, direction: Direction, networks: readonly Cidr[]): boolean => {
   const rules = (direction === 'in' ? spec.ingress : spec.egress) ?? [];
   return rules.some((rule) => {

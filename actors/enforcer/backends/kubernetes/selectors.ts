@@ -20,8 +20,8 @@ type Constraint = {
 };
 
 /**
- * False only where no labels whatever satisfy both: exact, because selectors are conjunctions and keys are
- * independent. Which pods there are now does not matter: the next one may be both.
+ * Returns false only if no set of labels satisfies both selectors. This is exact, because selectors are conjunctions and keys are
+ * independent. The pods that exist now do not matter, because a future pod may match both.
  */
 export const canMeet = (a: Selector, b: Selector): boolean => {
   const keys = new Map<string, Constraint>();
@@ -50,7 +50,7 @@ const among = (constraint: Constraint, values: readonly string[]): void => {
   constraint.among = new Set(values.filter((value) => before?.has(value) ?? true));
 };
 
-/** An unknown operator is ignored. Two selectors may then seem to meet that do not, which is the safe mistake. */
+/** An unknown operator is ignored. Disjoint selectors may then seem to overlap, which errs on the safe side. */
 const narrow = (constraint: Constraint, operator: string, values: readonly string[]): void => {
   if (operator === 'In') among(constraint, values);
   else if (operator === 'NotIn') for (const value of values) constraint.not.add(value);

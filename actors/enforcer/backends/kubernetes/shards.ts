@@ -15,7 +15,7 @@ export type Shard = {
 
 type Inline = Omit<Shard, 'block'> & { readonly weight: number };
 
-/** Entries that a piece takes in its object: its exception, and the ports that stay open to it. */
+/** The number of entries that a piece needs in its object: its exception, and the port ranges that stay open to it. */
 export const weightOf = ({ ports }: Pick<Piece, 'ports'>): number =>
   ports === undefined ? 1 : 5 + ports.TCP.length + ports.UDP.length + ports.SCTP.length;
 
@@ -23,9 +23,9 @@ export const weightOfAll = (pieces: readonly Piece[]): number =>
   pieces.reduce((sum, piece) => sum + weightOf(piece), 0);
 
 /**
- * Inner blocks before those that hold them, the whole address space last. `pieces` are sorted. A block is
- * carved out only where two halves together exceed `weightMax`, and then the heavier one: so there are at
- * most 2 * weight / weightMax + 1 shards wherever the addresses lie.
+ * Returns inner blocks before the blocks that contain them, and the whole address space last. `pieces` must be sorted. Only when the
+ * two halves of a block together exceed `weightMax` does the heavier half get its own shard. So there are at most 2 * weight /
+ * weightMax + 1 shards, however the addresses are distributed.
  */
 export const shardsOf = (
   family: Family,

@@ -5,7 +5,7 @@
 import { canonicalJson } from '#proto/json.ts';
 import { type Body, groupIn, type Labels, type Spec } from './objects.ts';
 
-/** A NetworkPolicy as the API has it. */
+/** A NetworkPolicy as read from the API. */
 export type Seen = {
   readonly name: string;
   readonly namespace: string;
@@ -33,11 +33,11 @@ export const holds = (all: Labels, some: Labels): boolean =>
   Object.entries(some).every(([key, value]) => all[key] === value);
 
 /**
- * Objects of a group add up, and the first one shuts out what the others would let in. So before the first of
- * several, and before all of several go, the base is opened; inner blocks are written before those that except
- * them, and what is not wanted any more goes last. After each step, whatever was let through before and will
- * be after is let through, and (but for an opened base) whatever was denied before and will be after is denied.
- * `wanted`: inner blocks first, the base last; empty to take all of the group away.
+ * The objects of a group are additive, so one of them alone blocks traffic that the others would allow. The base is therefore set to
+ * allow everything before a group of several objects is created or deleted. Inner blocks are written before the blocks that except
+ * them, and obsolete objects are deleted last. After each step, traffic that both the old and the new state allow is allowed, and
+ * traffic that both deny is denied, unless the base is open. `wanted` lists inner blocks first and the base last. An empty list
+ * removes the whole group.
  */
 export const stepsOf = (
   wanted: readonly Body[],
@@ -65,7 +65,7 @@ export const stepsOf = (
   return steps;
 };
 
-/** Of objects that are ours. */
+/** Sorts objects into their groups. `current` must contain only our own objects. */
 export const groupsOf = (
   current: readonly Seen[],
   owner: string,

@@ -25,8 +25,8 @@ const isAbout = ({ claims, namespaces }: Wish, { namespace, direction }: Group):
   namespaces.includes(namespace) && claims.some((claim) => claim.direction === direction);
 
 /**
- * A policy is in force everywhere that it asks for, or nowhere. `hidden`: namespaces whose pods do not see
- * who connects to them.
+ * Finds the policies that cannot be enforced because of a foreign NetworkPolicy, or because pods do not see their clients' addresses
+ * (the namespaces in `hidden`). A policy is enforced in all of its namespaces and directions, or not at all.
  */
 export const beside = (
   wishes: Wishes,
@@ -90,14 +90,14 @@ export const beyond = (
 /** A dry run is checked like every other policy, but nothing is written. */
 export const isDry = ({ entry }: Wish): boolean => entry.rule.guardrails.dry_run === true;
 
-/** Inner blocks first, the base last. */
+/** Builds the objects of a group, with inner blocks first and the base last. */
 export const bodiesFor = (site: Site, group: Group, wishes: Wishes): readonly Body[] => {
   const own = [...wishes.values()].filter((wish) => !isDry(wish) && isAbout(wish, group));
   const untilMs = own.reduce((latest, { entry }) => Math.max(latest, entry.expiresMs), 0);
   return bodiesOf(site, group, claimsIn(own, group), untilMs);
 };
 
-/** Ids of what asks something of a group. */
+/** The ids of the policies that apply to a group. */
 export const idsAbout = (wishes: Wishes, group: Group, withDry: boolean): readonly string[] =>
   [...wishes].flatMap(([id, wish]) =>
     isAbout(wish, group) && (withDry || !isDry(wish)) ? [id] : [],

@@ -19,18 +19,18 @@ import {
 import { groupsOf, holds, isAsAsked, type Seen, type Step, stepsOf } from './steps.ts';
 import { groupsFor, type Others } from './wanted.ts';
 
-/** Every policy of the namespaces that are served. */
+/** All NetworkPolicies in the protected namespaces. */
 export type View = { readonly own: ReadonlyMap<string, readonly Seen[]>; readonly others: Others };
 
-/** What is wanted of a group, given what others have. */
+/** Returns the objects that a group should have, given the foreign policies that exist. */
 export type Wanted = (group: Group) => readonly Body[];
 
-/** How often others may change what we write while we write it. */
+/** The maximum number of rounds of reading and writing, in case other clients keep changing our objects. */
 const ROUNDS_MAX = 4;
 
 /**
- * An object that was restored from a backup has lost its field managers, and would otherwise deny its addresses for ever. Anybody can
- * set or copy labels, so they count only together with a name that this agent would give.
+ * Labels also identify our objects: one restored from a backup has lost its field managers, and would otherwise deny its addresses
+ * forever. Anybody can set or copy labels, so they count only together with a name that this agent would generate.
  */
 const isOurs = ({ name, managers, labels }: Seen, { owner }: Site): boolean =>
   isOwnName(name, owner) &&
@@ -62,8 +62,8 @@ const groupOf = (site: Site, namespace: string, name: string): Group | undefined
   groupsFor([namespace]).find(({ direction }) => groupName(site, direction) === name);
 
 /**
- * Groups for other pods are of an earlier configuration. They go last: what both deny is denied to pods of both
- * all the while.
+ * Groups that select other pods are left over from an earlier configuration. They are deleted last, so that an address that both the
+ * old and the new groups deny stays denied throughout to the pods that both select.
  */
 export const stepsFor = (
   site: Site,
@@ -86,7 +86,7 @@ export const stepsFor = (
   return [...now, ...old];
 };
 
-/** The base of a group for other pods, opened: it selects whom its objects select. */
+/** Builds the allow-all base of a group from an earlier configuration. It selects the same pods as that group's objects. */
 const formerOpening = (
   site: Site,
   namespace: string,
@@ -100,7 +100,7 @@ const formerOpening = (
   return { ...open, metadata, spec: { ...open.spec, podSelector } };
 };
 
-/** Nothing is written before the server has agreed to all of it. */
+/** Runs all steps as a dry run first, so that nothing is written unless the server accepts every step. */
 const carryOut = async (
   api: PolicyApi,
   groups: readonly (readonly Step[])[],
@@ -117,7 +117,7 @@ const carryOut = async (
   return ok(undefined);
 };
 
-/** A name that we need and somebody else has. */
+/** Returns a fault if a foreign object has a name that one of our objects needs. */
 const takenName = ({ others }: View, wanted: Wanted): Fault | undefined => {
   for (const [namespace, policies] of others) {
     const names = new Set(policies.map(({ name }) => name));
@@ -132,7 +132,7 @@ const takenName = ({ others }: View, wanted: Wanted): Fault | undefined => {
   return undefined;
 };
 
-/** What is wanted is asked anew for each reading: others may have come in between. */
+/** The desired objects are computed again after each read, because foreign policies may have appeared in the meantime. */
 export const settle = async (
   api: PolicyApi,
   site: Site,
@@ -156,7 +156,7 @@ export const settle = async (
   return err({ code: last?.code ?? 'not-verified', reason });
 };
 
-/** Groups that stand exactly as wanted, and how many objects of ours do not. */
+/** Returns the groups that match the desired state exactly, and the number of our objects that differ from it. */
 export const compareAll = (
   site: Site,
   view: View,

@@ -19,8 +19,8 @@ import { FAMILY, OURS } from './table.ts';
 const LIMIT_PACKETS_MAX = 4_294_967_295;
 
 /**
- * Lists the rules without the elements of sets. Only for a whole ruleset does nft skip reading them. To ask for single elements is
- * no way out: nft reads the whole set for one, and crashes when asked for 256 at once (1.0.6).
+ * Lists the rules without the elements of sets. nft skips reading the elements only when it lists a whole ruleset. Querying single
+ * elements does not help: nft reads the whole set to get one, and version 1.0.6 crashes when asked for 256 at once.
  */
 const RULES = ['-j', '-n', '-t', 'list', 'ruleset', FAMILY];
 
@@ -31,7 +31,7 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
     const run = await nft([...options, '-f', '-'], text);
     return run.ok ? ok(undefined) : run;
   };
-  /** Found out once: undefined where the kernel has no SYN proxy. */
+  /** The proxy is probed only once. The result is undefined if the kernel has no SYN proxy. */
   let proxy: Promise<ProxyOptions | undefined> | undefined;
   let lacksProxy = false;
   const findProxy = async (): Promise<ProxyOptions | undefined> => {
@@ -48,7 +48,7 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
         rules.some(({ effect }) => effect.packets > LIMIT_PACKETS_MAX)
           ? `nft limits to at most ${LIMIT_PACKETS_MAX} packets`
           : undefined,
-      // `-c` asks the kernel and changes nothing.
+      // With `-c`, nft checks the script against the kernel and changes nothing.
       probe: () => script(`add table ${OURS}`, '-c'),
       limitations: () => (lacksProxy ? [NO_PROXY] : []),
       read: (atMs) => read(nft, atMs),
@@ -71,7 +71,7 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
   );
 };
 
-/** What nft says when the table is not there. When the namespace is not there, it says something else. */
+/** The error of nft for a missing table. A missing network namespace gives a different error. */
 const ABSENT = /Error: (?:Could not process rule: )?No such file or directory/;
 
 const read = async (nft: Program, atMs: number) => {

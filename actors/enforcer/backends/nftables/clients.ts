@@ -1,8 +1,8 @@
 /**
- * Sets that the firewall fills by itself while packets pass. `clients` holds who has completed a TCP handshake within the
- * last hour: nobody can do that under a forged address, so limits let these addresses through. `talkers` holds who sends datagrams. `hits` counts the packets of
- * such clients that a policy stopped. `strangers` counts, for each limited address, the packets of everybody else: when
- * they are few, the attack is over. Pure.
+ * Sets that the firewall fills as packets pass. `clients` holds the addresses that completed a TCP handshake within the last hour. A
+ * forged address cannot do that, so limits let these addresses through. `talkers` holds the senders of datagrams. `hits` counts the
+ * packets from known clients that a policy stopped. `strangers` counts all other packets for each limited address; when there are few
+ * of them, the attack is over. Pure.
  */
 
 import type { Family } from '../firewall-rules.ts';
@@ -10,7 +10,7 @@ import { CLIENT_MS, TALKER_MS } from '../regulars.ts';
 import type { Element } from '../set-elements.ts';
 import { addressField, addressType, FAMILIES, OURS, timeoutText } from './table.ts';
 
-/** A full set learns nobody new until others have expired. The agent reads all of them at each comparison. */
+/** A full set accepts no new address until others expire. The agent reads all addresses at each reconciliation. */
 const ADDRESSES_MAX = 16_384;
 
 export const clientsOf = (family: Family): string => `clients${family}`;
@@ -34,28 +34,28 @@ export const LEARNING: readonly string[] = FAMILIES.map((family) => {
   return `${isConnected} update @${clientsOf(family)} { ${source} }`;
 });
 
-/** At the end of the limits: what they look at says nothing about who was there before. */
+/** These rules come after the limits, because metered packets do not show which senders were active before an attack. */
 export const NOTING_TALKERS: readonly string[] = FAMILIES.map((family) => {
   const source = addressField(family, 'saddr');
   return `meta l4proto != tcp update @${talkersOf(family)} { ${source} }`;
 });
 
-/** For the chains in which a packet ends that a policy stops. */
+/** Rules that count packets from known clients, for the chains that drop or reject packets. */
 export const COUNTING_HITS: readonly string[] = FAMILIES.map((family) => {
   const source = addressField(family, 'saddr');
   return `${source} @${clientsOf(family)} update @${hitsOf(family)} { ${source} counter }`;
 });
 
 /**
- * The client's next packet renews it for the full time. With a shorter timeout of its own it would then expire after that timeout,
- * and nft refuses a saved ruleset with such an element as a whole.
+ * An element gets the full timeout, because the client's next packet renews it for the full time. With a shorter timeout, its expiry
+ * would then exceed that timeout, and nft rejects a whole saved ruleset that contains such an element.
  */
 const clientText = ({ key, expiresMs }: Element, atMs: number): string =>
   expiresMs - atMs >= CLIENT_MS
     ? key
     : `${key} timeout ${CLIENT_MS / 1000}s expires ${timeoutText(expiresMs - atMs)}`;
 
-/** Adds clients, as those that the table held before it was replaced. */
+/** Adds known clients, such as the ones that the table held before it was replaced. */
 export const rememberClients = (clients: readonly Element[], atMs: number): readonly string[] =>
   FAMILIES.flatMap((family) => {
     const own = clients.filter(

@@ -9,11 +9,11 @@ import type { SetSpec } from '../set-elements.ts';
 import { clientsOf, strangersOf } from './clients.ts';
 import { addressField, addressType, kindOf, matchOf, OURS } from './table.ts';
 
-/** Addresses that one limit tells apart. Those beyond it pass. */
+/** The maximum number of addresses that one limit tracks. Further addresses are not limited. */
 const METER_ELEMENTS_MAX = 8192;
 /** No policy lasts longer than 366 days, and nft refuses a time of more than eight digits. */
 const MEMORY_S_MAX = 366 * 86_400;
-/** UDP services whose answers are much longer than the questions, so that attackers have them sent to victims. */
+/** UDP services whose responses are much larger than their requests, which attackers use for reflection attacks. */
 export const REFLECTOR_PORTS: readonly number[] = [
   17, 19, 53, 69, 111, 123, 137, 161, 389, 520, 1900, 3283, 3702, 5353, 11_211,
 ];
@@ -24,7 +24,7 @@ const meterRules = (set: SetSpec, { name, side }: Meter, chain: string, end: str
   const { family, effect } = set;
   const { rate, unit } = rateOf(effect);
   const limit = `limit rate over ${rate}/${unit} burst ${effect.packets} packets`;
-  // After two windows without a packet an allowance is whole again, and need not be remembered.
+  // After two windows without a packet, the token bucket of an address is full again and can be forgotten.
   const memoryS = Math.min(2 * effect.windowS, MEMORY_S_MAX);
   return [
     `add set ${OURS} ${name} { type ${addressType(family)}; size ${METER_ELEMENTS_MAX}; ` +
@@ -33,13 +33,13 @@ const meterRules = (set: SetSpec, { name, side }: Meter, chain: string, end: str
   ];
 };
 
-/** Answers that nobody asked for. Two servers of one service may talk to each other from port to port, so those pass. */
+/** Stops unsolicited responses. Packets between two reflector ports pass, because servers of one service may talk that way. */
 const unaskedAnswers = (chain: string, end: string): string => {
   const ports = `{ ${REFLECTOR_PORTS.join(', ')} }`;
   return `add rule ${OURS} ${chain} udp sport ${ports} udp dport != ${ports} ct state new,invalid ${end}`;
 };
 
-/** `exempt`: the set of those who pass a limit on a victim, and do not count as a part of the attack. */
+/** `exempt` is the set of addresses that bypass a limit on a victim and do not count as part of the attack. */
 export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[] => {
   const { direction, effect, family } = set;
   // A policy that names several protocols has one allowance for all of them.

@@ -40,14 +40,14 @@ const document = z.object({ nftables: z.array(item) });
 type Part = z.output<typeof part>;
 type Element = z.output<typeof element>;
 
-/** Sets in which the kernel keeps the allowances of limits. */
+/** Sets in which the kernel keeps the token buckets of limits. */
 const METER = /^m_/;
 const MS_PER_S = 1000;
 /** nft prints whole seconds, rounded down. */
 const HALF_SECOND_MS = 500;
 const V4_BITS = 32;
 
-/** nft writes some IPv6 addresses with a dotted quad; ours have one spelling. */
+/** Converts an address to our canonical form, because nft prints some IPv6 addresses with a dotted quad. */
 const spelled = (address: string): string => {
   if (!address.includes(':') || !address.includes('.')) return address;
   const bytes = parseIp(address);
@@ -109,7 +109,7 @@ const STRANGERS = withNames(strangersOf);
 const merged = <T>(...maps: readonly ReadonlyMap<string, T>[]): Map<string, T> =>
   new Map(maps.flatMap((one) => [...one]));
 
-/** Reads our table. Throws where the text is no listing, because then this file does not fit the installed nft. */
+/** Parses our table. Throws if the text is not a valid listing, because this parser then does not match the installed nft. */
 export const parseListing = (text: string, atMs: number): Listing => {
   const sets = new Map<string, Contents>();
   const packets = { ...NO_PACKETS };

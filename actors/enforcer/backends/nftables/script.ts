@@ -9,13 +9,13 @@ import { limitRules } from './limits.ts';
 import { PROXY_CHAIN, proxyChains, proxyRules } from './syn-proxy.ts';
 import { addElements, matchOf, OURS, typeOf } from './table.ts';
 
-/** Before the filters of others; none of our accepts overrules a drop of theirs. */
+/** Our chains run before foreign filter chains. A packet that we accept can still be dropped by those chains. */
 const PRIORITY = 'filter - 10';
 const MS_PER_S = 1000;
 
 /**
- * The order in which packets meet the policies. A dry run of a drop counts first, because the drops after it end the way of a
- * packet. Limits come last: packets of established connections never reach them.
+ * The order in which policies are evaluated. Dry runs of drops come first, because a dropped packet reaches no further rule. Limits
+ * come last, and packets of established connections never reach them.
  */
 const BLOCKING = ['dry', 'drop', 'reject'] as const;
 const LIMITING = ['watch', 'limit'] as const;
@@ -54,7 +54,7 @@ const hookRules = (
       const ports = portList(failsafe, protocol, '-').join(', ');
       if (ports === '') continue;
       rules.push(`${protocol} dport { ${ports} } accept`);
-      // Answers of our own services. Of incoming packets a stranger chooses the source port, so it opens nothing there.
+      // This lets the replies of our own services out. Inbound there is no such rule, because a sender can choose any source port.
       if (hook === 'output') rules.push(`${protocol} sport { ${ports} } accept`);
     }
   }
@@ -73,7 +73,7 @@ const hookRules = (
 
 export type TableParts = {
   readonly failsafe: readonly FailsafePorts[];
-  /** Packet counters continue from here. */
+  /** The initial values of the packet counters. */
   readonly packets: Inspection['packets'];
   /** Clients that the table knew before it was written anew. */
   readonly clients: Contents;
@@ -130,7 +130,7 @@ export const changeScript = (changes: readonly SetChange[], atMs: number): strin
     })
     .join('\n');
 
-/** Replaces our table and nothing else, in one transaction, so that no packet meets a moment without it. */
+/** Replaces our table and nothing else. It is one transaction, so no packet passes while the table is missing. */
 export const tableScript = (
   sets: readonly SetChange[],
   parts: TableParts,
@@ -156,5 +156,5 @@ export const tableScript = (
   ].join('\n');
 };
 
-/** Deleting what is not there fails; adding what is there does not. */
+/** The table is added first, because deleting a missing table fails, while adding an existing table does not. */
 export const removalScript = `add table ${OURS}\ndelete table ${OURS}`;

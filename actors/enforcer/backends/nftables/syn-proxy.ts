@@ -17,7 +17,7 @@ import { clientsOf } from './clients.ts';
 import { addressField, matchOf, OURS } from './table.ts';
 
 export const PROXY_CHAIN = 'proxy';
-/** After the filters of others, also those of the table `security`, to which iptables-nft gives the priority 150. */
+/** The late chain runs after foreign filter chains, including the table `security`, which has priority 150 in iptables-nft. */
 const LATE_PRIORITY = 200;
 const IS_SYN = 'tcp flags & (fin | syn | rst | ack) == syn';
 const IS_ACK = 'tcp flags & (syn | rst | ack) == ack';
@@ -25,11 +25,11 @@ const IS_ACK = 'tcp flags & (syn | rst | ack) == ack';
 const statement = (family: Family, { windowScale }: ProxyOptions): string =>
   `synproxy mss ${SEGMENT_BYTES[family]} wscale ${windowScale} timestamp sack-perm`;
 
-/** A limit on TCP packets: one that names no protocol may be about anything. */
+/** Selects the inbound limits that name a protocol. Other limits are not proxied, because they may concern traffic other than TCP. */
 const isProxied = ({ direction, effect, shape }: SetSpec): boolean =>
   direction === 'in' && effect.action === 'rate_limit' && !effect.dryRun && shape.startsWith('p');
 
-/** Whether the kernel has the proxy is found out with these lines, which nft only checks. */
+/** A script that tests whether the kernel has the SYN proxy. nft only checks it and does not apply it. */
 export const proxyProbe = (options: ProxyOptions): string =>
   [
     `add table ${OURS}_probe`,
@@ -37,7 +37,7 @@ export const proxyProbe = (options: ProxyOptions): string =>
     `add rule ${OURS}_probe input tcp dport 1 ct state invalid,untracked ${statement(4, options)}`,
   ].join('\n');
 
-/** The chain stands before the rule that jumps to it. */
+/** The chain must be declared before the rule that jumps to it. */
 export const proxyChains = (): readonly string[] => [`add chain ${OURS} ${PROXY_CHAIN}`];
 
 export const proxyRules = (

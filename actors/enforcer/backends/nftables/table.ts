@@ -10,11 +10,11 @@ const MS_PER_S = 1000;
 
 export const addressType = (family: Family): string => (family === 4 ? 'ipv4_addr' : 'ipv6_addr');
 
-/** The address field of a packet header, as `ip saddr`. */
+/** The address field of a packet header, such as `ip saddr`. */
 export const addressField = (family: Family, side: 'saddr' | 'daddr'): string =>
   `${family === 4 ? 'ip' : 'ip6'} ${side}`;
 
-/** What sets have in common that differ by their protocol only. */
+/** The part of the name that is shared by sets which differ only in their protocol. */
 export const kindOf = (set: Pick<SetSpec, 'direction' | 'family' | 'effect' | 'shape'>): string =>
   `${set.direction}${set.family}_${effectName(set.effect)}_${set.shape}`;
 
@@ -22,7 +22,7 @@ type Field = { readonly type: string; readonly ofPacket: string };
 const PROTOCOL: Field = { type: 'inet_proto', ofPacket: 'meta l4proto' };
 const PORT: Field = { type: 'inet_service', ofPacket: 'th dport' };
 
-/** By the shape of a set, what its elements have beside an address. */
+/** The fields that an element has besides its address, by the shape of its set. */
 const DETAILS: { readonly [shape: string]: readonly Field[] } = {
   proto: [PROTOCOL],
   port: [PROTOCOL, PORT],
