@@ -57,9 +57,8 @@ export type { OwnPlace } from './own-place.ts';
 export type { Figure, NodeSettings, SystemView, TreeNode } from './system-view.ts';
 
 /**
- * Where messages go. `name` is the name of an actor (the `actor:` of its line in the topology);
- * it is looked up in the sender's own branch of the supervision tree first, then upwards.
- * `branch`, set by `at()`, names the branch (or child) explicitly.
+ * Where messages go. `name` is the name of an actor (the `actor:` of its entry in the topology); it is looked up in the sender's own
+ * branch of the supervision tree first, then upwards. `branch`, set by `at()`, names the branch (or child) explicitly.
  */
 export type Address<D extends Declaration = Declaration> = {
   readonly name: string;
@@ -67,15 +66,15 @@ export type Address<D extends Declaration = Declaration> = {
   readonly declaration: D;
 };
 
-/** Declares an actor's messages and its address at once: the heart of every `protocol.ts`. */
+/** Declares an actor's messages and its address together. Every `protocol.ts` is built around this call. */
 export const address = <const D extends Declaration>(name: string, declaration: D): Address<D> => ({
   name,
   declaration,
 });
 
 /**
- * One instance of an actor of which there are several: `at(replica, 'v1')`. A branch that begins with a dot is a whole
- * path from the root: `at(replica, '.v1.replica')`.
+ * Addresses one of several instances of an actor: `at(replica, 'v1')`. A branch that begins with a dot is a full path from the root:
+ * `at(replica, '.v1.replica')`.
  */
 export const at = <D extends Declaration>(to: Address<D>, branch: string): Address<D> => ({
   ...to,
@@ -83,33 +82,33 @@ export const at = <D extends Declaration>(to: Address<D>, branch: string): Addre
 });
 
 /**
- * A field for the address of such an actor, so that its receiver can write to it. Only a whole path can be sent, because
- * others would look for anything shorter in their own branch.
+ * A message field that holds the address of an actor of this kind, so that the receiver can send to that actor. Only a full path can
+ * be sent, because the receiver would resolve a shorter one in its own branch.
  */
 export const addressOf = <D extends Declaration>(of: Address<D>): Field<Address<D>> =>
   addressLike(of);
 
-/** How a child was started: its address, or a failure as a value, whose `reason` says what was wrong. */
+/** The result of starting a child: its address, or a failure whose `reason` says what was wrong. */
 export type Started<D extends Declaration> =
   | Ok<Address<D>>
   | (Err<StartFailure> & { readonly reason: string });
 
 /**
- * A service that actors offer and others look for, whichever they are: the key of the receptionist. Whoever offers it
- * has an address of this very declaration.
+ * A receptionist key: it names a service that actors can look up without knowing its providers. The address of every provider must
+ * have this same declaration.
  */
 export type ServiceKey<D extends Declaration = Declaration> = {
   readonly service: string;
   readonly declaration: D;
 };
 
-/** `service('scoring', scorer)`: what has the messages of `scorer` may register under it. */
+/** Creates a key. With `service('scoring', scorer)`, any actor that has the messages of `scorer` may register under it. */
 export const service = <const D extends Declaration>(
   name: string,
   like: Address<D>,
 ): ServiceKey<D> => ({ service: name, declaration: like.declaration });
 
-/** Who is registered under a key and alive, in start order. Each may be told, asked and watched. */
+/** The live actors registered under a key, in start order. Each address works with `tell`, `ask` and `watch`. */
 export type Listing<K extends ServiceKey> = readonly Address<K['declaration']>[];
 
 /** Messages that an actor with this address receives from others. */
@@ -128,7 +127,7 @@ export type LogFields = { readonly [field: string]: unknown };
 /** What an io adapter offers: a function for each command; a promise that rejects crashes the actor. */
 export type IoCommands = { readonly [command: string]: unknown };
 
-/** A message of one's own without the field that the runtime fills in. One of that kind must have room for this value. */
+/** One of the actor's own messages, without the field that the runtime fills in. That field must accept a `Value`. */
 export type Filled<Self extends Message, R extends Message, Name extends string, Value> = R &
   (R & { readonly [K in Name]: Value } extends Extract<
     Self,
@@ -137,7 +136,7 @@ export type Filled<Self extends Message, R extends Message, Name extends string,
     ? unknown
     : never);
 
-/** A message of one's own that waits for an outcome: all of it but its `result`. */
+/** One of the actor's own messages, without its `result`, which the runtime fills in with the outcome. */
 export type Resume<Self extends Message, R extends Message, Outcome> = Filled<
   Self,
   R,
@@ -145,19 +144,19 @@ export type Resume<Self extends Message, R extends Message, Outcome> = Filled<
   Outcome
 >;
 
-/** A message of one's own, without what a termination fills in where it has room for it. */
+/** One of the actor's own messages, without its `terminated` field, if it has one. The runtime fills that field in. */
 export type Obituary<Self extends Message> = Self extends { readonly terminated: Terminated }
   ? Omit<Self, 'terminated'>
   : Self;
 
-/** Everything that a step may do to the world. Nothing of it comes back during the step. */
+/** All side effects that a step may request. None of them returns a result during the step. */
 export type Effects<Self extends Message, Io extends IoCommands = Record<never, never>> = {
-  /** At most once, in order for a pair. A full mailbox behaves as its topology says. */
+  /** Sends at most once, in order for each sender and receiver. The topology sets what happens when the mailbox is full. */
   tell<D extends Declaration>(to: Address<D>, message: TellOf<D>): void;
   /**
-   * Asks; the answer (or the failure) arrives as `resume` with a `result`. Default deadline 1,000 ms. While it handles a
-   * question that is not answered yet, it has at most what is left of that question's deadline, by default all of it.
-   * With a key, it replaces the open ask of that key.
+   * Sends a question. The answer or failure arrives as `resume` with a `result`. The default deadline is 1,000 ms. While the actor
+   * handles an unanswered question itself, that question's remaining time is both the default and the maximum. An ask with a key
+   * replaces the open ask of that key.
    */
   ask<D extends Declaration, Q extends QuestionOf<D>, const R extends Message>(
     to: Address<D>,
@@ -166,42 +165,42 @@ export type Effects<Self extends Message, Io extends IoCommands = Record<never, 
     deadlineMs?: number,
     key?: string,
   ): void;
-  /** Gives the open ask of that key up: nothing comes back, and it is not handled any more if it has not begun. */
+  /** Cancels the open ask of that key. No result arrives, and the receiver skips the question unless it has already begun. */
   giveUp(key: string): void;
-  /** `message` arrives when nobody waits for that answer any more: given up, overdue, or its asker has ended. */
+  /** `message` arrives when the answer is no longer awaited: the ask was cancelled or timed out, or the asker has ended. */
   whenCancelled(to: ReplyTo<unknown>, message: Self): void;
   reply<A extends object>(to: ReplyTo<A>, answer: NoInfer<A>): void;
   /** Sends `message` to oneself later. With a key, it replaces the pending timer of that key. */
   after(delayMs: number, message: Self, key?: string): void;
   /**
-   * Sends `message` to oneself again and again. Each pause begins when the one before has been handled, so they never
-   * pile up. Keys as in `after`.
+   * Sends `message` to this actor periodically. Each period begins when the previous message has been handled, so the messages never
+   * pile up. Keys work as in `after`.
    */
   every(periodMs: number, message: Self, key: string): void;
   /** No message of that timer arrives any more, not even one that is on its way. */
   cancel(key: string): void;
   /**
-   * `message` arrives once when that actor terminates (its restart included), ahead of all data; at once where it has
-   * terminated and is not back yet. Never lost, however full the mailbox. It gets `terminated` filled in, whose `forGood` says
-   * whether another life may follow. A pool terminates when its last member has ended for good.
+   * `message` arrives once, ahead of all data, when the watched actor terminates or restarts, or at once if that actor is already
+   * down. It is never lost, even if the mailbox is full. The runtime fills in `terminated`, whose `forGood` says that no further
+   * incarnation follows. A pool terminates when its last member has ended permanently.
    */
   watch(to: Address, message: Obituary<Self>): void;
-  /** Ends every watch on that actor; nothing of them arrives any more. */
+  /** Ends every watch on that actor. No message from those watches arrives afterwards. */
   unwatch(to: Address): void;
   /**
    * Puts a message aside, with its sender and its deadline, until `unstash`. At the bound (`stash` of the mailbox in the
    * topology) it becomes a dead letter `stash-full`; deliveries do not count towards it. A restart loses what was put aside.
    */
   stash(message: Self): void;
-  /** What was put aside is handled next, in its order, ahead of everything else. */
+  /** The stashed messages are handled next, in their order and ahead of all others. */
   unstash(): void;
   /**
-   * Delivers at least once: kept and sent again, in order, until the receiver has confirmed it or ended for good.
-   * `n` is the sender's own count for this receiver: it grows, and stands for the same message in each of the sender's
-   * lives: a number that was confirmed before is `ok` at once, and its message is not handled. At most 1,024 wait for each receiver; more fail with `too-many`.
-   * A full mailbox holds nobody back: deliveries wait in their own order, and what is told may overtake them.
-   * One that crashes its receiver again and again is given up: it fails with the reason `poison`, and to try it once more it
-   * needs a new number.
+   * Delivers at least once: the message is kept and resent, in order, until the receiver confirms it or ends permanently. `n` is the
+   * sender's sequence number for this receiver. It must increase, and must identify the same message in every incarnation of the
+   * sender. A number that is already confirmed gives `ok` at once, and its message is not handled. At most 1,024 deliveries wait for
+   * each receiver; more fail with `too-many`. A full mailbox does not block the sender: deliveries wait in their own queue, and tells
+   * may overtake them. A delivery that repeatedly crashes its receiver fails with the reason `poison`, and needs a new number to be
+   * retried.
    */
   deliver<D extends Declaration, const R extends Message>(
     to: Address<D>,
@@ -209,7 +208,7 @@ export type Effects<Self extends Message, Io extends IoCommands = Record<never, 
     n: number,
     confirmed: Resume<Self, R, DeliveryOutcome>,
   ): void;
-  /** What that delivery was for is done. Until then each new incarnation receives it again. */
+  /** Confirms that the delivery has been processed. Until then each new incarnation receives it again. */
   confirm(delivery: Delivered): void;
   /** From now on, and until it ends, this actor is listed under the key (one of its `offers`). */
   register(key: ServiceKey): void;
@@ -219,7 +218,7 @@ export type Effects<Self extends Message, Io extends IoCommands = Record<never, 
     key: K,
     resume: Filled<Self, R, 'listing', Listing<K>>,
   ): void;
-  /** `resume` arrives with the `listing` at once and after every change; of several changes the last counts. */
+  /** `resume` arrives with the `listing` at once and after every change. Several changes may be merged into the latest. */
   subscribe<K extends ServiceKey, const R extends Message>(
     key: K,
     resume: Filled<Self, R, 'listing', Listing<K>>,
@@ -228,13 +227,13 @@ export type Effects<Self extends Message, Io extends IoCommands = Record<never, 
   /** Hands a command to the actor's own io adapter. */
   io<K extends keyof Io & string>(command: K, argument: Io[K]): void;
   /**
-   * What `body` says belongs to the trace that a W3C `traceparent` names (that of a record of a bus), not to that of the
-   * message in hand; to a new one where it names none: `under('', ...)` for a question that waits for whatever comes.
+   * Messages that `body` sends belong to the trace named by a W3C `traceparent` (such as that of a bus record), not to the trace of
+   * the current message. If no trace is named, a new one begins: use `under('', ...)` for a long poll.
    */
   under(traceparent: string, body: () => void): void;
   /**
-   * Says what happened, to whoever watches: a counter named `name` grows by `value`; names ending in `_seconds`
-   * or `_ratio` or `_bytes` are observed as a distribution; see `gauge` for levels.
+   * Records a metric: the counter `name` grows by `value`. Names ending in `_seconds`, `_ratio` or `_bytes` are recorded as a
+   * distribution. Use `gauge` for values that go up and down.
    */
   emit(name: string, value: number): void;
   gauge(name: string, value: number): void;
@@ -243,12 +242,12 @@ export type Effects<Self extends Message, Io extends IoCommands = Record<never, 
   log(level: LogLevel, text: string, fields?: LogFields): void;
   /** Ends this actor: 'normal' is not restarted by transient children; 'halt' is never restarted. */
   stop(reason: 'normal' | 'halt', text?: string): void;
-  /** Ends an actor or a group that was started at run time, in order and for good. `watch` tells when. */
+  /** Stops an actor or group that was started at run time, gracefully and permanently. Use `watch` to learn when it has ended. */
   stop(child: Address): void;
   /**
-   * Starts another line of the tree: an actor `of` this kind, or a group or pool that has it. It stands in the group
-   * `under` (a path), by default that of this actor, which from then on restarts it as any other, and takes it along when it
-   * ends. `resume` gets its address. At most 1,024 actors run that were started so.
+   * Starts a child: an actor `of` this kind, or a group or pool that contains one. The child joins the group at the path `under`, by
+   * default this actor's group, which supervises it like any other child and stops it when the group ends. `resume` gets the child's
+   * address. At most 1,024 actors started this way can run at a time.
    */
   start<D extends Declaration, const R extends Message>(
     of: Address<D>,
@@ -271,8 +270,8 @@ export type SystemEvent =
   | { readonly kind: 'notice'; readonly topic: string; readonly text: string };
 
 /**
- * The deciding half of an actor: no clock, no randomness, no await, no I/O.
- * `atMs` is Unix milliseconds, read once a pass.
+ * The decision logic of an actor. It uses no clock, randomness, await or I/O. `atMs` is Unix milliseconds, read once per pass over
+ * the mailboxes.
  */
 export type Core<
   Config,
@@ -280,24 +279,24 @@ export type Core<
   Self extends Message,
   Io extends IoCommands = Record<never, never>,
 > = {
-  /** `place` says who it is, and which member of its pool. Only tests leave it out. */
+  /** `place` gives the actor's path and its position in its pool. Only tests leave it out. */
   readonly init: (config: Config, place?: OwnPlace) => State;
   /**
-   * Functions that a state comes to hold later than in `init` and that are always the same (a table of rules): a crash
-   * report names them, and its replay finds them here.
+   * Constant functions that are added to the state after `init`, such as a table of rules. A crash report refers to them by name, and
+   * its replay looks them up here.
    */
   readonly constants?: { readonly [name: string]: unknown };
   /**
-   * For functions that come at run time and must be in no report, such as one that signs with a private key: what a replay
-   * calls instead, by their place in the state or in a message (`signer.pair.sign`).
+   * Substitutes that a replay calls for functions that arrive at run time and must stay out of reports, such as one that signs with a
+   * private key. They are keyed by the function's path in the state or in a message (`signer.pair.sign`).
    */
   readonly standIns?: { readonly [place: string]: (...given: never[]) => unknown };
   /** Called once, after init and after the io adapter has opened; a restart calls it again. */
   readonly start?: (state: State, fx: Effects<Self, Io>, atMs: number) => void;
   readonly step: (state: State, message: Self, fx: Effects<Self, Io>, atMs: number) => void;
   /**
-   * Coordinated shutdown: called once; finish what is in hand and call `fx.stop('normal')`. Without it the
-   * actor is stopped at once. The child's `shutdownMs` bounds it.
+   * Called once at a coordinated shutdown. It should finish the work in progress and call `fx.stop('normal')` within the child's
+   * `shutdownMs`. An actor without `drain` is stopped at once.
    */
   readonly drain?: (state: State, fx: Effects<Self, Io>, atMs: number) => void;
 };
@@ -305,15 +304,15 @@ export type Core<
 /** What the shell gives to an io adapter. */
 export type IoPort<Self extends Message> = {
   /**
-   * Puts a message into the actor's own mailbox; false when it is full (65,536): stop reading and come back. It belongs to
-   * the trace of the command under way, else of `traceparent`, else to a new one.
+   * Puts a message into the actor's own mailbox. Returns false when that is full (65,536): stop reading and retry later. The message
+   * joins the trace of the running command, otherwise that of `traceparent`, otherwise a new one.
    */
   deliver(message: Self, traceparent?: string): boolean;
-  /** W3C header of the step whose command is under way, for what leaves the process; '' outside of a command. */
+  /** The W3C header of the step that issued the running command, for outgoing requests. It is '' outside a command. */
   traceparent(): string;
   /** Path of the actor in the tree, e.g. `v1.replica`. */
   readonly path: string;
-  /** How many lives of this actor have ended before. */
+  /** The number of earlier incarnations of this actor. */
   readonly incarnation: number;
   /** Directory for the state of this actor: created, 0700, under dataDir. */
   readonly dataDir: string;
@@ -326,13 +325,13 @@ export type IoPort<Self extends Message> = {
   gauge(name: string, value: number): void;
   /** The supervisor does not terminate this thread while `call` is inside native code. */
   native<T>(call: () => Promise<T>): Promise<T>;
-  /** The system that runs this actor, for those who show it (API, debug console). */
+  /** A view of the running system, for actors that display it (API, debug console). */
   readonly system: SystemView;
   /** Runs an exported function of a module on the pool of worker threads (CPU-bound batches). */
   pool<T>(module: URL, task: string, argument: unknown): Promise<T>;
 };
 
-/** The doing half: one function a command; opened before `start`, closed at the stop. */
+/** The I/O side of an actor, with one function per command. It is opened before `start` and closed when the actor stops. */
 export type Io<Config, Self extends Message, Commands extends IoCommands> = (
   config: Config,
   port: IoPort<Self>,
@@ -345,7 +344,7 @@ export type IoAdapter<Commands extends IoCommands> = {
   readonly close?: () => void | Promise<void>;
 };
 
-/** An actor as a value, after its types have done their work. */
+/** An actor definition with its type parameters erased. */
 export type Actor = {
   readonly self: Address;
   readonly config?: z.ZodType;
@@ -355,20 +354,20 @@ export type Actor = {
   readonly sends: Sends | ((config: any) => Sends);
   readonly offers?: readonly ServiceKey[];
   readonly counters?: readonly string[];
-  /** Set while it runs. */
+  /** Set while the actor runs. */
   readonly place?: OwnPlace | undefined;
   // biome-ignore lint/suspicious/noExplicitAny: as above
   readonly io?: Io<any, any, any>;
 };
 
-/** Whom an actor writes to: addresses, and keys of services whose every provider it may write to. */
+/** The destinations of an actor's messages: addresses, and service keys, each of which covers all providers of the service. */
 export type Sends = readonly (Address | ServiceKey)[];
 
 /**
- * Binds address, configuration, core and io. `sends` names every address that it may write to (asks, tells and
- * deliveries; answers need no entry): the loader lays exactly those lanes. `offers` names the services that it may
- * register under. `config` is left out by an actor without settings, and by one whose folder has a `config.ts` for the loader
- * of topologies: settings are checked before its thread is there, which then need not load the schema.
+ * Binds address, configuration, core and io. `sends` lists every address for the actor's asks, tells and deliveries (answers need no
+ * entry), and the loader creates exactly those lanes. `offers` lists the services that the actor may register under. Omit `config` if
+ * the actor has no settings, or if its folder has a `config.ts` for the topology loader. The settings are then validated before the
+ * thread starts, so the thread need not load the schema.
  */
 export const defineActor = <
   D extends Declaration,

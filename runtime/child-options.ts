@@ -1,10 +1,10 @@
-/** A line of the tree as a program writes it. Types only: every actor's thread reads this file. */
+/** A child of the supervision tree as a program declares it. Types only, because every actor's thread reads this file. */
 import type { Backoff } from '#supervisors/backoff.ts';
 import type { Durable } from './durable/keeping.ts';
 import type { PoolShape } from './pool-spec.ts';
 import type { ActorSpec, Intensity, Strategy, SupervisorSpec } from './spec.ts';
 
-/** One line of the tree: an actor. What is left out is as in a topology file. */
+/** An actor in the tree. Omitted options have the same defaults as in a topology file. */
 export type ActorOptions = Partial<
   Pick<
     ActorSpec,
@@ -28,11 +28,12 @@ export type ActorOptions = Partial<
   readonly module: URL | string;
   readonly mailbox?: Partial<ActorSpec['mailbox']>;
   /**
-   * What is delivered to it is kept on disk, or in a topic of Kafka, until it has confirmed it: the end of every process does
-   * not matter. The sender hears that it is kept. Its number has to grow over all of the sender's lives, in later processes too.
+   * Deliveries to this actor are stored on disk or in a Kafka topic until it confirms them, so they survive the end of every process.
+   * The sender gets its confirmation once the message is stored. Sequence numbers must increase across all incarnations of the
+   * sender, including those in later processes.
    */
   readonly durable?: boolean | Partial<Durable>;
-  /** So many of this actor behind its one address. */
+  /** Runs several instances of this actor behind one address. */
   readonly pool?: Pick<PoolShape, 'size'> &
     Partial<Omit<PoolShape, 'intensity' | 'backoff' | 'decider'>> & {
       readonly intensity?: Partial<Intensity>;
@@ -41,7 +42,7 @@ export type ActorOptions = Partial<
     };
 };
 
-/** One line of the tree: a supervisor. */
+/** A supervisor in the tree. */
 export type GroupOptions = {
   readonly name: string;
   /** The node on which its children run, unless they say otherwise. */

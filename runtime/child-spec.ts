@@ -1,4 +1,4 @@
-/** Checks a line of the tree that a program has written, and fills in what it leaves out. */
+/** Validates a child that a program has declared, and fills in the defaults. */
 import { existsSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { z } from 'zod';
@@ -24,25 +24,25 @@ export const parsed = <S extends z.ZodType>(
   throw new TypeError(`${where}: ${z.prettifyError(result.error)}`);
 };
 
-/** In parts, because a bundle has the place of its module wherever a source has these words. */
+/** Built from parts, because the bundler replaces this expression with the module's URL wherever it appears in a source. */
 const HERE = ['import', 'meta', 'url'].join('.');
 
-/** Node runs no TypeScript of a package, so a bare name that ends so is meant as a file, too. */
+/** Node does not run TypeScript from packages, so a bare name that ends in `.ts` also counts as a relative file. */
 const RELATIVE = /^\.{1,2}\/|^[^/#:][^:]*\.ts$/;
 
 const SOURCE = /^(file:.*\.[cm]?)ts$/;
 
-/** A compiler renames the files, and leaves the text in `new URL(...)` as it is. */
+/** Falls back to the compiled file, because a compiler renames files but leaves the text in `new URL(...)` unchanged. */
 const asCompiled = (url: string): string => {
   if (!SOURCE.test(url) || existsSync(new URL(url))) return url;
   const compiled = url.replace(SOURCE, '$1js');
   return existsSync(new URL(compiled)) ? compiled : url;
 };
 
-/** A relative path would be looked for in this package, because the threads that import it begin here. */
+/** Rejects a relative path. It would be resolved against this package, where the importing threads have their entry point. */
 const moduleOf = (module: URL | string, where: string): string => {
   if (module instanceof URL) return asCompiled(module.href);
-  // What `require.resolve` gives is no URL: a # or a % in it is part of a name.
+  // `require.resolve` returns a path, not a URL, so a # or % in it is part of a file name.
   if (module.startsWith('/') && existsSync(module)) return pathToFileURL(module).href;
   if (!RELATIVE.test(module)) return asCompiled(module);
   throw new TypeError(
@@ -50,7 +50,7 @@ const moduleOf = (module: URL | string, where: string): string => {
   );
 };
 
-/** Parsed by itself, because a union would not say what is wrong with it. */
+/** Parsed separately, because the error of a union schema would not say what is wrong. */
 const durableOf = (given: true | Partial<Durable>, where: string): Durable =>
   parsed(kept, given === true ? {} : given, `${where}.durable`);
 
@@ -101,7 +101,7 @@ export const groupOf = (options: GroupOptions, where: string): SupervisorSpec =>
   };
 };
 
-/** Only a tree that is spread over nodes has lines that run on another one. */
+/** Rejects `at` in a system that has no other nodes. */
 export const checkAlone = (spec: ChildSpec): void => {
   if (spec.at !== undefined) {
     throw new TypeError(`${spec.name}: there is no other node, but it is to run at ${spec.at}`);
@@ -109,7 +109,7 @@ export const checkAlone = (spec: ChildSpec): void => {
   if (spec.kind === 'supervisor') spec.children.forEach(checkAlone);
 };
 
-/** Each thread imports the module of its actor. One that starts a system with itself in it would start threads without end. */
+/** Each thread imports its actor's module. A module that starts a system containing itself would spawn threads forever. */
 export const checkNotImporting = (spec: ChildSpec, importing: readonly string[]): void => {
   if (spec.kind === 'supervisor') {
     for (const child of spec.children) checkNotImporting(child, importing);
@@ -120,7 +120,7 @@ export const checkNotImporting = (spec: ChildSpec, importing: readonly string[])
   }
 };
 
-/** What is started at run time runs on the node that starts it. */
+/** A child started at run time runs on the node that starts it. */
 export const checkHere = (spec: ChildSpec): void => {
   if (spec.at !== undefined) {
     throw new TypeError(`${spec.name}: it runs on the node that starts it, so leave out \`at\``);

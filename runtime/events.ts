@@ -1,4 +1,4 @@
-/** The events of a running system, for whoever watches it. */
+/** The events that a running system sends to its subscribers. */
 import type { LogFields, LogLevel, SystemEvent } from './actor.ts';
 
 export type DeadReason =
@@ -14,7 +14,7 @@ export type DeadReason =
   /** The message has crashed its actor as often in a row as `mailbox.attempts` allows. */
   | 'poison';
 
-/** The counter of an actor for those of its dead letters that were told, and that the end of an actor has left unhandled. */
+/** The name of an actor's counter for tells that became dead letters because an actor ended before they were handled. */
 export const TELLS_UNHANDLED = 'tells_unhandled';
 
 export type DeadLetter = {
@@ -64,7 +64,7 @@ export type RuntimeEvent =
     }
   | LogLine
   | { readonly kind: 'crash'; readonly crash: Crash; readonly atMs: number }
-  /** Of an actor on another node it says that its address is known here, and not that the node has been reached. */
+  /** For a remote actor, this means that its address is known here, not that its node has been reached. */
   | { readonly kind: 'started'; readonly path: string; readonly incarnation: number }
   | { readonly kind: 'restarted'; readonly path: string; readonly restarts: number }
   /** The actor has ended for good. */

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 
 export type Intervention = {
-  /** The same in everything that is told of it. */
+  /** The same in all records of one intervention. */
   readonly id: string;
   /** Unix milliseconds. */
   readonly atMs: number;
@@ -14,13 +14,13 @@ export type Intervention = {
   readonly action: string;
   /** The actor, or the other arguments as they were typed. */
   readonly target: string;
-  /** `begun`: it is under way. What is never told to have ended was cut off. */
+  /** `begun` means in progress. An intervention with no later outcome was interrupted. */
   readonly outcome: 'begun' | 'done' | 'failed';
   /** Why it failed, or ''. */
   readonly reason: string;
 };
 
-/** Returns when it is on the disk; throws where that is not possible. */
+/** Returns once the record is on disk, and throws if it cannot be written. */
 export type RecordIntervention = (what: Intervention) => void;
 
 export const newIntervention = (

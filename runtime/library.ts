@@ -1,6 +1,6 @@
 /**
- * What `import ... from 'cybermesh/runtime'` gives: the vocabulary of actors, a system to run them, and a test's sink. Every
- * actor's thread loads this file, too, so what only a main thread needs is loaded when it is asked for.
+ * The exports of `cybermesh/runtime`: the actor API, a system to run actors, and an effect recorder for tests. Every actor's thread
+ * also loads this file, so code that only the main thread needs is loaded on demand.
  */
 import type { RuntimeEvent } from './events.ts';
 import type { SystemOptions } from './standalone.ts';
@@ -52,8 +52,8 @@ export type { Inspection, StartedLine } from './system/thread.ts';
 export type { Stopped, System } from './system.ts';
 
 /**
- * Starts the actors in order, each on its thread; rejects when one does not start, and nothing is left then. `watch` sees
- * every event from the first on.
+ * Starts the actors in order, each on its thread. If one fails to start, this rejects and leaves nothing running. `watch` receives
+ * every event, including those of the start.
  */
 export const startSystem = async (
   options: SystemOptions,

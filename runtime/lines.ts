@@ -12,9 +12,9 @@ const FLUSH_LOOK_MS = 10;
 
 export type Lines = {
   readonly write: (line: string) => void;
-  /** Lines that were dropped since the last call, once everything before them is out; else 0. */
+  /** Returns the number of dropped lines and resets it. Returns 0 while earlier lines still wait to be written. */
   readonly takeLost: () => number;
-  /** Waits for a slow reader, not for one that refuses. */
+  /** Waits for a slow reader, but gives up on any other write error. */
   readonly flush: () => void;
 };
 
@@ -23,7 +23,7 @@ export const openLines = (fd: number): Lines => {
   let bytes = 0;
   let lost = 0;
   let isDue = false;
-  /** '' when nothing waits any more, else why it does. */
+  /** Writes the waiting lines. Returns '' when all are written, otherwise the error code. */
   const push = (): string => {
     while (waiting.length > 0) {
       try {

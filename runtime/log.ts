@@ -1,4 +1,4 @@
-/** Structured log lines: one JSON object a line, each with level, time and the actor that speaks. */
+/** Structured logging: one JSON object per line, with the level, the time and the actor that logged it. */
 import { pino } from 'pino';
 import type { LogFields, LogLevel } from './actor.ts';
 import { openLines } from './lines.ts';
@@ -7,13 +7,13 @@ import { redact } from './topology/secrets.ts';
 export type Log = {
   /** `actor` is the tree path, or `runtime`. Secrets among the fields are masked. */
   readonly write: (level: LogLevel, actor: string, text: string, fields?: LogFields) => void;
-  /** A line that has to be out before the process ends. */
+  /** Writes out buffered lines. Call it before the process ends. */
   readonly flush: () => void;
 };
 
 /** `fd` is 1 or 2; lines below `level` are dropped. */
 export const openLog = (node: string, level: LogLevel, fd: number): Log => {
-  // Not pino's own destination: while a disk is full it keeps every line in memory and never ends.
+  // Pino's own destination is not used: while a disk is full, it keeps every line in memory and never finishes.
   const lines = openLines(fd);
   const logger = pino(
     {
@@ -36,5 +36,5 @@ export const openLog = (node: string, level: LogLevel, fd: number): Log => {
   };
 };
 
-/** Keeps nothing and shows nothing: for a live view that has its own place for what matters. */
+/** A log that discards everything, for a live view that displays the important events itself. */
 export const silentLog = (): Log => ({ write: () => undefined, flush: () => undefined });

@@ -1,4 +1,4 @@
-/** How questions, deliveries and watched actors end, as values in the messages of whoever waits for it. */
+/** The outcomes of questions, deliveries and watches. They arrive as values in the messages of the waiting actor. */
 import type { EndReason } from '#native/lanes/register.ts';
 import type { Err, Ok } from '#proto/result.ts';
 
@@ -12,13 +12,13 @@ export type AskFailure = 'timeout' | 'mailbox-full' | 'target-restarted' | 'no-s
 export type DeliveryFailure = 'no-such-actor' | 'too-many';
 
 /**
- * How a delivery ended: its receiver has confirmed it, or it failed. `reason` is `poison` when it was given up because it
- * crashed its receiver as often as `mailbox.attempts` allows. That is no failure of its own name, so that programs whose
- * switches know the two failures stay complete.
+ * How a delivery ended: its receiver has confirmed it, or it failed. `reason` is `poison` when it was given up because it crashed its
+ * receiver as often as `mailbox.attempts` allows. Poison is not a separate `DeliveryFailure`, so that switches over the two failures
+ * stay exhaustive.
  */
 export type DeliveryOutcome = Ok<object> | (Err<DeliveryFailure> & { readonly reason?: 'poison' });
 
-/** How an actor ended that was watched. */
+/** How a watched actor ended. */
 export type Terminated = {
   /** The incarnation that has ended. */
   readonly incarnation: number;
@@ -29,14 +29,14 @@ export type Terminated = {
    */
   readonly reason?: EndReason;
   /**
-   * True: nobody restarts it any more, so whoever watches it again is told so again, at once. Left out while it may come back;
-   * if its supervisor decides against that later, a new watch tells the same incarnation once more, with this.
+   * True if the actor will never be restarted; a new watch then fires again at once. Omitted while a restart is possible. If the
+   * supervisor later decides against a restart, a new watch reports the same incarnation again with this flag.
    */
   readonly forGood?: true;
 };
 
 /**
- * Why a child was not started. `name-taken`: one of that name stands there already. `too-many`: as many run as may.
- * `failed`: its module, its settings or its first start.
+ * Why a child was not started. `name-taken`: the group already has a child of that name. `too-many`: the limit is reached. `failed`:
+ * its module did not load, its settings are invalid, or its first start failed.
  */
 export type StartFailure = 'name-taken' | 'no-such-group' | 'too-many' | 'failed';

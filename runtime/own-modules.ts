@@ -1,24 +1,24 @@
 /**
- * Where a thread or a command finds our own modules. They name each other by whole files, `./x.ts` or `#runtime/x.ts`, so
- * the URL is a matter of text. Node's way asks the disk for links and package.json files, a tenth of a millisecond a module
- * and more, and it remains the way to whatever is not ours.
+ * Resolves this package's own modules for threads and commands. They import each other by full file name (`./x.ts`, `#runtime/x.ts`),
+ * so the URL can be computed from the text. Node's resolver checks the disk for links and package.json files, which takes 0.1 ms or
+ * more per module. It still resolves all other modules.
  *
- * What runs is the bundle of the sources, where it has been made (bundle/build.ts), or the sources themselves. Everybody
- * names modules by their sources: a module from elsewhere that imports one of ours gets what the bundle has of it, since
- * two copies of a module would not know of each other.
+ * The process runs the bundle if it has been built (bundle/build.ts), and otherwise the sources. Modules are always named by their
+ * source files. An external module that imports one of ours gets the bundled version, because two copies of a module would not share
+ * state.
  */
 import { registerHooks } from 'node:module';
 
 const ROOT = new URL('../', import.meta.url).href;
 const NOT_OURS = '/node_modules/';
-/** What others call `runtime/library.ts`, by the package that they have. */
+/** The specifiers under which programs import `runtime/library.ts`, depending on the package that they have installed. */
 const LIBRARY = ['cybermesh/runtime', 'cybermesh-runtime'];
-/** Scheme of the modules that hand on what the bundle exports. */
+/** The URL scheme of generated modules that re-export from the bundle. */
 const HANDED = 'cybermesh:';
 
 /**
- * Written into a bundle by who makes it: the sources that have a file of their own there, a name for the state of all sources,
- * and the URL of a file of the bundle.
+ * Defined by the bundler: the sources that are entry points of the bundle, an identifier for the state of all sources, and the URL of
+ * a file of the bundle.
  */
 declare const CYBERMESH_BUNDLE: {
   readonly entries: readonly string[];
@@ -28,14 +28,14 @@ declare const CYBERMESH_BUNDLE: {
 const BUNDLE = typeof CYBERMESH_BUNDLE === 'undefined' ? undefined : CYBERMESH_BUNDLE;
 const ENTRIES = BUNDLE && new Set(BUNDLE.entries);
 export const isBundled = ENTRIES !== undefined;
-/** In a published package there is no source beside the bundle. */
+/** The entry points of the bundle. A published package has no source files in which to find them. */
 export const bundledEntries: readonly string[] = [...(ENTRIES ?? [])];
-/** The folder of the file that runs: `import.meta.url` is that of the source in a bundle, too. */
+/** The folder of the running file. `import.meta.url` is not enough, because it names the source even in a bundle. */
 export const HERE = new URL('./', BUNDLE?.url ?? import.meta.url).href;
 
 export type Found = { readonly url: string; readonly format: 'module-typescript' | 'module' };
 
-/** Name of the file of the bundle for a source that is an entry of it. */
+/** The name of the bundle file for an entry point. */
 export const entryFile = (source: string): string =>
   `${source.replaceAll('/', '.').replace(/\.ts$/, '')}.mjs`;
 
@@ -47,13 +47,13 @@ export const importable = (module: URL | string): string => {
 };
 
 /**
- * A name for the code of these modules, another one when any of our sources has changed. Undefined where one of them is not in the
- * bundle: nobody knows when that changes.
+ * An identifier for the code of these modules, which changes when any of our sources does. Undefined if a module is outside the
+ * bundle, because changes to it cannot be detected.
  */
 export const buildOf = (modules: readonly string[]): string | undefined =>
   modules.every((module) => importable(module) !== module) ? BUNDLE?.build : undefined;
 
-/** Undefined: ask Node. `root` is the URL of the package, a slash at its end. */
+/** Returns undefined if Node has to resolve the specifier. `root` is the URL of the package, with a trailing slash. */
 export const ownModule = (
   specifier: string,
   parent: string | undefined,
@@ -75,7 +75,7 @@ type Content = readonly [file: string, exported: readonly string[]];
 /** One line for each source: `"<source>":<content>,`. */
 let contents: string | undefined;
 
-/** Only where a module from elsewhere asks: most threads never read the list, nor need a file system. */
+/** Called only when an external module imports one of ours, so most threads neither read the list nor load `node:fs`. */
 const readContents = (): string => {
   const { readFileSync } = process.getBuiltinModule('node:fs');
   registerHooks({
@@ -87,7 +87,7 @@ const readContents = (): string => {
   return readFileSync(new URL('contents.json', HERE), 'utf8');
 };
 
-/** Undefined for what is not in the bundle. To parse the lines of all sources would take longer than to import one. */
+/** Undefined for a source outside the bundle. Only one line is parsed, because parsing all would take longer than the import. */
 const contentOf = (source: string): Content | undefined => {
   contents ??= readContents();
   const key = `\n${JSON.stringify(source)}:`;
@@ -98,7 +98,7 @@ const contentOf = (source: string): Content | undefined => {
   return JSON.parse(line.replace(/,$/, '')) as Content;
 };
 
-/** A module that exports what the bundle has of a source: each of ours has said there what it exports. */
+/** Generates a module that re-exports a bundled source. Each bundled module registers its exports in a global map. */
 const handingOn = (source: string): string => {
   const [file, exported] = contentOf(source)!;
   const names = exported.map((name, k) => `const _${k} = all[${JSON.stringify(name)}];`);
@@ -111,7 +111,7 @@ export { ${list.join(', ')} };`;
 
 type ResolvedModule = Found | { readonly url: string; readonly format: string } | undefined;
 
-/** Among the files of the bundle, which lie in one folder, and from elsewhere to them. */
+/** Resolves imports between the bundle's files, which are all in one folder, and imports of them from outside. */
 const bundledModule = (specifier: string, parent: string | undefined): ResolvedModule => {
   if (specifier.startsWith(HERE)) return { url: specifier, format: 'module' };
   if (parent?.startsWith(HERE)) {
@@ -127,7 +127,7 @@ const bundledModule = (specifier: string, parent: string | undefined): ResolvedM
 
 let isHooked = false;
 
-/** For what this thread imports from now on. Only the first call does anything. */
+/** Installs the resolver for this thread's later imports. Only the first call has an effect. */
 export const findOwnModules = (): void => {
   if (isHooked) return;
   isHooked = true;

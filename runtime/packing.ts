@@ -1,7 +1,7 @@
 /**
- * What is published is the bundle, in `dist`, and the types of `cybermesh/runtime`. `emit` makes both (npm's `prepare`, which it runs
- * to pack, and where somebody installs this from git). `finish` packs the actor runtime as a package of its own, too, and
- * removes them (`postpack`). Only npm's scripts call this.
+ * Builds the published files: the bundle in `dist` and the types of `cybermesh/runtime`. `emit` creates both (npm's `prepare`, which
+ * runs on packing and on an install from git). `finish` also packs the actor runtime as a separate package, and then removes `dist`
+ * (`postpack`). Only npm's scripts call this.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { makePage } from './bundle/page-making.ts';
 const ROOT = fileURLToPath(new URL('../', import.meta.url));
 const DIST = path.join(ROOT, 'dist');
 
-/** Our own modules by what is emitted for them; `file` is where that stands in `dist`. */
+/** Rewrites imports of our own modules to the emitted files. `file` is the path of `code` within `dist`. */
 const renamed = (code: string, file: string): string =>
   code
     .replace(/(['"])((?:\.{1,2}\/|#)[^'"\n]*)\.ts\1/g, '$1$2.js$1')
@@ -35,8 +35,8 @@ const emitTypes = (): void => {
 };
 
 /**
- * When onnxruntime-node is installed it downloads libraries for graphics cards, which nobody here uses, and fails where it cannot.
- * So the package brings what runs on the processor, for the systems that Node 24 comes along for.
+ * On installation, onnxruntime-node downloads GPU libraries that CyberMesh does not use, and fails if it cannot. So the package ships
+ * the CPU runtime itself, for the platforms on which it also supplies Node 24.
  */
 const copyRuntimeOfModels = (): void => {
   const from = path.join(ROOT, 'node_modules', 'onnxruntime-node');
@@ -60,7 +60,7 @@ const clean = (): void => rmSync(DIST, { recursive: true, force: true });
 
 const [command] = process.argv.slice(2);
 if (command === 'finish') {
-  // Whoever installs this from git, or publishes it, wants no second file.
+  // An install from git or a publish needs no second tarball.
   if (process.env.npm_command === 'pack') await packLibrary(ROOT, DIST);
   clean();
 } else if (command === 'emit') {

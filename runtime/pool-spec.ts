@@ -1,4 +1,4 @@
-/** A pool as a specification: a group of so many actors of one kind, which one address stands for. */
+/** The specification of a pool: a group of actors of one kind behind one address. */
 import type { Backoff } from '#supervisors/backoff.ts';
 import type { ActorSpec, Intensity, PoolRouting, SupervisorSpec } from './spec.ts';
 
@@ -26,7 +26,7 @@ export const membersOf = (
     thread: k < threads ? 'own' : `${name}-${(k % threads) + 1}`,
   }));
 
-/** `line` is what each member is. A pool that is significant has ended when all of its members have. */
+/** `line` is the specification of each member. A significant pool has ended when all of its members have. */
 export const poolOf = (line: ActorSpec, shape: PoolShape): SupervisorSpec => {
   const { route, by, intensity = INTENSITY, backoff, decider } = shape;
   const { start, ...like } = line;

@@ -15,7 +15,7 @@ export type Recorder<
 const where = (to: { readonly name: string; readonly branch?: string }): string =>
   to.branch === undefined ? to.name : `${to.branch}.${to.name}`;
 
-/** Effects that go nowhere but into a list; logs, counters and gauges are left out unless `all`. */
+/** Creates effects that are only recorded in a list. Logs, counters and gauges are left out unless `all` is set. */
 export const recorder = <
   Self extends { readonly kind: string },
   Io extends IoCommands = Record<never, never>,

@@ -44,9 +44,8 @@ export type ActorSpec = {
   /** How long draining and closing its io may take. `brutal_kill` waits for neither. */
   readonly shutdownMs: number | 'brutal_kill';
   /**
-   * `depth`: messages that may wait, of all senders together, 1..65,536. `stash`: messages that the
-   * actor may put aside (default 1,024). `attempts`: how many lives of the actor in a row one
-   * message may end before it is given up as poison (default 2).
+   * `depth`: messages that may wait, of all senders together, 1..65,536. `stash`: messages that the actor may put aside (default
+   * 1,024). `attempts`: how many times in a row one message may crash the actor before it is given up as poison (default 2).
    */
   readonly mailbox: {
     readonly depth: number;
@@ -60,8 +59,8 @@ export type ActorSpec = {
    */
   readonly significant?: boolean;
   /**
-   * After so long without a message it gives up its state and its io until the next message.
-   * Absent: never.
+   * After this long without a message, the actor drops its state and closes its io until the next message. If absent, the actor never
+   * passivates.
    */
   readonly passivateMs?: number;
   /** The phase of the shutdown in which it drains (default `flows`). */
@@ -75,11 +74,11 @@ export type ActorSpec = {
   readonly nice?: number;
   /** The other node on which it runs. Here it has a stand-in. */
   readonly at?: string;
-  /** What is delivered to it outlives both ends. */
+  /** Deliveries to this actor survive the end of both sender and receiver. */
   readonly durable?: Durable;
-  /** Path of the actor that keeps it meanwhile. */
+  /** Path of the keeper: the actor that stores these deliveries until they are confirmed. */
   readonly keeper?: string;
-  /** It is such a keeper itself. Its module is that of the actor whose mailbox it keeps. */
+  /** Set if this actor is a keeper. Its `module` is then that of the actor whose mailbox it stores. */
   readonly keeps?: Keeping;
 };
 
@@ -163,17 +162,17 @@ export type OtlpSettings = {
 
 /** The nodes over which a tree is spread. They know each other by their keys; nobody else is let in. */
 export type Nodes = {
-  /** The name of this one. */
+  /** The name of this node. */
   readonly me: string;
   /** PEM file with its private key (Ed25519). */
   readonly keyFile: string;
-  /** A node that says nothing for so long is unreachable. */
+  /** A node that is silent for this long counts as unreachable. */
   readonly unreachableMs: number;
   readonly all: readonly {
     readonly name: string;
     /** Multiaddr at which the others reach it, `/ip4/10.0.0.2/tcp/7400`. */
     readonly address: string;
-    /** Where it listens, if not there. */
+    /** The address to listen on, if it differs from `address`. */
     readonly listen?: string | undefined;
     /** Its public key, 64 hexadecimal digits. */
     readonly key: string;
@@ -207,9 +206,8 @@ export type SystemSpec = {
    */
   readonly offHeapMb?: number;
   /**
-   * Threads that wait to replace a dead one. With a number, so many are ready and have loaded every
-   * module; 0 for none. Without one there is a single thread that has loaded no actor yet: it costs
-   * some 20 MiB and saves a restart the start of a thread.
+   * Threads that wait to replace a dead one. With a number, that many are ready and have loaded every module; 0 for none. Without one
+   * there is a single thread that has loaded no actor yet: it costs some 20 MiB and saves a restart the start of a thread.
    */
   readonly spares?: number;
   /**
@@ -223,8 +221,8 @@ export type SystemSpec = {
    */
   readonly codeCache?: string;
   /**
-   * Names the code of all modules, and is another one when any of it has changed. Default: that of the bundle, if all of them are
-   * in it; of others nobody knows.
+   * Identifies the code of all modules, and changes when any of it does. The default is the bundle's identifier if all modules are in
+   * the bundle. Otherwise there is no default, because changes cannot be detected.
    */
   readonly build?: string;
   /** The phases of the shutdown in order. See SHUTDOWN_PHASES. */
@@ -241,7 +239,7 @@ export type SystemSpec = {
   readonly settings?: readonly Setting[];
   /** Whether a control socket is served in dataDir (default true). */
   readonly controlSocket?: boolean;
-  /** Writes down what is done to the system over that socket. It must not throw. */
+  /** Records the operations requested over the control socket. It must not throw. */
   readonly record?: RecordIntervention | undefined;
 };
 

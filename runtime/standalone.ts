@@ -34,16 +34,14 @@ export type SystemOptions = Omit<GroupOptions, 'name' | 'restart' | 'significant
   > & {
     /** Name of the node (default `local`). */
     readonly name?: string;
-    /** Folder for what actors keep, and for crash reports (default `./data`); it is made when it is needed. */
+    /** Folder for the actors' data and for crash reports (default `./data`). It is created on first use. */
     readonly dataDir?: string;
     readonly shutdown?: readonly ShutdownPhase[];
     /** Serve the control socket in dataDir, for `cybermesh status --data` (default false). */
     readonly controlSocket?: boolean;
   };
 
-/**
- * What is started: with what is left out as in a topology, except that the heap of a thread has V8's own limit.
- */
+/** Builds the specification. Defaults are those of a topology, except that a thread's heap has V8's own limit. */
 export const specOf = (options: SystemOptions): SystemSpec => {
   const { name, dataDir, shutdown, controlSocket, kafka, ...above } = options;
   const { children, strategy, intensity, autoShutdown, backoff, decider, at, ...line } = above;
@@ -97,7 +95,7 @@ export const startSystem = async (
 ): Promise<System> => {
   const alone = specOf(options);
   checkNotImporting(alone.root, importing);
-  // Only who has other nodes pays for what it takes to reach them.
+  // The networking code is loaded only for a system that has other nodes.
   if (options.nodes === undefined) checkAlone(alone.root);
   const spec = options.nodes ? (await import('./remote/nodes.ts')).onNodes(alone, options) : alone;
   if (watch !== undefined) return startSpec(spec, watch);

@@ -1,13 +1,13 @@
-/** What a running system shows of itself, and the settings of its node. Types only. */
+/** The read-only view of a running system, and the settings of its node. Types only. */
 
-/** What the running system says of itself. Every call has a deadline of 2,000 ms and rejects after it. */
+/** Queries about the running system. Every call rejects after a deadline of 2,000 ms. */
 export type SystemView = {
   tree(): Promise<TreeNode>;
   /** Prometheus text format 0.0.4 of every actor and of the runtime. */
   metrics(): Promise<string>;
   /**
-   * Counters and gauges of these names, of every actor that has them, and `restarts`, which all have: a fraction of the work of
-   * all metrics.
+   * Returns the counters and gauges with these names from every actor that has them; every actor has `restarts`. This is much cheaper
+   * than collecting all metrics.
    */
   figures(names: readonly string[]): Promise<readonly Figure[]>;
   /** The newest notices, oldest first, at most 100. */
@@ -21,7 +21,7 @@ export type SystemView = {
   >;
 };
 
-/** A number that an actor keeps under a name of its own. */
+/** The value of one of an actor's counters or gauges. */
 export type Figure = {
   readonly path: string;
   /** The kind of actor that it is. */
@@ -30,7 +30,7 @@ export type Figure = {
   readonly value: number;
 };
 
-/** One line of the supervision tree. */
+/** An actor or a supervisor in the supervision tree. */
 export type TreeNode = {
   readonly name: string;
   readonly path: string;
@@ -42,13 +42,13 @@ export type TreeNode = {
   readonly at?: string;
   readonly state: 'starting' | 'running' | 'stopping' | 'stopped' | 'failed';
   readonly restarts: number;
-  /** An operator has suspended it: it takes no step until resumed. Left out where nobody has. */
+  /** Set only if an operator has suspended the actor. It takes no step until it is resumed. */
   readonly suspended?: true;
   readonly mailboxDepth?: number;
   readonly mailboxDepthMax?: number;
   readonly messages?: number;
   readonly facts?: { readonly [name: string]: string };
-  /** Levels as the actor has set them last. */
+  /** The latest values of the actor's gauges. */
   readonly gauges?: { readonly [name: string]: number };
   readonly children?: readonly TreeNode[];
 };

@@ -1,4 +1,4 @@
-/** A running system: starts it, shows it, stops it. Everything here lives on the main thread. */
+/** Starts, inspects and stops a system. Everything here runs on the main thread. */
 import { Subject } from 'rxjs';
 import { unixMs } from '#native/clock.ts';
 import { unreachable } from '#proto/result.ts';
@@ -44,7 +44,7 @@ export type { Stopped, System };
 
 type Watch = (event: RuntimeEvent) => void;
 
-/** Begins to start a system, and gives it at once. One whose start fails stops by itself. */
+/** Returns the system at once, while it is still starting. If the start fails, the system stops itself. */
 export const openSystem = (spec: SystemSpec, watch: Watch = () => {}): System => {
   widenYoungHeaps();
   const running = new Running(spec);
@@ -54,8 +54,8 @@ export const openSystem = (spec: SystemSpec, watch: Watch = () => {}): System =>
 };
 
 /**
- * Resolves when all run that `spec.waitsFor` names. Rejects when one does not start; nothing of the system is left then.
- * `watch` sees every event from the first on; `system.events` those after the start.
+ * Resolves when the actors selected by `spec.waitsFor` are running. If one fails to start, this rejects and leaves nothing running.
+ * `watch` receives every event, and `system.events` only those after the start.
  */
 export const startSystem = async (spec: SystemSpec, watch?: Watch): Promise<System> => {
   const system = openSystem(spec, watch);
@@ -68,7 +68,7 @@ export const startSystem = async (spec: SystemSpec, watch?: Watch): Promise<Syst
   return system;
 };
 
-/** What supervision may take to come to rest at a shutdown, and at one during the start. */
+/** How long a shutdown waits for supervision to halt: normally, and while the system is still starting. */
 const [HALT_MS, HALT_HURRIED_MS] = [2000, 100];
 
 class Running {
@@ -88,9 +88,9 @@ class Running {
   private readonly inside: Inside;
   private readonly telemetry: Telemetry;
   private control: Promise<ControlServer> | undefined;
-  /** Who waits for the end of an actor that drains. */
+  /** For each draining actor, a promise that resolves when it has ended. */
   private readonly draining = new WeakMap<Member, PromiseWithResolvers<void>>();
-  /** Threads whose crash has been reported by themselves. */
+  /** Crashes that threads have reported themselves before exiting, by thread. */
   private readonly reported = new Map<number, Crash>();
   private readonly deciders = new Deciders((path, text) => this.log('error', text, path));
   private stopping: Promise<Stopped> | undefined;
@@ -167,7 +167,7 @@ class Running {
     });
   }
 
-  /** What fails meanwhile is heard by those who wait for the start. */
+  /** A failure during the start rejects `whenStarted`, and `whenServing` if that is still pending. */
   begin(): void {
     void this.start().catch((error: Error) => this.supervision.first.fail(error));
     this.supervision.first.whole.catch(() => void this.stop('failed'));
@@ -265,7 +265,7 @@ class Running {
         return this.witness.crashed(event.crash, event.dump, unixMs());
       case 'dead':
         this.record.letter(event.letter);
-        this.watchdog.sweep(); // slabs of what was not even read
+        this.watchdog.sweep(); // An unread message may still hold slabs.
         return this.report(event);
       case 'linked':
         return this.population.linked(event.link);
@@ -288,7 +288,7 @@ class Running {
 
   private onCrash(crash: Crash, outcome: CrashOutcome, dump: Dump | undefined): void {
     const member = this.population.census.member(crash.actor);
-    // What ends its thread has been witnessed as the crash before it, or as a start that failed; a full disk has no room.
+    // A crash that ends its thread already has a report, of the preceding crash or failed start. A full disk has no room for one.
     if (outcome !== 'ends' && crash.reason !== 'no-room') {
       this.witness.crashed(crash, dump, unixMs());
     }
@@ -299,7 +299,7 @@ class Running {
         return this.supervision.returns(member);
       case 'waits':
         return this.supervision.died([member], crash.reason, crash.error);
-      case 'ends': // its exit follows
+      case 'ends': // The thread's exit follows.
         this.reported.set(member.place.thread, crash);
         return;
       default:
@@ -360,7 +360,7 @@ class Running {
     const { shutdown: phases = SHUTDOWN_PHASES } = this.spec;
     const times = first.isOver ? { phases, stopMs: STOP_MS } : hurried(phases);
     first.fail(new Error('the system was stopped before it had started'));
-    // A start that is under way is not waited for much longer: its thread is terminated.
+    // A start in progress gets only a short time to finish. After that its thread is terminated.
     const haltMs = first.isOver ? HALT_MS : HALT_HURRIED_MS;
     await withDeadline(this.supervision.halt(), haltMs, 'halt').catch(() => {});
     this.letters.close();
@@ -391,7 +391,7 @@ class Running {
     this.guests.close();
     await this.telemetry.close();
     this.population.sightings.close();
-    await this.control?.then((server) => server.close()).catch(() => {}); // where it was not served the start has failed
+    await this.control?.then((server) => server.close()).catch(() => {}); // A socket error has already failed the start.
     await this.pool.close();
     await this.population.close();
     await this.witness.settled();

@@ -13,7 +13,7 @@ const printable = (text: string): string =>
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is replaced
   text.replace(/[\x00-\x08\x0b-\x1f\x7f-\x9f]/g, '\uFFFD');
 
-/** The line for an event; undefined for one that is no problem. */
+/** Formats an event as a line of text. Returns undefined if the event is not a problem. */
 export const problemText = (event: RuntimeEvent): string | undefined => {
   switch (event.kind) {
     case 'crash': {
@@ -36,7 +36,7 @@ export const problemText = (event: RuntimeEvent): string | undefined => {
 
 export type Reporter = {
   readonly watch: (event: RuntimeEvent) => void;
-  /** The start has succeeded. One that fails rejects, which its caller learns anyway. */
+  /** Called after a successful start. A failed start needs no report, because the caller gets the rejection. */
   readonly started: (system: Pick<System, 'whenStopped'>) => void;
 };
 

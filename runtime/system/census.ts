@@ -10,13 +10,13 @@ import { type ActorPlace, actorsOf, hostOf, joinPath, placesOf } from './directo
 import type { Member } from './member.ts';
 import { groupAt, withChild, withoutChild } from './supervision-tree.ts';
 
-/** Actors that run at the same time and were started at run time, and threads of their own for them. */
+/** The limits on concurrent actors that were started at run time, and on the additional threads for them. */
 export const STARTED_MAX = 1024;
 export const STARTED_THREADS_MAX = 256;
-/** Actors that all other nodes together have started at run time, and that deliver to actors here. */
+/** The limit on guests from all other nodes together: actors started there at run time that deliver to actors here. */
 export const GUESTS_MAX = 1024;
 
-/** Why a line cannot be added. */
+/** The reason why a child cannot be added. */
 export class Refusal extends Error {
   readonly failure: StartFailure;
 
@@ -44,7 +44,7 @@ export class Census {
   root: SupervisorSpec;
   /** In start order. */
   members: readonly Member[];
-  /** By index. A place that is free keeps the name of who had it last. */
+  /** By index. A free place keeps the name of its last actor. */
   readonly places: ActorPlace[];
   readonly actorsMax: number;
   readonly threadsMax: number;
@@ -68,7 +68,7 @@ export class Census {
     this.threadsMax = this.threads + STARTED_THREADS_MAX;
   }
 
-  /** Threads of the first start. */
+  /** The number of thread indices assigned so far. It is read at the first start. */
   get threadCount(): number {
     return this.threads;
   }
@@ -81,7 +81,7 @@ export class Census {
     return this.members.filter((m) => m.place.thread === thread);
   }
 
-  /** Gives places to a line and to all below it. Throws a Refusal. */
+  /** Assigns places to a child and its descendants. Throws a Refusal if that is not possible. */
   admit(under: string, child: ChildSpec): readonly Member[] {
     const group = groupAt(this.root, under);
     if (group === undefined || group.pool !== undefined) {
@@ -111,7 +111,7 @@ export class Census {
     return this.members.slice(before.length);
   }
 
-  /** Takes away a line that was started at run time. Its places are free when `release` says so. */
+  /** Removes a child that was started at run time. Its places are not free until `release` is called. */
   remove(origin: string): readonly Member[] {
     const gone = this.members.filter((m) => m.place.origin === origin);
     this.members = this.members.filter((m) => m.place.origin !== origin);
@@ -121,8 +121,8 @@ export class Census {
   }
 
   /**
-   * Gives a place outside the tree to the actor at `there` on the node of this program. Its path begins with that of the program,
-   * since durable mailboxes tell senders apart by their paths. Undefined when there are too many.
+   * Assigns a place outside the tree to the actor at path `there` on the node of `program`. The guest's path is prefixed with the
+   * program's, because durable mailboxes identify senders by path. Returns undefined if there are too many guests.
    */
   lend(program: Member, there: string): Member | undefined {
     if (this.lent.size === this.guestsMax) return undefined;
@@ -135,14 +135,14 @@ export class Census {
     return guest;
   }
 
-  /** No address finds them any more. */
+  /** Marks the places as vacant, so that no address resolves to them. */
   vacate(members: readonly Member[]): void {
     const { places } = this;
     for (const { place } of members)
       places[place.index] = { ...places[place.index]!, vacant: true };
   }
 
-  /** Nobody in the system knows these places any more. `running` are the threads that have not ended. */
+  /** Frees places to which nothing refers any more. `running` holds the threads that have not ended. */
   release(members: readonly Member[], running: ReadonlySet<number> = new Set()): void {
     for (const { place } of members) {
       this.freePlaces.push(place.index);
@@ -152,7 +152,7 @@ export class Census {
     }
   }
 
-  /** One that came with a durable mailbox stands in a group of its own, which has its name (durable/lines.ts). */
+  /** An actor started with a durable mailbox is wrapped in a group of the same name (durable/lines.ts). */
   private hostAt(home: string): Member | undefined {
     const inside = joinPath(home, home.slice(home.lastIndexOf('.') + 1));
     return (

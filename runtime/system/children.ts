@@ -1,9 +1,9 @@
 /**
- * Lines of the tree that come and go at run time. One that was started so is a line like any other: its group restarts it, and
- * takes it along when it ends for good. Its name is free then.
+ * Starts and stops children at run time. Such a child (a `Line`) is supervised like any other: its group restarts it, and stops it
+ * when the group ends permanently. Its name is then free again.
  *
- * A start takes several turns, in each of which the line may be stopped, or its group or the system may end. So a line is known
- * from the call on, and every end goes one way: after the loading of its modules, and once.
+ * A start takes several turns of the event loop, and in each the child may be stopped, or its group or the system may end. So a child
+ * is tracked from the call on, and always ends through `end`, which runs once and waits for the modules to load.
  */
 
 import type { Declaration } from '#native/lanes/fields.ts';
@@ -25,18 +25,18 @@ import { Vacancies } from './vacancies.ts';
 type Surroundings = {
   /** Resolves when an actor that drains has ended. */
   readonly drained: (member: Member) => Promise<void>;
-  /** Loads the code that supervisors of this line ask. */
+  /** Loads the deciders of the supervisors in this child. */
   readonly load: (line: ChildSpec) => Promise<void>;
-  /** These have ended, and are no part of the tree any more. */
+  /** Called with actors that have ended and have been removed from the tree. */
   readonly removed: (members: readonly Member[]) => void;
   readonly warn: (text: string) => void;
 };
 
 type Line = {
   readonly path: string;
-  /** None until it stands in the tree. */
+  /** Empty until the child is added to the tree. */
   members: readonly Member[];
-  /** Settles when its modules are loaded, or will not be. */
+  /** Settles when the child's modules have loaded or the loading has failed. */
   loading?: Promise<unknown>;
   ending?: Promise<void>;
 };
@@ -47,7 +47,7 @@ export class Children {
   private readonly supervision: Supervision;
   private readonly on: Surroundings;
   private readonly vacancies: Vacancies;
-  /** In the order of their starts. Of those with one path, all but the last are ending. */
+  /** In start order. If several have the same path, all but the last are ending. */
   private readonly lines = new Set<Line>();
 
   constructor(
@@ -63,13 +63,13 @@ export class Children {
     this.vacancies = new Vacancies(population, on.warn);
   }
 
-  /** For the program: `fx.start` says the same of a promise. */
+  /** Implements `system.start`: the same as `fx.start`, with the result as a promise. */
   async startFor<D extends Declaration>(of: Address<D>, child: StartedLine): Promise<Started<D>> {
     const started = await this.start('', of.name, child);
     return started.ok ? ok({ ...of, branch: started.value }) : started;
   }
 
-  /** `from` is the path of the actor that starts it, '' for the program; `of` the actor whose address is wanted. */
+  /** `from` is the path of the calling actor, or '' for the program. `of` names the actor whose address is wanted. */
   async start(from: string, of: string, child: StartedLine): Promise<StartedAt> {
     const { under = parentOf(from) } = child;
     const path = joinPath(under, child.name);
@@ -93,7 +93,7 @@ export class Children {
     }
   }
 
-  /** Lets it drain, and ends it for good. `branch` is that of the address that its start gave. */
+  /** Drains a child and stops it permanently. `branch` comes from the address that its start returned. */
   async stop(branch = ''): Promise<void> {
     const path = branch.slice(1);
     if (!branch.startsWith('.')) {
@@ -111,7 +111,7 @@ export class Children {
     );
   }
 
-  /** Some have ended for good by themselves, or with their group. A line ends when nobody is left in it. */
+  /** Called when actors have ended permanently, alone or with their group. A child ends when it has no actors left. */
   left(gone: readonly Member[]): void {
     const { population } = this;
     for (const line of this.lines) {
@@ -130,7 +130,7 @@ export class Children {
     return [...this.lines].findLast((line) => line.path === path);
   }
 
-  /** Puts it into the tree when its name is free, and loads its modules. */
+  /** Adds the child to the tree once its name is free, and loads its modules. */
   private async load(
     line: Line,
     of: string,
@@ -147,7 +147,7 @@ export class Children {
     this.checkOpen(under);
     line.members = this.population.census.admit(under, this.kept(spec, under));
     const begun = this.supervision.add(line.members);
-    begun.catch(() => {}); // Where the loading fails as well, its failure is the one that is told.
+    begun.catch(() => {}); // If the loading fails as well, the loading error is reported.
     if (!line.members.some((m) => m.place.actor === of)) {
       throw new TypeError(`${line.path} has no ${of}`);
     }
@@ -169,7 +169,7 @@ export class Children {
     }
   }
 
-  /** With its durable mailboxes, which share a thread with those that are there. */
+  /** Adds the child's durable mailboxes, which share the thread of the existing ones. */
   private kept(line: ChildSpec, under: string): ChildSpec {
     const { census, members } = this.population;
     const group = groupAt(census.root, under);
@@ -197,7 +197,7 @@ export class Children {
       await drainOne(this.population, member, Number.POSITIVE_INFINITY, this.on.drained);
     }
     await this.supervision.remove(members);
-    // The stop of the system ends whoever stands in the tree, and their threads.
+    // The system's shutdown stops all actors that are still in the tree, and their threads.
     if (this.supervision.halted) return;
     this.on.removed(this.population.census.remove(path));
     this.supervision.forget(members);

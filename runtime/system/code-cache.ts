@@ -1,7 +1,7 @@
 /**
- * Compiled code of the actors' modules, kept from one start to the next by Node's compile cache. Threads that meet an empty
- * one compile the same modules each for itself, and each writes all of them when it ends: at the first stop of a node that
- * was most of what it cost. So one thread fills it before the others are there.
+ * Fills Node's compile cache, which keeps the actors' compiled modules between starts. With an empty cache, every thread compiles the
+ * same modules and writes all of them when it ends, which would take most of the time of a node's first stop. So one thread fills the
+ * cache before the others start.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -13,19 +13,19 @@ import { onPosts } from '../thread/posts.ts';
 import type { Sending } from './thread.ts';
 import { type Boot, bootThread } from './threads.ts';
 
-/** Without a filled cache a start is slow, no more: it is not waited for any longer. */
+/** The longest wait for the cache to fill. Without the cache, a start is only slower. */
 const FILL_MS = 60_000;
 
-/** Where Node looks: the variable wins, as it does for the threads (threads.ts). */
+/** The folder that Node uses. The environment variable takes precedence, as it does for the threads (threads.ts). */
 export const folderOf = (given: string): string => process.env.NODE_COMPILE_CACHE || given;
 
-/** Name of the file that says that the code of a module is there. Each has its own, because topologies share most of their actors. */
+/** The name of the file that marks a module as cached. There is one per module, because topologies share most of their actors. */
 const markOf = (version: string, module: string): string => {
   const compiled = [process.version, version, importable(module)].join('\n');
   return `filled-${createHash('sha256').update(compiled).digest('hex').slice(0, 16)}`;
 };
 
-/** Resolves to its message when it has imported all of its modules and written what it compiled; to false where it fails. */
+/** Resolves to the message that the worker posts after importing its modules and writing the cache, or to false on failure. */
 const answerOf = (worker: Worker): Promise<unknown> =>
   new Promise((resolve) => {
     const end = (answer: unknown): void => {
@@ -35,14 +35,14 @@ const answerOf = (worker: Worker): Promise<unknown> =>
     const fail = (): void => end(false);
     const timer = setTimeout(fail, FILL_MS);
     onPosts(worker, end);
-    // What is wrong with a module is said, by name, where its actor is to start.
+    // A faulty module is reported by name later, when its actor starts.
     worker.once('error', fail);
     worker.once('exit', fail);
   });
 
 /**
- * Does nothing without a folder, or where it is filled. One that cannot be written to costs time, never the start. The thread
- * that fills it has loaded every actor, so it says what those that are `asked` send; undefined where there was none.
+ * Does nothing if there is no folder or the cache is already filled. An unwritable folder slows the start but never fails it. The
+ * filling thread loads every actor, so this returns the sendings of those in `asked`, or undefined if no thread did so.
  */
 export const fillCodeCache = async (
   folder: string | undefined,
@@ -72,7 +72,7 @@ export const fillCodeCache = async (
   try {
     for (const mark of marks) writeFileSync(mark, '');
   } catch {
-    // No room for it: the next start looks whether there is.
+    // The markers cannot be written. The next start tries again.
   }
   return answer as readonly Sending[] | undefined;
 };

@@ -19,12 +19,12 @@ export class DeadLetterBook {
   private readonly population: Population;
   private readonly record: SystemRecord;
   private readonly report: (letter: DeadLetter) => void;
-  /** What the system itself has found, and what actors had counted that have left the tree. */
+  /** Dead letters that the system itself has found, plus the counts of actors that have left the tree. */
   private others: DeadLetters['byReason'] = {};
   private atStop: DeadLetters | undefined;
   /** The counter of each actor when the shutdown began. */
   private readonly unhandledBefore = new Map<Member, number>();
-  /** Actors whose lanes need no look at the end of the shutdown. */
+  /** Actors whose lanes need not be checked at the end of the shutdown. */
   private readonly counted = new Set<Member>();
 
   constructor(population: Population, record: SystemRecord, report: (letter: DeadLetter) => void) {
@@ -39,20 +39,20 @@ export class DeadLetterBook {
     );
   }
 
-  /** Actors that were started at run time leave the tree, and their counters with them. */
+  /** Keeps the counts of actors that were started at run time, whose own counters leave the tree with them. */
   keep(members: readonly Member[]): void {
     this.others = deadLettersOf(members, this.others, []).byReason;
   }
 
   /**
-   * The shutdown begins, and from now on only told messages count. Questions and deliveries that it cuts short fail at their
-   * senders, or are sent again by the next start.
+   * The shutdown begins, and from now on only tells are counted. Questions and deliveries that it cuts short fail at their senders,
+   * or are sent again by the next start.
    */
   close(): void {
     this.atStop = this.all();
     for (const member of this.population.members) {
       this.unhandledBefore.set(member, unhandledOf(member));
-      // No supervisor hears of the end of an actor on another node, so what waits for it has not been counted.
+      // No supervisor is notified when a remote actor ends, so the messages that wait for it have not been counted.
       if (this.population.isGone(member) && member.spec.at === undefined) this.counted.add(member);
     }
   }
@@ -72,7 +72,7 @@ export class DeadLetterBook {
     this.counted.add(member);
   }
 
-  /** Reports so many messages that an actor has not read as one letter. */
+  /** Reports `count` unread messages of an actor as one dead letter. */
   left({ place: { path } }: Member, count: number): void {
     if (count === 0) return;
     const from = { atMs: unixMs(), path, peer: path, kind: `${count} unread`, trace: '' };

@@ -24,18 +24,18 @@ import type { ThreadExit } from './threads.ts';
 export type InHand = {
   readonly member: Member;
   readonly incarnation: number;
-  /** Path of the actor that had sent it. */
+  /** Path of the sender. */
   readonly from: string;
   readonly kind: string;
   /** W3C trace id, or ''. */
   readonly trace: string;
-  /** Null: it does not stand in its lane any more, or cannot be read. */
+  /** Null if the message is no longer in its lane or cannot be read. */
   readonly message: Encoded;
 };
 
 export type Readers = {
   readonly wakers: Wakers;
-  /** That of the dead thread: what it takes part in ends with the burial. */
+  /** The dead thread's pool. Any slab references that it takes are released when the thread is cleaned up. */
   readonly pool: SlabPool;
   /** The messages of each actor, by its index. */
   readonly protocols: ReadonlyMap<number, Declaration>;
@@ -43,16 +43,16 @@ export type Readers = {
   readonly traced: boolean;
 };
 
-/** Null where it is too much for a report, or its slabs are gone. */
+/** Returns null if the value is too large for a report or its slabs are gone. */
 const written = (value: () => unknown): Encoded => {
   try {
     return encodeValue(value());
   } catch {
-    return null; // the crash itself is told in any case
+    return null; // The crash itself is still reported.
   }
 };
 
-/** Kind, trace and content of the record that was in hand. */
+/** Reads the kind, trace and content of the record that was being handled. */
 export const readRecord = (
   held: Suspect,
   { from, to, memory }: Link,
@@ -73,7 +73,7 @@ export const readRecord = (
     number,
   ];
   const trace = traced ? traceIdOf([a, b, c, d, 0, 0]) : '';
-  // An answer is laid out by whom it comes from.
+  // The layout of an answer is declared by the actor that sends it.
   const declaration = protocols.get(isReply ? from : to);
   if (declaration === undefined) return { kind: 'message', trace, message: null };
   const protocol = compile(declaration);
@@ -85,13 +85,13 @@ export const readRecord = (
 
 const folderOf = (module: string): string => module.slice(0, module.lastIndexOf('/') + 1);
 
-/** Nothing was in hand: a timer, io, the start of a module. Whose code the stack names, where that is one of them. */
+/** Guesses the crashed actor from the stack when no message was being handled (a timer, io, or the import of a module). */
 const likeliest = (members: readonly Member[], stack: string): Member => {
   const seen = members.filter(({ spec }) => stack.includes(folderOf(spec.module)));
   return seen.length === 1 ? seen[0]! : members[0]!;
 };
 
-/** The start of an actor that failed, as a crash. */
+/** Describes an actor's failed start as a crash. */
 export const failedStart = ({ place }: Member, error: Error): Crash => {
   const { message, stack = '' } = error;
   return {
@@ -100,7 +100,7 @@ export const failedStart = ({ place }: Member, error: Error): Crash => {
   };
 };
 
-/** `members` lived on the thread. */
+/** Describes the exit of a thread as a crash. `members` are the actors that ran on the thread. */
 export const deathOf = (
   exit: ThreadExit,
   members: readonly Member[],

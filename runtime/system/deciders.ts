@@ -10,7 +10,7 @@ import { groupAt } from './supervision-tree.ts';
 
 export type Decider = (failure: Failure) => Directive;
 
-/** Far more than a decision takes, and less than what makes others suspect a thread. */
+/** Far longer than a decision takes, but too short to make a thread look unresponsive. */
 const ANSWER_MS = 1000;
 const DIRECTIVES: readonly unknown[] = ['restart', 'stop', 'escalate'] satisfies Directive[];
 
@@ -32,7 +32,7 @@ const modulesIn = (spec: ChildSpec): readonly string[] =>
     ? []
     : [...(spec.decider === undefined ? [] : [spec.decider]), ...spec.children.flatMap(modulesIn)];
 
-/** Rejects with a TypeError that names the module when it holds none. */
+/** Rejects with a TypeError that names the module if it exports no decider. */
 export const deciderIn = async (module: string): Promise<Decider> => {
   const decider = await defaultOf<Decider>(module);
   if (typeof decider === 'function') return decider;
@@ -43,12 +43,12 @@ export class Deciders {
   private readonly byModule = new Map<string, Decider>();
   private readonly failed: (supervisor: string, text: string) => void;
 
-  /** `failed` is told why a supervisor gives up because of its own code. */
+  /** `failed` is called with the reason when a supervisor gives up because its decider failed. */
   constructor(failed: (supervisor: string, text: string) => void) {
     this.failed = failed;
   }
 
-  /** To be called before anything of this line starts. Rejects with a TypeError that names the module. */
+  /** To be called before any actor in `spec` starts. Rejects with a TypeError that names the module. */
   async load(spec: ChildSpec): Promise<void> {
     for (const module of new Set(modulesIn(spec))) {
       this.byModule.set(module, await deciderIn(module));

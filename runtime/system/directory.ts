@@ -1,4 +1,4 @@
-/** Where the actors stand, and how an address finds one of them. Pure. */
+/** Pure functions that assign places to actors and resolve addresses to them. */
 import type { OwnPlace } from '../own-place.ts';
 import type { ActorSpec, ChildSpec, PoolRouting, SupervisorSpec } from '../spec.ts';
 
@@ -14,19 +14,19 @@ export type ActorPlace = {
   readonly actor: string;
   readonly thread: number;
   readonly pool?: PoolPlace;
-  /** Which member of its pool it is, from 1 on. */
+  /** The actor's number in its pool, counted from 1. */
   readonly member?: number;
-  /** Of its mailbox, what senders need to know. */
+  /** The mailbox settings that senders need. */
   readonly mailbox?: Pick<ActorSpec['mailbox'], 'depth' | 'onFull'>;
-  /** The path of the line with which it was started at run time. */
+  /** For an actor started at run time, the path of the child that it was started with. */
   readonly origin?: string;
-  /** Its first incarnation, where others have had this place before. */
+  /** The number of the actor's first incarnation, since other actors may have used this place before. */
   readonly firstLife?: number;
   /** The other node on which it runs. */
   readonly at?: string;
   /** Path of the actor that keeps what is delivered to this one. */
   readonly keeper?: string;
-  /** It has ended, and nobody stands here now. */
+  /** The actor has ended, and the place is unoccupied. */
   readonly vacant?: true;
 };
 
@@ -54,14 +54,14 @@ export const actorsOf = (supervisor: SupervisorSpec, path = ''): readonly Entry[
     ];
   });
 
-/** Path of the group that it stands in; '' for the root. */
+/** The path of the enclosing group, which is '' for the root. */
 export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('.')));
 
-/** Whether `path` is `top` itself, or stands in it. */
+/** Whether `path` is `top` or a descendant of it. */
 export const isAtOrBelow = (top: string, path: string): boolean =>
   path === top || path.startsWith(`${top}.`);
 
-/** The actor whose thread another one names: a sibling, or by a dot and its whole path anybody. */
+/** Resolves a `thread` setting to an actor's path. The setting is a sibling's name, or a dot followed by a full path. */
 export const hostOf = (path: string, thread: string): string =>
   thread.startsWith('.') ? thread.slice(1) : joinPath(parentOf(path), thread);
 
@@ -84,14 +84,14 @@ export const placesOf = (root: SupervisorSpec): readonly ActorPlace[] => {
   return places;
 };
 
-/** What the actor at this place is told of it. */
+/** The part of a place that is passed to its actor. */
 export const ownPlaceOf = ({ path, pool, member = 0 }: ActorPlace): OwnPlace =>
   pool === undefined ? { path } : { path, pool: { member, size: pool.size } };
 
 const within = (scope: string, path: string): boolean =>
   scope === '' || path.startsWith(`${scope}.`);
 
-/** Where an address finds it: a member of a pool stands where its pool stands. */
+/** The path used to resolve addresses. For a member of a pool, this is the pool's path. */
 const standing = (place: ActorPlace): string => place.pool?.path ?? place.path;
 
 const verdict = (candidates: readonly ActorPlace[]): Found => {
@@ -105,7 +105,7 @@ const verdict = (candidates: readonly ActorPlace[]): Found => {
   return { found: 'pool', members: members.map((c) => c.index), pool: first.pool };
 };
 
-/** Candidates of one scope: its own children first, then what stands in its groups. */
+/** Searches one scope: first its direct children, then the actors in its groups. */
 const inScope = (places: readonly ActorPlace[], scope: string, actor: string): Found => {
   const below = places.filter((p) => p.actor === actor && within(scope, p.path));
   const children = below.filter((p) => parentOf(standing(p)) === scope);
@@ -136,7 +136,7 @@ const inBranch = (
   return inScope(places, [...scopes][0]!, actor);
 };
 
-/** The actor at this path; for that of a group or a pool, the one in it. */
+/** Finds the actor at this path, or inside the group or pool at this path. */
 const atPath = (places: readonly ActorPlace[], actor: string, path: string): Found => {
   const place = places.find((p) => p.path === path && p.actor === actor);
   if (place !== undefined) return { found: 'one', index: place.index };
@@ -144,8 +144,8 @@ const atPath = (places: readonly ActorPlace[], actor: string, path: string): Fou
 };
 
 /**
- * Who was started at run time is found by its whole path, and by names only from within the line that it came with:
- * otherwise names that are clear today could mean several actors tomorrow.
+ * An actor started at run time is found by its full path. It is found by name only from within the child that it was started with,
+ * because a unique name could otherwise become ambiguous later.
  */
 const isKnownTo = (from: string, { origin, vacant }: ActorPlace): boolean =>
   vacant === undefined && (origin === undefined || origin === from || within(origin, from));
@@ -175,7 +175,7 @@ export const resolve = (
   }
 };
 
-/** Of several actors those in the nearest branch of `from` that has any: one of the siblings, then upwards. */
+/** Returns the candidates in the nearest branch that has any, searching from the group of `from` upwards. */
 export const nearestOf = (
   places: readonly ActorPlace[],
   from: string,

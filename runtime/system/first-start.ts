@@ -4,14 +4,14 @@ import { inLull } from './lull.ts';
 import type { Population } from './population.ts';
 import { type Turn, turnsOf } from './start-order.ts';
 
-/** What has come while the foreground started, and the first decisions, go before the start of the background. */
+/** Background actors wait for a lull, so that the input queued during the start and the first decisions are handled first. */
 const FIRST_WORK = { quietMs: 500, patienceMs: 3000 };
 
 type Waited = { readonly promise: Promise<void>; done: () => void; fail: (error: Error) => void };
 
 const waited = (): Waited => {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  promise.catch(() => {}); // whoever waits hears of it
+  promise.catch(() => {}); // Callers that await the promise still get the rejection.
   return { promise, done: resolve, fail: reject };
 };
 
@@ -22,7 +22,7 @@ export class FirstStart {
   private readonly foreground = waited();
   private readonly everybody = waited();
   private isQuiet = false;
-  /** Everybody has run. */
+  /** True once every actor has started. */
   isOver = false;
 
   constructor(root: SupervisorSpec) {
@@ -31,7 +31,7 @@ export class FirstStart {
     this.look();
   }
 
-  /** All but those in the background run. Rejects with the failure of the first that does not start. */
+  /** Resolves when all foreground actors are running. Rejects with the error of the first actor that fails to start. */
   get inForeground(): Promise<void> {
     return this.foreground.promise;
   }
@@ -40,7 +40,7 @@ export class FirstStart {
     return this.everybody.promise;
   }
 
-  /** It has not run yet. */
+  /** Whether the actor has yet to start for the first time. */
   awaits(path: string): boolean {
     return this.missing.has(path);
   }
@@ -51,7 +51,7 @@ export class FirstStart {
     return after.every((before) => !this.missing.has(before));
   }
 
-  /** The foreground runs. Calls `wake` when the background may begin. */
+  /** Called once the foreground actors are running. Calls `wake` when the background actors may start. */
   rest(population: Pick<Population, 'threads'>, wake: () => void): void {
     if (![...this.turns.values()].some((turn) => turn.inBackground)) return;
     const waitedMs = (): number =>
@@ -62,7 +62,7 @@ export class FirstStart {
     });
   }
 
-  /** It runs, or never will. */
+  /** Records that the actor is running or will never run. */
   settle(path: string): void {
     if (this.missing.delete(path)) this.look();
   }
@@ -73,7 +73,7 @@ export class FirstStart {
     }
   }
 
-  /** Nothing is under way any more: true the first time that everybody has run. */
+  /** Called when no start is in progress. Returns true once, when every actor has started. */
   end(): boolean {
     if (this.isOver || this.missing.size > 0) return false;
     this.isOver = true;

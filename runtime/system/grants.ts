@@ -12,10 +12,10 @@ export class Grants {
   private readonly population: Population;
   private readonly judgement: Judgement;
   private readonly seed: number;
-  /** Who is to be judged next; undefined: everybody, because what has happened may change it for all. */
+  /** The actors whose grants need checking. Undefined means all actors, after an event that may affect any of them. */
   private unsure: Set<Member> | undefined;
   private timer: NodeJS.Timeout | undefined;
-  /** Permissions that each has used, as far as the history knows. */
+  /** How many grants each actor has used, as far as the restart history has recorded. */
   private readonly claims = new WeakMap<Member, number>();
 
   constructor(population: Population, judgement: Judgement, seed: number) {
@@ -24,17 +24,17 @@ export class Grants {
     this.seed = seed;
   }
 
-  /** It has used its permission, or is started from here. */
+  /** Called when the actor has used its grant, or is being started by the main thread. */
   learn(member: Member): void {
     this.claims.set(member, this.population.register.claims(member.place.index));
   }
 
-  /** It runs. */
+  /** Called when the actor is running. */
   began(member: Member): void {
     this.unsure?.add(member);
   }
 
-  /** The history has changed, or a group whose members depend on each other. */
+  /** Marks all grants for checking, after a change to the history or to a group whose members depend on each other. */
   doubt(): void {
     this.unsure = undefined;
   }
@@ -66,7 +66,7 @@ export class Grants {
     for (const m of this.population.members) this.grant(m, false);
   }
 
-  /** Its thread may restart it once by itself when it crashes, or may not. */
+  /** Grants or revokes the thread's permission to restart this actor once after a crash. */
   private grant(member: Member, may: boolean): void {
     const claims = this.claims.get(member) ?? 0;
     this.population.register.grant(member.place.index, may, claims);

@@ -1,6 +1,6 @@
 /**
- * Places for actors that other nodes have started at run time, and that deliver to actors here (remote/guests.ts). They stand in no
- * tree and nobody supervises them: they end when their node says so, or with the thread of the stand-ins.
+ * Places for actors that other nodes have started at run time, and that deliver to actors here (remote/guests.ts). These guests are
+ * outside the tree and unsupervised: they end when their node says so, or with the thread of the stand-ins.
  */
 import { err, ok, type Result } from '#proto/result.ts';
 import { programPath } from '../remote/spread.ts';
@@ -47,7 +47,7 @@ export class GuestPlaces {
     await this.vacancies.add([guest]);
   }
 
-  /** This thread is dead. */
+  /** Dismisses the guests of a dead thread. */
   bury(thread: number): void {
     for (const { place } of this.byPlace.values()) {
       if (place.thread === thread) void this.dismiss(place.index);

@@ -1,7 +1,7 @@
-/** V8 has one set of flags for the whole process, and those for the size of a heap win over the limit that a thread is given. */
+/** V8's flags apply to the whole process, and its heap size flags override a thread's own limit. */
 const FLAG = /--max[-_](?:old[-_]space|heap)[-_]size[\w-]*/;
 
-/** What to log at the start of a system whose threads are to have this limit. */
+/** Returns a warning for the log if a flag overrides the threads' heap limit. */
 export const heapWarnings = (memoryMb: number | undefined): readonly string[] => {
   const flag = FLAG.exec([...process.execArgv, process.env.NODE_OPTIONS].join(' '))?.[0];
   if (memoryMb === undefined || flag === undefined) return [];

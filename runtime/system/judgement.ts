@@ -1,4 +1,4 @@
-/** The supervisors of a system: their tree, what they remember, and what they decide. */
+/** The supervisors of a system: their tree, their restart history and their decisions. */
 import {
   decide,
   type Exit,
@@ -28,7 +28,7 @@ export class Judgement {
     this.tree = supervisorOf(root);
   }
 
-  /** This line is not in the tree any more, nor is anything that stood in it. */
+  /** Removes a child and its descendants from the history, after they have left the tree. */
   forget(line: string): void {
     const { restarts, attempts, gone, ended } = this.history;
     const known = [...Object.keys(restarts), ...Object.keys(attempts), ...gone, ...ended];
@@ -38,12 +38,12 @@ export class Judgement {
     );
   }
 
-  /** It has ended, and has not been started again. */
+  /** Whether the child at `path` has ended and has not been started again. */
   hasEnded(path: string): boolean {
     return this.history.ended.includes(path) || this.history.gone.includes(path);
   }
 
-  /** What follows from an exit. The supervisors remember it. */
+  /** Decides how to handle an exit, and records it in the history. */
   of(exit: Exit): Plan {
     const plan = decide(this.tree, this.history, exit, this.settings);
     this.history = plan.history;

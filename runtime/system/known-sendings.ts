@@ -10,7 +10,7 @@ import type { Member } from './member.ts';
 import type { Sending } from './thread.ts';
 
 export type KnownSendings = {
-  /** Undefined where nobody has kept any for just these actors. */
+  /** Returns undefined if nothing is cached for exactly these actors. */
   readonly read: () => readonly Sending[] | undefined;
   readonly keep: (sendings: readonly Sending[]) => void;
 };
@@ -18,7 +18,7 @@ export type KnownSendings = {
 const NONE: KnownSendings = { read: () => undefined, keep: () => {} };
 
 type Kept = {
-  /** The settings by which they were said. */
+  /** A digest of the settings from which the sendings were computed. */
   readonly settings: string;
   readonly sendings: readonly Sending[];
 };
@@ -27,8 +27,8 @@ const digest = (of: unknown): string =>
   createHash('sha256').update(JSON.stringify(of)).digest('hex').slice(0, 32);
 
 /**
- * They follow from the code and the settings of the actors. `build` names the code; where it is undefined the actors
- * are asked at each start. A tree of actors has one file, for the settings that it had last.
+ * Sendings depend on the actors' code and settings. `build` identifies the code; if it is undefined, nothing is cached and the actors
+ * are asked at each start. Each tree has one file, for its latest settings.
  */
 export const knownSendings = (
   folder: string | undefined,
@@ -51,12 +51,12 @@ export const knownSendings = (
     keep: (sendings) => {
       const unfinished = `${file}.${process.pid}`;
       try {
-        // Nobody has made it where Node keeps no compiled code (NODE_DISABLE_COMPILE_CACHE).
+        // The folder does not exist yet if the compile cache is off (NODE_DISABLE_COMPILE_CACHE).
         mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
         writeFileSync(unfinished, JSON.stringify({ settings, sendings } satisfies Kept));
         renameSync(unfinished, file);
       } catch {
-        // No room for it: the next start waits for all threads, as this one did.
+        // The file cannot be written, so the next start waits for all threads, as this one did.
       }
     },
   };

@@ -1,4 +1,4 @@
-/** Which lanes a system needs: exactly those of `sends`, and the ways back of their answers. */
+/** Creates the lanes that a system needs: those declared in `sends`, and the return lanes for answers. */
 import { laneBytes } from '#native/lanes/lane-memory.ts';
 import { confirmationsBytes } from '../mailbox/confirmations.ts';
 import type { ActorSpec, LaneSettings } from '../spec.ts';
@@ -8,7 +8,7 @@ import type { Link, Sending, ServiceTable } from './thread.ts';
 export type Laid = {
   readonly links: readonly Link[];
   readonly services: ServiceTable;
-  /** Addresses that found nobody: what is sent there becomes a dead letter. */
+  /** Addresses that match no actor. Messages sent to them become dead letters. */
   readonly unresolved: readonly string[];
 };
 
@@ -19,10 +19,10 @@ type Pair = {
   delivers: boolean;
 };
 
-/** Room for services of actors that come at run time. */
+/** Room for the services of actors started at run time. */
 const SERVICES_SPARE = 4096;
 
-/** Whom a sending means: the indices of all receivers, or why it means nobody. */
+/** The indices of all receivers of a sending, or an explanation if its address is ambiguous. */
 type Receivers = { readonly to: readonly number[]; readonly ambiguous?: string };
 
 const receiversOf = (

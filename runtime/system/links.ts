@@ -33,7 +33,7 @@ export class Links {
   readonly sweep: Sweep;
   /** Lanes with unread messages have been dropped since the last sweep, and with them references to slabs. */
   hasDropped = false;
-  /** Of all lanes, for the sweep. */
+  /** The memory of all lanes, for the sweep. */
   private readonly memories: SharedArrayBuffer[] = [];
 
   private readonly register: Register;
@@ -50,7 +50,7 @@ export class Links {
     this.renew();
   }
 
-  /** Everybody has read what these have written, or has ended for good and never will. */
+  /** Whether all messages from these actors have been read, except those whose receiver has ended permanently. */
   isReadOf(actors: ReadonlySet<number>): boolean {
     return this.all.every(({ from, to, memory }) => {
       if (!actors.has(from) || this.register.life(to) === 'gone') return true;
@@ -63,12 +63,12 @@ export class Links {
     return this.all.filter((link) => link.to === actor);
   }
 
-  /** How many told messages an actor that has ended has left in its lanes. */
+  /** Counts the tells that an ended actor has left unread in its lanes. */
   toldTo(actor: number): number {
     return this.to(actor).reduce((count, link) => count + toldIn(link), 0);
   }
 
-  /** Services of actors that came at run time. The table keeps its memory, which has room for them. */
+  /** Adds the services of actors started at run time. The table keeps its memory, which has spare room for them. */
   offer(sendings: readonly Sending[]): void {
     const offers = [...this.services.offers];
     for (const { actor: service, from: actor } of sendings) {
@@ -81,14 +81,14 @@ export class Links {
     this.services = { ...this.services, offers };
   }
 
-  /** An actor has laid a lane, or writes more than answers into one. */
+  /** Records a lane that an actor has created, or has upgraded to carry more than answers. */
   add(link: Link): void {
     const others = this.all.filter(({ from, to }) => from !== link.from || to !== link.to);
     this.all = [...others, link];
     this.renew();
   }
 
-  /** These actors have ended for good, and their places are to be used again. */
+  /** Drops the lanes and services of actors that have ended permanently, so that their places can be reused. */
   drop(actors: ReadonlySet<number>): void {
     const isOver = ({ from, to }: Link): boolean => actors.has(from) || actors.has(to);
     for (const link of this.all) {

@@ -1,11 +1,11 @@
 /** Delays work that can wait until the process is nearly idle, because the actors that already run need the processors first. */
 
 export type Lull = {
-  /** So long the process has had little to do. */
+  /** How long the process must be nearly idle. */
   readonly quietMs: number;
-  /** One that is never quiet does the work all the same, so long after it was asked for. */
+  /** After this long the work runs even if the process has never been idle. */
   readonly patienceMs: number;
-  /** How long its threads have been ready to run and had no processor, in all, ms: on a full machine they work little. */
+  /** Total time (ms) that the threads have waited for a processor. On an overloaded machine, busy threads get little CPU time. */
   readonly waitedMs?: () => number;
 };
 
@@ -17,7 +17,7 @@ const processorMs = (): number => {
   return (user + system) / 1000;
 };
 
-/** Calls `work` once, in the next lull. The function that it returns calls that off. */
+/** Calls `work` once, in the next lull. Returns a function that cancels the call. */
 export const inLull = (lull: Lull, work: () => void): (() => void) => {
   const { quietMs, patienceMs, waitedMs = () => 0 } = lull;
   const untilMs = performance.now() + patienceMs;

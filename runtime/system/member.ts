@@ -1,4 +1,4 @@
-/** One actor of the system, and what its thread is told of it. */
+/** One actor of the system, and the description of it that its thread receives. */
 import { join } from 'node:path';
 import { type ActorSpec, ATTEMPTS_DEFAULT, STASH_DEFAULT } from '../spec.ts';
 import type { ActorPlace } from './directory.ts';
@@ -12,7 +12,7 @@ export type Member = {
   restarts: number;
 };
 
-/** For the io of an actor that is not waited for at the stop. */
+/** The time limit for closing the io of a `brutal_kill` actor, which has no limit of its own. */
 const CLOSE_MS = 1000;
 
 export const residentOf = ({ place, spec, metrics }: Member, dataDir: string): Resident => ({

@@ -6,10 +6,10 @@ type Waiting = { readonly began: () => void; readonly fail: (error: Error) => vo
 export class Newcomers {
   /** In start order. */
   private readonly waiting = new Map<Member, Waiting>();
-  /** Of these, the ones whose modules are not loaded yet. */
+  /** The waiting actors whose modules are not loaded yet. */
   private readonly loading = new Set<Member>();
 
-  /** Resolves when all of them have begun, and rejects when one fails. */
+  /** Resolves when all of these actors have started, and rejects when one fails. */
   add(members: readonly Member[]): Promise<void> {
     return new Promise((done, fail) => {
       let left = members.length;
@@ -32,7 +32,7 @@ export class Newcomers {
     return this.waiting.has(member);
   }
 
-  /** Those of one line begin one after the other. */
+  /** Actors that were added together start one after the other. */
   mayBegin(member: Member): boolean {
     if (this.loading.has(member)) return false;
     const { origin } = member.place;
@@ -45,13 +45,13 @@ export class Newcomers {
     this.waiting.delete(member);
   }
 
-  /** False for one that has begun before. */
+  /** Rejects the actor's pending start. Returns false if the actor has started before. */
   fail(member: Member, error: Error): boolean {
     this.waiting.get(member)?.fail(error);
     return this.has(member);
   }
 
-  /** They will not begin. */
+  /** Rejects and removes the pending starts of these actors. */
   forget(members: readonly Member[]): void {
     for (const member of members) {
       this.fail(member, new Error(`${member.place.path} was stopped while it started`));

@@ -39,20 +39,20 @@ import {
 
 const SPIN_US = 50;
 const START_DEADLINE_MS = 60_000;
-/** The most that a thread can give way. */
+/** The lowest priority that a thread can have. */
 const NICE_MAX = 19;
 
 export type PopulationListener = ThreadListener & {
-  /** There are no spare threads any more: they end by themselves. */
+  /** Called when spare threads keep exiting, so that no more are started. */
   readonly broken: (error: Error) => void;
 };
 
-/** Other nodes know who runs here, and was there at the start. */
+/** Other nodes see only the local actors that were part of the initial tree. */
 const isShown = ({ at, origin }: ActorPlace): boolean => at === undefined && origin === undefined;
 
 export class Population {
   readonly census: Census;
-  /** Addresses of `sends` that found nobody. */
+  /** Addresses in `sends` that match no actor. */
   unresolved: readonly string[] = [];
   readonly sightings: Sightings;
   readonly loadWith: LoadOf;
@@ -82,7 +82,7 @@ export class Population {
     this.register = openRegister(this.memory.register);
     this.links = new Links(this.memory.arena, this.wakers, this.register);
     const { spares, memoryMb, codeCache } = spec;
-    // Unasked for, the one that stands ready knows no actor yet: it costs little, and spares the boot.
+    // By default there is one spare that has loaded no actor. It costs little and saves the time to boot a thread.
     const like = { preload: spares === undefined ? [] : urgentModules(spec.root), memoryMb };
     this.spares = openSpares(spares ?? 1, like, codeCache, on.broken);
   }
@@ -99,7 +99,7 @@ export class Population {
     return [...this.byThread.values()];
   }
 
-  /** Another value than before: it has had work since. */
+  /** Returns a value that differs from the previous one if the thread has had work in between. */
   worked(thread: number): number {
     return this.wakers.worked(thread);
   }
@@ -112,7 +112,7 @@ export class Population {
     return this.register.incarnation(member.place.index);
   }
 
-  /** Unread messages in its mailbox. Answers are not counted one by one: a lane that holds some adds one. */
+  /** Counts the actor's unread messages. Answers are not counted singly: a lane that holds only answers counts as one. */
   depth(member: Member): number {
     return this.links.to(member.place.index).reduce((n, l) => {
       const lane = laneView(l.memory);
@@ -120,20 +120,20 @@ export class Population {
     }, 0);
   }
 
-  /** The told messages among them, once it has ended. */
+  /** Counts the unread tells of an actor that has ended. */
   toldTo(member: Member): number {
     return this.links.toldTo(member.place.index);
   }
 
-  /** Looks for slabs that the dead held; says how many are still in doubt. */
+  /** Reclaims slabs that dead threads held. Returns how many slabs are still undecided. */
   sweepSlabs(): number {
     this.links.hasDropped = false;
     return this.links.sweep.pass();
   }
 
   /**
-   * Lays the lanes, before any start. Where it is not known yet what the actors send, each thread has to load its modules first;
-   * else it does so when its first actor begins.
+   * Creates the lanes before any actor starts. If the actors' sendings are not known yet, every thread loads its modules first.
+   * Otherwise a thread loads them when its first actor starts.
    */
   async load(): Promise<void> {
     const { memoryMb, codeCache, build, nodes, node } = this.spec;
@@ -144,7 +144,7 @@ export class Population {
     if (this.isClosed) throw new Error('the system has been stopped');
     const known = knownSendings(codeCache, build ?? buildOf(modules), this.members);
     if (compiled !== undefined) known.keep(compiled);
-    // Other nodes are told what all actors here understand, so all have to be loaded.
+    // Other nodes need the protocols of all local actors, so all modules have to be loaded.
     const sendings = nodes === undefined ? (compiled ?? known.read()) : undefined;
     if (sendings !== undefined) return this.lay(sendings);
     const threads = Array.from({ length: this.census.threadCount }, (_, k) => this.spawn(k));
@@ -166,7 +166,7 @@ export class Population {
     this.unresolved = laid.unresolved;
   }
 
-  /** A thread that has loaded its modules learns the lanes, and says what its actors understand. */
+  /** Sends the lanes to a thread that has loaded its modules, and fetches the protocols of its actors. */
   private async introduce(thread: Thread): Promise<void> {
     await Promise.all([this.ask(thread, this.residents(thread.index)), this.connect(thread)]);
   }
@@ -176,18 +176,18 @@ export class Population {
     for (const [index, declaration] of protocols) this.protocols.set(index, declaration);
   }
 
-  /** Clears the places of those who came at run time; every thread learns where they stand. */
+  /** Resets the places of actors added at run time, and announces them to every thread. */
   async seat(members: readonly Member[]): Promise<void> {
     for (const { place } of members) {
       new Hand(this.memory.hands, place.index).forget();
-      this.register.end(place.index, 'down'); // Who had this place before is gone, but they are not.
+      this.register.end(place.index, 'down'); // Clears the 'gone' state of the place's previous actor.
       const firstLife = this.register.incarnation(place.index);
       this.census.places[place.index] = { ...place, firstLife };
     }
     await this.announce(members);
   }
 
-  /** Seats them and imports their modules. `check` throws when they are not wanted any more. */
+  /** Seats new actors and imports their modules. `check` throws if their start has been cancelled. */
   async welcome(members: readonly Member[], check: () => void): Promise<void> {
     await this.seat(members);
     const offers: Sending[] = [];
@@ -210,13 +210,13 @@ export class Population {
     await tellAll(this.threads(), (control) => control.serve(this.links.services));
   }
 
-  /** Tells every thread who stands in these places now, or that nobody does. */
+  /** Notifies every thread of the actors that now occupy these places, or that the places are vacant. */
   async announce(members: readonly Member[]): Promise<void> {
     const places = members.map((m) => this.census.places[m.place.index]!);
     await tellAll(this.threads(), (control) => control.admit(places));
   }
 
-  /** It runs on another node, which cannot be reached now. */
+  /** Whether the actor runs on another node that is currently unreachable. */
   isAway({ place }: Member): boolean {
     return place.at !== undefined && this.register.life(place.index) === 'down';
   }
@@ -225,7 +225,7 @@ export class Population {
     return this.register.life(member.place.index) === 'gone';
   }
 
-  /** For good; its place may be somebody else's by now. */
+  /** Whether the actor has ended permanently. Its place may already belong to another actor. */
   hasEnded(member: Member): boolean {
     return this.census.member(member.place.index) !== member || this.isGone(member);
   }
@@ -234,14 +234,14 @@ export class Population {
     return new Hand(this.memory.hands, member.place.index).toldUpTo;
   }
 
-  /** An actor has laid a lane to one whom it did not know at the start. */
+  /** Called when an actor has created a lane to a receiver that it did not know at the start. */
   linked(link: Link): void {
     this.links.add(link);
     const thread = this.byThread.get(this.census.places[link.to]!.thread);
-    void thread?.control.attach(link).catch(() => {}); // one that has ended learns of it at its next birth
+    void thread?.control.attach(link).catch(() => {}); // If the thread has ended, its replacement gets the lane.
   }
 
-  /** Of all actors, each once. */
+  /** The modules of all actors, without duplicates. */
   private modules(): readonly string[] {
     return [...new Set(this.members.map((m) => m.spec.module))];
   }
@@ -251,8 +251,8 @@ export class Population {
   }
 
   /**
-   * Resolves when its io is open and its core has started; rejects when either fails. False when it has ended
-   * already.
+   * Resolves when the actor's io is open and its core has started, and rejects if either fails. Resolves to false if the actor has
+   * already ended.
    */
   async start(member: Member): Promise<boolean> {
     member.state = 'starting';
@@ -260,29 +260,29 @@ export class Population {
     const known = this.thread(member);
     const home = known?.alive() ? known : undefined;
     const thread = home ?? this.spawn(member.place.thread);
-    // The life of a stand-in is that of its actor on the other node.
+    // A stand-in's state in the register follows that of its actor on the other node.
     const isHere = member.spec.at === undefined;
     if (isHere) this.register.open(index);
-    // On a new thread all at once: it wakes up for one message instead of three.
+    // A new thread gets all calls together, so that it wakes up once instead of three times.
     const laid = home ? [] : this.brief(thread);
     const work = Promise.all([...laid, thread.control.open(index)]);
     await whileAlive(thread, work, `${path}: start`, START_DEADLINE_MS);
     if (member.state !== 'starting') return false;
     member.state = 'running';
-    if (!this.protocols.has(index)) void this.ask(thread, [member]).catch(() => {}); // it has ended meanwhile
+    if (!this.protocols.has(index)) void this.ask(thread, [member]).catch(() => {}); // The thread has ended.
     if (isHere) this.register.begin(index);
     this.rouse();
     return true;
   }
 
-  /** What a new thread is told first. */
+  /** Makes the initial calls to a new thread. */
   private brief(thread: Thread): Promise<unknown>[] {
     const taps = this.sightings.specs();
     const told = taps.length > 0 ? [thread.control.tap(taps)] : [];
     return [thread.control.load(), this.connect(thread), ...told, ...this.reach(thread)];
   }
 
-  /** The thread of the stand-ins, if it is this one, is let out to the other nodes. */
+  /** If this thread hosts the stand-ins, connects it to the other nodes. */
   private reach(thread: Thread): Promise<void>[] {
     if (!this.residents(thread.index).some((m) => m.spec.at !== undefined)) return [];
     const here = [...this.protocols].filter(([index]) => isShown(this.census.places[index]!));
@@ -302,13 +302,13 @@ export class Population {
     return this.spares.readyCount();
   }
 
-  /** No thread begins any more. */
+  /** Prevents further threads from starting. */
   close(): Promise<void> {
     this.isClosed = true;
     return this.spares.close();
   }
 
-  /** Its incarnation has ended: watchers and askers learn it. Returns messages that nobody will read. */
+  /** Ends the actor's incarnation, which notifies watchers and askers. Returns the number of messages that will never be read. */
   end(member: Member, forGood: boolean, reason?: EndReason): number {
     const why = member.spec.at === undefined ? reason : 'unreachable';
     this.register.end(member.place.index, forGood ? 'gone' : 'down', why);
@@ -316,7 +316,7 @@ export class Population {
     return forGood ? this.depth(member) : 0;
   }
 
-  /** What an actor of a dead thread had in hand, before the thread is buried; undefined: no message. */
+  /** Returns the message that an actor of a dead thread was handling, if any. It must be called before `bury`. */
   inHand(thread: number): InHand | undefined {
     const { protocols, wakers, memory, census } = this;
     for (const member of this.residents(thread)) {
@@ -334,8 +334,8 @@ export class Population {
   }
 
   /**
-   * The thread is dead: it counts no more, and what it held is to be found. What its actors had in hand is under
-   * suspicion, unless it was killed from outside.
+   * Cleans up after a dead thread: removes it from the wakers and leaves its slabs to the sweep. The messages that its actors were
+   * handling are suspected as poison, unless the thread was ended from outside through no fault of its own.
    */
   bury(thread: number, why: End | 'own'): void {
     for (const { place, spec } of this.residents(thread)) {
@@ -346,11 +346,11 @@ export class Population {
     this.wakers.bury(thread);
     this.links.sweep.bury(thread);
     this.byThread.delete(thread);
-    // It may have died after publishing and before waking, or between clearing the word and notifying.
+    // The thread may have died between publishing and waking a receiver, or between clearing a wake flag and notifying.
     this.rouse();
   }
 
-  /** Gives every thread the live traces in force; one that dies meanwhile is told at its next birth. */
+  /** Sends the active live traces to every thread. If a thread dies meanwhile, its replacement gets them when it starts. */
   private tap(taps: readonly TapSpec[]): void {
     for (const thread of this.byThread.values()) void thread.control.tap(taps).catch(() => {});
   }
@@ -360,7 +360,7 @@ export class Population {
     for (const thread of this.byThread.keys()) this.wakers.rouse(thread);
   }
 
-  /** On a spare thread where one is ready. */
+  /** Starts a thread, using a spare if one is ready. */
   private spawn(index: number): Thread {
     this.wakers.join(index);
     const setup = this.setupOf(index);

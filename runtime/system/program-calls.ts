@@ -1,4 +1,4 @@
-/** `system.ask` and `system.tell`: how the program that runs a system speaks to its actors. */
+/** `system.ask` and `system.tell`, with which the program that runs a system sends to its actors. */
 import type { Declaration, QuestionOf, TellOf } from '#native/lanes/fields.ts';
 import { err, type Result } from '#proto/result.ts';
 import type { Address, AnswerTo, AskFailure } from '../actor.ts';
@@ -24,16 +24,16 @@ export type ProgramCalls = {
     deadlineMs?: number,
   ): Promise<Result<AnswerTo<D, Q['kind'] & keyof D>, AskFailure>>;
   /**
-   * Sends a message, at most once. Resolves to true when it is in the actor's mailbox, where it outlives restarts. If that is
-   * full it waits for room, or resolves to false, as `mailbox.onFull` says. If it crashes the actor, it is tried again only on
-   * another node, where it arrives as the message of an actor does (`mailbox.attempts`).
+   * Sends a message at most once. Resolves to true when the message is in the actor's mailbox, where it survives restarts. If the
+   * mailbox is full, the call waits or resolves to false, according to `mailbox.onFull`. A message that crashes the actor is retried
+   * (`mailbox.attempts`) only if the actor is on another node, where it arrives like a message from an actor.
    */
   tell<D extends Declaration>(to: Address<D>, message: TellOf<D>): Promise<boolean>;
 };
 
 const OPEN_MAX = 65_536;
 const ASK_MS = 1000;
-/** How often it is looked whether the threads that were asked are alive. */
+/** The interval for checking that threads with open questions are alive. */
 const LOOK_MS = 20;
 
 type Open = { readonly thread: Thread; readonly end: (outcome: ProgramOutcome) => void };
@@ -41,7 +41,7 @@ type Open = { readonly thread: Thread; readonly end: (outcome: ProgramOutcome) =
 /** Ends each call with its answer, its deadline, or the end of the thread that was called. */
 const openCalls = () => {
   const open = new Set<Open>();
-  /** How many of them each actor has. */
+  /** The number of open calls to each actor. */
   const counts: number[] = [];
   let looking: NodeJS.Timeout | undefined;
   const look = (): void => {
@@ -80,11 +80,11 @@ const openCalls = () => {
 type Choosing = {
   readonly population: Population;
   readonly loadOf: (member: Member) => number;
-  /** By the first member of a pool: the one whose turn it was last. */
+  /** The member of each pool that was chosen last, keyed by the pool's first member. */
   readonly turns: WeakMap<Member, number>;
 };
 
-/** Members of a pool get messages in turn, by their load, or by their key. Who has ended for good gets none. */
+/** Chooses the members of a pool in turn, by load or by key. Actors that have ended permanently are skipped. */
 const receiversOf = (found: Found, message: Message, { population, loadOf, turns }: Choosing) => {
   const indices =
     found.found === 'pool' ? found.members : found.found === 'one' ? [found.index] : [];
@@ -110,7 +110,7 @@ const receiversOf = (found: Found, message: Message, { population, loadOf, turns
   return [all[at]!];
 };
 
-/** Only the first good answer of several counts; without one, the last failure. */
+/** Resolves to the first successful answer, or to the last failure if there is none. */
 const firstOf = async (outcomes: readonly Promise<ProgramOutcome>[]): Promise<ProgramOutcome> => {
   const good = outcomes.map(async (one) => {
     const outcome = await one;
@@ -143,7 +143,7 @@ export const programCalls = (population: Population, tells: ProgramTells): Progr
       const asked = receivers.map(async (member): Promise<ProgramOutcome> => {
         const thread = population.thread(member);
         if (thread === undefined) return err('target-restarted');
-        tells.update(member); // What was told before must reach a new thread first.
+        tells.update(member); // Earlier tells must reach a new thread first.
         return call(thread, member.place.index, fields, deadlineMs);
       });
       const outcome = await firstOf(asked);

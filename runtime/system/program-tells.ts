@@ -8,20 +8,20 @@ import type { Member } from './member.ts';
 import type { Population } from './population.ts';
 import type { Thread } from './threads.ts';
 
-/** For one actor, those for which its mailbox has no room included. */
+/** The limit on waiting tells per actor, including those that do not fit into its mailbox. */
 const WAITING_MAX = 65_536;
-/** How often it is looked whether actors for which something waits have another thread, or have ended. */
+/** The interval for checking whether actors with waiting tells have got a new thread or have ended. */
 const LOOK_MS = 20;
 
 type Told = { readonly n: number; readonly message: Message };
 
 type Backlog = {
   readonly told: Queue<Told>;
-  /** Callers who wait for room: theirs are the last ones in `told`. */
+  /** Callers that wait for room. Their messages are the last ones in `told`. */
   readonly waiting: Queue<(isTaken: boolean) => void>;
-  /** The thread that has all of them. */
+  /** The thread to which all of these messages have been sent. */
   thread: Thread | undefined;
-  /** Resolves when none is left. */
+  /** Resolves when no message is left. */
   readonly emptied: PromiseWithResolvers<void>;
 };
 
@@ -32,13 +32,13 @@ export class ProgramTells {
   private next = 1;
   private looking: NodeJS.Timeout | undefined;
 
-  /** `unread` hears of messages whose actor has ended for good. */
+  /** `unread` is called with the number of messages left when an actor has ended permanently. */
   constructor(population: Population, unread: (member: Member, count: number) => void) {
     this.population = population;
     this.unread = unread;
   }
 
-  /** Resolves to true when the mailbox has room for it, and to false when it never will. */
+  /** Resolves to true when the mailbox has room for the message, and to false when it never will. */
   async tell(member: Member, message: Message): Promise<boolean> {
     this.update(member);
     const backlog = this.backlogOf(member);
@@ -51,12 +51,12 @@ export class ProgramTells {
     return told.length <= depth || new Promise((done) => waiting.push(done));
   }
 
-  /** How many wait for this actor. */
+  /** The number of tells that wait for this actor. */
   count(member: Member): number {
     return this.backlogs.get(member)?.told.length ?? 0;
   }
 
-  /** Resolves when the actor has begun to handle all that wait. Undefined when none do. */
+  /** Resolves when the actor has begun to handle all waiting tells. Undefined if there are none. */
   begun(member: Member): Promise<void> | undefined {
     return this.backlogs.get(member)?.emptied.promise;
   }
@@ -66,7 +66,7 @@ export class ProgramTells {
     for (const member of this.backlogs.keys()) this.update(member);
   }
 
-  /** Forgets what has begun, and gives the rest to the actor's next thread if it has one. */
+  /** Drops the tells whose steps have begun, and resends the rest if the actor has a new thread. */
   update(member: Member): void {
     const backlog = this.backlogs.get(member);
     if (backlog === undefined) return;
@@ -91,7 +91,7 @@ export class ProgramTells {
 
   private send(member: Member, { thread }: Backlog, { n, message }: Told): void {
     const update = (): void => this.update(member);
-    // Where the thread ends first, the next one gets it.
+    // If the thread ends first, the message is resent to its replacement.
     void thread?.control.tell(member.place.index, message, n).then(update, update);
   }
 

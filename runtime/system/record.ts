@@ -11,7 +11,7 @@ export type SystemRecord = {
   /** The actor at this path has left the tree. */
   forget(path: string): void;
   notice(notice: Notice): void;
-  /** Keeps it among the newest. */
+  /** Adds the dead letter to the list of the newest. */
   letter(letter: DeadLetter): void;
   facts(): Facts;
   notices(): readonly Notice[];

@@ -10,13 +10,13 @@ import type { Facts } from './record.ts';
 import type { ShutdownReport } from './shutdown.ts';
 import type { StartedLine } from './thread.ts';
 
-/** Why a system stopped, and how. failed: its root supervisor gave up. */
+/** Why and how a system stopped. `failed` means that its root supervisor gave up. */
 export type Stopped = ShutdownReport & { readonly reason: 'asked' | 'shutdown' | 'failed' };
 
 export type System = ProgramCalls & {
   readonly events: Observable<RuntimeEvent>;
   tree(): TreeNode;
-  /** Numbers of every actor. */
+  /** The metrics of every actor. */
   metrics(): MetricsSnapshot;
   /** The same in Prometheus text format 0.0.4. */
   metricsText(): string;
@@ -29,18 +29,18 @@ export type System = ProgramCalls & {
   readonly inside: Inside;
   /** Terminates the thread of an actor from outside, as a crash would; its supervisor restarts it. */
   kill(path: string): Promise<void>;
-  /** Actors on threads that a native call keeps from ending: so long `process.exit` does not come to its end. */
+  /** The actors on threads that a native call keeps from ending. While there are any, `process.exit` hangs. */
   held(): readonly string[];
   /** Coordinated shutdown, within ten seconds by default; the same promise for every caller. */
   stop(): Promise<Stopped>;
-  /** Ends an actor or a group that was started at run time, in order and for good. Resolves when it has ended. */
+  /** Ends an actor or a group that was started at run time, gracefully and permanently. Resolves when it has ended. */
   stop(child: Address): Promise<void>;
   /**
-   * Starts another line of the tree, as `fx.start`; without `under` it stands below the root. Resolves to its address when
-   * all of it runs, or to a failure as a value.
+   * Starts a child, like `fx.start`. Without `under`, the child is added to the root. Resolves to its address when all of its actors
+   * are running, or to a failure value.
    */
   start<D extends Declaration>(of: Address<D>, child: StartedLine): Promise<Started<D>>;
-  /** Resolve when every actor runs, or all but those in the background. Reject when one does not start. */
+  /** `whenStarted` waits for all actors, and `whenServing` for those in the foreground. They reject if one fails to start. */
   readonly whenStarted: Promise<void>;
   readonly whenServing: Promise<void>;
   /** Resolves when the system has stopped, for whatever reason. */

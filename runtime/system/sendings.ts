@@ -1,4 +1,4 @@
-/** What an actor's module says that it sends and offers, checked, for the main thread to lay the lanes. */
+/** Validates the `sends` and `offers` of an actor's module, from which the main thread creates the lanes. */
 import {
   addressesIn,
   type Declaration,
@@ -17,7 +17,7 @@ const isService = (to: Address | ServiceKey): to is ServiceKey => 'service' in t
 const sendsOf = ({ sends }: Actor, config: unknown): Sends =>
   typeof sends === 'function' ? sends(config) : sends;
 
-/** The names of the services that it uses and offers. */
+/** The names of the services that the actor uses and offers. */
 export const servicesOf = (
   actor: Actor,
   config: unknown,
@@ -30,8 +30,8 @@ const toldIn = (declared: Declared): readonly Declaration[] =>
   Object.values(fieldsOf(declared)).flatMap(addressesIn);
 
 /**
- * The messages that it may write, whoever the receiver is: those of the addresses in its `sends`, and of addresses that
- * others tell it.
+ * The protocols in which an actor may send to any receiver: those of the addresses in its `sends`, and those of addresses that it can
+ * receive in messages.
  */
 export const addresseesOf = (actor: Actor, config: unknown): ReadonlySet<Declaration> => {
   const sends = sendsOf(actor, config).map((to) => to.declaration);
@@ -47,7 +47,7 @@ const ways = (declaration: Declaration): Pick<Sending, 'answers' | 'delivers'> =
   delivers: Object.values(declaration).some(isDelivery),
 });
 
-/** Throws a TypeError that names the actor where its module contradicts itself or its place. */
+/** Throws a TypeError that names the actor if its protocol does not fit its offers or the routing of its pool. */
 export const sendingsOf = (
   place: ActorPlace,
   actor: Actor,
@@ -58,7 +58,7 @@ export const sendingsOf = (
   const fault = place.pool === undefined ? undefined : routingFault(place.pool, declaration);
   if (fault !== undefined) throw new TypeError(`pool ${place.pool!.path}: ${fault}`);
   const offered = (actor.offers ?? []).map((key): Sending => {
-    // Its messages are read by the layout of its own address: another one would tear them.
+    // The actor decodes messages with the layout of its own address, so messages in another layout would be misread.
     if (key.declaration !== declaration) {
       throw new TypeError(
         `${place.path} offers ${key.service}, whose messages are not those of its address ${actor.self.name}`,

@@ -1,4 +1,4 @@
-/** The memory that all threads of a system share, for so many threads and actors. */
+/** Allocates the memory that all threads of a system share, for the given numbers of threads and actors. */
 import { custodyBytes } from '#native/custody.ts';
 import { handsBytes } from '#native/lanes/hand.ts';
 import { registerBytes } from '#native/lanes/register.ts';

@@ -13,7 +13,7 @@ import { whileAlive } from './threads.ts';
 
 export type ShutdownTimes = {
   readonly phases: readonly ShutdownPhase[];
-  /** What ending may take, after all draining; the last part of it is kept for terminating what did not stop. */
+  /** The time for stopping after all draining. Its last part is reserved for terminating actors that did not stop. */
   readonly stopMs: number;
 };
 export const STOP_MS = 4000;
@@ -21,8 +21,8 @@ const RESERVE_PART = 0.375;
 const HURRY_PHASES_MS = 600;
 const HURRY_STOP_MS = 1000;
 /**
- * Of a system that has not quite started: whoever stops it waits for its end, and has little in hand. What must not be lost is
- * durable, as when the process dies.
+ * Shorter times for a system that is still starting: the caller is waiting, and little work is in progress. Data that must survive is
+ * durable, just as when the process dies.
  */
 export const hurried = (phases: readonly ShutdownPhase[]): ShutdownTimes => {
   const allMs = phases.reduce((sum, { deadlineMs }) => sum + deadlineMs, 0);
@@ -31,10 +31,10 @@ export const hurried = (phases: readonly ShutdownPhase[]): ShutdownTimes => {
   return { phases: short, stopMs: HURRY_STOP_MS };
 };
 const ASK_DRAIN_MS = 1000;
-/** What a thread may take to end on which nothing runs any more. */
+/** How long a thread with no running actors may take to end. */
 const THREAD_END_MS = 5000;
 
-/** What one may take of the time that is left while others wait for their turn: one that hangs must not use up theirs. */
+/** An actor's share of the remaining time. An actor that hangs must not use up the time of those that wait behind it. */
 const shareOf = (leftMs: number, waiting: number): number => (waiting > 0 ? leftMs / 2 : leftMs);
 
 export type ShutdownReport = {
@@ -50,7 +50,7 @@ export type ShutdownReport = {
 const budgetOf = (member: Member): number =>
   member.spec.shutdownMs === 'brutal_kill' ? 0 : member.spec.shutdownMs;
 
-/** False when it has not finished in its time. */
+/** Drains one actor. Resolves to false if it has not finished in time. */
 export const drainOne = async (
   population: Population,
   member: Member,
@@ -64,7 +64,7 @@ export const drainOne = async (
   const { index, path } = member.place;
   try {
     const [asked, what] = [thread.control.drain(index), `${path}: drain`];
-    // Where nobody waits for a turn behind it, a long step may take all its time.
+    // If no other actor waits behind this one, a long step may use the actor's whole time limit.
     const drains = Number.isFinite(mayMs)
       ? withDeadline(asked, Math.min(ASK_DRAIN_MS, leftMs), what)
       : whileAlive(thread, asked, what, leftMs);
@@ -77,12 +77,12 @@ export const drainOne = async (
   }
 };
 
-/** What happens on the way. */
+/** The callbacks that a shutdown uses. */
 export type ShutdownListener = {
   readonly report: (event: RuntimeEvent) => void;
   /** Resolves when the actor has ended by itself. */
   readonly ended: (member: Member) => Promise<void>;
-  /** Resolves when the actor has taken what the program has told it. Undefined when nothing waits. */
+  /** Resolves when the actor has begun to handle all of the program's tells. Undefined if none are waiting. */
   readonly told: (member: Member) => Promise<void> | undefined;
 };
 
@@ -104,7 +104,7 @@ const drainPhase = async (
   for (const [k, member] of members.entries()) {
     const mayMs = (): number => shareOf(untilMs - performance.now(), members.length - k - 1);
     const told = on.told(member);
-    // The other half of its time is for its drain. What it has not read by then becomes dead letters.
+    // Half of the actor's time is for reading tells, and half for draining. Tells left unread become dead letters.
     const readMs = Math.min(budgetOf(member), mayMs()) / 2;
     if (told !== undefined) await withDeadline(told, readMs, member.place.path).catch(() => {});
     const inTime = await drainOne(population, member, mayMs(), on.ended);
@@ -113,7 +113,7 @@ const drainPhase = async (
   }
 };
 
-/** `beganMs` (performance clock): from when the time counts. */
+/** Deadlines count from `beganMs`, a reading of `performance.now()`. */
 export const shutDown = async (
   population: Population,
   beganMs: number,

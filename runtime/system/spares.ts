@@ -1,19 +1,19 @@
 /**
- * Threads kept ready to take the place of a dead one: started, with the modules that they are given imported (those of the
- * urgent actors, or none), rehearsed, and asleep. They cost memory (docs/recovery.md), and no processor time.
+ * Spare threads that are ready to replace a dead one. Each has imported its modules (those of the foreground actors, or none), has
+ * warmed up, and sleeps. Spares cost memory (docs/recovery.md) but no processor time.
  */
 import { onPosts } from '../thread/posts.ts';
 import { inLull } from './lull.ts';
 import { type Blank, bootThread } from './threads.ts';
 
-/** Before spares are started: those who restart need the processor first. */
+/** Spares start only in a lull, because restarting actors need the processor first. */
 const LULL = { quietMs: 2000, patienceMs: 20_000 };
-/** Spares that ended unasked before there are no more. */
+/** After this many spares have exited unexpectedly, no more are started. */
 const FAILURES_MAX = 3;
 
 type Spare = {
   readonly blank: Blank;
-  /** Looks at it no more. */
+  /** Removes the listeners from the spare's worker. */
   readonly release: () => void;
 };
 
@@ -27,14 +27,14 @@ export class Spares {
   private callOff = (): void => {};
   private closed = false;
 
-  /** `broken` is told when spares keep ending by themselves: there are none from then on. */
+  /** `broken` is called when spares keep exiting unexpectedly. No more are started after that. */
   constructor(count: number, boot: () => Blank, broken: (error: Error) => void) {
     this.count = count;
     this.boot = boot;
     this.broken = broken;
   }
 
-  /** Starts what is missing `afterMs` from now, when nobody has asked for it for a while. */
+  /** Starts the missing spares in the first lull after `afterMs`. Each call replaces the pending one. */
   fill(afterMs = 0): void {
     this.callOff();
     if (this.count === 0) return;
@@ -52,7 +52,7 @@ export class Spares {
     return this.ready.length;
   }
 
-  /** One that is ready, if there is one. `fill` replaces it. */
+  /** Takes a ready spare, if there is one. Call `fill` to replace it. */
   take(): Blank | undefined {
     const spare = this.ready.shift();
     spare?.release();
@@ -92,7 +92,7 @@ export class Spares {
       this.broken(error);
     };
     const release = (): void => {
-      // One by one: a Worker has listeners of its own.
+      // Listeners are removed one by one, because a Worker has internal listeners that must stay.
       stopHearing();
       worker.off('error', hasThrown);
       worker.off('exit', hasEnded);

@@ -3,9 +3,9 @@ import type { ChildSpec, SupervisorSpec } from '../spec.ts';
 import { joinPath } from './directory.ts';
 
 export type Turn = {
-  /** Paths of the actors that have to run before it begins. */
+  /** Paths of the actors that must be running before this one starts. */
   readonly after: readonly string[];
-  /** Nobody waits for it but those behind it. */
+  /** If true, only later background actors wait for this one. */
   readonly inBackground: boolean;
 };
 
@@ -18,7 +18,7 @@ type Line = {
 
 const linesOf = (spec: SupervisorSpec, above: Omit<Line, 'child'>): readonly Line[] => {
   const before: string[] = [...above.after];
-  // Where children depend on those before them each waits, whatever it says.
+  // If children depend on their earlier siblings, each waits for them regardless of its `start` setting.
   const inOrder = spec.strategy !== 'one_for_one';
   let behind = above.inBackground;
   return spec.children.flatMap((child): readonly Line[] => {
@@ -35,13 +35,13 @@ const linesOf = (spec: SupervisorSpec, above: Omit<Line, 'child'>): readonly Lin
 
 const ROOT = { path: '', after: [], inBackground: false } as const;
 
-/** The modules that a spare thread holds ready. An actor that starts in the background can also wait for its own after a crash. */
+/** The modules that a spare thread preloads. A background actor can afford to wait for its module after a crash, too. */
 export const urgentModules = (root: SupervisorSpec): readonly string[] => {
   const urgent = linesOf(root, ROOT).filter((line) => !line.inBackground);
   return [...new Set(urgent.flatMap(({ child }) => (child.kind === 'actor' ? child.module : [])))];
 };
 
-/** By the path of each actor. Those in the background begin one after the other when all others run. */
+/** Returns each actor's turn, by path. Background actors start one after the other, once all other actors are running. */
 export const turnsOf = (root: SupervisorSpec): ReadonlyMap<string, Turn> => {
   const lines = linesOf(root, ROOT);
   const before = lines.filter((line) => !line.inBackground).map((line) => line.path);

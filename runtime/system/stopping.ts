@@ -1,4 +1,4 @@
-/** Stops actors where they live, and ends the threads that they leave behind. */
+/** Stops actors on their threads, and ends the threads that become empty. */
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
 import { whileAlive } from './threads.ts';
@@ -6,8 +6,8 @@ import { whileAlive } from './threads.ts';
 export const isAlive = (m: Member): boolean => m.state === 'running' || m.state === 'starting';
 
 /**
- * Closes it within its shutdownMs; false when it took longer or failed, and its thread is to be terminated. With
- * brutal_kill its thread ends at once, unless others live there.
+ * Closes an actor within its shutdownMs. Resolves to false if that times out or fails, and the thread must then be terminated. With
+ * brutal_kill the thread ends at once, unless other actors run on it.
  */
 export const closeActor = async (population: Population, member: Member): Promise<boolean> => {
   const thread = population.thread(member);
@@ -23,11 +23,11 @@ export const closeActor = async (population: Population, member: Member): Promis
   }
   const others = population.residents(thread.index).filter((m) => m !== member);
   if (!others.some((m) => m.state === 'running')) return thread.terminate('asked');
-  thread.control.close(index, false).catch(() => {}); // the thread ended meanwhile: so be it
+  thread.control.close(index, false).catch(() => {}); // The thread may have ended meanwhile.
   return true;
 };
 
-/** A thread that does not let go of it in its time is ended. False when not even that can be done. */
+/** Stops an actor, and terminates its thread if it does not close in time. Resolves to false if the termination fails too. */
 export const stopActor = async (
   population: Population,
   member: Member,
@@ -41,7 +41,7 @@ export const stopActor = async (
   return thread.terminate('killed', `${member.place.path} did not stop within its time limit`);
 };
 
-/** Ends those of their threads on which no actor lives or `isDue`. Returns an actor of each thread that cannot be ended. */
+/** Ends the threads of `members` on which no actor is alive or due to start. Returns one actor of each thread that is stuck. */
 export const endEmptyThreads = async (
   population: Population,
   members: readonly Member[],

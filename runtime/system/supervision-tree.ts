@@ -1,4 +1,4 @@
-/** A specification as the supervisors see it: who stands below whom, and what is done when somebody ends. Pure. */
+/** Pure functions that edit a specification and turn it into the supervisors' tree of children and restart rules. */
 import type { Supervisor } from '#supervisors/tree.ts';
 import type { ChildSpec, SupervisorSpec } from '../spec.ts';
 import { joinPath } from './directory.ts';
@@ -48,11 +48,11 @@ const changed = (
   return { ...group, children };
 };
 
-/** With one more line, as the last one of the group at `under`. */
+/** Returns the tree with `child` appended to the group at `under`. */
 export const withChild = (root: SupervisorSpec, under: string, child: ChildSpec): SupervisorSpec =>
   changed(root, under === '' ? [] : under.split('.'), (children) => [...children, child]);
 
-/** Without the line at this path. */
+/** Returns the tree without the child at this path. */
 export const withoutChild = (root: SupervisorSpec, path: string): SupervisorSpec => {
   const names = path.split('.');
   const last = names.pop();

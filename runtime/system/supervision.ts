@@ -22,14 +22,14 @@ import { groupAt } from './supervision-tree.ts';
 type Death = {
   readonly members: readonly Member[];
   readonly exit: Omit<Exit, 'paths'>;
-  /** Its thread restarts the one that died by itself, as granted. */
+  /** True if the thread restarts the actor by itself, under a grant. */
   readonly returns: boolean;
-  /** Set where it has been judged at once. */
+  /** Set if the supervisor's decision was made immediately. */
   readonly plan?: Plan | undefined;
 };
 
 export type SupervisionListener = {
-  /** These have ended for good. */
+  /** Called with actors that have ended permanently. */
   readonly left: (members: readonly Member[]) => void;
   readonly report: (event: RuntimeEvent) => void;
   /** Messages that nobody will read any more. */
@@ -37,13 +37,13 @@ export type SupervisionListener = {
   readonly stuck: (member: Member) => void;
   /** The supervision itself has failed. */
   readonly broken: (error: Error) => void;
-  /** Asks the code of a supervisor that has some. */
+  /** Calls the decider of a supervisor that has one. */
   readonly direct: NonNullable<Settings['direct']>;
   /** The root gave up, or its significant child ended. */
   readonly end: (outcome: 'shutdown' | 'failed') => void;
 };
 
-/** The path of the line that they came with. */
+/** The path of the child with which these actors were started at run time. */
 const lineOf = ([first]: readonly Member[]): string => first?.place.origin ?? '';
 
 export class Supervision {
@@ -53,7 +53,7 @@ export class Supervision {
   private readonly on: SupervisionListener;
   private byPath: ReadonlyMap<string, Member> = new Map();
   private readonly deaths: Death[] = [];
-  /** What is asked from outside, and done between two decisions. */
+  /** External requests, which are carried out between two decisions. */
   private readonly asked: { readonly work: () => Promise<void>; readonly done: () => void }[] = [];
   private readonly newcomers = new Newcomers();
   /** Actors that should run and do not, and when they may be started. */
@@ -63,7 +63,7 @@ export class Supervision {
   /** No more decisions are taken, and nobody is started. */
   halted = false;
   private working = false;
-  /** Actors are being stopped, by a decision or as somebody has asked. The next decision depends on that. */
+  /** True while actors are being stopped, by a decision or on request. The next decision depends on the result. */
   private isStopping = false;
   /** Something has happened that the turn under way may not have seen. */
   private due = false;
@@ -92,13 +92,13 @@ export class Supervision {
     this.byPath = new Map(members.map((m) => [m.place.path, m]));
   }
 
-  /** These came at run time. Resolves when all have begun, and rejects when one does not. */
+  /** Registers actors added at run time. Resolves when all have started, and rejects if one fails to. */
   add(members: readonly Member[]): Promise<void> {
     this.learn(parentOf(lineOf(members)));
     return this.newcomers.add(members);
   }
 
-  /** Their modules are loaded: they are started, in their order. */
+  /** Starts these actors in order, now that their modules are loaded. */
   loaded(members: readonly Member[]): void {
     this.newcomers.loaded(members);
     for (const member of members) this.wanted.set(member, 0);
@@ -109,7 +109,7 @@ export class Supervision {
     return this.judgement.hasEnded(group);
   }
 
-  /** Ends them for good, the last one first. */
+  /** Stops these actors permanently, in reverse order. */
   remove(members: readonly Member[]): Promise<void> {
     return this.between(async () => {
       for (const m of members) this.wanted.delete(m);
@@ -124,13 +124,13 @@ export class Supervision {
     });
   }
 
-  /** Their line is not in the tree any more. */
+  /** Called when the child that contained these actors has left the tree. */
   forget(members: readonly Member[]): void {
     this.judgement.forget(lineOf(members));
     this.learn(parentOf(lineOf(members)));
   }
 
-  /** Starts every actor, each when it is its turn: `first` tells how far that is. */
+  /** Starts every actor in its turn. `first` tracks the progress. */
   startAll(): void {
     const up = (): void => {
       this.isUp = true;
@@ -138,19 +138,19 @@ export class Supervision {
       this.wake();
     };
     this.beganMs = performance.now();
-    void this.first.inForeground.then(up, () => {}); // who waits for the start hears why it fails
+    void this.first.inForeground.then(up, () => {}); // Callers that await the start get the error.
     for (const m of this.population.members) this.wanted.set(m, 0);
     this.wake();
   }
 
-  /** Actors that died together. Those that are not alive are left out. `error` says of what. */
+  /** Handles actors that died together, ignoring any that were not alive. `error` is the cause. */
   died(members: readonly Member[], reason: Reason, error = ''): void {
     const alive = members.filter(isAlive);
     if (alive.length === 0) return;
     const isNew = (m: Member): boolean =>
       this.newcomers.fail(m, new Error(`${m.place.path} ended while it started`));
     const fresh = alive.filter((m) => !isNew(m));
-    // Each supervisor hears of its own children.
+    // Each supervisor is notified of its own children.
     const families = [...Map.groupBy(fresh, (m) => parentOf(m.place.path)).values()];
     for (const m of alive) m.state = 'failed';
     const exit = { reason, atMs: monotonicMs(), error };
@@ -164,7 +164,7 @@ export class Supervision {
     this.wake();
   }
 
-  /** Where nothing is to be decided before, whoever watches them learns at once whether they come back. */
+  /** Decides at once if no earlier decision is pending, so that watchers learn immediately whether the actors will restart. */
   private planAtOnce(members: readonly Member[], exit: Death['exit']): Plan | undefined {
     const isNext = !this.isStopping && !this.halted && this.deaths.every(({ plan }) => plan);
     return isNext ? this.plan(members, exit) : undefined;
@@ -174,7 +174,7 @@ export class Supervision {
     return this.judgement.of({ ...exit, paths: members.map((m) => m.place.path) });
   }
 
-  /** It has crashed, and its thread restarts it by itself, as granted. */
+  /** Called when an actor has crashed and its thread restarts it under a grant. */
   returns(member: Member): void {
     this.grants.learn(member);
     if (!isAlive(member)) return; // it is being stopped
@@ -185,20 +185,20 @@ export class Supervision {
     this.wake();
   }
 
-  /** The incarnation that its thread began serves. */
+  /** Called when the incarnation that the thread started by itself is running. */
   returned(member: Member): void {
     if (member.state !== 'running') return;
     this.population.rouse();
     this.started(member, true);
   }
 
-  /** Closes it in order, which counts as no crash; its next incarnation has its mailbox. Resolves when it has ended. */
+  /** Restarts an actor gracefully. This does not count as a crash, and the mailbox is kept. Resolves when the actor has closed. */
   restart(member: Member): Promise<void> {
     if (this.halted) return Promise.reject(new RangeError('the node is stopping'));
     return this.between(() => this.renew(member));
   }
 
-  /** Resolves when it has been done, or when there are no more decisions. */
+  /** Runs `work` between two decisions. Resolves when the work is done or supervision has halted. */
   private between(work: () => Promise<void>): Promise<void> {
     if (this.halted) return Promise.resolve();
     return new Promise((done) => {
@@ -207,7 +207,7 @@ export class Supervision {
     });
   }
 
-  /** No more decisions, no more starts; resolves when what was under way has ended. */
+  /** Stops all further decisions and starts. Resolves when those in progress have finished. */
   async halt(): Promise<void> {
     this.halted = true;
     clearTimeout(this.timer);
@@ -248,14 +248,14 @@ export class Supervision {
     const nowMs = performance.now();
     this.startDue(nowMs);
     if (this.wanted.size === 0 && this.busy.size === 0 && this.first.end()) {
-      // The first work of those who have just started goes before, for as long again as their start has taken.
+      // Spares are delayed for as long as the start took, so that the actors' first work has priority.
       this.population.fillSpares(nowMs - this.beganMs);
     }
-    // A death that is still to be judged has a turn of its own.
+    // A death that has no decision yet triggers another turn, which renews the grants.
     const isKnown = !this.halted && this.deaths.every(({ plan }) => plan);
     if (isKnown && this.isUp) this.grants.renew();
     clearTimeout(this.timer);
-    // Those who are due and have not begun wait for others, whose start or end wakes this up.
+    // Actors that are already due need no timer. They wait for other actors, whose start or end triggers a turn.
     const nextMs = Math.min(...[...this.wanted.values()].filter((ms) => ms > nowMs));
     if (nextMs === Number.POSITIVE_INFINITY) return;
     this.timer = setTimeout(() => this.wake(), Math.max(1, nextMs - performance.now()));
@@ -273,7 +273,7 @@ export class Supervision {
     if (returns && isAlone(plan, first.place.path)) return;
     this.isStopping = true;
     if (returns && first.state === 'running') {
-      // The history has changed since the grant: what its thread has begun comes to an end again.
+      // The history has changed since the grant, so the incarnation that the thread started is stopped again.
       await this.end(first);
       first.state = 'failed';
     }
@@ -281,7 +281,7 @@ export class Supervision {
   }
 
   private async renew(member: Member): Promise<void> {
-    if (member.state !== 'running') return; // it has died meanwhile, which is judged
+    if (member.state !== 'running') return; // The actor has died meanwhile, and its supervisor handles that.
     await this.end(member);
     this.wanted.set(member, performance.now());
   }
@@ -313,7 +313,7 @@ export class Supervision {
     this.on.end(plan.system);
   }
 
-  /** After an escalation those who are about to start get new threads: where new states did not help, new threads may. */
+  /** Ends empty threads. After an escalation, restarting actors get new threads, which may help where a new state did not. */
   private async clear(members: readonly Member[], escalated: boolean): Promise<void> {
     const isDue = (m: Member): boolean => !escalated && this.wanted.has(m);
     for (const m of await endEmptyThreads(this.population, members, isDue)) this.on.stuck(m);
@@ -326,7 +326,7 @@ export class Supervision {
     return below.length === 0 ? `thread ${m.place.thread}` : top!;
   }
 
-  /** Those who begin for the first time have turns of their own; no restart in their group is under way beside them. */
+  /** First starts follow their own order and may overlap, but a restart never overlaps with another start in its group. */
   private mayBegin(m: Member): boolean {
     if (this.busy.has(m)) return false;
     if (this.first.awaits(m.place.path) && !this.first.mayBegin(m.place.path)) return false;
@@ -337,7 +337,7 @@ export class Supervision {
     );
   }
 
-  /** It has not run yet. */
+  /** Whether the actor has yet to start for the first time. */
   private isNew(m: Member): boolean {
     return this.newcomers.has(m) || this.first.awaits(m.place.path);
   }
@@ -377,14 +377,14 @@ export class Supervision {
     if (again) this.on.report({ kind: 'restarted', path, restarts: ++m.restarts });
   }
 
-  /** A start that failed is a crash, of everything that lives on the thread. */
+  /** A failed start counts as a crash of every actor on the thread, except for the first start of an actor added at run time. */
   private async failed(m: Member, error: Error): Promise<void> {
     if (this.first.awaits(m.place.path)) this.first.fail(error);
-    if (m.state !== 'starting') return; // its thread died, which was noticed
+    if (m.state !== 'starting') return; // The death of its thread has already been handled.
     const crash = failedStart(m, error);
     const { reason } = crash;
     this.on.report({ kind: 'crash', crash, atMs: Date.now() });
-    if (this.newcomers.fail(m, error)) return; // others on its thread go on
+    if (this.newcomers.fail(m, error)) return; // The other actors on its thread keep running.
     const thread = this.population.thread(m);
     this.died(
       this.population.residents(m.place.thread).filter((r) => r === m || r.state === 'running'),

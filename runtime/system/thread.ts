@@ -1,4 +1,4 @@
-/** What the main thread and an actor thread say to each other beside the lanes. Types only. */
+/** The calls and events between the main thread and an actor thread, which bypass the lanes. Types only. */
 import type { Declaration } from '#native/lanes/fields.ts';
 import type { SlabArena } from '#native/lanes/slab.ts';
 import type { Err, Ok, Result } from '#proto/result.ts';
@@ -19,7 +19,7 @@ import type { ActorPlace } from './directory.ts';
 export type Link = {
   readonly from: number;
   readonly to: number;
-  /** Of one that an actor has laid. It tells the lane from those of others who have had the same places. */
+  /** Set for a lane that an actor has created. It distinguishes the lane from those of earlier actors in the same places. */
   readonly id?: number | undefined;
   readonly memory: SharedArrayBuffer;
   /** Only answers travel here: nothing else may be sent. */
@@ -27,13 +27,13 @@ export type Link = {
   readonly depthMax: number;
   readonly onFull: OnFull;
   /**
-   * Where deliveries travel: which of them are confirmed (confirmations.ts). A lane for answers has it, too, because its receiver may
-   * read a first delivery before it hears that more than answers come.
+   * Records which deliveries on this lane are confirmed (confirmations.ts). An answers-only lane has it too, because its receiver may
+   * read the first delivery before it learns that the lane has been upgraded.
    */
   readonly confirmed?: SharedArrayBuffer;
 };
 
-/** Who may register under which service; a word in `memory` for each, by its place in the list. */
+/** Lists which actors may register under which services. `memory` has one 32-bit word for each entry of `offers`. */
 export type ServiceTable = {
   readonly memory: SharedArrayBuffer;
   readonly offers: readonly { readonly service: string; readonly actor: number }[];
@@ -50,31 +50,31 @@ export type Resident = {
   /** How long its io may take to close after a crash, before the whole thread is given up. */
   readonly closeMs: number;
   readonly stashMax: number;
-  /** How many of its lives one message may end. */
+  /** How many times one message may crash the actor. */
   readonly attempts: number;
-  /** Undefined: it never passivates. */
+  /** Undefined if the actor never passivates. */
   readonly passivateMs: number | undefined;
-  /** It keeps the mailbox of another actor, which the module has. */
+  /** Set if this actor stores the durable mailbox of the actor that `module` exports. */
   readonly keeps?: Keeping | undefined;
 };
 
 /** Four random 32-bit words. */
 export type Seed = readonly [number, number, number, number];
 
-/** All that a thread is given at its birth. */
+/** Everything that a thread receives when it starts. */
 export type ThreadSetup = {
   readonly thread: number;
-  /** Of its random numbers (ids of traces). */
+  /** The seed of the thread's random numbers, which are used for trace ids. */
   readonly seed: Seed;
   readonly cores: number;
   readonly spinUs: number;
   readonly wakers: SharedArrayBuffer;
   readonly register: SharedArrayBuffer;
   readonly hands: SharedArrayBuffer;
-  /** A word for each actor: how many messages it has still to handle, if it is a member of a pool on another node. */
+  /** One 32-bit word per actor. For a pool member on another node, it holds the number of messages still to be handled. */
   readonly loads: SharedArrayBuffer;
   readonly custody: SharedArrayBuffer;
-  /** Which questions of whom are open (asks.ts). */
+  /** The open questions of each actor (asks.ts). */
   readonly openAsks: SharedArrayBuffer;
   readonly arena: SlabArena;
   readonly sight: SightMemory;
@@ -84,32 +84,32 @@ export type ThreadSetup = {
   /** By index. It changes when actors come and go at run time. */
   readonly places: ActorPlace[];
   readonly residents: readonly Resident[];
-  /** Of each lane. */
+  /** The size of each lane in 32-bit words. */
   readonly laneWords: number;
   /** Set for the thread of the stand-ins. */
   readonly nodes?: Nodes | undefined;
   readonly node: NodeSettings;
 };
 
-/** Where an actor sends, as its module says: for the main thread to lay the lanes. */
+/** A destination that an actor's module declares. The main thread creates the lanes from these. */
 export type Sending = {
   readonly from: number;
   /** Name of an actor, or of a service. */
   readonly actor: string;
   readonly branch?: string;
-  /** It has questions: answers need a lane back. */
+  /** True if the protocol has questions, whose answers need a return lane. */
   readonly answers: boolean;
-  /** It has deliveries. */
+  /** True if the protocol has deliveries. */
   readonly delivers?: boolean;
-  /** `actor` is a service: it sends to whoever offers it, or offers it itself. */
+  /** Set if `actor` names a service, which the sender either uses or offers. */
   readonly service?: 'used' | 'offered';
 };
 
 /** One heartbeat. */
 export type Beat = {
   /**
-   * How long its event loop let others wait, as far as is known: the longest turn of its actors since the last beat, or
-   * the way of the ping.
+   * The known lag of the thread's event loop: the longest turn of its actors since the last beat, or the time that the ping took to
+   * arrive, whichever is longer.
    */
   readonly lagMs: number;
   readonly heapBytes: number;
@@ -129,16 +129,16 @@ export type Inspection = {
   readonly actor: string;
   readonly thread: number;
   readonly incarnation: number;
-  /** By an operator: it takes no step. */
+  /** True if an operator has suspended the actor, so that it takes no step. */
   readonly suspended: boolean;
   /** Passivated: it has no state until its next message. */
   readonly asleep: boolean;
   /** Messages that wait: its own (timers, answers that failed, io), and from each sender. */
   readonly own: number;
   readonly from: readonly { readonly path: string; readonly waiting: number }[];
-  /** Written and not yet out, for want of room at the receiver. */
+  /** Outgoing messages that wait for room at the receiver. */
   readonly held: number;
-  /** Put aside. */
+  /** The number of stashed messages. */
   readonly stashed: number;
   readonly openAsks: number;
   /** Deliveries whose receivers have not confirmed them yet. */
@@ -155,35 +155,35 @@ export type Inspection = {
 
 /** What the main thread calls on a thread, each call with a deadline. */
 export type ThreadControl = {
-  /** Imports the modules; returns what the actors say they send. */
+  /** Imports the modules, and returns the sendings that the actors declare. */
   load(): Promise<readonly Sending[]>;
-  /** The messages that each of these actors understands: to read what a dead thread had in hand. */
+  /** Returns the protocols of these actors, which are needed to decode the message that a dead thread was handling. */
   protocols(actors: readonly number[]): readonly (readonly [number, Declaration])[];
   connect(links: readonly Link[], services: ServiceTable): void;
-  /** Actors have come at run time: where they stand. */
+  /** Updates the places of actors that were added or removed at run time. */
   admit(places: readonly ActorPlace[]): void;
-  /** Imports the modules of some that are to live here; as `load`. */
+  /** Like `load`, for actors that are added to this thread at run time. */
   lodge(residents: readonly Resident[]): Promise<readonly Sending[]>;
-  /** Services that such actors offer. */
+  /** Updates the service table with the offers of actors added at run time. */
   serve(services: ServiceTable): void;
-  /** An actor of another thread has laid a lane to one that lives here. */
+  /** Attaches a lane that an actor has created to its receiver on this thread. */
   attach(link: Link): void;
   /**
-   * These have ended for good. False when an actor here has yet to confirm a delivery of theirs: then nobody else may have
-   * their places.
+   * Forgets actors that have ended permanently. Returns false if an actor here has yet to confirm a delivery from one of them, in
+   * which case their places must not be reused.
    */
   part(actors: readonly number[]): boolean;
-  /** The messages of all actors that run on this node, for the thread of the stand-ins: it reaches the other nodes from then on. */
+  /** Gives the thread of the stand-ins the protocols of this node's actors. The thread then connects to the other nodes. */
   spread(declarations: readonly (readonly [number, Declaration])[]): Promise<void>;
   /** Opens the io and starts the core of one actor. */
   open(actor: number): Promise<void>;
-  /** Calls the core's drain; false when it has none. Its end is told by an 'ended' event. */
+  /** Calls the core's drain, or returns false if it has none. An 'ended' event reports the end of the drain. */
   drain(actor: number): boolean;
-  /** Stops handling messages and closes the io; waits for that unless it is told not to. */
+  /** Stops handling messages and closes the io. Waits for the io to close unless `waits` is false. */
   close(actor: number, waits?: boolean): Promise<void>;
-  /** Breaks a circle of suspended actors: what this one has told and asked becomes dead letters, its answers stay. */
+  /** Breaks a deadlock: this actor's blocked tells and asks become dead letters, and its answers are kept. */
   relieve(actor: number): number;
-  /** `sentMs`: now, monotonic milliseconds. */
+  /** `sentMs` is the time of the call in monotonic milliseconds. */
   ping(sentMs: number): Beat;
   /** Replaces the live traces that this thread feeds. */
   tap(specs: readonly TapSpec[]): void;
@@ -192,26 +192,26 @@ export type ThreadControl = {
   suspend(actor: number, suspended: boolean): void;
   /** A question of the program for an actor. Resolves to the answer. */
   ask(actor: number, message: Message, deadlineMs: number): Promise<ProgramOutcome>;
-  /** The `n`th message that the program tells. Resolves when its step has begun. */
+  /** Passes on the program's `n`th tell. Resolves when its step has begun. */
   tell(actor: number, message: Message, n: number): Promise<void>;
 };
 
-/** The calls of `T` from the other side. Our own type: comlink's needs the browser's. */
+/** The methods of `T` as another thread calls them. Comlink's own type is not used, because it needs the DOM types. */
 export type Remote<T> = {
   readonly [K in keyof T]: T[K] extends (...given: infer Given) => infer Answer
     ? (...given: Given) => Promise<Awaited<Answer>>
     : never;
 };
 
-/** A line as `fx.start` has it, and the whole path of the actor that was asked for. */
+/** A child as passed to `fx.start`. On success, `StartedAt` holds the child's full path. */
 export type StartedLine = ChildOptions & { readonly under?: string };
 export type StartedAt = Ok<string> | (Err<StartFailure> & { readonly reason: string });
 
 /** What a thread calls on the main thread. */
 export type MainControl = SystemView & {
-  /** `path` is that of the actor that starts it, `of` the name of the actor whose address is wanted. */
+  /** `path` is the path of the calling actor. `of` names the actor whose address is wanted. */
   start(path: string, of: string, child: StartedLine): Promise<StartedAt>;
-  /** Stops the line at this path. */
+  /** Stops the child at this path. */
   stop(path: string): Promise<void>;
   /** A place for the actor that another node has started at this path, or why there is none (guests.ts). */
   seatGuest(node: string, path: string): Promise<Result<number, string>>;
@@ -225,7 +225,7 @@ export type MainControl = SystemView & {
  */
 export type CrashOutcome = 'restarts' | 'waits' | 'ends';
 
-/** What a thread tells the main thread; in order, and delivered even when the thread ends right after. */
+/** Events that a thread sends to the main thread. They arrive in order, even if the thread ends right afterwards. */
 export type ThreadEvent =
   | {
       readonly kind: 'crash';
@@ -233,9 +233,9 @@ export type ThreadEvent =
       readonly outcome: CrashOutcome;
       readonly dump: Dump | undefined;
     }
-  /** An actor did not start: what it had in hand. The failure itself is told otherwise. */
+  /** The crash dump of an actor that failed to start. The failure itself is reported separately. */
   | { readonly kind: 'dumped'; readonly crash: Crash; readonly dump: Dump | undefined }
-  /** The incarnation that the thread began by itself serves. */
+  /** The incarnation that the thread started by itself is running. */
   | { readonly kind: 'restarted'; readonly actor: number }
   | { readonly kind: 'linked'; readonly link: Link }
   | {

@@ -1,4 +1,4 @@
-/** Actor threads as the main thread sees them: born, asked with deadlines, terminated in custody. */
+/** The main thread's handles on actor threads: it starts them, calls them with deadlines, and terminates them outside native calls. */
 import { existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -28,20 +28,20 @@ import { firstStack } from './whereabouts.ts';
 const NATIVE_WAIT_MS = 1000;
 const LOAD_DEADLINE_MS = 60_000;
 const LOOK_MS = 20;
-/** How long a thread may take to end that is in no native call that it told us of: it may write to a disk that hangs. */
+/** How long a thread may take to end outside a declared native call. It may be writing to a disk that hangs. */
 const GONE_MS = 60_000;
-/** For so long it is looked at where a thread is, some hundred times. */
+/** How long a thread is profiled to find out where it is. This gives about a hundred samples. */
 const PROFILE_MS = 100;
 const PROFILE_WAIT_MS = 2000;
 
 /**
- * Why a thread is terminated. asked: nobody lives on it any more; killed: from outside, through no fault of its own; faulty: it
- * has gone too far (silence, memory), which is a crash of what it has in hand.
+ * Why a thread is terminated. `asked`: it has no actors left. `killed`: from outside, through no fault of its own. `faulty`: it was
+ * unresponsive or exceeded its memory limit, which counts as a crash on the message being handled.
  */
 export type End = 'asked' | 'killed' | 'faulty';
 
 export type ThreadExit = {
-  /** What Node said: an error that nobody caught, ERR_WORKER_OUT_OF_MEMORY; or why it was terminated; or ''. */
+  /** The error from Node (an uncaught error, ERR_WORKER_OUT_OF_MEMORY), the reason for the termination, or ''. */
   readonly error: string;
   readonly stack: string;
   /** own: the thread ended by itself. */
@@ -53,16 +53,16 @@ export type Thread = {
   readonly index: number;
   readonly control: Remote<ThreadControl>;
   readonly alive: () => boolean;
-  /** False when a native call does not let go of the thread: it lives on, and only the process can end it. */
+  /** Resolves to false if the thread is stuck in a native call. It keeps running, and only ending the process helps. */
   terminate(why: End, text?: string, stack?: string): Promise<boolean>;
   native(): boolean;
-  /** It has been told to end and has not, or is in a native call: so long the process cannot end in order. */
+  /** Whether the thread is still terminating or is in a native call. Until that is over, the process cannot exit cleanly. */
   clings(): boolean;
-  /** Native calls that have come back to it. */
+  /** The number of the thread's native calls that have returned. */
   nativeReturns(): number;
-  /** How long it has been ready to run and had no processor, in all, ms. */
+  /** Total time (ms) that the thread has been runnable but waiting for a processor. */
   waitedMs(): number;
-  /** Where its code is now, innermost first. Rejects where it cannot be asked: it is in native code, or has ended. */
+  /** Samples the thread's stack, innermost frame first. Rejects if the thread is in native code or has ended. */
   whereabouts(): Promise<readonly string[]>;
 };
 
@@ -71,7 +71,7 @@ export type ThreadListener = {
   readonly exit: (thread: Thread, exit: ThreadExit) => void;
 };
 
-/** A thread that has been started and not yet been told who lives on it. */
+/** A thread that has been started but has no actors assigned yet. */
 export type Blank = {
   readonly worker: Worker;
   readonly control: MessagePort;
@@ -80,11 +80,11 @@ export type Blank = {
 
 export type Boot = {
   readonly name: string;
-  /** Modules to import before anything else; it sends a message when it has. */
+  /** Modules to import first. The thread posts a message when it has imported them. */
   readonly preload: readonly string[];
-  /** That message says what these actors send. */
+  /** The actors whose sendings the thread includes in that message. */
   readonly asked?: Pick<ThreadSetup, 'residents' | 'places'> | undefined;
-  /** It lives a few small lives before it says so: what it will run has run before. */
+  /** If true, the thread warms up the runtime's code with a small actor before it posts that message. */
   readonly rehearses?: boolean;
   readonly memoryMb: number | undefined;
   readonly codeCache: string | undefined;
@@ -93,7 +93,7 @@ export type Boot = {
 const ENTRY = new URL('../thread/worker.ts', import.meta.url);
 let entry: URL | undefined;
 
-/** Where a process runs the sources, as tests do, its threads still run the bundle of them if it has been made. */
+/** Even if the process runs from the sources, as in tests, its threads run the bundle if one has been built. */
 const entryOfThreads = (): URL => {
   if (isBundled) {
     if (existsSync(ENTRY)) return ENTRY;
@@ -106,7 +106,7 @@ const entryOfThreads = (): URL => {
     : new URL(entryFile('runtime/thread/worker.ts'), pathToFileURL(folder));
 };
 
-/** The variable wins (code-cache.ts). */
+/** An existing NODE_COMPILE_CACHE takes precedence (code-cache.ts). */
 const withCache = (folder: string): NodeJS.ProcessEnv => ({
   ...process.env,
   NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE || folder,
@@ -127,7 +127,7 @@ export const bootThread = (boot: Boot): Blank => {
   return { worker, control: control.port2, calls: calls.port2 };
 };
 
-/** Looks at a thread from outside: also at one that is in a loop, and answers nobody. */
+/** Samples a thread's stack from outside, which works even if the thread is stuck in a loop. */
 const whereaboutsOf = async (worker: Worker): Promise<readonly string[]> => {
   const look = async (): Promise<string> => {
     const profiling = await withDeadline(worker.startCpuProfile(), PROFILE_WAIT_MS, 'profiling');
@@ -145,7 +145,7 @@ const fieldsInSources = (fields: LogFields): LogFields =>
     ]),
   );
 
-/** A thread names lines of the bundle that it runs. */
+/** Maps the bundle positions in a thread's event to source lines. */
 const namingSources = (event: ThreadEvent): ThreadEvent => {
   if (event.kind === 'log') return { ...event, fields: fieldsInSources(event.fields) };
   if (event.kind !== 'crash' && event.kind !== 'dumped') return event;
@@ -156,7 +156,7 @@ const namingSources = (event: ThreadEvent): ThreadEvent => {
   return { ...event, crash, dump: { ...dump, error } };
 };
 
-/** Tells a blank thread who it is. */
+/** Sends a blank thread its setup, and returns a handle on the thread. */
 export const spawnThread = (
   { worker, control, calls }: Blank,
   setup: ThreadSetup,
@@ -251,7 +251,7 @@ export const whileAlive = async <T>(
   }
 };
 
-/** Tells all that are alive. Undefined for one that ends meanwhile. */
+/** Makes a call on every live thread. The result is undefined for a thread that ends meanwhile. */
 export const tellAll = <T>(
   threads: readonly Thread[],
   tell: (control: Remote<ThreadControl>) => Promise<T>,

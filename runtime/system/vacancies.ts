@@ -4,7 +4,7 @@ import type { Member } from './member.ts';
 import type { Population } from './population.ts';
 import { tellAll } from './threads.ts';
 
-/** How often it is tried again to free places whose last messages nobody has read yet. */
+/** The interval between attempts to free places whose last messages are still unread. */
 const RELEASE_MS = 1000;
 
 export class Vacancies {
@@ -18,7 +18,7 @@ export class Vacancies {
     this.warn = warn;
   }
 
-  /** These are not in the tree any more. Resolves when the threads know that. */
+  /** Queues the places of actors that have left the tree. Resolves when all threads have been notified. */
   async add(members: readonly Member[]): Promise<void> {
     await this.population.announce(members).catch((error: Error) => this.warn(error.message));
     this.waiting.push(members);
@@ -44,17 +44,17 @@ export class Vacancies {
     this.timer = setTimeout(() => void this.release(), RELEASE_MS).unref();
   }
 
-  /** Frees their places and returns true when everybody has read their last messages and confirmed their deliveries. */
+  /** Frees these actors' places and returns true, if their last messages have been read and their deliveries confirmed. */
   private async part(members: readonly Member[]): Promise<boolean> {
     const { population } = this;
     const { links, census } = population;
     const actors = new Set(members.map((m) => m.place.index));
     if (!links.isReadOf(actors)) return false;
-    // First, because a thread that begins meanwhile is given all lanes and is not asked.
+    // Drop the lanes first, because a thread that starts meanwhile receives all lanes but not the `part` call.
     links.drop(actors);
     const answers = await tellAll(population.threads(), (control) => control.part([...actors]));
     if (answers.includes(false)) return false;
-    links.drop(actors); // Those of which the main thread has heard only now.
+    links.drop(actors); // Drops the lanes that were reported to the main thread meanwhile.
     for (const { metrics } of members) giveUpMemory(metrics);
     census.release(members, new Set(population.threads().map(({ index }) => index)));
     return true;

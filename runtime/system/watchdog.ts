@@ -13,25 +13,25 @@ import type { Beat } from './thread.ts';
 import type { Thread } from './threads.ts';
 
 const BEAT_MS = 1000;
-/** A thread without work is asked every so many ticks. */
+/** The number of ticks between pings of an idle thread. */
 const RESTING_TICKS = 5;
-/** Long enough for one that waits for others, which get no processor: on a full machine it was ended as if it hung. */
+/** This is long because, on an overloaded machine, a healthy thread may be waiting for others that get no processor. */
 export const SILENT_MS = 30_000;
 /**
- * The longest native call that we know opens a model: below a second. Ending a thread in such a call ends the process, so
- * that is for calls that hang, not for those that a machine makes a hundred times slower.
+ * The longest known native call opens a model and takes under a second. Ending a thread in a native call ends the process, so this
+ * limit is meant for calls that hang, not for those that a slow machine makes a hundred times slower.
  */
 export const NATIVE_MS = 120_000;
-/** Waiting for each other, or for a slab, for so long is no passing back-pressure. */
+/** If actors wait this long for each other or for a slab, the cause is not temporary back-pressure. */
 const CIRCLE_MS = 2000;
 
-/** A lag is shown for a minute: whoever reads the gauges once in that time sees each. */
+/** A lag is reported for a minute, so that a reader that scrapes the gauges once a minute misses no peak. */
 const LAG_TICKS = 60;
 
 export type Watchdog = {
-  /** A thread has died: slabs that it held are to be found. */
+  /** Schedules a sweep for leaked slabs, such as those of a dead thread. */
   sweep(): void;
-  /** The last of each thread, with its longest lag of the last minute. */
+  /** The latest heartbeat of each thread, with its longest lag of the last minute. */
   beats(): ReadonlyMap<number, Beat>;
   stop(): void;
 };
@@ -50,7 +50,7 @@ export const circleIn = (waits: ReadonlyMap<number, number>): readonly number[] 
   return [];
 };
 
-/** Names the actors that have waited too long for a slab, each once a stall. */
+/** Reports the actors that have waited too long for a slab, once per stall. */
 const tellStarved = (
   beats: ReadonlyMap<number, Beat>,
   known: Set<number>,
@@ -96,16 +96,16 @@ type Faulty = (thread: Thread, text: string, stack?: string) => void;
 
 /** Ends a thread that hangs, and says where it was. */
 const endHung = async (thread: Thread, what: string, faulty: Faulty): Promise<void> => {
-  // One that cannot be looked at ends without a place.
+  // A thread that cannot be profiled is ended without a stack.
   const stack = await thread.whereabouts().catch((): readonly string[] => []);
   if (!thread.alive()) return;
   const text = stack.length === 0 ? what : `${what} in ${stack[0]}`;
   faulty(thread, text, [text, ...stack.map((frame) => `    at ${frame}`)].join('\n'));
 };
 
-/** For how long a thread has shown no life. */
+/** Measures how long a thread has been unresponsive. */
 class Stillness {
-  /** Ticks, not time: a busy machine that runs us late runs the threads late, too. */
+  /** Ticks are counted instead of time, because a busy machine that delays the watchdog also delays the threads. */
   private ticks = 0;
   private waitedBeforeMs = 0;
 
@@ -113,7 +113,7 @@ class Stillness {
     this.ticks = 0;
   }
 
-  /** One more tick of it. Whether it has now lasted longer than that, without the time for which there was no processor. */
+  /** Counts a tick. Returns whether the stall has lasted longer than `ms`, excluding time spent waiting for a processor. */
   lasts(thread: Thread, ms: number): boolean {
     if (this.ticks++ === 0) this.waitedBeforeMs = thread.waitedMs();
     const lastedMs = this.ticks * BEAT_MS;
@@ -127,7 +127,7 @@ class Stillness {
 
 /** The longest lag of a thread in the last minute. */
 class LongestLag {
-  /** Each longer than all later ones. */
+  /** Each lag in the list is longer than all later ones. */
   private lags: { readonly tick: number; readonly ms: number }[] = [];
 
   with(ms: number, tick: number): number {
@@ -140,13 +140,13 @@ class LongestLag {
 /** What is known of a thread under watch. */
 type Watched = {
   asking: boolean;
-  /** Without an answer. */
+  /** How long the thread has not answered. */
   readonly silent: Stillness;
-  /** In native code without a call that came back; how many had; whether that was told. */
+  /** The time in native code since a call last returned, the count of returns, and whether the hang has been reported. */
   readonly native: Stillness;
   returned: number;
   toldNative: boolean;
-  /** When it was asked last, and what work it had had. */
+  /** The tick of the last ping, and the thread's `worked` value at that time. */
   askedAtTick: number;
   worked: number;
   readonly lag: LongestLag;
@@ -197,7 +197,7 @@ class Pulse {
   private isDue(thread: Thread, { askedAtTick, worked }: Watched): boolean {
     if (this.ticks - askedAtTick >= RESTING_TICKS) return true;
     if (this.population.worked(thread.index) !== worked) return true;
-    return (this.beats.get(thread.index)?.suspended.length ?? 0) > 0; // in a circle, perhaps
+    return (this.beats.get(thread.index)?.suspended.length ?? 0) > 0; // Blocked actors may be in a deadlock.
   }
 
   private async ask(thread: Thread, watched: Watched): Promise<void> {
@@ -213,7 +213,7 @@ class Pulse {
       watched.silent.end();
       this.weigh(thread, beat);
     } catch {
-      // Silence is judged by the ticks.
+      // An unanswered ping is handled by `judge`, which counts ticks.
     }
     watched.asking = false;
   }
@@ -230,7 +230,7 @@ class Pulse {
     return this.population.residents(thread.index).some((member) => member.state === 'running');
   }
 
-  /** Of one that has been asked and has not answered. */
+  /** Checks a thread that has not answered its ping. */
   private judge(thread: Thread, watched: Watched): void {
     const { silentMs } = this.limits;
     if (thread.native() || !this.isUp(thread)) watched.silent.end();
@@ -241,7 +241,7 @@ class Pulse {
     }
   }
 
-  /** Told once: such a thread cannot be ended before its call has come back. */
+  /** Reports a hung native call only once, because the thread cannot be ended before the call returns. */
   private judgeNative(thread: Thread, watched: Watched): void {
     const returned = thread.nativeReturns();
     if (!thread.native() || returned !== watched.returned || !this.isUp(thread)) {
@@ -260,10 +260,10 @@ export const watchOver = (
   population: Population,
   limits: Limits,
   on: {
-    /** It is to be terminated as crashed. */
+    /** Called with a thread that must be terminated and treated as crashed. */
     readonly faulty: Faulty;
     readonly circle: (members: readonly Member[], discarded: number) => void;
-    /** It waits for a slab. */
+    /** Called with an actor that has waited too long for a slab. */
     readonly starved: (member: Member, forMs: number) => void;
   },
 ): Watchdog => {
@@ -275,7 +275,7 @@ export const watchOver = (
     tellStarved(pulse.beats, starved, (actor, forMs) =>
       on.starved(population.census.member(actor), forMs),
     );
-    void relieve(population, pulse.beats, on.circle).catch(() => {}); // the thread ended meanwhile; the next beat tells
+    void relieve(population, pulse.beats, on.circle).catch(() => {}); // If the thread has ended, the next tick notices.
     if (sweeping || population.links.hasDropped) sweeping = population.sweepSlabs() > 0;
   };
   const timer = setInterval(tick, BEAT_MS);

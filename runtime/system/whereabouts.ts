@@ -10,17 +10,17 @@ type Profile = {
       readonly lineNumber: number;
       readonly columnNumber: number;
     };
-    /** Samples in which it was on top. */
+    /** The number of samples with this frame at the top of the stack. */
     readonly hitCount?: number;
     readonly children?: readonly number[];
   }[];
 };
 type Node = Profile['nodes'][number];
 
-/** So many profiles at most. */
+/** The maximum number of profiles to take. */
 const LOOKS_MAX = 10;
 
-/** V8's own entries, as (root), (program), (garbage collector). */
+/** Excludes V8's own entries, such as (root), (program) and (garbage collector). */
 const isCode = ({ callFrame }: Node): boolean =>
   callFrame.url !== '' && !callFrame.functionName.startsWith('(');
 
@@ -30,7 +30,7 @@ const frameOf = ({ callFrame }: Node): string => {
   return `${name} (${url}:${lineNumber + 1}:${columnNumber + 1})`;
 };
 
-/** The function that was seen most often, and who called it, innermost first; empty where no code of ours was seen. */
+/** Returns the most sampled function and its callers, innermost first. The result is empty if no sample hit JavaScript code. */
 export const busiestStack = (profile: string): readonly string[] => {
   const { nodes } = JSON.parse(profile) as Profile;
   const byId = new Map(nodes.map((node) => [node.id, node]));
@@ -45,7 +45,7 @@ export const busiestStack = (profile: string): readonly string[] => {
   return stack;
 };
 
-/** Takes profiles by `look` until one shows code: a thread may have had no processor in the time of the others. */
+/** Takes profiles with `look` until one shows code, because a thread may get no processor time during a profile. */
 export const firstStack = async (look: () => Promise<string>): Promise<readonly string[]> => {
   for (let k = 0; k < LOOKS_MAX; k++) {
     const stack = busiestStack(await look());

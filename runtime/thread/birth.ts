@@ -22,9 +22,9 @@ import type { Machine } from './shell.ts';
 export type Lanes = {
   readonly links: readonly Link[];
   readonly directory: Directory | undefined;
-  /** Hears of actors whose places are about to be free, as far as this thread is concerned. */
+  /** Called with actors that this thread no longer refers to, before their places are freed. */
   parted?: (actors: readonly number[]) => void;
-  /** A lane to an actor that has none from `from` yet. Without a declaration it is for answers alone. */
+  /** Creates a lane to an actor that has none from `from` yet. Without a declaration, the lane carries only answers. */
   lay(from: number, to: number, declaration: Declaration | undefined): Link;
 };
 
@@ -49,7 +49,7 @@ const outputOf = (ground: Ground, link: Link, lane = laneOf(ground, link)): OutL
   return { lane, onFull, answersOnly, ...known };
 };
 
-/** Where it sends. What the last life had in hand when it died is taken back. */
+/** Opens the actor's outgoing lanes, and rolls back the output of the step in which its previous incarnation died. */
 const outputsOf = (place: Birthplace, index: number, hand: Hand): Map<number, OutLane> => {
   const broken = hand.broken();
   const lanes = new Map<number, OutLane>();
@@ -62,7 +62,7 @@ const outputsOf = (place: Birthplace, index: number, hand: Hand): Map<number, Ou
   return lanes;
 };
 
-/** Another lane leads to an actor, or more than answers come in one that it has. */
+/** Attaches a new incoming lane to an actor, or upgrades an existing one to carry more than answers. */
 export const attachInput = (
   ground: Ground,
   { inputs, receipts, routes }: Pick<Identity, 'inputs' | 'receipts' | 'routes'>,
@@ -89,7 +89,7 @@ const routesOf = (place: Birthplace, { resident, actor }: Loaded, hand: Hand): R
   const addressees = addresseesOf(actor, config);
   const lay = (to: number, declaration: Declaration | undefined): OutLane | undefined => {
     const isKnown = declaration === undefined || addressees.has(declaration);
-    // Whom a stand-in may write to is known to the actor itself.
+    // A stand-in may send to any actor, because the remote actor has already checked the destination.
     if (!isKnown && setup.places[index]!.at === undefined) return undefined;
     const known = lanes.get(to)?.lane;
     const link = wiring.lay(index, to, declaration);
@@ -109,7 +109,7 @@ export const mailboxOf = (place: Birthplace, loaded: Loaded): Mailbox => {
   const { path } = setup.places[index]!;
   const received = wiring.links.filter((link) => link.to === index);
   const hand = new Hand(setup.hands, index, attempts);
-  hand.ownStep(false); // The last incarnation may have died in one.
+  hand.ownStep(false); // The previous incarnation may have died with this flag set.
   const routes = routesOf(place, loaded, hand);
   const poison = poisonOf(hand, received);
   const ends = { inputs: [] as Lane[], receipts: new Receipts(), routes };

@@ -3,18 +3,18 @@ import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Shell } from './shell.ts';
 
-/** One that is being stopped when the system stops is asked twice. */
+/** Prevents a second drain of an actor that is already being stopped when the system shuts down. */
 const draining = new WeakSet<Mailbox>();
 
-/** True when it will end by itself. */
+/** Returns true if the actor will stop by itself. */
 export const beginDrain = (mailbox: Mailbox, shell: Shell, host: Host): boolean => {
   const { drain } = mailbox.actor.core;
   if (drain === undefined || mailbox.rest !== 'awake') return false;
   mailbox.suspended = false;
-  // One that has stopped itself only waits until its last messages have found room.
+  // An actor that has stopped itself is only waiting for room for its last messages.
   if (draining.has(mailbox) || mailbox.ending !== undefined) return true;
   draining.add(mailbox);
-  // After the answer to this call, so that the caller knows what the end means.
+  // Drain after this call has been answered, so that the caller can attribute the actor's end to the drain.
   setImmediate(() => {
     if (mailbox.closed || mailbox.ending !== undefined) return;
     try {

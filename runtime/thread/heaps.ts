@@ -3,8 +3,8 @@ import { setFlagsFromString } from 'node:v8';
 import type { ResourceLimits } from 'node:worker_threads';
 
 /**
- * V8 lets the young generation of a quiet thread shrink to 1 MiB and then collects it about once a second, which was a
- * sixth of what an idle node costs (bench/idle.ts). One of 4 MiB is collected every few seconds.
+ * V8 lets the young generation of a quiet thread shrink to 1 MiB and then collects it about once a second, which would be a sixth of
+ * what an idle node costs (bench/idle.ts). One of 4 MiB is collected every few seconds.
  */
 const SEMI_SPACE_MIN_MIB = 4;
 
@@ -20,7 +20,7 @@ export const heapLimits = (memoryMb: number | undefined): ResourceLimits =>
     ? {}
     : { maxOldGenerationSizeMb: memoryMb, maxYoungGenerationSizeMb: YOUNG_MAX_MIB };
 
-/** For the threads that are born from now on. */
+/** Applies to threads that start after this call. */
 export const widenYoungHeaps = (): void => {
   setFlagsFromString(`--min-semi-space-size=${SEMI_SPACE_MIN_MIB}`);
 };

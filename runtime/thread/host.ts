@@ -41,17 +41,17 @@ const randomWords = ([a, b, c, d]: Seed): (() => number) => {
   };
 };
 
-/** What is told of a crash: made when it is wanted, because that takes longer than a restart. */
+/** The details of a crash. They are built on demand, because building them takes longer than a restart. */
 export type Fall = {
   readonly reason: Crash['reason'];
   readonly crash: () => Crash;
   readonly dump: () => Dump | undefined;
 };
 
-/** The kinds of what the runtime's own actors say to themselves begin so. No message of a program is lost with one of them. */
+/** The prefix of message kinds that the runtime's own actors send to themselves. Losing one loses no message of a program. */
 const INTERNAL = '\0';
 
-/** Dead letters, and log lines of each level, that a thread tells in a second; all of them are counted. */
+/** How many dead letters, and log lines of each level, a thread reports per second. Those above the limit are still counted. */
 const LETTERS_A_SECOND = 100;
 const LINES_A_SECOND = 1000;
 
@@ -67,7 +67,7 @@ const everySecond = (): ((atMs: number) => number) => {
   };
 };
 
-/** Each level has a bound by itself: nobody may see a flood of debug lines, and it must not hide an error. */
+/** Each level has its own limit, so that a flood of debug lines, which may not even be shown, cannot hide an error. */
 const logTo = (post: (event: ThreadEvent) => void): Host['log'] => {
   const lines = {
     ...{ debug: everySecond(), info: everySecond() },
@@ -84,7 +84,7 @@ const logTo = (post: (event: ThreadEvent) => void): Host['log'] => {
   };
 };
 
-/** Dead letters are counted, told within their bound, and explained where a common mistake is behind them. */
+/** Counts dead letters, reports them up to the rate limit, and logs an explanation if the cause is a common mistake. */
 const lettersTo = (
   places: readonly ActorPlace[],
   post: (event: ThreadEvent) => void,
@@ -101,14 +101,14 @@ const lettersTo = (
     const mistake = reason === 'no-such-actor' ? undeclared(mailbox, peer) : undefined;
     if (mistake !== undefined) log(mailbox, 'error', mistake);
     const atMs = unixMs();
-    if (letters(atMs) > LETTERS_A_SECOND) return; // counted all the same
+    if (letters(atMs) > LETTERS_A_SECOND) return; // The letter has still been counted.
     const { path, out } = mailbox;
     const letter = { atMs, reason, path, peer: named(peer), kind, trace: out.traceId() };
     post({ kind: 'dead', letter });
   };
 };
 
-/** Whether an actor waits for the answer to a question. Memory of those who have not come yet is not touched. */
+/** Checks whether an actor still awaits an answer. Tables are opened lazily, so the memory of unused places is not touched. */
 const questionsIn = (openAsks: SharedArrayBuffer): ((from: number, ask: number) => boolean) => {
   const tables: Int32Array[] = [];
   return (from, ask) => {
@@ -117,7 +117,7 @@ const questionsIn = (openAsks: SharedArrayBuffer): ((from: number, ask: number) 
   };
 };
 
-/** `shell` is asked for when it is needed: it is made with the host. */
+/** `shell` is a getter, because the shell is created after the host. */
 export const hostOf = (
   shell: () => Shell,
   machine: Machine & Pick<Host, 'sight' | 'flightMessages'>,
@@ -166,7 +166,7 @@ export const hostOf = (
       wakers.wake(thread);
     },
     dead,
-    // Without a bound: each of them counts, and by their nature they are few.
+    // Signals have no rate limit, because each one matters and they are rare.
     signal: ({ index: actor }, event) =>
       outside.post({ kind: 'signal', actor, event, atMs: unixMs() }),
     log,
@@ -175,12 +175,12 @@ export const hostOf = (
       const { index: actor, path } = mailbox;
       const reason = crashReason(error);
       const dump = (): Dump | undefined => dumpOf(mailbox, kind, error);
-      // Views of slabs in the message in hand are over with its step.
+      // Dump at once if the current message has views of slabs, because they become invalid when its step ends.
       const early = pool.viewed.length > 0 ? { dump: dump() } : undefined;
       outside.fallen(mailbox, {
         reason,
         crash: () => {
-          const trace = mailbox.out.traceId(); // still that of its last message
+          const trace = mailbox.out.traceId(); // This is still the trace of the actor's last message.
           return { ...{ actor, path, reason, kind, trace }, ...thrown(error) };
         },
         dump: () => (early === undefined ? dump() : early.dump),

@@ -13,7 +13,7 @@ export const defaultOf = async <T>(url: string): Promise<T | undefined> => {
   underWay.push(url);
   try {
     const found = ((await import(importable(url))) as Exports).default as Exports | undefined;
-    // Node gives all exports of a CommonJS module as its default. A compiler marks those that were an ES module's.
+    // Node exposes all exports of a CommonJS module as its default. Compilers mark converted ES modules with `__esModule`.
     return (found?.__esModule === true ? found.default : found) as T | undefined;
   } finally {
     underWay.splice(underWay.indexOf(url), 1);

@@ -17,20 +17,20 @@ export type Loaded = {
 /** Imports a module that a spare thread may come to need, and compiles what its actor reads and writes. */
 export const preload = async (url: string): Promise<void> => {
   const actor = await defaultOf<Actor>(url);
-  if (actor?.core === undefined) return; // said where it is to start
+  if (actor?.core === undefined) return; // The error is reported when the actor starts.
   compile(actor.self.declaration);
   if (typeof actor.sends === 'function') return;
   for (const to of actor.sends) compile(to.declaration);
 };
 
-/** Rejects with a TypeError that names the actor when a module holds none, or its settings are wrong. */
+/** Rejects with a TypeError that names the actor if its module exports no actor, or its settings are wrong. */
 export const loadAll = async (
   residents: readonly Resident[],
   places: readonly ActorPlace[],
 ): Promise<readonly Loaded[]> => {
   const loaded: Loaded[] = [];
-  // One after the other: of two graphs that are imported at once and share a CommonJS module, Node 24 has
-  // been seen to give the second one the module before its exports.
+  // Import sequentially. When two module graphs that share a CommonJS module are imported concurrently, Node 24 can give that module
+  // to the second graph before its exports are set.
   for (const one of residents) loaded.push(await load(one, places));
   return loaded;
 };
@@ -54,7 +54,7 @@ const load = async (given: Resident, places: readonly ActorPlace[]): Promise<Loa
   return { resident: { ...given, config }, actor: placed(actor, ownPlaceOf(place)), metrics };
 };
 
-/** What they say that they send. */
+/** The sendings that the loaded actors declare. */
 export const sendingsOfAll = (
   loaded: readonly Loaded[],
   places: readonly ActorPlace[],
@@ -70,6 +70,6 @@ const checked = async (actor: Actor, given: unknown, path: string): Promise<unkn
   }
   const result = actor.config.safeParse(given);
   if (result.success) return result.data;
-  const { prettifyError } = await import('zod'); // the actor has it
+  const { prettifyError } = await import('zod'); // The actor's module has already loaded zod.
   throw new TypeError(`${path}.config: ${prettifyError(result.error)}`);
 };

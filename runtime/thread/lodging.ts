@@ -12,22 +12,22 @@ import { loadAll, preload, sendingsOfAll } from './loading.ts';
 import { marked } from './posts.ts';
 import { Residence } from './residence.ts';
 
-/** Node keeps a copy of all cached code that a thread has read, until the cache is flushed. By now its modules are loaded. */
+/** Node keeps a copy of all cached code that a thread has read until the cache is flushed. After this long, loading is over. */
 const LOADED_MS = 45_000;
 
 type Data = {
   /** Calls from the main thread, and calls to it. A listening port keeps this thread alive: a parked shell does not. */
   readonly control: MessagePort;
   readonly main: MessagePort;
-  /** Modules of a spare, which does not know yet whom it will house. */
+  /** The modules to preload on a spare, which has no actors assigned yet. */
   readonly modules: readonly string[];
-  /** It is to take over as fast as it can. */
+  /** Whether to warm up, so that the thread can take over as fast as possible. */
   readonly rehearses: boolean;
   readonly asked: Boot['asked'];
 };
 const { control, main, modules, rehearses, asked } = workerData as Data;
 
-// One after the other, as a residence does (residence.ts).
+// Import sequentially, for the reason given in `loadAll` (loading.ts).
 for (const url of modules) await preload(url);
 if (rehearses) await (await import('./rehearsal.ts')).rehearse();
 if (rehearses || modules.length > 0) {

@@ -3,20 +3,20 @@
  * published.
  */
 
-/** Of one lane, before the next one gets its turn. */
+/** The most messages handled from one lane before the next lane gets its turn. */
 const QUANTUM = 64;
-/** While it is not known how long a step takes. */
+/** The quantum used until the duration of a step is known. */
 const QUANTUM_FIRST = 16;
-/** The same as time, where steps are long: timers, and an actor's own messages, wait for no more than a few of these. */
+/** The time limit of a quantum when steps are slow. Timers and an actor's own messages wait for at most a few such turns. */
 export const TURN_MS = 1;
 
 export class Pace {
   quantum = QUANTUM_FIRST;
-  /** What so many steps have written becomes visible together. */
+  /** The number of steps whose output is published together. */
   publishEvery = 1;
   private stepUs = 20;
 
-  /** A pass that was interrupted looks long: only several of them count. */
+  /** The estimate rises only gradually, because a single pass may look slow after an interruption. */
   learn(handled: number, elapsedMs: number): void {
     if (handled === 0) return;
     const us = (elapsedMs * 1000) / handled;

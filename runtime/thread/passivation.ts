@@ -1,30 +1,30 @@
 /**
- * An actor that has nothing to do gives up its state and closes its io; its address, its incarnation and its place in listings
- * stay, and its next message starts it again, as a restart would. It waits while anything is under way: an open ask, a timer,
- * a watch, a subscription, something put aside, a delivery, or a question whose asker still waits.
+ * An idle actor drops its state and closes its io. It keeps its address, incarnation and service registrations, and its next message
+ * starts it again, as a restart would. It does not passivate while anything is pending: an open ask, a timer, a watch, a
+ * subscription, a stashed message, a delivery, or a question whose asker still waits.
  */
 import type { Mailbox } from '../mailbox/mailbox.ts';
 
 export type Passivation = {
   /** A message has come for an actor that sleeps. */
   wake(): Promise<void>;
-  /** No more of it: the actor ends. */
+  /** Stops the idle checks, because the actor is ending. */
   stop(): void;
 };
 
 export type Bedroom = {
-  /** New state, new io, its start. */
+  /** Creates a new state, opens the io and starts the core. */
   readonly open: () => Promise<void>;
   readonly close: () => Promise<void>;
   readonly crash: (phase: string, error: unknown) => void;
   readonly soon: () => void;
 };
 
-/** Idle is being idle at so many looks in a row. */
+/** An actor passivates after it has been idle at this many checks in a row. */
 const CHECKS = 4;
 
 export const passivate = (mailbox: Mailbox, afterMs: number, on: Bedroom): Passivation => {
-  mailbox.metrics.gauge('passive', 0); // its last life may have ended asleep
+  mailbox.metrics.gauge('passive', 0); // The previous incarnation may have ended while passivated.
   let handled = -1;
   let quiet = 0;
   const sleep = async (): Promise<void> => {
@@ -40,7 +40,7 @@ export const passivate = (mailbox: Mailbox, afterMs: number, on: Bedroom): Passi
     mailbox.rest = 'asleep';
     mailbox.metrics.count('passivations', 1);
     mailbox.metrics.gauge('passive', 1);
-    on.soon(); // something may have come meanwhile
+    on.soon(); // A message may have arrived meanwhile.
   };
   const look = (): void => {
     const idle = mailbox.rest === 'awake' && mailbox.settled && mailbox.account.total === handled;
@@ -61,7 +61,7 @@ export const passivate = (mailbox: Mailbox, afterMs: number, on: Bedroom): Passi
       } catch (error) {
         return on.crash('open', error);
       }
-      if (mailbox.closed) return; // whoever closed it closes its io, too
+      if (mailbox.closed) return; // The code that closed the mailbox also closes the io.
       mailbox.metrics.gauge('passive', 0);
       mailbox.rest = 'awake';
       timer = watchOver();

@@ -1,14 +1,14 @@
 /**
- * How a thread without work waits: it spins where the next message is expected at once, dozes where nothing but messages can
- * come, and else parks in its event loop.
+ * How an idle thread waits. It spins if the next message is expected at once, dozes if only messages can arrive, and otherwise parks
+ * in its event loop.
  *
- * It spins less often the more often that was in vain. Where other processes need the cores, whoever is to answer would wait for
- * the one that spins.
+ * The more often spinning fails, the less often the thread spins. When other processes need the cores, a spinning thread would delay
+ * the thread whose answer it waits for.
  *
- * A dozing thread blocks: it is woken in a third of the time that a turn of the event loop takes. So it dozes once after
- * each work, for a few milliseconds, and only where nobody needs the event loop meanwhile.
+ * Dozing is a blocking wait, from which a thread wakes in a third of the time of an event loop turn. Because it blocks, a thread
+ * dozes only once after each burst of work, for a few milliseconds, and only if nothing needs the event loop meanwhile.
  */
-import { performance } from 'node:perf_hooks'; // the global one is looked up each time
+import { performance } from 'node:perf_hooks'; // The global `performance` costs a lookup at each use.
 import type { Wakers } from '#native/lanes/wakers.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 
@@ -16,22 +16,22 @@ import type { Mailbox } from '../mailbox/mailbox.ts';
 const SHORT_GAP_MS = 0.2;
 const LUCK_MAX = 16;
 const LUCK_MIN = -4;
-/** A thread that had work so lately is expected to have some again. */
+/** A thread that had work within this time is expected to have more. */
 const BUSY_MS = 2;
-/** Looks at the lanes between two readings of the clock while spinning. */
+/** How many times a spinning thread checks the lanes between two readings of the clock. */
 const SPIN_LOOKS = 24;
-/** Calls from the main thread wait for so long at most. */
+/** The longest doze, and therefore the longest that a doze delays a call from the main thread. */
 const DOZE_MS = 5;
 
-/** After so many times in vain something is tried once in 256 times. */
+/** After this many failures in a row, only one attempt in 256 is made. */
 const VAIN_MAX = 8;
 
-/** Something that is done less often the more often it was in vain. */
+/** Exponential back-off: the more often an attempt has failed, the more attempts are skipped. */
 export class Attempts {
   private vain = 0;
   private skipped = 0;
 
-  /** Whether to make one now. Whoever does so says later how it has `ended`. */
+  /** Whether to make an attempt now. If so, the caller reports the outcome with `ended`. */
   begins(): boolean {
     if (++this.skipped < 2 ** this.vain) return false;
     this.skipped = 0;
@@ -54,27 +54,27 @@ export type PatienceOptions = {
   readonly spinUs: number;
 };
 
-/** What the shell asks of it. */
+/** The waiting strategy that the shell uses. */
 export type Waiting = {
-  /** After each pass over all lanes. */
+  /** Called after each pass over all lanes. */
   judgeGap(handled: number, nowMs: number): void;
-  /** There is no work; true when some has come. */
+  /** Called when there is no work. Returns true if work has arrived. */
   spin(mailboxes: readonly Mailbox[], atMs: number): boolean;
-  /** Something is expected from the event loop so soon that the thread goes round it without sleeping. */
+  /** Whether an event is expected so soon that the thread should poll the event loop instead of sleeping. */
   polls?(nowMs: number): boolean;
-  /** As `spin`, for a thread that is armed. */
+  /** Like `spin`, for a thread whose waker is armed. */
   doze(mailboxes: readonly Mailbox[]): boolean;
 };
 
 export class Patience implements Waiting {
   private readonly options: PatienceOptions;
   private readonly wakers: Wakers;
-  /** It looks whether there is no work. */
+  /** Returns true if there is no work. */
   private readonly idle: () => boolean;
   private readonly looks = new Attempts();
   private luck = 0;
   private idleSinceMs = 0;
-  /** It has worked since it dozed last. */
+  /** False if the thread has worked since it last dozed. */
   private rested = true;
 
   constructor(options: PatienceOptions, wakers: Wakers, idle: () => boolean) {
@@ -84,9 +84,9 @@ export class Patience implements Waiting {
   }
 
   /**
-   * The gap between messages is judged before the success of spinning: two threads that both park see each other's
-   * wake-up time, find spinning useless, and would never start. A long gap ends it at once: whoever asks then wakes
-   * somebody, who gets the core sooner from one that parks.
+   * The gap between messages is considered before the success of spinning. Otherwise two parking threads would each see the other's
+   * wake-up time, find spinning useless, and never start. One long gap stops the spinning at once: the next question has to wake its
+   * receiver, which gets a core sooner if the asker parks.
    */
   judgeGap(handled: number, nowMs: number): void {
     if (handled === 0) {
@@ -107,7 +107,7 @@ export class Patience implements Waiting {
     const { spinUs, cores } = this.options;
     if (spinUs === 0 || this.luck <= 0) return false;
     if (this.wakers.busy(atMs, BUSY_MS) > cores) return false;
-    for (const m of mailboxes) if (m.held.length > 0) return false; // half a lane is worth a sleep
+    for (const m of mailboxes) if (m.held.length > 0) return false; // Waiting for half a lane to empty is too long to spin.
     return this.looks.try(this.look);
   }
 
@@ -121,7 +121,7 @@ export class Patience implements Waiting {
     return false;
   };
 
-  /** The armed thread blocks until it is woken; false when nothing has come, or it may not block. */
+  /** Blocks the armed thread until it is woken. Returns false if nothing has arrived or the thread may not block. */
   doze(mailboxes: readonly Mailbox[]): boolean {
     if (this.rested) return false;
     this.rested = true;

@@ -11,8 +11,8 @@ const VIEW_DEADLINE_MS = 2000;
 const POOL_DEADLINE_MS = 60_000;
 
 /**
- * Rejects when `promise` has not settled in time; what it does later is nobody's concern any more. With `holds: false` the wait
- * does not keep the process alive.
+ * Rejects when `promise` has not settled in time; a later result is ignored. With `holds: false` the wait does not keep the process
+ * alive.
  */
 export const withDeadline = <T>(
   promise: Promise<T>,
@@ -68,7 +68,7 @@ export const portOf = (
   };
 };
 
-/** Closes its io once; whoever asks again learns how that goes. */
+/** Closes the actor's io once. Later calls return the same promise. */
 export const closeIo = (mailbox: Mailbox): Promise<void> => {
   const { adapter } = mailbox;
   if (adapter !== undefined) {

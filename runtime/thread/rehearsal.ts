@@ -26,15 +26,15 @@ import { controlBytes } from '../trace/sight.ts';
 import { withDeadline } from './port.ts';
 import { Residence } from './residence.ts';
 
-/** The actor on the thread, and the one that writes to it from nowhere. */
+/** The indices of the actor on the thread and of its simulated sender. */
 const PLAYER = 0;
 const PROMPTER = 1;
 const NAMES = ['player', 'prompter'] as const;
 const LANE_WORDS = 1 << 10;
-/** Enough for V8 to compile what each of them runs a second time, for speed. */
+/** Enough incarnations for V8 to recompile their code with optimisation. */
 const LIVES = 10;
 const LINES_A_LIFE = 8;
-/** Of a fraction of a second. */
+/** A generous limit: a rehearsal takes a fraction of a second. */
 const DEADLINE_MS = 30_000;
 
 const player = address('player', { line: { n: u32, text: str }, fall: {} });
@@ -100,7 +100,7 @@ const setupOf = (): ThreadSetup => ({
   },
 });
 
-/** What the thread tells, one wait at a time. */
+/** Waits for events of the thread, one at a time. */
 class Audience {
   private awaited: ((event: ThreadEvent) => boolean) | undefined;
   private settle: () => void = () => {};
@@ -117,7 +117,7 @@ class Audience {
   }
 }
 
-/** Told, and told again to the incarnation that was granted beforehand, which falls as well: poison. */
+/** Matches the second crash: the message is retried after the granted restart, crashes the actor again, and becomes poison. */
 const hasFallen = (event: ThreadEvent): boolean =>
   event.kind === 'crash' && event.outcome === 'waits';
 const lastLine = (event: ThreadEvent): boolean =>
@@ -164,7 +164,7 @@ const play = async (
   thread.retire();
 };
 
-/** Rejects when the thread does not do as it should: it would not do for an actor either. */
+/** Rejects if the rehearsal fails, because the thread could not run a real actor either. */
 export const rehearse = async (): Promise<void> => {
   const setup = setupOf();
   const audience = new Audience();

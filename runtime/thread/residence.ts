@@ -47,7 +47,7 @@ import { Telling } from './telling.ts';
 import { unhandledOn } from './unhandled.ts';
 import { suspensionOf, Wiring } from './wiring.ts';
 
-/** The way out of the thread. */
+/** The thread's interface to the main thread. */
 export type Outside = {
   readonly main: MainControl;
   readonly post: (event: ThreadEvent) => void;
@@ -67,13 +67,13 @@ export class Residence implements ThreadControl {
   private readonly shell: Shell;
   private readonly host: Host;
   private readonly loaded = new Map<number, Loaded>();
-  /** What is being done to an actor: openings and closings take their turns. */
+  /** The latest pending operation on each actor. Opening and closing run one at a time. */
   private readonly turns = new Map<number, Promise<unknown>>();
   private readonly mailboxes = new Map<number, Mailbox>();
   private readonly passivations = new Map<Mailbox, Passivation>();
   private readonly wiring: Wiring;
   private readonly reportUnhandled: (mailbox: Mailbox) => void;
-  /** A new thread is told to load, to connect and to open all at once. */
+  /** Later calls await this, because a new thread receives `load`, `connect` and `open` together. */
   private loading: Promise<unknown> | undefined;
 
   constructor(setup: ThreadSetup, outside: Outside) {
@@ -148,7 +148,7 @@ export class Residence implements ThreadControl {
   }
 
   async spread(declarations: readonly (readonly [number, Declaration])[]): Promise<void> {
-    const { openLines } = await import('../remote/lines.ts'); // libp2p comes with it
+    const { openLines } = await import('../remote/lines.ts'); // This also loads libp2p.
     await this.loading;
     const { host, machine, setup, wiring, shell, loaded, mailboxes, telling, outside } = this;
     const ground = { host, machine, setup, wiring, shell, loaded, mailboxes, telling, outside };
@@ -156,11 +156,11 @@ export class Residence implements ThreadControl {
   }
 
   open(actor: number): Promise<void> {
-    if (this.setup.places[actor]!.at !== undefined) return Promise.resolve(); // it begins with its node
+    if (this.setup.places[actor]!.at !== undefined) return Promise.resolve(); // A stand-in starts with its remote node.
     return this.inTurn(actor, async () => {
       await this.loading;
       await this.begin(actor);
-      // Before what it begins may keep the thread: waiting for a processor is not held against one that is known.
+      // Identify the thread before the actor's work can block it. Only then do deadlines exclude its waits for a processor.
       setImmediate(() => this.custody.identify());
     });
   }
@@ -197,7 +197,7 @@ export class Residence implements ThreadControl {
     return discarded;
   }
 
-  /** Nobody lives here any more, and nobody will. */
+  /** Stops the shell permanently, once the thread has no actors left. */
   retire(): void {
     this.shell.stop();
     this.machine.wakers.rouse(this.setup.thread);
@@ -270,12 +270,12 @@ export class Residence implements ThreadControl {
     this.maySleep(mailbox, entry);
   }
 
-  /** Opens its io and starts its core. */
+  /** Opens the actor's io and starts its core. */
   private async enliven(mailbox: Mailbox, entry: Loaded): Promise<void> {
     const { io, core } = entry.actor;
     if (io !== undefined) {
       const { config, dataDir } = entry.resident;
-      const { mkdirSync } = await import('node:fs'); // a millisecond that only io needs
+      const { mkdirSync } = await import('node:fs'); // The import takes a millisecond, and only io needs it.
       mkdirSync(dataDir, { recursive: true, mode: 0o700 });
       const { custody, setup, outside } = this;
       const traceparent = (): string => this.sight.traceparent();
@@ -312,7 +312,7 @@ export class Residence implements ThreadControl {
     this.passivations.delete(mailbox);
   }
 
-  /** Runs `work` after what is being done to this actor; at once when that is nothing. */
+  /** Runs `work` after the pending operations on this actor, or at once if there are none. */
   private inTurn(actor: number, work: () => Promise<void>): Promise<void> {
     const before = this.turns.get(actor);
     const mine = before === undefined ? work() : before.then(work, work);
@@ -334,15 +334,15 @@ export class Residence implements ThreadControl {
     void this.inTurn(index, () => this.renew(mailbox, fall));
   }
 
-  /** Closes what crashed and, where its supervisor has granted it, begins the next incarnation at once. */
+  /** Closes the crashed actor and, if its supervisor has granted a restart, starts the next incarnation at once. */
   private async renew(mailbox: Mailbox, { reason, crash, dump }: Fall): Promise<void> {
     const { index } = mailbox;
     if (this.mailboxes.get(index) !== mailbox) return; // closed meanwhile, by its supervisor
     const { at } = this.setup.places[index]!;
-    // It has no state that another life could begin with.
+    // A stand-in has no state from which a new incarnation could start.
     if (at !== undefined) return this.giveUp(crash());
     const { register } = this.machine;
-    // Without room it would only fail again at once.
+    // With a full disk, the actor would fail again at once.
     const granted = reason !== 'no-room' && register.claim(index);
     if (granted) {
       register.end(index, 'down', 'crash');
@@ -365,10 +365,10 @@ export class Residence implements ThreadControl {
     }
     register.begin(index);
     this.telling.later(() => ({ kind: 'restarted', actor: index }));
-    this.shell.again(); // now: the next turn of the event loop is a good part of a restart
+    this.shell.again(); // Waiting for the next turn of the event loop would add much to the restart time.
   }
 
-  /** What cannot be closed or opened again needs a new thread. */
+  /** Ends the thread, because an actor that cannot be closed or reopened needs a new one. */
   private giveUp(before: Crash, error?: unknown): void {
     if (this.shell.stopped) return;
     this.shell.stop();
@@ -377,7 +377,7 @@ export class Residence implements ThreadControl {
     this.outside.exit();
   }
 
-  /** Its start has failed: the report of it, before the failure itself is told. */
+  /** Sends the crash dump of a failed start, before the failure itself is reported. */
   private dump(mailbox: Mailbox, error: unknown): void {
     const { index: actor, path, out } = mailbox;
     const reason = crashReason(error);

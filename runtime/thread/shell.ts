@@ -1,8 +1,8 @@
 /**
- * One shell a thread: drains lanes, steps cores, carries out their effects at once, parks when there is nothing to do.
- * Supervision is seen first, then what was held, then data in quanta; one clock reading a pass; publishing in groups.
+ * Each thread has one shell. It drains lanes, steps cores, carries out their effects at once, and parks when idle. A pass handles
+ * supervision changes, then held output, then data in quanta. Clock readings and publishing are batched.
  */
-import { performance } from 'node:perf_hooks'; // the global one is looked up each time
+import { performance } from 'node:perf_hooks'; // The global `performance` costs a lookup at each use.
 import { unixMs } from '#native/clock.ts';
 import type { Lane } from '#native/lanes/lane.ts';
 import type { Register } from '#native/lanes/register.ts';
@@ -15,11 +15,11 @@ import { onceNextTurn } from './next-turn.ts';
 import { Pace, TURN_MS } from './pace.ts';
 import { Patience, type PatienceOptions, type Waiting } from './patience.ts';
 
-/** Messages of one drain before the event loop gets its turn; or so many as take TURN_MS. */
+/** The most messages that one drain handles before it yields to the event loop. It also yields after TURN_MS. */
 const BUDGET = 1024;
-/** Time that is dozed away does not count there; but the event loop gets its turn after so long. */
+/** Time spent dozing does not count towards TURN_MS, but the shell yields to the event loop after this long. */
 const TURN_MAX_MS = 10;
-/** Unix time is read again after so long. */
+/** The interval at which Unix time is read again. */
 const UNIX_FRESH_MS = 0.5;
 
 /** What the shell works with. */
@@ -29,7 +29,7 @@ export type Machine = {
   readonly pool: SlabPool;
 };
 
-/** What its last step has said leaves first. */
+/** A stopping actor has ended only when the messages of its last step have been sent. */
 const hasEnded = ({ ending, held }: Mailbox): boolean => ending !== undefined && held.length === 0;
 
 export class Shell {
@@ -37,7 +37,7 @@ export class Shell {
   /** The mailbox whose step runs, for the report of a crash. */
   inHand: Mailbox | undefined;
   stopped = false;
-  /** How the thread waits: another one where messages come from elsewhere, too. */
+  /** The thread's waiting strategy. It is replaced on a thread that also gets messages from outside the lanes. */
   patience: Waiting;
   private readonly thread: number;
   private readonly machine: Machine;
@@ -50,14 +50,14 @@ export class Shell {
   private running = false;
   private queued = false;
   private readonly askForTurn = onceNextTurn(() => this.due());
-  /** A wait is open that nobody has settled. */
+  /** True while an asynchronous wait on the waker is pending. */
   private waiting = false;
   private epoch = -1;
   private readonly pace = new Pace();
   private passMs = 0;
-  /** The clock as it was read last, 0 = time has gone by since. */
+  /** The last reading of the clock, or 0 if that is stale. */
   private clockMs = 0;
-  /** So many messages of the mailbox in hand were timed one by one in this pass, and their time together. */
+  /** How many messages of the current mailbox were timed individually in this pass, and their total time. */
   private lapped = 0;
   private lappedMs = 0;
   private longestMs = 0;
@@ -71,11 +71,11 @@ export class Shell {
     on: {
       readonly ending: (mailbox: Mailbox) => void;
       readonly crash: (mailbox: Mailbox, error: unknown) => void;
-      /** It sleeps, and a message has come. */
+      /** Called when a message has arrived for a passivated actor. */
       readonly waking: (mailbox: Mailbox) => void;
-      /** The thread comes from elsewhere, or has woken others: what follows does not follow on the last step. */
+      /** Called when the thread resumes or has woken others, so that the next step does not directly follow the previous one. */
       readonly pause: () => void;
-      /** Nothing but its actors is under way on the thread. */
+      /** Whether the thread has nothing in progress apart from its actors' steps. */
       readonly mayBlock: () => boolean;
     },
   ) {
@@ -121,7 +121,7 @@ export class Shell {
     this.stopped = true;
   }
 
-  /** The longest that its actors have kept the event loop from others since this was asked last, in one go. */
+  /** Returns the longest time for which the actors have blocked the event loop in one pass since the last call. */
   takeLongestMs(): number {
     const { longestMs } = this;
     this.longestMs = 0;
@@ -161,18 +161,18 @@ export class Shell {
     this.run();
   };
 
-  /** Messages come in from elsewhere: whoever says so runs `due` when all of them are there. */
+  /** Defers the drain while messages arrive from outside the lanes. The caller must call `due` once all have arrived. */
   gather(): void {
     this.queued = true;
   }
 
-  /** At once what `soon` has announced. Not from within a step. */
+  /** Runs the drain that `soon` has scheduled right away. It must not be called from within a step. */
   readonly again = (): void => {
     this.queued = false;
     this.run();
   };
 
-  /** What `soon` has announced, if it has not been done since. */
+  /** Runs the drain that `soon` has scheduled, unless it has already run. */
   readonly due = (): void => {
     if (this.queued) this.again();
   };
@@ -204,7 +204,7 @@ export class Shell {
         if (nowMs - beganMs < TURN_MAX_MS) busySinceMs = nowMs;
         continue;
       }
-      // What else runs a parked thread (a timer, io) leaves its wait open: whoever wakes the thread settles that one.
+      // If a timer or io has run the parked thread, its earlier wait is still pending, and the next wake-up settles that wait.
       if (this.waiting) return;
       const wait = wakers.wait(thread);
       if (!wait.async) {
@@ -217,13 +217,13 @@ export class Shell {
     }
   }
 
-  /** Makes visible; a receiver that is awake sees it, one that sleeps is woken only by `flush`. */
+  /** Publishes the written messages. A receiver that is awake sees them, but only `flush` wakes a sleeping one. */
   private publish(): void {
     for (const lane of this.dirty) lane.publish();
     if (this.machine.pool.unsettled) this.machine.pool.settle();
   }
 
-  /** Makes everything visible and wakes whoever sleeps. */
+  /** Publishes all written messages and wakes their sleeping receivers. */
   flush(): void {
     const { dirty } = this;
     for (let k = 0; k < dirty.length; k++) {
@@ -233,11 +233,11 @@ export class Shell {
       this.machine.wakers.wake(lane.to);
     }
     if (dirty.length > 0) this.onPause();
-    while (dirty.length > 0) dirty.pop(); // to set its length takes forty times as long
+    while (dirty.length > 0) dirty.pop(); // Setting the length to 0 takes forty times as long.
     if (this.machine.pool.unsettled) this.machine.pool.settle();
   }
 
-  /** Publishes what so many steps have written, if they are enough. Returns how many steps still wait for that. */
+  /** Publishes the output once enough steps have accumulated. Returns the number of steps that are still unpublished. */
   private group(steps: number): number {
     const { publishEvery } = this.pace;
     if (steps < publishEvery) return steps;
@@ -247,7 +247,7 @@ export class Shell {
     return 0;
   }
 
-  /** One message is timed by itself, without what it takes to wake its receivers. */
+  /** Times a single message, excluding the time to wake its receivers. */
   private lap(account: Account, beganMs: number): void {
     const elapsedMs = performance.now() - beganMs;
     account.time(1, elapsedMs);
@@ -261,7 +261,7 @@ export class Shell {
     const { quantum, publishEvery } = this.pace;
     const { account, steps } = mailbox;
     while (n < quantum && lane.peek() >= 0) {
-      // Whoever the first one is passed on to wakes up while the rest is handled.
+      // The first message's output is flushed at once, so that its receivers wake up while the rest is handled.
       const isFirst = n === 0 && lane.twin === undefined;
       const beganMs = account.each ? performance.now() : 0;
       const most = isFirst || beganMs > 0 ? 1 : Math.min(quantum - n, publishEvery - since);
@@ -330,7 +330,7 @@ export class Shell {
     return n;
   }
 
-  /** One pass over everything; how many messages were handled. */
+  /** Makes one pass over all mailboxes, and returns the number of messages handled. */
   private pass(): number {
     this.onPause();
     let nowMs = this.clockMs === 0 ? performance.now() : this.clockMs;
@@ -370,7 +370,7 @@ export class Shell {
     return total;
   }
 
-  /** Nothing waits that its actors could handle now. */
+  /** Whether the thread's actors have nothing that they could handle now. */
   idle(): boolean {
     const { register, pool } = this.machine;
     if (register.epoch() !== this.epoch) return false;

@@ -10,13 +10,13 @@ export class Telling {
     this.outside = outside;
   }
 
-  /** After what is to be told first. */
+  /** Sends the event at once, after any deferred events. */
   now(event: ThreadEvent): void {
     this.tell();
     this.outside(event);
   }
 
-  /** When the messages at hand have had their turn, or before the next event: in order all the same. */
+  /** Defers the event until the waiting messages have had their turn, or until `now` is called. The order is preserved. */
   later(event: () => ThreadEvent): void {
     this.untold.push(event);
     this.waiting ??= setImmediate(() => {
@@ -25,15 +25,15 @@ export class Telling {
   }
 
   /**
-   * For news that may end the thread. Answers to calls of the main thread leave in microtasks, and these go first. The event loop
-   * gets no turn, in which the next incarnation could be opened.
+   * Sends an event that may end the thread. Answers to the main thread's calls leave in microtasks, so they go first. The event loop
+   * gets no turn before the event is sent, because the next incarnation could be opened in that turn.
    */
   last(event: ThreadEvent): void {
     process.nextTick(() => this.now(event));
   }
 
   private tell(): void {
-    // A moment that is still to come would be the next event's, and come too early for that one.
+    // Cancel the pending callback, which would send the next deferred event too early.
     clearImmediate(this.waiting);
     this.waiting = undefined;
     for (const event of this.untold.splice(0)) this.outside(event());

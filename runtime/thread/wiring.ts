@@ -1,7 +1,7 @@
 /**
- * The lanes of a thread. The main thread lays those that its actors are known to need before the first start. The others are
- * laid by the actors themselves, each at its first message to somebody who came later or whose address it was told: it
- * writes at once, and the receiver learns of the lane by way of the main thread.
+ * The lanes of a thread. The main thread creates those that are known before the first start. An actor creates any other lane itself,
+ * at its first message to an actor that was started later or whose address it has received. The sender writes at once, and the
+ * receiver learns of the lane through the main thread.
  */
 import { giveUpMemory } from '#native/lanes/ballast.ts';
 import { type Declaration, isDelivery } from '#native/lanes/fields.ts';
@@ -15,10 +15,10 @@ import type { Beat, Link, ServiceTable, ThreadSetup } from '../system/thread.ts'
 import { attachInput, type Lanes } from './birth.ts';
 import type { Machine } from './shell.ts';
 
-/** Of an actor whose place does not say. */
+/** The default for an actor whose place has no mailbox settings. */
 const MAILBOX = { depth: 4096, onFull: 'backpressure' } as const;
 
-/** What an actor waits for, if it does. */
+/** Returns the receiver or slab that an actor is blocked on, if any. */
 export const suspensionOf = (mailbox: Mailbox, links: readonly Link[]): Beat['suspended'] => {
   const lane = mailbox.held.first();
   if (lane === undefined) return [];
@@ -28,7 +28,7 @@ export const suspensionOf = (mailbox: Mailbox, links: readonly Link[]): Beat['su
 };
 
 const partFrom = (mailbox: Mailbox, actors: readonly number[]): boolean => {
-  mailbox.lives(); // whoever watches them has to learn of their end first
+  mailbox.lives(); // Watchers must first learn that these actors have ended.
   if (!mailbox.receipts.part(actors)) return false;
   mailbox.routes.part(actors);
   mailbox.deliveries.part(actors);
@@ -89,7 +89,7 @@ export class Wiring implements Lanes {
     const delivers = declaration === undefined || Object.values(declaration).some(isDelivery);
     const fresh = delivers ? new SharedArrayBuffer(confirmationsBytes) : undefined;
     const confirmed = known?.confirmed ?? fresh;
-    // The room of a mailbox is shared among its senders: each further one gets what would be its part now.
+    // A mailbox's depth is shared among its senders. A new sender gets the depth divided by the current number of senders.
     const share = declaration === undefined ? 1 : this.machine.register.senders(to, 1);
     const link: Link = {
       ...{ from, to, onFull, answersOnly: declaration === undefined },
@@ -128,8 +128,8 @@ export class Wiring implements Lanes {
   }
 
   /**
-   * Lanes are recognised by the object of their memory, and each message over a port makes a new object for the same memory. A lane
-   * comes again when more than answers are to travel in it, or because it was laid on this thread.
+   * Lanes are identified by their buffer object, but each message over a port creates a new object for the same memory. A known lane
+   * arrives again when it is upgraded to carry more than answers, or when it was created on this thread.
    */
   private asKnown(link: Link): Link {
     const { from, to, id } = link;
