@@ -24,15 +24,15 @@ export type FetchOutcome =
     }
   | { readonly outcome: 'unknown-topic' | 'unavailable' };
 
-/** A fetch ends with the record with which it reaches this size. */
+/** A fetch stops after the record that brings it to this size. */
 export const FETCH_BYTES_MAX = 4 << 20;
 
 export type Bus = {
   /** Appends a batch. Resolves when it is durable, with one outcome for each message, in order. */
   publish(batch: readonly Publish[]): Promise<readonly PublishOutcome[]>;
   /**
-   * Returns what there is now, without waiting: at most `recordsMax` records and about 4 MiB. Older
-   * records come first, so that a consumer that is behind advances in all partitions alike.
+   * Returns the available records without waiting: at most `recordsMax` records and about 4 MiB. Older records come first, so that a
+   * lagging consumer advances evenly in all partitions.
    */
   fetch(
     topic: string,

@@ -92,8 +92,8 @@ const droppingOf = (store: Store) => {
     groups: (topic: string): readonly string[] => groups.all(topic).map(({ grp }) => grp),
     forgetGroup: (topic: string, group: string): void => void forget.run(topic, group),
     /**
-     * Deletes the oldest few records of each partition that every group of the topic has finished.
-     * Returns how many bytes that were.
+     * Deletes, in each partition, the oldest few records that every group of the topic has finished. Returns the number of bytes
+     * freed.
      */
     dropFinished: (topic: string): number => {
       let freed = 0;
@@ -104,10 +104,7 @@ const droppingOf = (store: Store) => {
       }
       return freed;
     },
-    /**
-     * Deletes the oldest records, even if groups have not read them, until `bytes` are free.
-     * Returns how many were deleted.
-     */
+    /** Deletes the oldest records, even if groups have not read them, until `bytes` are freed. Returns the number of bytes freed. */
     dropOldest: (topic: string, partitions: number, bytes: number): number => {
       let freed = 0;
       while (freed < bytes) {

@@ -32,11 +32,11 @@ export type EmbeddedSettings = {
   readonly topicBytesMax: number;
   readonly now: () => number;
   /**
-   * From now on publishing fails with `unavailable`, because the disk refuses or a topic is full.
-   * Called once for each reason.
+   * Called when publishing starts to fail with `unavailable`, because a disk write fails or a topic is full. It is called once for
+   * each reason.
    */
   readonly failed: (reason: string) => void;
-  /** Publishing works again; `text` says what does. */
+  /** Called when publishing works again. `text` describes what has recovered. */
   readonly recovered: (text: string) => void;
   /** The end of each partition of a topic. Called when the log is opened and after each batch. */
   readonly ends?: (topic: string, ends: readonly number[]) => void;
@@ -73,8 +73,8 @@ const sizeOf = (message: Publish): number =>
   message.value.length + message.key.length + OVERHEAD_BYTES;
 
 /**
- * Finished records are deleted while less than this share of a topic is free. A topic that was
- * reported as full is reported as free again only then, and not after each deleted record.
+ * Finished records are deleted while less than this share of a topic is free. A full topic is reported as recovered only once this
+ * share is free, not after each deleted record.
  */
 const ROOM_SHARE = 1 / 8;
 
@@ -91,7 +91,7 @@ const tellFull = (book: Book, topic: string): void => {
   );
 };
 
-/** Deletes a few finished records, and more while fewer than `bytes` are freed. Returns how many are. */
+/** Deletes finished records in small batches, at least one batch, until `bytes` are freed. Returns the number of bytes freed. */
 const dropFinished = (log: EmbeddedLog, topic: string, bytes: number): number => {
   for (let freed = 0; ; ) {
     const more = log.dropFinished(topic);
@@ -100,7 +100,7 @@ const dropFinished = (log: EmbeddedLog, topic: string, bytes: number): number =>
   }
 };
 
-/** A group that has not appeared so long after the start has been taken out of the topology. */
+/** A group that has not appeared within this time after startup is assumed to have been removed from the topology. */
 const ABSENT_MS = 600_000;
 
 /** Forgets the marks of groups that are gone, which would never move again. True if there were any. */
@@ -116,7 +116,7 @@ const forgetAbsent = ({ settings, log, present, openedMs }: Book, topic: string)
   return absent.length > 0;
 };
 
-/** True when there is room for so many more bytes, after deleting what may be deleted. */
+/** Deletes records where necessary and allowed. Returns true if the topic then has room for `bytes` more. */
 const makeRoom = (book: Book, topic: string, bytes: number): boolean => {
   const { settings, log, used, full } = book;
   const { topicBytesMax, partitions } = settings;
@@ -211,7 +211,7 @@ const committed = ({ settings, log, marks }: Book, topic: string, group: string)
   return written.map((mark, part) => Math.max(mark, newer[part] ?? 0));
 };
 
-/** A position behind the end was read from another log. */
+/** A position past the end of the partition must come from a different log. */
 const isThere = (position: number, end: number): boolean =>
   position !== BEGINNING && position <= end;
 
@@ -249,7 +249,7 @@ const bookOf = (settings: EmbeddedSettings): Book => {
   const log = openLog(settings.file);
   const { topics } = settings;
   const stored = log.ends();
-  // With fewer partitions than before, the records of the others would never be read.
+  // The partition count never shrinks, because the records in the removed partitions would never be read.
   const partitions = Math.max(settings.partitions, ...stored.map(({ partition }) => partition + 1));
   const next = new Map(topics.map((topic) => [topic, new Array<number>(partitions).fill(0)]));
   for (const { topic, partition, end } of stored) {

@@ -6,7 +6,7 @@
  */
 import { address, atom, blob, f64, list, oneOf, question, str, u32 } from '../actor.ts';
 
-/** A position: the beginning of the partition, also when older records have been deleted. */
+/** The position that stands for the start of a partition, even after older records have been deleted. */
 export const BEGINNING = -1;
 
 export const bus = address('bus', {

@@ -23,12 +23,12 @@ export type Outgoing = {
   readonly headers?: { readonly [name: string]: string };
 };
 
-/** The answer to an attempt, and the end of the pause before the next one. */
+/** The result of a publish attempt, or the timer message that ends the backoff before a retry. */
 export type PublisherMessage =
   | {
       readonly kind: 'published';
       readonly topic: string;
-      /** Which record of the publisher it is about. */
+      /** Identifies the record within its publisher. */
       readonly id: number;
       readonly result: Answered<typeof bus, 'publish'>;
     }
@@ -39,27 +39,29 @@ type Attempt<R> = { readonly id: number; readonly record: R; failures: number };
 export type Publisher<R extends Outgoing = Outgoing> = {
   readonly topic: string;
   /**
-   * Records on their way at once. Those that the bus did not take count only while it takes no others, so that one
-   * partition without a leader does not hold up its topic.
+   * Maximum number of records in flight. Records being retried count only while the bus accepts no others, so that one partition
+   * without a leader does not block its topic.
    */
   readonly inFlightMax: number;
-  /** The next record of a key goes out when the bus has the one before. Otherwise a repeated one may be overtaken. */
+  /** If true, a record waits until the bus has the previous one with its key. Otherwise a retried record may be overtaken. */
   readonly inOrder: boolean;
   readonly deadlineMs: number;
-  /** The pause after a failure: the first one, doubled after each further one up to the last. */
+  /** The backoff starts at `retryFirstMs` and doubles with each failure, up to `retryLastMs`. */
   readonly retryFirstMs: number;
   readonly retryLastMs: number;
   readonly inFlight: Map<number, Attempt<R>>;
   nextId: number;
-  /** Oldest first; those before `next` are gone. */
+  /** Queued records, oldest first. Entries before index `next` have already been sent. */
   waiting: R[];
   next: number;
-  /** By key, what waits behind a record of the same key; only where `inOrder`. */
+  /** Records that wait for an earlier record with the same key, by key. Used only with `inOrder`. */
   readonly behind: Map<string, R[]>;
   behindCount: number;
-  /** The bus did not take the last record that was given to it for the first time. */
+  /** Set when a record fails on its first attempt, and cleared when any record gets a final outcome. */
   isAway: boolean;
-  /** Records in flight that the bus did not take at their last attempt, and how often that happened since the last success. */
+  /**
+   * `failing` counts in-flight records whose last attempt failed. `refusals` counts failures since a record last began or finished.
+   */
   failing: number;
   refusals: number;
 };
@@ -89,7 +91,7 @@ export const publisher = <R extends Outgoing = Outgoing>(
 
 type Fx = Effects<PublisherMessage>;
 
-/** Records that the bus does not have yet: the bound that a core keeps. */
+/** Counts the records that the bus has not accepted yet. The core must keep this number bounded. */
 export const unpublishedCount = ({ inFlight, waiting, next, behindCount }: Publisher): number =>
   inFlight.size + waiting.length - next + behindCount;
 
@@ -116,8 +118,8 @@ const attempt = (
 };
 
 /**
- * While the bus takes nothing, one further record is tried each time that all others have been tried again: it may be one
- * that the bus takes.
+ * While the bus accepts nothing, one more record is admitted after each full round of retries, because the bus might accept that
+ * record.
  */
 const hasRoom = ({ inFlight, inFlightMax, failing, isAway, refusals }: Publisher): boolean => {
   if (inFlight.size < inFlightMax) return true;
@@ -125,7 +127,7 @@ const hasRoom = ({ inFlight, inFlightMax, failing, isAway, refusals }: Publisher
   return isAway ? untried === 0 && refusals >= failing : untried < inFlightMax;
 };
 
-/** Sends what there is room for. */
+/** Sends queued records while the in-flight limit allows. */
 const pump = <R extends Outgoing>(from: Publisher<R>, fx: Fx): void => {
   while (from.next < from.waiting.length && hasRoom(from)) {
     from.refusals = 0;
@@ -133,7 +135,7 @@ const pump = <R extends Outgoing>(from: Publisher<R>, fx: Fx): void => {
     from.inFlight.set(sent.id, sent);
     attempt(from, sent, fx);
   }
-  // Room is given up in large pieces: a list of many thousands is not moved for each record that goes.
+  // The queue is compacted only when over half of it has been sent, so that a long array is not shifted for every record.
   if (from.next * 2 <= from.waiting.length) return;
   from.waiting = from.waiting.slice(from.next);
   from.next = 0;
@@ -151,7 +153,7 @@ export const publish = <R extends Outgoing>(to: Publisher<R>, record: R, fx: Fx)
   pump(to, fx);
 };
 
-/** It is no record of this publisher any more: the next one of its key may go. */
+/** Removes a record from the publisher and releases the next record with the same key. */
 const leave = <R extends Outgoing>(from: Publisher<R>, sent: Attempt<R>, fx: Fx): void => {
   const { key } = sent.record;
   from.inFlight.delete(sent.id);
@@ -165,13 +167,13 @@ const leave = <R extends Outgoing>(from: Publisher<R>, sent: Attempt<R>, fx: Fx)
   pump(from, fx);
 };
 
-/** What became of an attempt. `failed`: it is repeated after a pause; `too-large` and `unknown-topic`: it never will be. */
+/** The outcome of an attempt. A `failed` record is retried after a backoff; `too-large` and `unknown-topic` are final. */
 export type Attempted<R> = {
   readonly record: R;
   readonly outcome: 'published' | 'failed' | 'too-large' | 'unknown-topic';
 };
 
-/** Takes the answer to an attempt; undefined where it is about no record of this publisher. */
+/** Handles the result of an attempt. Returns undefined if this publisher has no such record in flight. */
 export const answered = <R extends Outgoing>(
   from: Publisher<R>,
   { id, result }: Extract<PublisherMessage, { readonly kind: 'published' }>,
@@ -191,7 +193,7 @@ export const answered = <R extends Outgoing>(
   return { record, outcome: outcome === 'ok' ? 'published' : outcome };
 };
 
-/** Each record has a timer of its own: a timer keeps the trace of the step that set it, so a repeated record keeps its trace. */
+/** Schedules a retry. A timer inherits the trace of the step that set it, so one timer per record preserves each record's trace. */
 const pause = (from: Publisher, sent: Attempt<Outgoing>, why: string, fx: Fx): void => {
   const { topic, retryFirstMs, retryLastMs } = from;
   const { id } = sent;
@@ -204,7 +206,7 @@ const pause = (from: Publisher, sent: Attempt<Outgoing>, why: string, fx: Fx): v
     from.isAway = true;
     from.failing++;
   }
-  // However many records fail, the bus is not asked more often.
+  // The backoff grows with the number of failing records, so that the total retry rate stays bounded.
   const pauseMs = Math.round(doubledMs * Math.max(1, from.failing / from.inFlightMax));
   fx.after(pauseMs, { kind: 'publishAgain', topic, id });
   pump(from, fx);
@@ -212,7 +214,7 @@ const pause = (from: Publisher, sent: Attempt<Outgoing>, why: string, fx: Fx): v
 
 type Again = Extract<PublisherMessage, { readonly kind: 'publishAgain' }>;
 
-/** The record whose pause is over: the core may look whether it is still wanted. */
+/** Returns the record whose backoff has ended, so that the core can check whether it is still needed. */
 export const pausing = <R extends Outgoing>(from: Publisher<R>, { id }: Again): R | undefined =>
   from.inFlight.get(id)?.record;
 
@@ -221,7 +223,7 @@ export const publishAgain = (from: Publisher, { id }: Again, fx: Fx): void => {
   if (sent !== undefined) attempt(from, sent, fx);
 };
 
-/** Instead of `publishAgain`, where nobody needs the record any more. */
+/** Drops a record that is no longer needed. Call this instead of `publishAgain`. */
 export const withdraw = <R extends Outgoing>(from: Publisher<R>, { id }: Again, fx: Fx): void => {
   const sent = from.inFlight.get(id);
   if (sent !== undefined) leave(from, sent, fx);

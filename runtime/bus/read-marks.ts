@@ -22,7 +22,7 @@ export const readMarks = (store: Store) => {
   );
   const clear = store.statement<[string]>('DELETE FROM read_marks WHERE topic = ?');
   return {
-    /** Where reading goes on, by partition. Never empty. */
+    /** Returns the next offset to read in each partition. The list is never empty. */
     positions: (topic: string): readonly number[] => {
       const known = new Map(marks.all(topic).map(({ part, next }) => [part, next]));
       const partitions = Math.max(0, ...known.keys()) + 1;
@@ -36,7 +36,7 @@ export const readMarks = (store: Store) => {
       const next = new Map(places.map(({ partition, offset }) => [partition, offset + 1]));
       for (const [partition, offset] of next) move.run(topic, partition, offset);
     },
-    /** Reading begins at the beginning of the topic again. */
+    /** Deletes the marks of a topic, so that it is read from the beginning again. */
     forget: (topic: string): void => void clear.run(topic),
   };
 };

@@ -1,6 +1,6 @@
 /**
- * Reads several topics for a core that keeps what it learns on its disk. How far each has been read is saved in the same
- * transaction, so a crash reads again what was not saved, and loses none of it. The core writes; what is here says what.
+ * Reads several topics for a core that persists its state. Read positions are saved in the same transaction as the state, so unsaved
+ * records are read again after a crash and none is lost. This module tracks what to save; the core does the writing.
  */
 import type { Answered, Effects } from '../actor.ts';
 import type { bus } from './protocol.ts';
@@ -15,14 +15,14 @@ import {
   subscription,
 } from './subscription.ts';
 
-/** A record that was heard. */
+/** The position of a record that has been received. */
 export type RecordPosition<T extends string> = {
   readonly topic: T;
   readonly partition: number;
   readonly offset: number;
 };
 
-/** What the core is told, beside that its io has saved. */
+/** The messages that the core receives for reading, in addition to its io's confirmation of a save. */
 export type ReadingSelf<T extends string = string> =
   | {
       readonly kind: 'fetched';
@@ -35,19 +35,19 @@ export type ReadingSelf<T extends string = string> =
 export type Reading<T extends string> = {
   readonly topics: readonly T[];
   readonly subs: { readonly [K in T]: Subscription };
-  /** What is heard within this time is one transaction and one fsync. */
+  /** Records received within this interval are saved with one transaction and one fsync. */
   readonly saveMs: number;
-  /** Heard, and not yet durable. */
+  /** Records that have been received but not saved yet. */
   unsaved: RecordPosition<T>[];
   saving: boolean;
 };
 
 type Fx<T extends string> = Effects<ReadingSelf<T>>;
 
-/** Beyond it nothing more is asked for until the disk has taken some. */
+/** At this many unsaved records, fetching pauses until some are saved. */
 const UNSAVED_MAX = 4096;
 
-/** `names`: what each topic is called on the bus. */
+/** `names` maps each topic to its name on the bus. */
 export const newReading = <T extends string>(
   topics: readonly T[],
   names: { readonly [K in T]: string },
@@ -61,10 +61,10 @@ export const newReading = <T extends string>(
   };
 };
 
-/** Asks for the next records of a topic, where that is not asked yet. */
+/** Fetches the next records of a topic, unless a fetch is pending or too many records are unsaved. */
 export const readOn = <T extends string>(reading: Reading<T>, topic: T, fx: Fx<T>): void => {
   if (reading.unsaved.length >= UNSAVED_MAX) return;
-  // What `poll` accepts is worked out from the message, which is not possible while `T` is open.
+  // The parameter type of `poll` is inferred from the message type, which is not possible while `T` is generic.
   const anyTopic = fx as unknown as Fx<string>;
   const name: string = topic;
   poll(reading.subs[topic], anyTopic, { kind: 'fetched', topic: name });
@@ -74,7 +74,7 @@ export const saveSoon = <T extends string>({ saving, saveMs }: Reading<T>, fx: F
   if (!saving) fx.after(saveMs, { kind: 'save' }, 'save');
 };
 
-/** Says each record to `hear`, under its trace. undefined: the bus did not answer, and is asked again by itself. */
+/** Passes each record to `hear` under the record's trace. If the fetch failed, schedules a retry and returns undefined. */
 export const received = <T extends string>(
   reading: Reading<T>,
   { topic, result }: { readonly topic: T; readonly result: Answered<typeof bus, 'fetch'> },
@@ -94,7 +94,7 @@ export const received = <T extends string>(
   return records;
 };
 
-/** What is to be saved together with all that it has changed; nothing else is, until `saved`. */
+/** Returns the positions to save together with the state that their records changed. No other save is scheduled until `saved`. */
 export const saveNow = <T extends string>(reading: Reading<T>): readonly RecordPosition<T>[] => {
   const { unsaved } = reading;
   reading.saving = true;
@@ -102,7 +102,7 @@ export const saveNow = <T extends string>(reading: Reading<T>): readonly RecordP
   return unsaved;
 };
 
-/** These are on the disk, so the bus may forget them. */
+/** Called once these positions are on disk. Commits them, so that the bus may delete the records. */
 export const saved = <T extends string>(
   reading: Reading<T>,
   places: readonly RecordPosition<T>[],

@@ -7,7 +7,7 @@ import type { BusPosition } from '#proto/wire/topics.ts';
 export type { BusPosition };
 
 export type BusRecord = BusPosition & {
-  /** When the bus appended it, Unix milliseconds. */
+  /** When the bus appended the record, in Unix milliseconds. */
   readonly timestampMs: number;
   readonly key: string;
   readonly value: Uint8Array;
@@ -64,7 +64,7 @@ const endsAt = (view: DataView, at: number) => {
   return { key, headers, value: headers + view.getUint32(at + 12, true) };
 };
 
-/** Only the values of what `encodeRecords` wrote, as views of `bytes`. */
+/** Decodes only the values from the output of `encodeRecords`, as views of `bytes`. */
 export const recordValues = (bytes: Uint8Array): Uint8Array[] => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const values: Uint8Array[] = [];

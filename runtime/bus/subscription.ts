@@ -1,7 +1,7 @@
 /**
- * The consumer's side of a topic, as plain data for a core: which records come next, and which of
- * them are finished. Records may finish in any order. The mark that the bus is told only moves up
- * to the first unfinished record, so a crash reads every unfinished record again and loses none.
+ * The consumer's side of a topic, as plain data for a core: which records come next, and which are finished. Records may finish in
+ * any order. The committed mark advances only to the first unfinished record, so after a crash every unfinished record is read again
+ * and none is lost.
  */
 import type { Answered, Effects, IoCommands, Resume as ResumeOf } from '../actor.ts';
 import { bus } from './protocol.ts';
@@ -28,8 +28,8 @@ export const subscription = (
     Partial<Pick<Subscription, 'maxRecords' | 'waitMs'>>,
 ): Subscription => ({
   maxRecords: 256,
-  // New records are answered at once, and a restart of the bus ends the question. So a long wait
-  // costs nothing but the wake-up.
+  // The bus answers as soon as there are new records, and a restart of the bus ends the fetch. A long wait therefore costs nothing but
+  // the wake-up.
   waitMs: 5000,
   ...settings,
   positions: [],
@@ -63,10 +63,7 @@ export const poll = <Self extends Resume, Io extends IoCommands, const R extends
 export const traceOf = (records: readonly BusRecord[]): string | undefined =>
   records.findLast(({ headers }) => headers.traceparent !== undefined)?.headers.traceparent;
 
-/**
- * Everything that `body` says belongs to this trace. Without one it belongs to the trace of the
- * current step.
- */
+/** Runs `body` so that its effects belong to `trace`, or to the current step's trace if `trace` is undefined. */
 export const followTrace = <Self extends Resume, Io extends IoCommands>(
   trace: string | undefined,
   fx: Effects<Self, Io>,
@@ -85,10 +82,7 @@ export const follow = <Self extends Resume, Io extends IoCommands>(
   body: () => void,
 ): void => followTrace(traceOf(records), fx, body);
 
-/**
- * `retryMs` > 0: the fetch failed, and has to be repeated after this time (50 ms, doubled up to 5
- * s).
- */
+/** If `retryMs` is above 0, the fetch failed and must be retried after that delay (50 ms, doubling up to 5 s). */
 export type Fetched = { readonly records: readonly BusRecord[]; readonly retryMs: number };
 
 export const onFetched = (sub: Subscription, result: Answered<typeof bus, 'fetch'>): Fetched => {
@@ -110,7 +104,7 @@ export const onFetched = (sub: Subscription, result: Answered<typeof bus, 'fetch
   return { records, retryMs: 0 };
 };
 
-/** The record is finished and will not be needed again. */
+/** Marks a record as finished, which means that it will not be needed again. */
 export const done = (sub: Subscription, partition: number, offset: number): void => {
   const open = sub.open[partition];
   const at = open === undefined ? -1 : open.indexOf(offset);
@@ -127,7 +121,7 @@ export const done = (sub: Subscription, partition: number, offset: number): void
 export const openCount = (sub: Subscription): number =>
   sub.open.reduce((sum, open) => sum + open.length, 0);
 
-/** Tells the bus how far everything is finished, when that has changed. */
+/** Commits the marks to the bus if they have advanced. */
 export const commitMark = <Self extends Resume, Io extends IoCommands>(
   sub: Subscription,
   fx: Effects<Self, Io>,

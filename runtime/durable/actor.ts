@@ -9,8 +9,8 @@ import { ioOf } from './io.ts';
 import { KEEPER, type Keeping } from './keeping.ts';
 
 /**
- * Keys stay with their member, also with one that has ended for good. Another member would take its letters for those that it has
- * confirmed, since their numbers are lower.
+ * A key always maps to the same pool member, even one that has stopped permanently. Another member would mistake the key's letters
+ * for duplicates, because their sequence numbers are lower than those it has confirmed.
  */
 const membersOf = (to: Address, path: string, places: readonly ActorPlace[]) => {
   const members = places
@@ -33,7 +33,7 @@ export const keeperOf = (
   const to: Address = { ...self, name: keeping.actor, branch: `.${keeping.path}` };
   const pathOf = (actor: number): string => {
     const { path, origin } = places[actor]!;
-    // Each node may start an actor of that name, and the deliveries of one must not pass for repetitions of another's.
+    // Several nodes may start an actor with this name. The node prefix keeps their deliveries from being mistaken for duplicates.
     const isLocalName = origin !== undefined && keeping.writer !== undefined;
     return isLocalName ? `${programPath(keeping.writer)}.${path}` : path;
   };

@@ -6,30 +6,30 @@ import type { Address, Core, Delivered, DeliveryOutcome } from '../actor.ts';
 import type { Message, Received } from '../mailbox/message.ts';
 
 type Own =
-  /** These are on disk, or in the topic. */
+  /** These deliveries have been written to disk or to the topic. */
   | { readonly kind: '\0kept'; readonly deliveries: readonly Delivered[] }
-  /** It can never be kept. */
+  /** This delivery can never be stored. */
   | { readonly kind: '\0refused'; readonly delivery: Delivered; readonly why: string }
-  /** The next one for the actor. */
+  /** The next stored message to deliver to the receiver. */
   | { readonly kind: '\0due'; readonly seq: number; readonly message: Message }
   | { readonly kind: '\0ended'; readonly seq: number; readonly result: DeliveryOutcome };
 export type Self = Received | Own;
 
 export type Commands = {
   keep: Received & { readonly delivery: Delivered };
-  /** This one has been handled, or never will be. */
+  /** Deletes the letter with this sequence number, which has been handled or never will be. */
   ended: number;
-  /** This one stays on disk until the next start, and makes room for those of other members. */
+  /** Leaves the letter on disk until the next start, and frees its in-flight slot for letters to other pool members. */
   left: number;
-  /** Reads the topic until the end. */
+  /** Starts delivering stored letters, and reads the topic, if there is one, until the mailbox closes. */
   read: null;
 };
 
 type Step = Core<object, null, Self, Commands>['step'];
-/** What the runtime's own effects have beyond those of an actor. */
+/** An additional effect that only the runtime's own actors use. */
 type Refusing = { refuse(delivery: Delivered): void };
 
-/** `to` is the actor itself; of a pool, `memberFor` gives the member that is to have a message. */
+/** `to` is the receiver. If the receiver is a pool, `memberFor` selects the member for each message. */
 export const coreOf = (
   to: Address,
   memberFor?: (message: Message) => Address,
@@ -52,7 +52,7 @@ export const coreOf = (
       }
       case '\0ended': {
         const { seq, result } = message;
-        // One that has ended for good may be there again after the next start of the system.
+        // A receiver that has stopped permanently may run again after the system restarts, so the letter stays stored.
         if (!result.ok && result.reason !== 'poison') return memberFor && fx.io('left', seq);
         if (!result.ok)
           fx.log('error', 'a message is discarded, because it crashed its receiver too often');

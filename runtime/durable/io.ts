@@ -11,19 +11,19 @@ import { type Letters, openLetters } from './store.ts';
 
 export type Sent = { readonly letter: Letter; readonly delivery: Delivered };
 
-/** With the actor at once: fewer than a sender may have unconfirmed. */
+/** Limits on the letters in flight to the receiver. The count is below a sender's limit of unconfirmed deliveries. */
 const OPEN_MAX = 256;
 const OPEN_BYTES = 16 << 20;
 const NAMED_MAX = 64;
 const MIB = 1 << 20;
-/** It has room again when this share is free, and not after each message. */
+/** A full mailbox accepts messages again once this share is free, not after each handled message. */
 const ROOM_SHARE = 1 / 8;
 
 /** Hands letters to the core in their order. */
 const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>) => {
   const open = openerOf(declaration);
   const sizes = new Map<number, number>();
-  // After a change of layout a whole backlog fails for one reason, which is said once.
+  // After a layout change a whole backlog fails for the same reason, so each error text is logged only once.
   const named = new Set<string>();
   let openBytes = 0;
   let last = 0;
@@ -56,7 +56,7 @@ const handing = (letters: Letters, declaration: Declaration, port: IoPort<Self>)
   };
 };
 
-/** What is asked for within one turn of the event loop is done together. */
+/** Coalesces all calls made within one turn of the event loop into a single run of `work`. */
 const gathered = (work: () => void): (() => Promise<void>) => {
   let gathering: Promise<void> | undefined;
   return () => {

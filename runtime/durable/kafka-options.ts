@@ -1,4 +1,4 @@
-/** Checks the option `kafka` of a program. A mistake in it would else look like brokers that are away, or leave TLS out unnoticed. */
+/** Validates a program's `kafka` option. Otherwise a mistake would look like unreachable brokers, or silently disable TLS. */
 import { z } from 'zod';
 import { brokers, sasl } from '../bus/kafka/access.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Remembers of each partition which record was read last. An offset alone cannot tell a topic from another one that was made under
- * its name, because the offsets of both begin at 0.
+ * Remembers the last record read from each partition. An offset alone cannot reveal that a topic was recreated under the same name,
+ * because offsets start at 0 in both topics.
  */
 import { createHash } from 'node:crypto';
 import type { Store } from '#native/store.ts';
@@ -10,11 +10,11 @@ export const LAST_RECORDS_TABLE = `
   CREATE TABLE last_records (topic TEXT NOT NULL, part INTEGER NOT NULL, digest TEXT NOT NULL,
     PRIMARY KEY (topic, part)) WITHOUT ROWID;`;
 
-/** The time belongs to it, because a sender may write the same letters into the new topic. */
+/** The digest includes the timestamp, because a sender may write the same letters to a recreated topic. */
 const digestOf = ({ timestampMs, value }: BusRecord): string =>
   createHash('sha256').update(`${timestampMs} `).update(value).digest('base64');
 
-/** What writes has to be called within the transaction that changes the marks. */
+/** `note` and `forget` must be called within the transaction that changes the read marks. */
 export const lastRecords = (store: Store) => {
   const known = store.statement<[string, number], { digest: string }>(
     'SELECT digest FROM last_records WHERE topic = ? AND part = ?',
@@ -24,12 +24,12 @@ export const lastRecords = (store: Store) => {
   );
   const clear = store.statement<[string]>('DELETE FROM last_records WHERE topic = ?');
   return {
-    /** Undefined where the mark of its partition has no digest. */
+    /** True if this is the last record read from its partition. Returns undefined if no digest is stored for the partition. */
     isLast: (topic: string, record: BusRecord): boolean | undefined => {
       const last = known.get(topic, record.partition);
       return last && last.digest === digestOf(record);
     },
-    /** The records come in the order in which they were read. */
+    /** `records` must be in the order in which they were read. */
     note: (topic: string, records: readonly BusRecord[]): void => {
       const lasts = new Map(records.map((record) => [record.partition, record]));
       for (const [partition, record] of lasts) put.run(topic, partition, digestOf(record));

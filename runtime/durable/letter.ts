@@ -13,14 +13,14 @@ export type Letter = {
   readonly sender: string;
   readonly n: number;
   readonly kind: string;
-  /** JSON of how the sender declares this kind of message. */
+  /** The sender's declaration of this message kind, as JSON. */
   readonly layout: string;
   readonly body: Uint8Array;
-  /** W3C header of the step that delivered it; '' without one. */
+  /** The W3C traceparent of the step that sent the delivery, or '' if it had none. */
   readonly trace: string;
 };
 
-/** As many as a program has kinds of messages, and more: texts from outside must not fill the memory. */
+/** Bounds the layout cache, so that external input cannot exhaust memory. A program has fewer message kinds than this. */
 const KNOWN_MAX = 1024;
 
 export const sealed = (
@@ -36,8 +36,8 @@ export const sealed = (
 type Theirs = Result<ReturnType<typeof layoutsOf>[number], string>;
 
 /**
- * Reads letters for an actor with these messages. The error says what does not fit, or is damaged: a disk may change bytes, and
- * anybody may have written into a topic.
+ * Returns a decoder of letters for an actor with this declaration. Its errors describe what is incompatible or corrupt: a disk can
+ * corrupt bytes, and any producer can write to a topic.
  */
 export const openerOf = (declaration: Declaration) => {
   const known = new Map<string, Theirs>();

@@ -1,4 +1,4 @@
-/** Puts an actor into the tree for each durable mailbox: it stands before the actor whose mailbox that is. */
+/** Adds a keeper actor to the supervision tree for each durable mailbox. The keeper starts before the mailbox's owner. */
 import type { ActorSpec, ChildSpec, PoolRouting, SupervisorSpec } from '../spec.ts';
 import { joinPath } from '../system/directory.ts';
 import { type KafkaOptions, KEEPER } from './keeping.ts';
@@ -16,13 +16,13 @@ type Found = {
 const keeperName = (path: string, above: string): string =>
   (above === '' ? path : path.slice(above.length + 1)).replaceAll('.', '-');
 
-/** The keepers of a system stand beside all others, those of a line that came at run time in that line: `above` says where. */
+/** `above` is the parent of the keepers' group: the root for the initial tree, or a child's own group if it starts at run time. */
 const keeperPath = (path: string, above: string): string =>
   joinPath(above, joinPath(GROUP, keeperName(path, above)));
 
 type Where = { readonly path: string; readonly above: string; readonly at?: string | undefined };
 
-/** The same line, which knows its keepers; `found` gets whom they are for. A pool has one for all its members. */
+/** Returns the spec with `keeper` set on each durable actor, and collects those actors in `found`. Pool members share one keeper. */
 const keptLine = (
   spec: ChildSpec,
   { path, above, at: outer }: Where,
@@ -49,7 +49,7 @@ const keptLine = (
 
 const keeperOf = ({ path, spec, at }: Found, { me, kafka }: Node, above: string): ActorSpec => {
   const { topic } = spec.durable!;
-  // Each node writes into a topic by itself. A store has one place, beside the actor.
+  // With a topic, every node runs its own keeper to write to it. Without one, the only keeper runs on the actor's node.
   const place = topic === undefined ? at : at && me;
   return {
     ...{ kind: 'actor', name: keeperName(path, above), actor: KEEPER },
@@ -67,10 +67,10 @@ const keeperOf = ({ path, spec, at }: Found, { me, kafka }: Node, above: string)
   };
 };
 
-/** A line whose mailbox cannot be durable, and why. */
+/** A child spec whose mailbox cannot be durable, and the reason. */
 export type Unkept = { readonly path: string; readonly message: string };
 
-/** `brokersAt`: where brokers are to be named, if there are none. */
+/** `brokersAt` is given only if no brokers are configured. It names the setting for them, for use in the error message. */
 const unkeptOf = (
   root: SupervisorSpec,
   found: readonly Found[],
@@ -101,8 +101,8 @@ export const unkept = (root: SupervisorSpec, brokersAt: string | undefined): rea
 };
 
 /**
- * `above` is the path of `root`, and `host` an actor on whose thread the keepers of this node are to run. Throws a TypeError that
- * names what cannot be.
+ * `above` is the path of `root`, and `host` is an actor on whose thread this node's keepers run. Throws a TypeError that describes
+ * the first invalid durable mailbox.
  */
 export const withMailboxes = (
   root: SupervisorSpec,
@@ -115,7 +115,7 @@ export const withMailboxes = (
   if (found.length === 0) return root;
   const [fault] = unkeptOf(root, found, node.kafka ? undefined : 'the option kafka');
   if (fault !== undefined) throw new TypeError(`${fault.path}: ${fault.message}`);
-  // Those of one node share a thread.
+  // The keepers of one node share a thread.
   const hosts = new Map<string | undefined, string>(host === undefined ? [] : [[undefined, host]]);
   const children = found.map((one): ActorSpec => {
     const plain = keeperOf(one, node, above);
@@ -130,15 +130,15 @@ export const withMailboxes = (
   return { ...kept, children: [group, ...kept.children] };
 };
 
-/** A name among the siblings becomes a path: the line does not stand beside them any more. */
+/** Turns a `thread` that names a sibling into an absolute path, because the child is moved into a group of its own. */
 const hosted = (line: ChildSpec, under: string): ChildSpec =>
   line.kind === 'supervisor' || line.thread === 'own' || line.thread.startsWith('.')
     ? line
     : { ...line, thread: `.${joinPath(under, line.thread)}` };
 
 /**
- * A line that is started at run time below the group `under`. If it has durable mailboxes, it gets a group for itself and for them.
- * That group restarts as the one above does, and ends with the line.
+ * Prepares a child that is started at run time below the group `under`. If it has durable mailboxes, the child and their keepers are
+ * wrapped in a new group. That group inherits the parent's restart settings and stops when the child does.
  */
 export const withOwnMailboxes = (
   line: ChildSpec,

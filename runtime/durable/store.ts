@@ -19,21 +19,21 @@ const MIGRATIONS = [
   LAST_RECORDS_TABLE,
 ];
 
-/** What a letter takes beside its body, about. */
+/** Approximate storage overhead of a letter, in addition to its body. */
 const LETTER_BYTES = 256;
 
-/** `seq` grows and is never used again. */
+/** A stored letter. `seq` increases and is never reused. */
 export type Kept = Letter & { readonly seq: number };
-/** With its partition, if it comes from a topic. */
+/** An incoming letter. `partition` is set if it came from a topic. */
 export type Arrived = Letter & { readonly partition?: number };
 export type Letters = ReturnType<typeof openLetters>;
 
-/** The last numbers of the senders. */
+/** Tracks the last sequence number of each sender. */
 const sendersIn = (store: Store) => {
   const last = store.statement<[string], { last: number }>(
     'SELECT last FROM senders WHERE name = ?',
   );
-  // The names of a sender's partitions sort right behind its own, because no path has a space or `!`.
+  // A sender's per-partition keys sort directly after its name, because no path contains a space or `!`.
   const lastOfAll = store.statement<[string, string], { last: number | null }>(
     'SELECT max(last) AS last FROM senders WHERE name >= ? AND name < ?',
   );
@@ -50,7 +50,7 @@ const sendersIn = (store: Store) => {
   return { isKnown, note: (letter: Arrived): void => void move.run(markOf(letter), letter.n) };
 };
 
-/** How far topics have been read, and up to which records. */
+/** Tracks the read position and the last record read in each partition. */
 const readingIn = (store: Store) => {
   const marks = readMarks(store);
   const lasts = lastRecords(store);
@@ -92,14 +92,14 @@ export const openLetters = (file: string) => {
   );
   let { count, bytes } = total.get()!;
   return {
-    /** How many there are, and what they take, about. */
+    /** Returns the number of stored letters and their approximate size. */
     held: () => ({ count, bytes }),
     positions: reading.positions,
     isLastRead: reading.isLast,
-    /** The topic is read from its beginning. The numbers of the senders stay, so no letter is kept twice. */
+    /** Restarts reading at the beginning of the topic. The senders' sequence numbers remain, so no letter is stored twice. */
     rewind: reading.rewind,
     isKnown: senders.isKnown,
-    /** All are on disk when it returns. `read`: how far they bring the reading of a topic. */
+    /** Stores the letters durably before it returns. `read` advances a topic's read position in the same transaction. */
     keep: (letters: readonly Arrived[], read?: { topic: string; places: readonly BusRecord[] }) => {
       const fresh = store.transaction(() => {
         const added: Letter[] = [];
@@ -117,7 +117,7 @@ export const openLetters = (file: string) => {
       for (const { body } of fresh) bytes += body.length + LETTER_BYTES;
     },
     after: (seq: number, most: number): readonly Kept[] => page.all(seq, most),
-    /** They have been handled. */
+    /** Deletes letters that have been handled. */
     drop: (seqs: readonly number[]): void => {
       const sizes = store.transaction(() => seqs.flatMap((seq) => remove.all(seq)));
       count -= sizes.length;

@@ -1,7 +1,7 @@
 /**
- * A durable mailbox as a topic of Kafka. Each node writes what its own actors deliver, and the actor's node reads it to its
- * disk. A record has several letters of one sender, and the next one is written when the brokers have the last. So no letter
- * overtakes another one.
+ * Backs a durable mailbox with a Kafka topic. Each node publishes its own actors' deliveries, and the receiver's node copies them to
+ * its disk. A record holds several letters from one sender. The sender's next record is published only after the brokers have
+ * acknowledged the previous one, so letters stay in order.
  */
 
 import type { Field } from '#native/lanes/fields.ts';
@@ -21,15 +21,15 @@ import type { Letter } from './letter.ts';
 import type { Arrived } from './store.ts';
 
 const DAY_MS = 86_400_000;
-/** Brokers take 1 MiB in a record unless they are told otherwise. */
+/** By default, brokers accept records of up to 1 MiB. */
 const RECORD_BYTES_MAX = (1 << 20) - 4096;
 const LETTER_BYTES = 512;
 const LETTERS_MAX = 512;
 const RECORDS_MAX = 64;
 const AGAIN_MS = 500;
-/** Short, because no sender hears of what is written after its mailbox has closed: it has to deliver that again in any case. */
+/** This timeout is short because writes that finish after the mailbox closes are never confirmed, so senders redeliver them anyway. */
 const CLOSE_MS = 200;
-/** Without a hint of the brokers, which is how new records are noticed. */
+/** Fallback polling interval. New records are normally noticed through the driver's `appended` callback. */
 const LOOK_MS = 1000;
 
 const letters = list(
@@ -66,7 +66,7 @@ export const written = (bundle: readonly Sent[]): Uint8Array =>
     bundle.map(({ letter }) => letter),
   );
 
-/** Anybody may have written into the topic. */
+/** Decodes the letters in a record. Any producer can write to the topic, so an invalid record is logged and skipped. */
 export const lettersIn = (
   { value, partition, offset }: BusRecord,
   port: IoPort<Self>,
@@ -85,7 +85,7 @@ export const lettersIn = (
   }
 };
 
-/** Undefined where `create` is given as that: a missing topic ends the start then. */
+/** Returns undefined if `create` is explicitly set to undefined. A missing topic then makes startup fail. */
 export const newTopicOf = (kafka: KafkaOptions): NewTopics | undefined => {
   if ('create' in kafka && kafka.create === undefined) return undefined;
   const { partitions = 3, replication = 1, retentionMs = 7 * DAY_MS, ...more } = kafka.create ?? {};
@@ -130,7 +130,7 @@ type TopicContext = {
 
 const rest = (ms: number, { closing }: TopicContext): Promise<void> => pause(ms, closing);
 
-/** Writes what is sent, and tells the core when the brokers have it. */
+/** Publishes letters to the topic, and notifies the core when the brokers have acknowledged them. */
 const writer = (place: TopicContext) => {
   const { topic, driver, port, closing } = place;
   const waiting: Sent[] = [];
@@ -147,13 +147,13 @@ const writer = (place: TopicContext) => {
     return (await driver.publish(records)).map(({ outcome }) => outcome);
   };
   const write = async (): Promise<void> => {
-    await new Promise((resolve) => setImmediate(resolve)); // what is sent meanwhile goes along
+    await new Promise((resolve) => setImmediate(resolve)); // letters sent in the same turn join the batch
     while (waiting.length > 0 && !closing.aborted) {
       const sent = bundles(waiting, most);
       const outcomes = await publish(sent);
       const kept = sent.filter((_, k) => outcomes[k] === 'ok').flat();
       const large = sent.filter((_, k) => outcomes[k] === 'too-large');
-      // Alone each letter may be small enough.
+      // An oversized bundle is retried one letter at a time, because each letter may fit on its own.
       const refused = large.filter(({ length }) => length === 1).flat();
       most = large.length > 0 ? 1 : LETTERS_MAX;
       const gone = new Set([...kept, ...refused]);
@@ -165,7 +165,7 @@ const writer = (place: TopicContext) => {
     writing = undefined;
   };
   return {
-    /** Resolves when nothing waits any more. */
+    /** Queues a letter, and resolves when the queue is empty. */
     send: (sent: Sent): Promise<void> => {
       waiting.push(sent);
       writing ??= write();
@@ -188,13 +188,13 @@ const verdictOn = async (
   switch (found.outcome) {
     case 'ok': {
       const { record } = found;
-      // A mark without a digest can still tell that these letters have never been here.
+      // If the mark has no digest, letters that were never stored here still reveal a different topic.
       const isSame =
         letters.isLastRead(topic, record) ?? lettersIn(record, port).every(letters.isKnown);
       return isSame ? 'same' : 'other';
     }
     case 'dropped':
-      return 'same'; // Whichever topic it is, the mark passes over nothing.
+      return 'same'; // Even if the topic was recreated, the mark skips no record.
     case 'beyond':
       return 'other';
     case 'unavailable':
@@ -205,9 +205,9 @@ const verdictOn = async (
 };
 
 /**
- * Returns a function that judges a fetch from the positions `from` to `to`, which are undefined if it brought no answer. It
- * looks at each partition that has moved, because the topic may be replaced between any two fetches. It looks at the others only
- * at first, and after a fetch without an answer.
+ * Returns a function that checks whether a fetch from positions `from` to `to` still read the same topic. `to` is undefined if the
+ * fetch had no result. Every partition that has moved is checked, because the topic may be recreated between any two fetches. The
+ * others are checked only initially and after a fetch without a result.
  */
 const judging = (place: TopicContext, desk: Desk) => {
   const seen = new Set<number>();
@@ -231,7 +231,7 @@ const judging = (place: TopicContext, desk: Desk) => {
   };
 };
 
-/** Brings what is new in the topic to the desk, until the end. `appended` resolves when there may be more. */
+/** Copies new records from the topic to the local store until the mailbox closes. `appended` resolves when there may be more. */
 const readAll = async (
   place: TopicContext,
   desk: Desk,
@@ -255,7 +255,7 @@ const readAll = async (
       desk.letters.rewind(topic);
       continue;
     }
-    // Records that lie behind a mark in doubt are not kept: their numbers would hide the letters before them.
+    // Records after an unverified mark are not stored, because their sequence numbers would make earlier letters look like duplicates.
     const records = isRead && verdict === 'same' ? found.records : [];
     if (records.length === 0) {
       await Promise.race([more, rest(LOOK_MS, place)]);
@@ -267,7 +267,7 @@ const readAll = async (
   }
 };
 
-/** `desk` is that of the actor's node, which reads. */
+/** `desk` is given only on the receiver's node, which is the node that reads the topic. */
 export const openTopic = async (
   topic: string,
   kafka: KafkaOptions,
@@ -292,7 +292,8 @@ export const openTopic = async (
     },
     close: async () => {
       closing.abort();
-      // First, because it ends the requests that the others wait for, which would otherwise last until their deadlines.
+      // The driver closes first. That aborts the requests of the writer and the reader, which would otherwise run until their
+      // deadlines.
       await driver.close();
       await Promise.allSettled([settled(), reading]);
     },

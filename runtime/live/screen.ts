@@ -2,7 +2,7 @@
 
 export type Terminal = {
   write(text: string): unknown;
-  /** 0 or absent where the terminal does not know. */
+  /** The size is 0 or absent if the terminal does not report it. */
   readonly columns?: number;
   readonly rows?: number;
 };
@@ -10,9 +10,9 @@ export type Terminal = {
 export type Screen = {
   /** Replaces what was drawn before. */
   readonly draw: (lines: readonly string[]) => void;
-  /** Lines above the block, which stay. */
+  /** Prints permanent lines above the block. */
   readonly above: (text: string) => void;
-  /** What was drawn stays. */
+  /** Shows the cursor again and leaves the block on the screen. */
   readonly showCursor: () => void;
   readonly width: () => number;
 };
@@ -29,7 +29,7 @@ export const openScreen = (out: Terminal): Screen => {
   const fitting = (lines: readonly string[]): readonly string[] =>
     lines.slice(0, Math.max(1, (out.rows || 24) - 1));
   const put = (before: string, lines: readonly string[]): void => {
-    // One write a frame: the terminal never shows half of it.
+    // Each frame is a single write, so that the terminal never shows half a frame.
     out.write(`${HIDE}${back()}${before}${lines.map((line) => `${line}\n`).join('')}`);
     drawn = lines;
   };

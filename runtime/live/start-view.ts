@@ -2,12 +2,12 @@
 import type { TreeNode } from '#runtime/actor.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
 
-/** An actor says with it what it waits for while it runs, e.g. a database; '' when that is there. */
+/** The fact in which a running actor reports what it is waiting for, e.g. a database. The value is '' once the wait is over. */
 export const WAITS_FOR = 'waits_for';
 const LINES_MAX = 5;
 const INDENT = '  ';
 
-/** `v1 (replica, executor)`: those of a branch together. */
+/** Groups actor names by their top-level branch, e.g. `v1 (replica, executor)`. */
 const namesOf = (paths: readonly string[]): readonly string[] => {
   const branches = Map.groupBy(paths, (path) => path.split('.')[0]!);
   return [...branches].map(([branch, inside]) => {
@@ -26,7 +26,7 @@ const wrapped = (words: readonly string[], width: number): readonly string[] => 
   return lines.length <= LINES_MAX ? lines : [...lines.slice(0, LINES_MAX - 1), `${INDENT}…`];
 };
 
-/** Empty when all are there. */
+/** Returns no lines once every actor has started and none is waiting. */
 export const startLines = (tree: TreeNode, width: number): readonly string[] => {
   const actors = actorNodes(tree);
   const missing = actors.filter(({ state, restarts }) => state === 'starting' && restarts === 0);

@@ -55,7 +55,7 @@ const stageLines = (now: Snapshot, before: Snapshot | undefined): string[] => {
   return [0, 1, 2].map((row) => cells.map((cell, k) => cell[row]!.padStart(widths[k]!)).join('  '));
 };
 
-/** A flow is counted when it has ended. Until the first one has, it is said here what comes in. */
+/** A flow is counted only when it ends. Until the first one ends, this line shows the packets and open flows instead. */
 const inputLine = (source: string, now: Snapshot): string => {
   const packets = totalOf(now, 'features', 'packets');
   if (packets === 0 || stagesOf(now).flows > 0) return `input  ${source}`;
@@ -100,7 +100,7 @@ const noticeLines = (now: Snapshot): string[] =>
       ({ atMs, topic, text }) => `${new Date(atMs).toISOString().slice(11, 19)} ${topic}: ${text}`,
     );
 
-/** Without control characters (text of a notice may come from traffic) and no longer than the screen. */
+/** Replaces control characters, because a notice may contain text from network traffic, and truncates the line to `width`. */
 const fitted = (line: string, width: number): string => {
   const clean = line.replaceAll(/\p{C}/gu, ' ');
   return clean.length <= width ? clean : `${clean.slice(0, Math.max(0, width - 1))}…`;

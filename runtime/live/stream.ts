@@ -1,4 +1,4 @@
-/** Snapshots of a running system as a stream, shared by all who look at it. */
+/** Provides snapshots of a running system as a stream that all subscribers share. */
 import {
   catchError,
   EMPTY,
@@ -12,12 +12,12 @@ import {
 } from 'rxjs';
 import type { Snapshot } from '#runtime/metrics/snapshot.ts';
 
-/** Rates are counted over so many snapshots. */
+/** The number of snapshot intervals over which rates are computed. */
 const RATE_SPAN = 5;
 
 /**
- * A snapshot every `periodMs`. While one is awaited no other is asked for; one that fails is left out, the
- * next may succeed.
+ * Emits a snapshot every `periodMs`. No snapshot is requested while another is pending. A failed snapshot is skipped, because the
+ * next one may succeed.
  */
 export const snapshots = (take: () => Promise<Snapshot>, periodMs: number): Observable<Snapshot> =>
   timer(0, periodMs).pipe(
@@ -27,7 +27,7 @@ export const snapshots = (take: () => Promise<Snapshot>, periodMs: number): Obse
 
 export type Frame = { readonly now: Snapshot; readonly before: Snapshot | undefined };
 
-/** Each snapshot with an earlier one to count rates from. */
+/** Pairs each snapshot with an earlier one, from which rates are computed. */
 export const frames = (source: Observable<Snapshot>): Observable<Frame> =>
   source.pipe(
     scan((window: readonly Snapshot[], one) => [...window.slice(-RATE_SPAN), one], []),

@@ -1,4 +1,4 @@
-/** What a live table of actors counts with: totals at one moment; rates and windows come from two of them. */
+/** Reads the totals for the live table of actors. Rates and windowed values are computed from two such readings. */
 import type { SparseBuckets } from '../metrics/metrics.ts';
 import { type ActorNumbers, numbersOf } from '../metrics/numbers.ts';
 import type { Population } from '../system/population.ts';
@@ -22,11 +22,11 @@ export type ThreadTotals = {
 
 export type Numbers = {
   readonly atMs: number;
-  /** On a clock that never jumps. */
+  /** The time on a monotonic clock. */
   readonly clockMs: number;
   readonly actors: readonly ActorTotals[];
   readonly threads: readonly ThreadTotals[];
-  /** Of the whole process. */
+  /** Resident memory of the whole process. */
   readonly residentBytes: number;
 };
 

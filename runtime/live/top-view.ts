@@ -20,12 +20,12 @@ export type TopRow = {
   readonly perSecond: number;
   readonly depth: number;
   readonly depthMax: number;
-  /** Handling between the two readings, ms; null where nothing was handled. */
+  /** Handling time between the two readings, or since startup if the actor was idle. Null if it has never handled a message. */
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
   readonly restarts: number;
   readonly thread: number;
-  /** Of the thread: how late its event loop was at most in the last minute, and the memory that is its own; null before its first heartbeat. */
+  /** The thread's maximum event loop lag in the last minute, and its private memory. Both are null before its first heartbeat. */
   readonly lagMs: number | null;
   readonly memoryBytes: number | null;
 };
@@ -41,7 +41,7 @@ const rowOf = (now: Numbers, before: Numbers | undefined, actor: ActorTotals): T
   const seconds = before === undefined ? 0 : Math.max(0.001, (now.clockMs - before.clockMs) / 1000);
   const thread = now.threads.find((one) => one.thread === actor.thread);
   const fresh = bucketsSince(actor.handling, was?.handling ?? {});
-  // Where nothing happened between the readings, what happened since the start.
+  // If the actor handled nothing between the readings, the histogram since startup is used.
   const handling = isActive(fresh) ? fresh : actor.handling;
   return {
     path: actor.path,
@@ -69,7 +69,7 @@ const ORDER: { readonly [K in SortKey]: (a: TopRow, b: TopRow) => number } = {
   name: (a, b) => (a.path < b.path ? -1 : 1),
 };
 
-/** Rows in order; equal ones keep the order of the tree. */
+/** Returns the sorted rows. Ties keep the order of the supervision tree. */
 export const topRows = (now: Numbers, before: Numbers | undefined, sort: SortKey): TopRow[] =>
   now.actors.map((actor) => rowOf(now, before, actor)).sort(ORDER[sort]);
 
@@ -113,7 +113,7 @@ const cellsOf = (row: TopRow): string[] => [
   row.memoryBytes === null ? '-' : mebibytes(row.memoryBytes),
 ];
 
-/** The table, at most so many lines of so many letters. */
+/** Renders the table, truncated to `size`. */
 export const topLines = (
   now: Numbers,
   before: Numbers | undefined,

@@ -43,8 +43,8 @@ export type ActorContext = {
   wakeAt(dueMs: number): void;
   /** Writes a message into a lane. Returns false when there is no room. */
   write(lane: Lane, protocol: Protocol, message: Message, ask: number): boolean;
-  /** True when nobody is waiting for this answer any more. */
+  /** True if the asker is no longer waiting for this answer. */
   unclaimed(to: ReplyTo<unknown>): boolean;
-  /** What has to be stored with a message that will be handled in a later step. */
+  /** Returns the context to store with a message that will be handled in a later step. */
   contextOf(message: Received): Partial<Own>;
 };

@@ -49,12 +49,12 @@ export class Asking {
     this.last = new LastAnswers(mailbox.inputs, () => host.soon());
   }
 
-  /** Questions without an answer, those that are not sent yet included. */
+  /** The number of unanswered questions, including those not sent yet. */
   get open(): number {
     return this.asks.open + this.queue.length;
   }
 
-  /** Above 0 while `pump` may get something to do: questions are not sent yet, or wait for the last answers of an actor. */
+  /** Above 0 while `pump` may have work: some questions are unsent, or await the last answers of an actor that has ended. */
   get waiting(): number {
     return this.queue.length + this.last.length;
   }
@@ -109,16 +109,13 @@ export class Asking {
     return first;
   }
 
-  /** There was no room for the question, so it fails at once. */
+  /** Fails a question at once because the receiver's mailbox is full. */
   refused(ask: number): void {
     const entry = this.settle(ask);
     if (entry !== undefined) this.failed(entry, 'mailbox-full');
   }
 
-  /**
-   * Called when actors have started or ended: questions to an actor that has restarted since fail,
-   * unless it has answered them before.
-   */
+  /** Called when actors have started or ended. Questions to an incarnation that has ended fail, unless it answered them first. */
   lives(changed: (target: number, incarnation: number) => boolean): void {
     const isOver = (entry: OpenAsk): boolean => changed(entry.route.target, entry.incarnation);
     for (const entry of this.queue.take(isOver)) this.failed(entry, 'target-restarted');
@@ -126,7 +123,7 @@ export class Asking {
     this.failUnanswered();
   }
 
-  /** True while an incarnation of this actor that has ended may have left an answer that is still to be read. */
+  /** True while an ended incarnation of this actor may have left an unread answer. */
   awaitsLastOf(actor: number): boolean {
     const now = this.host.incarnation(actor);
     const isOver = (a: OpenAsk): boolean => a.route.target === actor && a.incarnation !== now;
@@ -256,7 +253,7 @@ export class Asking {
     else this.keyed.delete(key);
   }
 
-  /** Tells the core of a question that has been settled. */
+  /** Reports to the core the failure of a question that is no longer open. */
   failed(entry: OpenAsk, failure: AskFailure): void {
     if (!lastOf(entry.group)) return;
     this.fail(entry.resume, failure, entry.trace, entry);
@@ -268,7 +265,7 @@ export class Asking {
   }
 }
 
-/** In a group, only the last failure is reported, and only if nobody has answered. */
+/** In a group, only the last failure is reported, and only if no member has answered. */
 const lastOf = (group: AskGroup | undefined): boolean =>
   group === undefined || (--group.open === 0 && !group.answered);
 

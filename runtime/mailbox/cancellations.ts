@@ -1,6 +1,6 @@
 /**
- * Tells an actor that nobody is waiting for an answer of its any more (`fx.whenCancelled`), so that
- * it can stop working on it.
+ * Notifies an actor when an asker no longer waits for its answer (`fx.whenCancelled`), so that the actor can stop working on the
+ * question.
  */
 import type { ReplyTo } from '../actor.ts';
 import type { Message } from './message.ts';

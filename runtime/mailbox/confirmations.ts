@@ -1,16 +1,16 @@
 /**
- * What the receiver of deliveries tells their sender: up to which number they are confirmed, and
- * which of those it did not handle because they are poison. It is kept in shared memory, so it
- * survives the crash of either side, and a sender that begins again hears the same outcome again.
+ * The acknowledgements from a receiver of deliveries to their sender: the highest confirmed number, and which deliveries were
+ * skipped as poison. They are kept in shared memory, so they survive a crash of either side, and a restarted sender gets the same
+ * outcomes again.
  */
 
 /**
- * Poison numbers that are kept. A sender has at most 1,024 unconfirmed deliveries, so it always
- * reads an outcome before the place of its number is used again. Of older ones, which a restarted
- * sender may ask for, the newest are known.
+ * Size of the ring of poison delivery numbers. A sender has at most 1,024 unconfirmed deliveries, so it always reads an outcome
+ * before its slot is reused. A restarted sender may ask about older deliveries, for which only the most recent poison numbers are
+ * known.
  */
 const POISON_MAX = 1024;
-/** Places of the two counters, and of the first poison number. */
+/** Array indices of the two counters and of the first poison number. */
 const UP_TO = 0;
 const POISONED = 1;
 const FIRST = 2;
@@ -33,7 +33,7 @@ export class Confirmations {
     Atomics.store(this.words, UP_TO, BigInt(upTo));
   }
 
-  /** Remembers that this delivery is not handled any more. To be called before it is confirmed. */
+  /** Records this delivery as poison. Must be called before the delivery is confirmed. */
   poison(n: number): void {
     if (this.isPoison(n)) return;
     const count = this.count();

@@ -41,7 +41,7 @@ export class Deadlines {
     this.inherited = allowance;
   }
 
-  /** Called before a step that handles a question, and then with where its answer goes. */
+  /** Called before a step that handles a question. `handle` is then called with the question's reply address. */
   begin(dueMs: number): void {
     this.dueMs = dueMs;
     this.inherited = undefined;
@@ -51,7 +51,7 @@ export class Deadlines {
     this.question = question;
   }
 
-  /** The question on whose behalf something is asked now, or undefined. */
+  /** Returns the allowance of the question that the current step works on, or undefined if there is none. */
   current(): Allowance | undefined {
     if (this.inherited !== undefined) return this.inherited.over ? undefined : this.inherited;
     if (this.dueMs === 0 || this.question === undefined) return undefined;

@@ -1,6 +1,6 @@
 /**
- * A failure in the place of an answer. An asker sees by itself that a neighbour has no room for its question; of an actor on
- * another node only the stand-in learns that. The record is a header alone, with a kind that no declaration reaches.
+ * Sends a failure instead of an answer. An asker can see that a local actor has no room for its question, but for a remote actor
+ * only the proxy finds out. The record is just a header, with a kind number higher than any that a declaration uses.
  */
 import type { Protocol } from '#native/lanes/layout.ts';
 import { HEADER_WORDS, KIND_MASK, REPLY } from '#native/lanes/record.ts';
@@ -9,7 +9,7 @@ import type { AskFailure } from '../outcomes.ts';
 const FAILURES = ['mailbox-full', 'no-such-actor'] as const satisfies readonly AskFailure[];
 export type Declined = (typeof FAILURES)[number];
 
-/** The same protocol, whose every answer is this failure. */
+/** Returns a copy of the protocol that sends this failure in place of every answer. */
 export const declining = (protocol: Protocol, failure: Declined): Protocol => ({
   ...protocol,
   sendReply: (lane, _, envelope, { ask, incarnation }) => {
@@ -21,6 +21,6 @@ export const declining = (protocol: Protocol, failure: Declined): Protocol => ({
   },
 });
 
-/** Of the kind of an answer; undefined where it is a real one. */
+/** Returns the failure that an answer's kind number encodes, or undefined for a real answer. */
 export const declinedBy = (kind: number): Declined | undefined =>
   KIND_MASK - kind < FAILURES.length ? FAILURES[KIND_MASK - kind] : undefined;

@@ -7,7 +7,7 @@
  * earlier one.
  *
  * A confirmation is a number in shared memory and ends everything up to it. It survives the crash of
- * either side. Deliveries among them that are poison were not handled, and their sender hears that.
+ * either side. Deliveries among them that are poison were not handled, and their sender is notified.
  */
 import { err, ok } from '#proto/result.ts';
 import type { DeliveryOutcome } from '../actor.ts';
@@ -37,7 +37,7 @@ type Channel = {
   readonly confirmed: Confirmations;
   /** Unconfirmed deliveries in the order of their numbers. */
   readonly items: Item[];
-  /** How many of them have been written to the lane. */
+  /** How many of `items` have been written to the lane. */
   sent: number;
   incarnation: number;
   /** The newest number that the core has used. */
@@ -69,7 +69,7 @@ export class Deliveries {
     const channel = this.channelOf(route, route.confirmed);
     this.check(channel, name, n);
     const isKnown = n <= channel.confirmed.upTo;
-    // Its number is not used up: it may be tried again.
+    // A delivery rejected with `too-many` does not use up its number, so the core can retry it.
     if (!isKnown && channel.items.length === UNCONFIRMED_MAX) {
       return this.settle(resume, trace, err('too-many'));
     }
@@ -80,7 +80,7 @@ export class Deliveries {
     this.send(channel);
   }
 
-  /** Reads confirmations, and sends what there is room for. */
+  /** Reads confirmations, and sends pending deliveries while their lanes have room. */
   pump(): void {
     for (const channel of this.channels.values()) {
       this.collect(channel);
@@ -121,12 +121,12 @@ export class Deliveries {
     }
   }
 
-  /** What is not confirmed, in order for each receiver. */
+  /** Returns the unconfirmed deliveries, in order for each receiver. */
   unconfirmed(): readonly (Pick<Item, 'n' | 'message' | 'resume'> & { readonly to: number })[] {
     return [...this.channels].flatMap(([to, { items }]) => items.map((item) => ({ ...item, to })));
   }
 
-  /** These receivers have ended for good, and what waited for them has been given up. */
+  /** Forgets receivers that have stopped permanently. Their pending deliveries have already been abandoned. */
   part(receivers: readonly number[]): void {
     for (const receiver of receivers) this.channels.delete(receiver);
   }
@@ -182,7 +182,7 @@ export class Deliveries {
     out.span1 = own.span1;
   }
 
-  /** The receiver has ended for good. */
+  /** Fails all pending deliveries to a receiver that has stopped permanently. */
   private abandon(channel: Channel): void {
     const { route, items } = channel;
     this.pending -= items.length;
@@ -198,6 +198,6 @@ export class Deliveries {
   }
 }
 
-/** How a delivery ended that its receiver has confirmed. */
+/** Returns the outcome of a delivery that its receiver has confirmed. */
 const endOf = ({ confirmed }: Channel, n: number): DeliveryOutcome =>
   confirmed.isPoison(n) ? { ...err('no-such-actor'), reason: 'poison' } : ok({});

@@ -20,8 +20,8 @@ export class OutEnvelope implements Envelope {
   parent0 = 0;
   parent1 = 0;
   /**
-   * Index of the actor that sent the current message, -1 when the actor sent it to itself; and why
-   * the step runs, see CAUSE.
+   * `from` is the index of the current message's sender, or -1 if the actor sent it to itself. `cause` is the reason why the step
+   * runs (see CAUSE).
    */
   from = -1;
   cause = 0;
@@ -71,10 +71,7 @@ export class OutEnvelope implements Envelope {
     this.trace3 = i[at + 11]!;
   }
 
-  /**
-   * Reads who sent the record and in which of its steps. This is only called while somebody records
-   * or watches traces.
-   */
+  /** Reads the record's sender and parent span. This is needed only while traces are being recorded or watched. */
   readOrigin(i: Int32Array, at: number, from: number, cause: number): void {
     this.from = from;
     this.cause = cause;

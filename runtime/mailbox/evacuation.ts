@@ -4,7 +4,7 @@
  * are copied out of its lanes into private memory, which is bounded by number and by bytes.
  *
  * An actor that waits for a slab moves all of its inputs, because its own unread messages may hold
- * the slabs. Any other one moves only the lanes in which somebody is waiting to write an answer. So
+ * the slabs. Any other actor moves only the lanes in which a sender is waiting to write an answer. So
  * answers always get through.
  */
 import type { Lane } from '#native/lanes/lane.ts';
@@ -89,7 +89,7 @@ export class Evacuation {
     return moved;
   }
 
-  /** A message that had been moved has been handled, so its memory is free again. */
+  /** Called when an evacuated message is handled, to release its share of the memory limit. */
   handled(bytes: number): void {
     this.bytes -= bytes;
   }

@@ -13,10 +13,9 @@ import type { Link } from '../system/thread.ts';
 import type { Mailbox } from './mailbox.ts';
 
 /**
- * Makes the message that killed the actor unread again, unless it is poison now. This happens at the
- * crash and not at the restart, so that a sweep of the slabs in between sees that the record still
- * needs its slabs. An answer is not handled again, because the question has ended with the asker.
- * Returns true when the message is in its lane again.
+ * Marks the message that crashed the actor as unread, unless it has become poison. This happens at the crash, not at the restart, so
+ * that a slab sweep in between sees that the record still needs its slabs. An answer is not handled again, because its question
+ * ended when the asker crashed. Returns true if the message is back in its lane.
  */
 export const putBack = (
   hand: Hand,
@@ -27,7 +26,7 @@ export const putBack = (
   const suspect = hand.suspect();
   const link = inputs.find((l) => l.from === suspect?.from);
   if (suspect === undefined || suspect.poison || link === undefined) return false;
-  if (suspect.delivery !== 0) return false; // its sender sends it again
+  if (suspect.delivery !== 0) return false; // the sender of a delivery sends it again
   const lane = laneView(link.memory);
   const tag = lane.words[(suspect.position & (lane.words.length - 1)) + 1]!;
   if ((tag & REPLY) === 0 && lane.rewind(suspect.position)) return true;
@@ -71,7 +70,7 @@ export const poisonOf = (hand: Hand, inputs: readonly Link[]): Poison | undefine
   const suspect = hand.suspect();
   const link = inputs.find((l) => l.from === suspect?.from);
   if (suspect === undefined || !suspect.poison || link === undefined) return undefined;
-  if (suspect.delivery !== 0) return undefined; // it is recognised by its number when its sender sends it again
+  if (suspect.delivery !== 0) return undefined; // a poison delivery is recognised by its number when it is sent again
   hand.clear();
   const { words } = laneView(link.memory);
   const offset = suspect.position & (words.length - 1);

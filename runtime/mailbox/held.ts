@@ -33,7 +33,7 @@ const isTold = ({ to, ask }: Entry): boolean => to === undefined && ask === 0;
 
 export class HeldMessages {
   length = 0;
-  /** Since when the actor has waited, on the performance clock. */
+  /** When the actor began to wait, on the performance clock. */
   sinceMs = 0;
   private items: Held[] = [];
   private waiters: (() => void)[] = [];
@@ -83,7 +83,7 @@ export class HeldMessages {
     this.next.push(what);
   }
 
-  /** Sends what there is room for. Returns true when nothing is left. */
+  /** Sends held messages in order while their lanes have room. Returns true when none is left. */
   flush(): boolean {
     const { out } = this.mailbox;
     const own = { trace: out.origin(), deadline: out.deadline, span1: out.span1 };
@@ -127,20 +127,20 @@ export class HeldMessages {
     return given.length;
   }
 
-  /** The actor has crashed: what its last step could not send is lost with it. */
+  /** Called after a crash. Discards the messages that the actor's last step could not send. */
   drop(): void {
     this.items = [];
     this.length = 0;
     this.settle();
   }
 
-  /** Drops them as dead letters. */
+  /** Drops all held messages and reports them as dead letters. */
   abandon(): void {
     for (const held of this.items) this.bury(held, 'actor-stopped');
     this.drop();
   }
 
-  /** The actor is closed. Only what it has told becomes dead letters, because askers learn of its end by themselves. */
+  /** Called when the actor closes. Only its tells become dead letters, because askers detect its termination themselves. */
   abandonTold(): void {
     this.items = this.items.filter(isTold);
     this.abandon();

@@ -24,14 +24,11 @@ export type Host = {
   readonly sight: Sight;
   /** Questions that the program has asked actors of this thread. */
   readonly program: ProgramQuestions;
-  /** Starts and stops lines of the tree. */
+  /** Starts and stops children in the supervision tree. */
   readonly tree: Pick<MainControl, 'start' | 'stop'>;
   /** How many messages the flight recorder of each actor keeps. */
   readonly flightMessages: number;
-  /**
-   * A lane or a confirmation has something that other threads cannot see yet. It is published with
-   * the next group.
-   */
+  /** Marks a lane or a confirmation as having writes that other threads cannot see yet. They are published with the next batch. */
   touch(what: Publishable): void;
   /**
    * Makes the thread look for work again: after the current work, at the latest in the next turn of
@@ -45,20 +42,17 @@ export type Host = {
   gone(actor: number): boolean;
   /** The actor has ended and is being restarted. */
   down(actor: number): boolean;
-  /** Why the last incarnation that has ended did so. */
+  /** The reason why the actor's most recently ended incarnation ended. */
   endedBy(actor: number): EndReason;
   /** The incarnation that asked this question still lives and is waiting for the answer. */
   waits(asked: Question): boolean;
   /** The incarnation that asked still lives and has given the question up. */
   givenUp(from: number, incarnation: number, ask: number): boolean;
-  /**
-   * Makes this thread look again at everything that depends on shared tables, such as open
-   * questions.
-   */
+  /** Makes the given thread recheck everything that depends on shared tables, such as open questions. */
   stir(thread: number): void;
   /**
-   * Reports a dead letter. `peer` is an address, or '#' and the index of an actor. `isTold`: no sender hears that it has failed, so
-   * it counts during a shutdown, too, if an end is the reason.
+   * Reports a dead letter. `peer` is an address, or '#' and the index of an actor. `isTold` marks a tell, whose sender never learns
+   * of the failure. A tell that is lost because an actor has stopped therefore counts even during a shutdown.
    */
   dead(actor: ActorContext, reason: DeadReason, peer: string, kind: string, isTold?: boolean): void;
   signal(actor: ActorContext, event: SystemEvent): void;

@@ -8,13 +8,13 @@ import type { Directory, ServiceUser } from './services.ts';
 
 export type Identity = ServiceUser & {
   readonly routes: Routes;
-  /** It grows when somebody lays a lane to the actor. */
+  /** This list grows when a new lane to the actor is created. */
   readonly inputs: Lane[];
   readonly metrics: MetricsWriter;
   readonly hand: Hand;
   readonly receipts: Receipts;
   readonly directory: Directory;
-  /** Its part of the shared table of open questions. */
+  /** The actor's part of the shared table of open questions. */
   readonly openAsks: Int32Array;
   readonly stashMax: number;
   /** URL of the module whose default export is the actor, and its settings. */

@@ -20,7 +20,7 @@ type Receiver = ActorContext & {
   readonly asking: Asking;
   readonly receipts: Receipts;
   kind: string;
-  /** The latest deadline of the questions that it has received. */
+  /** The latest deadline among the questions that the actor has received. */
   owesUntilMs: number;
 };
 
@@ -28,7 +28,7 @@ export class Inbox {
   declare private readonly mailbox: Receiver;
   declare private readonly host: Host;
   declare private readonly protocol: Protocol;
-  /** Which of the actor's messages it has opened last. */
+  /** The index, in the actor's protocol, of the kind of the last message opened. */
   opened = 0;
   private clockMs = 0;
   private clockAtMs = -1;
@@ -39,7 +39,7 @@ export class Inbox {
     this.protocol = protocol;
   }
 
-  /** The kind of the message that it has opened last. */
+  /** The kind of the last message opened. */
   get kind(): string {
     return this.protocol.kinds[this.opened] ?? '';
   }
@@ -58,13 +58,13 @@ export class Inbox {
     return message;
   }
 
-  /** Reads who sent the record, for those who record or watch traces. */
+  /** Reads the sender of the record, for recording or watching traces. */
   readOrigin(lane: Lane, at: number): void {
     const cause = lane.i32[at + 1]! & REPLY ? CAUSE.answer : CAUSE.message;
     this.mailbox.out.readOrigin(lane.i32, at, lane.index, cause);
   }
 
-  /** True when somebody is still waiting for the answer to this question. */
+  /** True if the asker is still waiting for the answer. Otherwise the question is consumed as a dead letter. */
   private isAwaited(lane: Lane, at: number, kind: number): boolean {
     const dueMs = lane.f64[(at + 6) >> 1]!;
     const overdue = dueMs < this.nowMs();
@@ -80,8 +80,8 @@ export class Inbox {
   }
 
   /**
-   * True when this incarnation has not handled the delivery yet. A delivery that is poison is not
-   * handled; its sender is told so and does not send it again.
+   * True if this incarnation has not handled the delivery yet. A poison delivery is skipped; its sender is notified and does not
+   * send it again.
    */
   private isNew(lane: Lane, at: number, kind: number): boolean {
     const { receipts, hand, metrics } = this.mailbox;
@@ -124,9 +124,8 @@ export class Inbox {
   }
 
   /**
-   * Copies the message out and moves the lane on before the step begins. If the step kills the
-   * actor, the next incarnation goes on behind this message, unless the message is put back on
-   * purpose (fall.ts).
+   * Copies the message out and advances the lane before the step begins. If the step crashes the actor, the next incarnation
+   * continues after this message, unless the message is explicitly put back (fall.ts).
    */
   private decode(
     lane: Lane,

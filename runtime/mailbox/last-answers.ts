@@ -1,6 +1,6 @@
 /**
- * Questions to an actor that has ended. The register tells of an end at once, while the answer that the actor gave before may
- * still be unread. So these questions fail only when everything that it had written has been read.
+ * Tracks questions to an actor that has ended. The register shows the termination at once, while an earlier answer may still be
+ * unread. These questions therefore fail only after everything that the actor wrote has been read.
  */
 import type { Lane } from '#native/lanes/lane.ts';
 import { laneView } from '#native/lanes/lane-memory.ts';
@@ -10,7 +10,7 @@ import { lanesOf } from './unheard.ts';
 type Ended = { readonly asks: ReadonlySet<OpenAsk>; isRead: () => boolean };
 
 export class LastAnswers {
-  /** For how many ends it waits. */
+  /** The number of ended incarnations whose last answers are awaited. */
   length = 0;
   private ends: readonly Ended[] = [];
   private readonly inputs: Lane[];
@@ -21,7 +21,7 @@ export class LastAnswers {
     this.soon = soon;
   }
 
-  /** The receivers of these have ended. Those that are known here already stay as they are. */
+  /** Adds questions whose receivers have ended. Questions that are already tracked are left unchanged. */
   add(entries: readonly OpenAsk[]): void {
     const fresh = entries.filter((entry) => !this.ends.some(({ asks }) => asks.has(entry)));
     for (const [target, asks] of Map.groupBy(fresh, ({ route }) => route.target)) {
@@ -32,7 +32,7 @@ export class LastAnswers {
     }
   }
 
-  /** True when `take` has something. */
+  /** True if `take` would return any questions. */
   get isDue(): boolean {
     return this.ends.some(({ isRead }) => isRead());
   }
@@ -49,7 +49,7 @@ export class LastAnswers {
     this.length = ends.length;
   }
 
-  /** Says when the lane from this actor has been read as far as it is written now. Undefined without such a lane. */
+  /** Returns a check of whether the lane from this actor has been read up to its present tail, or undefined if there is no lane. */
   private markOf(actor: number): (() => boolean) | undefined {
     const lane = lanesOf(this.inputs).find(({ index }) => index === actor);
     const memory = lane?.control.buffer;
@@ -59,8 +59,8 @@ export class LastAnswers {
   }
 
   /**
-   * A first answer brings its lane, which the main thread has sent here before it made the end known. Between two turns of the
-   * event loop the thread has read its port.
+   * The lane for an actor's first answer may still be in transit. The main thread posts that lane before it publishes the actor's
+   * termination, and this thread reads its port between two turns of the event loop, so waiting two turns is enough.
    */
   private awaitLane(actor: number, ended: Ended): void {
     const look = (): void => {

@@ -1,6 +1,6 @@
 /**
- * Copies messages through the layout that they have in a lane. What has no place in it throws a RangeError that names the field,
- * and the copy has nothing in common with the original.
+ * Copies messages by encoding and decoding them in their lane layout. A value that does not fit the layout throws a RangeError that
+ * names the field. The copy shares no memory with the original.
  */
 import { Lane } from '#native/lanes/lane.ts';
 import { laneBytes } from '#native/lanes/lane-memory.ts';

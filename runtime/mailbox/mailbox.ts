@@ -1,10 +1,10 @@
 /**
  * One actor on its thread. It holds the parts that read the actor's messages, run its steps, and
- * carry out what the core says to `fx`:
+ * carry out the effects that the core requests:
  *
  * - `inbox` reads records, `local` queues the actor's own messages (timers, answers, io);
  * - `steps` hands both to the core;
- * - `fx` is what the core speaks to, and `held` keeps what did not fit into a lane;
+ * - `fx` receives the core's effects, and `held` keeps messages that did not fit into a lane;
  * - `asking`, `deadlines` and `cancellations` belong to questions, `deliveries` and `receipts` to
  *   at-least-once messages, `watches` and `services` to knowing who is alive.
  *
@@ -77,21 +77,21 @@ export class Mailbox implements ActorContext {
   declare readonly cancellations: Cancellations;
   readonly timers = new Timers(() => this.expire());
   adapter: Adapter | undefined;
-  /** Takes messages out of a lane without reading them; returns how many, 0 where the next one has to be read. */
+  /** Takes messages from a lane without decoding them. Returns their number, or 0 if the next message has to be decoded. */
   relay: ((lane: Lane) => number) | undefined;
   /** Settles when the last io adapter has closed. */
   closing: Promise<void> | undefined;
   /** The input that the next pass begins with, so that all inputs get their turn. */
   nextInput = 0;
   closed = false;
-  /** The latest deadline of the questions that it has received, monotonic milliseconds. */
+  /** The latest deadline among the questions that the actor has received, in monotonic milliseconds. */
   owesUntilMs = 0;
   /**
-   * `asleep`: passivated. `moving`: its io is being opened or closed. In both states it takes no
-   * steps.
+   * `asleep` means that the actor is passivated, and `moving` that its io is being opened or closed. It takes no steps in either
+   * state.
    */
   rest: 'awake' | 'asleep' | 'moving' = 'awake';
-  /** An operator has suspended it: it takes no steps until it is resumed, and messages wait. */
+  /** An operator has suspended the actor. It takes no steps until it is resumed, and its messages wait. */
   suspended = false;
   /**
    * Set to break a circle of actors that wait for each other. Until its mailbox is empty, messages
@@ -103,7 +103,7 @@ export class Mailbox implements ActorContext {
   declare readonly protocol: Protocol;
   declare readonly fx: Sink;
   declare readonly steps: Steps;
-  /** Promises of the io calls that the current step has started while it looks at slabs. */
+  /** Promises of the io calls that the current step started while it held views of slabs. */
   calls: Promise<void>[] = [];
   /**
    * The current step is a start or was caused by a timer. Timers that it sets begin new traces,
@@ -112,7 +112,7 @@ export class Mailbox implements ActorContext {
   rootless = true;
   declare private readonly host: Host;
   declare private readonly inbox: Inbox;
-  /** What is being handled, where it is not told to it by another actor. */
+  /** Overrides `inbox.kind` while the actor handles an answer, a message from its own queue, or a phase such as `start`. */
   named: string | undefined;
 
   constructor(host: Host, who: Identity, actor: Actor, state: unknown) {
@@ -186,9 +186,7 @@ export class Mailbox implements ActorContext {
     return this.local.length < DELIVERED_MAX;
   }
 
-  /**
-   * Something has to be done before the next message of a lane, the actor may take no step now, or nobody listens to its lanes.
-   */
+  /** True if reading from lanes must stop: a queued message has priority, the actor may not take a step, or its inputs are paused. */
   get interrupted(): boolean {
     const { held, ending, local, inputs } = this;
     return held.length > 0 || ending !== undefined || local.ahead > 0 || inputs.length === 0;
@@ -204,7 +202,7 @@ export class Mailbox implements ActorContext {
     return this.local.length > 0 || this.inputs.some((lane) => !lane.empty());
   }
 
-  /** It is passivated and a message has arrived. */
+  /** True if the actor is passivated and a message has arrived. */
   wakes(): boolean {
     return this.rest === 'asleep' && !this.suspended && this.waiting();
   }
@@ -222,12 +220,12 @@ export class Mailbox implements ActorContext {
     return !this.suspended && !this.waiting();
   }
 
-  /** Within `spanMs` only messages of other actors can give it work, so the thread may block. */
+  /** True if only messages from other actors can give this actor work within `spanMs`, so that the thread may block. */
   mayBlock(spanMs: number): boolean {
     return this.adapter === undefined && this.rest === 'awake' && !this.timers.dueWithin(spanMs);
   }
 
-  /** What has to be stored with a message that will be handled in a later step. */
+  /** Returns the context to store with a message that will be handled in a later step. */
   contextOf(message: Received): Partial<Own> {
     const { replyTo, delivery } = message;
     if (replyTo === undefined) {
@@ -284,9 +282,8 @@ export class Mailbox implements ActorContext {
   }
 
   /**
-   * True when nobody is waiting for the answer any more, so that it need not take room from others.
-   * It becomes a dead letter. If the asker has ended for good, it is only counted, because the
-   * asker gave its questions up by ending.
+   * True if the asker no longer waits for the answer, which then becomes a dead letter instead of taking up room in the lane. If the
+   * asker has stopped permanently, the answer is only counted, because stopping cancels an actor's questions.
    */
   unclaimed(to: ReplyTo<unknown>): boolean {
     if (this.host.waits(to)) return false;

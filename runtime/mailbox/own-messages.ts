@@ -9,26 +9,24 @@ import type { Trace } from './envelope.ts';
 import type { Message } from './message.ts';
 import { Queue } from './queue.ts';
 
-/** Lets whoever queued a message withdraw it, and tells him when it is handled. */
+/** Lets the code that queued a message withdraw it and be notified when it is handled. */
 export type Ticket = {
   withdrawn: boolean;
   /** Called before the step. */
   readonly begun?: () => void;
-  /** Called instead, for a question that nobody waits for any more. */
+  /** Called instead of `begun` for a question that has expired or been cancelled. */
   readonly skipped?: () => void;
   /** Called after the step. */
   readonly handled?: () => void;
-  /** Makes the message when its turn has come, so that it has the newest content. */
+  /** Builds the message just before it is handled, so that its content is current. */
   readonly message?: () => Message;
 };
 
 export type Own = {
   readonly message: Message;
-  /** Undefined: the step begins a new trace. */
+  /** If undefined, the step begins a new trace. */
   readonly trace: Trace | undefined;
-  /**
-   * Why the step runs, see CAUSE; and the index of the actor that sent the message, where one did.
-   */
+  /** `cause` is the reason why the step runs (see CAUSE). `from` is the index of the sending actor, if there is one. */
   readonly cause: number;
   readonly from?: number;
   /** Set for a message of the actor's io, which has no sender and none of the fields below. */
@@ -38,7 +36,7 @@ export type Own = {
   readonly ticket?: Ticket;
   /** Private memory that the message takes up because it was copied out of slabs. */
   readonly bytes?: number;
-  /** Set for a delivery. If it kills the actor, it is recognised by this when it is sent again. */
+  /** Set for a delivery, so that one that crashes the actor is recognised when it is redelivered. */
   readonly delivered?: Delivered;
   /** Set for a question: its deadline, and whether the asker has given it up. */
   readonly asked?: { readonly dueMs: number; readonly givenUp: () => boolean };
@@ -77,7 +75,7 @@ export class OwnMessages {
     for (let k = items.length - 1; k >= 0; k--) this.aside.unshift(items[k]!);
   }
 
-  /** Takes out what was moved out of lanes, or put back. */
+  /** Removes and returns the messages that were evacuated from lanes or unstashed. */
   takeAside(): readonly Own[] {
     const items = Array.from({ length: this.aside.length }, () => this.aside.shift());
     this.ahead -= items.length;

@@ -1,6 +1,6 @@
 /**
- * Messages of the program that runs the system (`system.ask` and `system.tell`). It is no actor and has no lanes, so they come over
- * the control port of the thread and wait in a queue of their own. Their answers go back the same way.
+ * Messages from the program that runs the system (`system.ask` and `system.tell`). The program is not an actor and has no lanes, so
+ * its messages arrive on the thread's control port and wait in a separate queue. Answers go back the same way.
  */
 import { monotonicMs } from '#native/clock.ts';
 import type { Protocol } from '#native/lanes/layout.ts';
@@ -22,7 +22,7 @@ type Callee = ActorContext & { readonly protocol: Protocol };
 type Open = {
   readonly actor: number;
   readonly end: (outcome: ProgramOutcome) => void;
-  /** The answer, and the step that gave it: it counts when that step has come to its end. */
+  /** The answer and the step that gave it. The answer is valid only once that step has completed. */
   answer: { readonly value: object; readonly step: number } | undefined;
 };
 
@@ -35,7 +35,10 @@ export class ProgramQuestions {
     this.queues = new ProgramQueues(dead);
   }
 
-  /** Resolves when its step has begun, in whatever incarnation, or never will. `n` grows, and tells the main thread how far that is. */
+  /**
+   * Resolves when any incarnation begins to handle the message, or when the message is dropped. `n` is an increasing sequence
+   * number, from which the main thread learns how far the actor has got.
+   */
   tell(actor: number, message: Message, n: number): Promise<void> {
     return new Promise((done) => {
       const begun = (reader?: ActorContext): void => {
@@ -46,12 +49,12 @@ export class ProgramQuestions {
     });
   }
 
-  /** Somebody is still waiting for the answer to this question. */
+  /** True while the program is waiting for the answer to this question. */
   isOpen(ask: number): boolean {
     return this.open.has(ask);
   }
 
-  /** False when nobody is waiting any more. */
+  /** Returns false if the question has already ended or been answered. */
   answer({ out }: ActorContext, { ask }: ReplyTo<unknown>, value: object): boolean {
     const asked = this.open.get(ask);
     if (asked === undefined || asked.answer !== undefined) return false;
@@ -60,7 +63,7 @@ export class ProgramQuestions {
     return true;
   }
 
-  /** The incarnation has ended. After a crash, an answer of its last step does not count. */
+  /** Fails the unanswered questions to an incarnation that has ended. An answer from a step that crashed does not count. */
   ended(context: ActorContext, hasCrashed: boolean): void {
     const { index, out } = context;
     this.queues.detach(context);
@@ -72,7 +75,7 @@ export class ProgramQuestions {
     }
   }
 
-  /** `deadlineMs`: what is left for the answer. */
+  /** `deadlineMs` is the time remaining for the answer. */
   ask(actor: Callee, message: Message, deadlineMs: number): Promise<ProgramOutcome> {
     const kind = actor.protocol.kindOf.get(message.kind);
     if (kind === undefined) return Promise.resolve(err('no-such-actor'));

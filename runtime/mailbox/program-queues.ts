@@ -1,7 +1,7 @@
 /**
- * What the program has told and asked the actors of a thread, in its order. As a lane does, each queue outlives the
- * incarnations of its actor: only its first message stands among the actor's own, and is taken back when the actor ends or
- * must not be given more.
+ * Queues the program's tells and questions to the actors of a thread, in order. Like a lane, each queue outlives its actor's
+ * incarnations. Only the first message is placed in the actor's own queue, and it is withdrawn when the actor ends or must not
+ * receive more messages.
  */
 import { addressesIn, type Declaration, fieldsOf } from '#native/lanes/fields.ts';
 import { decodeNested, encodeNested } from '#native/lanes/nested.ts';
@@ -12,7 +12,7 @@ import type { Own, Ticket } from './own-messages.ts';
 import { Queue } from './queue.ts';
 
 export type Queued = Omit<Own, 'ticket'> & {
-  /** Called before its step; without an actor when there will be none. */
+  /** Called before the message's step. Called without an actor if the queue is discarded first. */
   readonly begun?: (actor?: ActorContext) => void;
 };
 
@@ -21,15 +21,15 @@ export type Dead = (actor: ActorContext, reason: DeadReason, peer: string, kind:
 type Line = {
   readonly items: Queue<Queued>;
   reader: ActorContext | undefined;
-  /** Of the message that the reader has. */
+  /** The ticket of the message that is currently in the reader's own queue. */
   ticket: Ticket | undefined;
-  /** How many questions have expired since the last look for them. */
+  /** How many questions have expired since the queue was last purged. */
   expired: number;
 };
 
 /**
- * An actor writes to the addresses whose declarations it knows, and those in a message that came over the port are copies. So they
- * are made anew, as in a message that came by a lane.
+ * An actor can send only to addresses whose declarations it knows, but addresses that arrive over the port are clones. They are
+ * therefore encoded and decoded again, as if the message had come through a lane.
  */
 const withOwnAddresses = (declaration: Declaration, { kind, ...given }: Message): Message => {
   const fields: { [name: string]: unknown } = { ...given };
@@ -54,14 +54,14 @@ export class ProgramQueues {
     this.feed(line);
   }
 
-  /** This incarnation takes messages from now on. */
+  /** Starts passing messages to this incarnation. */
   attach(reader: ActorContext): void {
     const line = this.lineOf(reader.index);
     line.reader = reader;
     this.feed(line);
   }
 
-  /** This incarnation takes none until it is attached again. */
+  /** Stops passing messages to this incarnation until it is attached again. */
   detach(reader: ActorContext): void {
     const line = this.lines.get(reader.index);
     if (line?.reader !== reader) return;
@@ -70,7 +70,7 @@ export class ProgramQueues {
     line.ticket = undefined;
   }
 
-  /** Takes out the questions, which have ended with the incarnation. Nobody is attached. */
+  /** Removes the queued questions, which fail when an incarnation ends. No reader may be attached. */
   dropQuestions(actor: number): void {
     const { items } = this.lineOf(actor);
     for (let left = items.length; left > 0; left--) {
@@ -80,8 +80,8 @@ export class ProgramQueues {
   }
 
   /**
-   * A question has run out of time. Such questions are taken out once they may make up half of the queue, because they would pile
-   * up without a bound in front of an actor that reads nothing.
+   * Called when a question times out. Expired questions are purged once they may make up half of the queue, because they would
+   * otherwise accumulate without bound for an actor that reads nothing.
    */
   expired(actor: number): void {
     const line = this.lines.get(actor);
@@ -96,7 +96,7 @@ export class ProgramQueues {
     }
   }
 
-  /** Somebody else may stand in this place from now on. */
+  /** Discards the actor's queue, so that another actor can reuse its index. */
   forget(actor: number): void {
     const { items } = this.lineOf(actor);
     while (items.length > 0) items.shift().begun?.();
@@ -115,7 +115,7 @@ export class ProgramQueues {
     const { items, reader } = line;
     if (reader === undefined || line.ticket !== undefined) return;
     const { declaration } = reader.actor.self;
-    // The address that the program has used may be that of another actor.
+    // The program may have used another actor's address, so the message kind may be unknown to this actor.
     while (items.length > 0 && declaration[items.peek()!.message.kind] === undefined) {
       const { message, begun } = items.shift();
       begun?.(reader);

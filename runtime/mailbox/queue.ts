@@ -1,6 +1,6 @@
 /**
- * A queue in a chain of small pages. A page is young for as long as its items are, and storing into a young array costs V8 a
- * tenth of storing into an old one. The memory of a burst is given back, too.
+ * A queue built from a linked list of small pages. A page stays in V8's young generation as long as its items do, and a store into a
+ * young array costs a tenth of a store into an old one. The memory used by a burst is also released.
  */
 const PAGE = 64;
 
@@ -10,10 +10,10 @@ const pageBefore = <T>(next: Page<T> | undefined): Page<T> => ({ items: new Arra
 
 export class Queue<T> {
   length = 0;
-  /** The page with the oldest item, and where in it that is. */
+  /** The page that holds the oldest item, and the item's index in it. */
   private first = pageBefore<T>(undefined);
   private head = 0;
-  /** The page for the next item, and where in it that goes. */
+  /** The page and the index at which the next item is stored. */
   private last = this.first;
   private tail = 0;
 
@@ -57,7 +57,7 @@ export class Queue<T> {
     const dropped = this.first;
     this.first = dropped.next!;
     this.head = 0;
-    // A page that has grown old would otherwise keep all later ones alive until the next full collection.
+    // A page promoted to the old generation would otherwise keep all later pages alive until the next full garbage collection.
     dropped.next = undefined;
   }
 }

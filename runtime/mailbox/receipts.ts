@@ -9,7 +9,7 @@ import type { Confirmations } from './confirmations.ts';
 /** Something that becomes visible to other threads together with lanes. */
 export type Publishable = {
   dirty: boolean;
-  /** The thread that has to notice. */
+  /** The thread to notify. */
   readonly to: number;
   publish(): void;
 };
@@ -20,14 +20,11 @@ class Receipt implements Publishable {
   readonly to: number;
   /** The newest number that this incarnation has taken. */
   seen: number;
-  /**
-   * Up to which number the sender may be told: confirmed by steps that completed and whose effects
-   * are visible.
-   */
+  /** The highest number that may be published to the sender. It covers only completed steps whose effects are visible. */
   told: number;
   readonly shared: Confirmations;
   confirmed: number;
-  /** Numbers that were taken and that the sender does not know as confirmed, in order. */
+  /** The accepted delivery numbers that `confirmed` does not cover yet, in order. */
   private readonly open: number[] = [];
   private readonly done = new Set<number>();
 
@@ -51,7 +48,7 @@ class Receipt implements Publishable {
     return true;
   }
 
-  /** Returns true when the sender can be told a higher number than before. */
+  /** Returns true if `confirmed` has advanced. */
   confirm(n: number): boolean {
     if (!this.open.includes(n)) return false;
     this.done.add(n);
@@ -80,7 +77,7 @@ export class Receipts {
     this.bySender.set(sender, new Receipt(shared, thread));
   }
 
-  /** These senders have ended for good. False when a delivery of theirs is still to be confirmed. */
+  /** Forgets senders that have stopped permanently. Does nothing and returns false while any of their deliveries is unconfirmed. */
   part(senders: readonly number[]): boolean {
     if (senders.some((sender) => (this.bySender.get(sender)?.pending ?? 0) > 0)) return false;
     for (const sender of senders) this.bySender.delete(sender);
@@ -98,12 +95,12 @@ export class Receipts {
     return this.bySender.get(sender)?.take(n, gap) ?? false;
   }
 
-  /** The delivery has been given up as poison, in this life of the actor or an earlier one. */
+  /** True if this incarnation or an earlier one has marked the delivery as poison. */
   isPoison(sender: number, n: number): boolean {
     return this.bySender.get(sender)?.shared.isPoison(n) ?? false;
   }
 
-  /** Ends a delivery that is not handled any more. Its sender hears that it is poison. */
+  /** Ends a delivery without handling it, and reports it to its sender as poison. */
   giveUp(delivery: Delivered): void {
     this.bySender.get(delivery.from)?.shared.poison(delivery.n);
     this.confirm(delivery);

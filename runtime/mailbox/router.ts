@@ -5,7 +5,7 @@
 import { type Declaration, fieldsOf } from '#native/lanes/fields.ts';
 import type { PoolRouting } from '../spec.ts';
 
-/** The last step of the hash murmur3. */
+/** The finalizer of MurmurHash3. */
 const mix = (value: number): number => {
   let h = value | 0;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
@@ -61,7 +61,7 @@ export const nextInTurn = (
   return -1;
 };
 
-/** The usable member with the least load; of equals, the next after `last`. Returns -1 when none is usable. */
+/** Returns the usable member with the least load, or -1 if none is usable. A tie goes to the first member after `last`. */
 export const leastLoaded = (
   last: number,
   count: number,

@@ -13,7 +13,7 @@ import { hashOf, leastLoaded, nextInTurn, rendezvous } from './router.ts';
 import type { LoadOf } from './work.ts';
 
 export type Route = {
-  /** Index of the receiving actor; -1 when the address finds nobody, or is a pool. */
+  /** Index of the receiving actor, or -1 if the address matches no actor or is a pool. */
   readonly target: number;
   readonly lane: Lane | undefined;
   readonly protocol: Protocol;
@@ -29,10 +29,7 @@ export type Route = {
   readonly pool: Pool | undefined;
 };
 
-/**
- * Room for answers on the way back: how many words there are, and how many the open questions may
- * need.
- */
+/** The space reserved for answers in the return lane, in words. `bespoken` is the part that the open questions may need. */
 export type AnswerRoom = { readonly words: number; bespoken: number };
 
 export type OutLane = {
@@ -42,7 +39,7 @@ export type OutLane = {
   readonly confirmed?: Confirmations;
 };
 
-/** Lays a lane to an actor that has none, for messages of this declaration or for answers; undefined where it may not. */
+/** Creates a lane to an actor, for messages of this declaration or, without one, for answers. Returns undefined if not allowed. */
 export type Lay = (to: number, declaration: Declaration | undefined) => OutLane | undefined;
 
 /** A pool as one sender sees it. */
@@ -83,7 +80,7 @@ export class Routes {
   private readonly byName = new Map<string, Route>();
   private readonly byBranch = new Map<string, Map<string, Route>>();
   private readonly answerRooms = new Map<number, AnswerRoom>();
-  /** The last two routes. Most steps write to no more addresses, and this saves a lookup. */
+  /** Caches the last two routes. Most steps send to at most two addresses, so this saves a lookup. */
   private lastAddress: Address | undefined;
   private lastRoute: Route | undefined;
   private olderAddress: Address | undefined;
@@ -122,7 +119,7 @@ export class Routes {
     return route;
   }
 
-  /** Who keeps what is delivered to this address; undefined: nobody, or this actor itself. */
+  /** Returns the route to the keeper of the address's durable mailbox, or undefined if there is none or this actor is the keeper. */
   keeperOf(address: Address): Route | undefined {
     const { target, pool } = this.to(address);
     const path = this.places[pool?.members[0]?.target ?? target]?.keeper;
@@ -156,9 +153,9 @@ export class Routes {
     }
   }
 
-  /** Actors have come or gone for good at run time: what found nobody, or one who is gone, is looked up again. */
+  /** Called when actors are added or removed at run time. Evicts routes to missing or removed actors, so they are resolved again. */
   renew(): void {
-    // A message that waits for room keeps its route, and no later refresh finds one that is taken out here.
+    // Routes are refreshed first, because a held message keeps its route, and later refreshes do not reach an evicted route.
     this.refresh();
     this.lastAddress = undefined;
     this.olderAddress = undefined;
@@ -174,7 +171,7 @@ export class Routes {
       if (routes.size === 0) this.byBranch.delete(branch);
   }
 
-  /** Others may stand in the places of these actors from now on. */
+  /** Forgets these actors, so that other actors can reuse their indices. */
   part(actors: readonly number[]): void {
     this.renew();
     for (const actor of actors) {
@@ -236,7 +233,7 @@ export class Routes {
     return room;
   }
 
-  /** What this sender can see of the work of an actor: its own messages and questions there, and a step under way. */
+  /** Estimates an actor's load from what this sender can see: its own unread messages and open questions, and a running step. */
   private loadOf({ target, lane, answers, protocol }: Route): number {
     if (this.register.life(target) !== 'up') return Number.POSITIVE_INFINITY;
     const questions = answers.bespoken / Math.max(1, protocol.answerWords);

@@ -12,7 +12,7 @@ import type { Ticket } from './own-messages.ts';
 /** The tables that a listing is made from. */
 export type Directory = {
   readonly places: readonly ActorPlace[];
-  /** It grows when actors come at run time. */
+  /** The table grows when actors are added at run time. */
   table(): ServiceTable;
   readonly words: Int32Array;
   /** The incarnation that is running, or -1. */
@@ -37,7 +37,7 @@ type Subscription = Ticket & {
   inLine: boolean;
 };
 
-/** An actor that is registered, and the incarnation that is. */
+/** A registered actor and the incarnation that registered. */
 type Listed = { readonly actor: number; readonly incarnation: number };
 
 /** Two listings are the same when the same incarnations are in them. */
@@ -91,7 +91,7 @@ export class Services {
         subscription.inLine = false;
       },
       message: () => {
-        // Other threads register meanwhile: what is remembered as told must be what the message says.
+        // Other threads may register concurrently, so `told` and the message must be built from the same listing.
         const listed = this.listed(key);
         subscription.told = stateOf(listed);
         return this.filled(key, resume, listed);

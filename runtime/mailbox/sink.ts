@@ -66,7 +66,7 @@ export class Sink {
   declare private readonly routes: Routes;
   declare private readonly out: OutEnvelope;
   declare private readonly held: HeldMessages;
-  /** Lines of the tree that it starts. */
+  /** Starts and stops children for this actor at run time. */
   declare readonly starting: Starting;
 
   constructor(mailbox: Parts, host: Host) {
@@ -123,7 +123,7 @@ export class Sink {
     this.mailbox.receipts.confirm(delivery);
   }
 
-  /** It will never be handled, and its sender hears that. For actors of the runtime itself. */
+  /** Reports to the sender that the delivery will never be handled. Only the runtime's own actors use this. */
   refuse(delivery: Delivered): void {
     this.mailbox.receipts.giveUp(delivery);
   }

@@ -1,6 +1,6 @@
 /**
- * Lines of the tree that an actor starts and stops at run time (`fx.start`, `fx.stop` with an address). The main thread does
- * it, after the step that has asked for it: one that crashes has started nobody.
+ * Starts and stops children in the supervision tree at run time (`fx.start`, and `fx.stop` with an address). The main thread makes
+ * the change after the requesting step has completed, so a step that crashes starts nothing.
  */
 import { err, ok } from '#proto/result.ts';
 import type { Address } from '../actor.ts';
@@ -11,14 +11,14 @@ import type { ActorContext } from './actor-context.ts';
 import type { Host } from './host.ts';
 import type { Message } from './message.ts';
 
-/** A URL cannot be sent to another thread. */
+/** Converts module URLs to strings, because a URL object cannot be sent to another thread. */
 const sendable = <C extends ChildOptions>(child: C): C =>
   'children' in child
     ? { ...child, children: child.children.map(sendable) }
     : { ...child, module: String(child.module) };
 
 export class Starting {
-  /** Starts that have not come to an end. */
+  /** The number of starts still in progress. */
   pending = 0;
   /** The span of the step that has crashed. */
   private crashed: number | undefined;
@@ -58,7 +58,7 @@ export class Starting {
     );
   }
 
-  /** The step in hand has crashed. What earlier ones have asked for is still done. */
+  /** Cancels the requests of the current step, which has crashed. Requests from earlier steps are still carried out. */
   retract(): void {
     this.crashed = this.mailbox.out.span1;
   }

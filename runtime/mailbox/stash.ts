@@ -12,8 +12,8 @@ type Amount = { count: number; bytes: number };
 
 const STASHED_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * Deliveries do not count towards the actor's own bound: a dropped one would never be confirmed, and each sender has only 1,024
- * open. Beyond this, their senders hear that they were given up.
+ * Deliveries do not count towards the actor's stash limit, because a dropped one would never be confirmed and each sender has at
+ * most 1,024 unconfirmed. Deliveries beyond this separate limit are reported to their senders as poison.
  */
 const DELIVERIES_MAX: Readonly<Amount> = { count: 65_536, bytes: 1024 * 1024 * 1024 };
 
@@ -59,7 +59,7 @@ export class Stash {
     used.bytes += size;
     mailbox.hand.putAside();
     const kept = host.pool.detached(message);
-    // When it is handled later, its trace continues from the step that stashed it.
+    // When the message is handled later, its trace continues from the step that stashed it.
     const origin = { trace: mailbox.out.trace(), cause: CAUSE.own };
     this.items.push({ message: kept, ...origin, ...mailbox.contextOf(message) });
     mailbox.metrics.gauge('stashed', this.items.length);

@@ -1,6 +1,6 @@
 /**
- * Runs the steps of one actor, several in a row. A short step costs less than the calls around it, so each loop does
- * the work for an ordinary message itself, sets up once what holds for all of them, and calls out for everything else.
+ * Runs the steps of one actor in batches. A short step costs less than the calls around it, so each loop handles ordinary messages
+ * inline, does their common setup once, and calls other methods only for the remaining cases.
  */
 import { monotonicMs } from '#native/clock.ts';
 import type { Lane } from '#native/lanes/lane.ts';
@@ -17,7 +17,7 @@ import type { Received } from './message.ts';
 import type { Own, OwnMessages } from './own-messages.ts';
 import type { Receipts } from './receipts.ts';
 
-// V8 reads an imported constant anew at each use, and compiles a local one in.
+// V8 reloads an imported constant at each use, but inlines a local one.
 const { HEADER_WORDS, KIND_MASK, OFFSET_MASK } = record;
 
 type Stepping = ActorContext & {
@@ -45,8 +45,8 @@ export class Steps {
   }
 
   /**
-   * Handles up to `most` records of an input, until the actor is interrupted. Returns how many. `atMs` is the mailbox's: read from
-   * its field, it would be boxed anew for each step.
+   * Handles up to `most` records from a lane, until the actor is interrupted, and returns their number. `atMs` equals
+   * `mailbox.atMs`. It is a parameter because reading the field would box the number again for each step.
    */
   fromLane(lane: Lane, most: number, atMs: number): number {
     const { mailbox, inbox } = this;
@@ -89,7 +89,7 @@ export class Steps {
     return n;
   }
 
-  /** The same for questions, answers and deliveries, too, and while steps are recorded or watched. */
+  /** The slow path of `fromLane`. It also handles questions, answers and deliveries, and steps that are recorded or watched. */
   private anyRecords(lane: Lane, most: number): number {
     const { mailbox, inbox } = this;
     let n = 0;
@@ -135,7 +135,7 @@ export class Steps {
     flight.time(atMs);
     hand.begin(out.span0);
     hand.ownStep(true);
-    // What one io command delivers has one trace, and needs the same surroundings.
+    // Messages from one io command share a trace, so their context is set up only once.
     let readyFor: Own['trace'];
     let n = 0;
     for (; n < most && local.length > 0 && !mailbox.halted; n++) {
@@ -224,7 +224,7 @@ export class Steps {
     if (this.mailbox.calls.length > 0) this.mailbox.calls = [];
   }
 
-  /** Gives viewed slabs back when the step and its io calls have ended, and what it wrote has left. */
+  /** Releases viewed slabs once the step and its io calls have finished and its held messages have been sent. */
   private releaseViews(views: readonly number[]): void {
     const { held, calls } = this.mailbox;
     const drop = (): void => {

@@ -10,7 +10,7 @@ export const DELAY_MAX_MS = 2 ** 31 - 1;
 /** Deadlines are checked at most this often. */
 const COARSE_MS = 5;
 
-/** A timer until its message has been handled. */
+/** A timer's entry, which exists until its message is handled. */
 type Entry = Ticket & {
   timer: NodeJS.Timeout | undefined;
   /** Monotonic milliseconds; Infinity while its message is waiting in the queue. */

@@ -7,7 +7,7 @@ import type { ActorContext } from './actor-context.ts';
 
 export type UndeclaredCheck = (actor: ActorContext, name: string) => string | undefined;
 
-/** Returns the sentence for the log the first time that an actor does it, and undefined otherwise. */
+/** The returned check gives a log message the first time an actor sends to an undeclared address, and undefined otherwise. */
 export const undeclaredCheck = (places: readonly ActorPlace[]): UndeclaredCheck => {
   const known = new Set(places.map((place) => place.actor));
   const reported = new Set<string>();

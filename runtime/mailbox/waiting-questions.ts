@@ -1,7 +1,6 @@
 /**
- * Questions for whose answers there is no room yet. They wait in their asker and are sent in their
- * order as soon as earlier ones have been answered. To each receiver as many may wait as its mailbox
- * holds.
+ * Queues questions in the asker while the return lane has no room for their answers. They are sent in order as earlier questions are
+ * answered. The queue for each receiver is limited to the depth of that receiver's mailbox.
  */
 import type { OpenAsk } from './asks.ts';
 import type { Message } from './message.ts';
@@ -17,7 +16,7 @@ export class WaitingQuestions {
   private bytes = 0;
   private readonly byReceiver = new Map<number, WaitingQuestion[]>();
 
-  /** Questions wait for this receiver, so that later ones have to wait behind them. */
+  /** True if questions are queued for this receiver, in which case new ones must queue behind them. */
   includes(receiver: number): boolean {
     return this.length > 0 && this.byReceiver.has(receiver);
   }

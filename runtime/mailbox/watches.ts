@@ -7,12 +7,12 @@ import type { Ticket } from './own-messages.ts';
 /** The part of the register that watches read: who is alive, and in which incarnation. */
 export type Lives = {
   incarnation(actor: number): number;
-  /** The incarnation with which the actor began. Earlier ones are those of others who had its place. */
+  /** The actor's first incarnation. Lower numbers belong to earlier actors with the same index. */
   first(actor: number): number;
   gone(actor: number): boolean;
   /** The actor has ended and is being restarted. */
   down(actor: number): boolean;
-  /** Why the last incarnation that has ended did so. */
+  /** The reason why the actor's most recently ended incarnation ended. */
   endedBy(actor: number): EndReason;
 };
 
@@ -41,9 +41,7 @@ export class Watches {
     return this.items.length;
   }
 
-  /**
-   * With several targets it fires when all of them have ended for good. With none it fires at once.
-   */
+  /** Adds a watch. With several targets, it fires when all have stopped permanently. With no targets, it fires at once. */
   add(targets: readonly number[], obituary: Message): void {
     const watch: Watch = {
       targets,
@@ -77,10 +75,9 @@ export class Watches {
   }
 
   /**
-   * The incarnation that a new watch is about. While an actor is being restarted, this is the one
-   * that has just ended, so that the watch fires at once. If that end has been reported here
-   * before, it is the next one: otherwise an actor that watches again whenever it is told would be
-   * told again and again until the restart.
+   * Returns the incarnation that a new watch applies to. While an actor is restarting, this is the incarnation that has just ended,
+   * so that the watch fires at once. If that termination was already reported here, it is the next incarnation. Otherwise a watcher
+   * that renews its watch on every notification would be notified repeatedly until the restart.
    */
   private watched(actor: number): number {
     const { lives } = this;
@@ -88,7 +85,7 @@ export class Watches {
       const next = lives.incarnation(actor);
       const last = next - 1;
       const ended = lives.gone(actor) || (lives.down(actor) && this.told.get(actor) !== last);
-      // Where it has ended meanwhile, what was seen belongs to two lives.
+      // If the incarnation changed between the reads, the values are inconsistent and are read again.
       if (lives.incarnation(actor) === next)
         return ended && last >= lives.first(actor) ? last : next;
     }
@@ -96,7 +93,7 @@ export class Watches {
 
   private look(watch: Watch): void {
     const { targets, incarnation } = watch;
-    // In this order: whoever sees that a life has ended sees whether it was the last.
+    // The incarnation is read first: once a termination is visible, `gone` reliably shows whether it was permanent.
     const restarted = targets.length === 1 && this.lives.incarnation(targets[0]!) !== incarnation;
     const gone = targets.every((actor) => this.lives.gone(actor));
     if (!gone && !restarted) return;
@@ -106,11 +103,11 @@ export class Watches {
     this.fire({ ...watch.obituary, terminated } as Message, watch);
   }
 
-  /** The life that has ended: the watched one, or the last one where the next never began. */
+  /** Describes the incarnation that ended: the watched one, or the previous one if the watched one never started. */
   private endOf({ targets, incarnation }: Watch): Terminated {
     if (targets.length !== 1) return { incarnation };
     const last = this.lives.incarnation(targets[0]!) - 1;
-    // It has never run, or has ended again since.
+    // No reason is known if the actor has never run, or if a later incarnation has ended since.
     if (last < this.lives.first(targets[0]!) || last > incarnation) return { incarnation };
     return { incarnation: last, reason: this.lives.endedBy(targets[0]!) };
   }

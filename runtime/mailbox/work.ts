@@ -1,10 +1,10 @@
-/** What every thread can see of the work of an actor, beyond what waits in the lanes. */
+/** Estimates an actor's load beyond the messages in its lanes, from shared memory that every thread can read. */
 import { busyIn } from '#native/lanes/hand.ts';
 import type { ThreadSetup } from '../system/thread.ts';
 
 /**
- * Returns a function that gives the load of an actor for which so many messages wait on this node. A step under way counts where
- * none waits, and a member of a pool on another node has its work there, too (remote/loads.ts).
+ * Returns a function that computes an actor's load from the number of messages waiting for it on this node. A running step counts as
+ * 1 if none is waiting. For a remote pool member, the load on its own node is added (remote/loads.ts).
  */
 export const loadsIn = ({ hands, loads }: Pick<ThreadSetup, 'hands' | 'loads'>) => {
   const isBusy = busyIn(hands);

@@ -1,4 +1,4 @@
-/** Reads the frames of an inbound stream, each behind its length as a varint, within a bound of memory. */
+/** Reads varint-length-prefixed frames from an inbound stream, using bounded memory. */
 import type { Stream } from '@libp2p/interface';
 import { type LengthPrefixedStreamOpts, lpStream } from '@libp2p/utils';
 import { WINDOW_BYTES_MAX } from './host.ts';
@@ -6,8 +6,8 @@ import { WINDOW_BYTES_MAX } from './host.ts';
 const LENGTH_BYTES_MAX = 5;
 
 /**
- * A RangeError asks for one more byte. The library's own decoder does that without end, and goes
- * through all bytes so far each time.
+ * Decodes a length prefix of bounded size. Throwing a RangeError requests one more byte. The library's default decoder requests
+ * bytes without limit, and rescans all previous bytes each time.
  */
 const lengthDecoder: LengthPrefixedStreamOpts['lengthDecoder'] = (bytes) => {
   let length = 0;
@@ -19,7 +19,7 @@ const lengthDecoder: LengthPrefixedStreamOpts['lengthDecoder'] = (bytes) => {
   return Number.MAX_SAFE_INTEGER;
 };
 
-/** Whether `read` has failed because of a length that no frame may have. */
+/** True if `read` failed because of an invalid frame length. */
 export const isBadFrame = (error: unknown): boolean =>
   error instanceof Error && error.name === 'InvalidDataLengthError';
 
@@ -45,7 +45,7 @@ export const frameReader = (stream: Stream, bytesMax: number): FrameReader => {
   });
   return {
     read: async (signal) => {
-      // Each resumption lets another window in, so what is here already is used up first.
+      // Each resume admits another window of data, so the buffered data is consumed first.
       const mayLackFrame = unreadBytes < LENGTH_BYTES_MAX + bytesMax;
       if (mayLackFrame && stream.readStatus === 'paused') stream.resume();
       return (await lp.read({ signal })).subarray();

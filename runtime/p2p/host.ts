@@ -1,4 +1,4 @@
-/** The libp2p node under a network: TCP, Noise and yamux, and who may connect. */
+/** Creates the libp2p node for a network, with TCP, Noise, yamux and an allow-list of peers. */
 import { noise } from '@chainsafe/libp2p-noise';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { Libp2p, MultiaddrConnection, PeerId, PrivateKey } from '@libp2p/interface';
@@ -12,36 +12,38 @@ import { withShortStreamNegotiation } from './short-stream-negotiation.ts';
 import { inWholeRecords } from './whole-records.ts';
 import { withFewWindowUpdates } from './window-updates.ts';
 
-/** Where a refused peer is, and its public key in hexadecimal digits. */
+/** The host of a rejected peer, and its public key in hexadecimal. */
 export type Stranger = { readonly host: string; readonly key: string };
 
 export type HostSettings = {
   /** 32-byte Ed25519 seed: the node's identity. */
   readonly seed: Uint8Array;
   readonly listen: string;
-  /** No connection is ended for being idle for less than this. */
+  /** A lower bound on the idle timeout of connections. */
   readonly silenceMs?: number;
   readonly onDropped: (
     id: string,
     reason: 'refused-peer' | 'too-many-strangers',
     stranger?: Stranger,
   ) => void;
-  /** Takes connections that begin with a handshake of TLS; without it they are refused. */
+  /** Receives connections that begin with a TLS handshake. If it is absent, they are refused. */
   readonly onTls?: OnTls;
 };
 
-/** What a peer may take at most to answer a dial. */
+/** The longest dial timeout. */
 export const DIAL_LAST_MS = 16_000;
-/** What may be on its way in one stream: 40 MB/s over 100 ms. yamux begins with less, and needs the round trip to grow. */
+/**
+ * Maximum bytes in flight per stream: 40 MB/s at a 100 ms round trip. yamux starts lower and needs the round-trip time to scale up.
+ */
 export const WINDOW_BYTES_MAX = 4 << 20;
-/** libp2p's own time after which it ends an idle connection. Heartbeats may be further apart. */
+/** The default idle timeout of libp2p. The heartbeat interval may be longer than this. */
 const IDLE_MS = 120_000;
-/** One ping measures the round trip; the next comes after days. */
+/** Only the first ping is needed, to measure the round-trip time. The next one follows after about 25 days. */
 const PING_MS = 2 ** 31 - 1;
 
 /**
- * The key as libp2p knows it, with signatures by OpenSSL: its own derives the public key in JavaScript before each, for which it
- * first computes tables. That took more time than anything else that a replica did at its start.
+ * Returns a libp2p private key that signs with OpenSSL. The libp2p implementation derives the public key in JavaScript before each
+ * signature and first precomputes tables for that, which would be the slowest part of a replica's startup.
  */
 const identityOf = (seed: Uint8Array): PrivateKey => {
   const { publicKey, sign } = keyPairFromSeed(seed);
@@ -62,7 +64,7 @@ export const createNode = async (
     return true;
   };
   const crowded = (address: string): void => settings.onDropped(address, 'too-many-strangers');
-  // Heartbeats of the protocol above and `silenceMs` tell a dead peer; pings of the layers below would tell it twice.
+  // Application heartbeats and `silenceMs` already detect a dead peer, so pings in the lower layers would be redundant.
   const muxer = yamux({
     keepAliveInterval: PING_MS,
     streamOptions: {
@@ -87,7 +89,7 @@ export const createNode = async (
     connectionMonitor: { enabled: false },
     connectionManager: {
       inboundConnectionThreshold: 100,
-      // The network bounds those of each peer. Under a common bound one peer could lock out the others.
+      // network.ts limits connections per peer. With a global limit, one peer could lock out the others.
       maxConnections: Number.MAX_SAFE_INTEGER,
       addressDialTimeout: DIAL_LAST_MS,
       inboundUpgradeTimeout: DIAL_LAST_MS,

@@ -3,7 +3,7 @@
  * allow-list. A peer is its Ed25519 public key: the connection gater sees the key that Noise has
  * authenticated, so an address alone lets nobody in.
  *
- * Bounds: `queueFramesMax` and `queueBytesMax` a peer; at the bound the oldest frame is dropped and
+ * Bounds: `queueFramesMax` and `queueBytesMax` per peer; at the bound the oldest frame is dropped and
  * counted (its protocol repeats what matters). A frame is at most `frameBytesMax`. Delivery is at
  * most once, in order while a stream lives.
  *
@@ -23,7 +23,7 @@ import { createNode, DIAL_LAST_MS, type HostSettings, type Stranger } from './ho
 import { frameOf, tracedProtocol, withContext } from './traced-frame.ts';
 
 export type Peer = {
-  /** What the owner calls it: given back with every message. */
+  /** The caller's name for the peer. It is passed back with every frame received from the peer. */
   readonly id: string;
   /** 32 bytes, Ed25519. */
   readonly publicKey: Uint8Array;
@@ -37,30 +37,30 @@ export type NetworkSettings = HostSettings & {
   readonly frameBytesMax: number;
   readonly queueFramesMax: number;
   readonly queueBytesMax: number;
-  /** A peer that says nothing for so long is taken for gone and dialled again. */
+  /** A peer that sends nothing for this long is considered disconnected and is dialled again. */
   readonly silenceMs: number;
   /**
-   * Of two peers one leaves the other so much time to dial, 1 s if not given: where both start at once, each would open a
-   * connection, and a second one costs as much again.
+   * How long the peer with the higher key waits for the other to dial (default 1 s). Without this delay, two peers that start
+   * together would each open a connection, which doubles the cost.
    */
   readonly headStartMs?: number;
-  /** False: the owner has no room; the stream is read again when it has. */
+  /** Returns false if the receiver has no room. The stream is then paused, and the frame is offered again until it is accepted. */
   readonly onFrame: (from: string, bytes: Uint8Array, traceparent: string) => boolean;
-  /** `isCaller`: the peer was reached at its address, and not the other way round. */
+  /** `isCaller` is true if this node dialled the peer, and false if the peer dialled this node. */
   readonly onPeer: (id: string, connected: boolean, isCaller?: boolean) => void;
   readonly onDropped: (
     id: string,
     reason: 'queue-full' | 'refused-peer' | 'bad-frame' | 'too-many-strangers',
     stranger?: Stranger,
   ) => void;
-  /** Somebody with another key answers at the address of this peer. It is said once until the peer has been reached. */
+  /** Called when a node with a different key answers at the peer's address. Not called again until the peer has been reached. */
   readonly onOtherKey?: (peer: Peer) => void;
   /** An attempt to reach this peer has failed. Another one follows. */
   readonly onFailed?: (id: string, fault: unknown) => void;
 };
 
 export type Network = {
-  /** `traceparent` (W3C) travels beside the frame to peers that read it; '' for none. */
+  /** `traceparent` (W3C) is sent with the frame to peers that support it. Pass '' for no trace. */
   send(to: string, frame: Uint8Array, traceparent?: string): void;
   broadcast(frame: Uint8Array, traceparent?: string): void;
   /** Peers with an open outbound stream. */
@@ -68,17 +68,17 @@ export type Network = {
   close(): Promise<void>;
 };
 
-/** What a peer may take to answer a dial. After each failure it gets twice as long: it may be there, and busy. */
+/** The initial dial timeout. It doubles after each failure, because the peer may be up but busy. */
 const DIAL_FIRST_MS = 2000;
 const HEAD_START_MS = 1000;
 const SILENT_TURNS_MAX = 4;
 const RETRY_FIRST_MS = 50;
 const RETRY_LAST_MS = 1000;
 const NO_ROOM_PAUSE_MS = 5;
-/** Connections, and inbound streams, of one peer. It needs two at most; beyond the bound the oldest ends. */
+/** Limit on connections, and on inbound streams, per peer. A peer needs at most two. Above the limit, the oldest is aborted. */
 const OF_PEER_MAX = 4;
 
-/** A pause that ends early when `signal` aborts, or when the wake that `hold` is given is called. */
+/** Waits for `ms`, or until `signal` aborts. `hold` receives a function that also ends the wait early. */
 const pause = (ms: number, signal: AbortSignal, hold?: (wake: () => void) => void): Promise<void> =>
   new Promise((resolve) => {
     const timer = setTimeout(done, ms);
@@ -91,24 +91,24 @@ const pause = (ms: number, signal: AbortSignal, hold?: (wake: () => void) => voi
     hold?.(done);
   });
 
-/** A frame and the context that it was sent in. */
+/** A frame and the trace context in which it was sent. */
 type Frame = { readonly bytes: Uint8Array; readonly traceparent: string };
 
 type Link = {
   readonly peer: Peer;
   readonly peerId: PeerId;
-  /** What the peer has before we dial it ourselves; 0 where we are first. */
+  /** How long to wait for the peer to dial before dialling it. It is 0 if this node dials first. */
   readonly headStartMs: number;
   readonly queue: Frame[];
   /** Streams that are being read, oldest first. */
   readonly inbound: Set<Stream>;
   queuedBytes: number;
-  /** Not in the queue any more, and not yet out of this process: the next stream begins with it. */
+  /** The frame that has been dequeued but not fully written. If the stream fails, the next stream sends this frame first. */
   sending: Frame | undefined;
   connected: boolean;
-  /** Whoever waits for a connection with the peer learns of each one, by whichever of the two it was opened. */
+  /** Called for each new connection with the peer, inbound or outbound, to wake the code that is waiting for one. */
   meet: (connection: Connection) => void;
-  /** Since it was last heard. */
+  /** Ticks of the silence timer since data last arrived from the peer. */
   silentTurns: number;
   /** Wakes the writer, which waits for a frame or for room in its stream. */
   wake: () => void;
@@ -128,7 +128,7 @@ const enqueue = (link: Link, frame: Frame, settings: NetworkSettings): void => {
   link.wake();
 };
 
-/** Until `link.wake` is called, for `ms` at most. */
+/** Waits until `link.wake` is called, for at most `ms`. */
 const change = (link: Link, ms: number, closing: AbortSignal): Promise<void> =>
   pause(ms, closing, (wake) => {
     link.wake = wake;
@@ -141,8 +141,8 @@ const dequeue = (link: Link): Frame | undefined => {
 };
 
 /**
- * Writes the queue into one stream until it ends, the peer falls silent, or the network closes. The peer may be as slow as
- * it likes while it is heard. Silence is counted in turns of this thread: one that was held up itself has heard nobody.
+ * Writes the queue to one stream until it ends, the peer falls silent, or the network closes. A slow peer is tolerated while it
+ * keeps sending. Silence is counted in timer ticks, not elapsed time, so that a stall of this thread is not blamed on the peer.
  */
 const pump = async (
   link: Link,
@@ -177,7 +177,7 @@ const pump = async (
   try {
     while ((await until(isFree)) && (await until(hasFrame))) {
       const frame = link.sending as Frame;
-      // It ends when the stream takes more, which is judged here; where it fails, the stream has ended.
+      // The write is not awaited, because `until(isFree)` waits for the stream to drain. A failed write means the stream has ended.
       lp.write(isTraced ? withContext(frame) : frame.bytes).catch(() => link.wake());
       if (await until(isFree)) link.sending = undefined;
     }
@@ -187,8 +187,8 @@ const pump = async (
 };
 
 /**
- * A connection with the peer, whichever of the two has opened it. A dial that is under way then goes on by itself: if both gave
- * up theirs for that of the other, none would be left.
+ * Returns a connection with the peer, opened by either side. A pending dial continues even if an inbound connection arrives first:
+ * if both sides cancelled their dial in favour of the other's, no connection would remain.
  */
 const connect = async (
   node: Libp2p,
@@ -208,7 +208,7 @@ const connect = async (
   return await Promise.race([node.dial(address, { signal: AbortSignal.timeout(deadlineMs) }), met]);
 };
 
-/** One stream to the peer, from the dial to its end. Rejects when there was none, or when the peer fell silent. */
+/** Connects, opens a stream to the peer and writes to it until it ends. Rejects if opening fails or the peer falls silent. */
 const converse = async (
   node: Libp2p,
   link: Link,
@@ -225,14 +225,14 @@ const converse = async (
     await pump(link, stream, settings, closing);
   } catch (error) {
     stream?.abort(error instanceof Error ? error : new Error(String(error)));
-    // A half-dead connection must not be reused. Of a peer that fell silent each one is.
+    // A half-dead connection must not be reused. If the peer fell silent, that applies to all of its connections.
     const dead = link.connected ? node.getConnections(link.peerId) : [connection];
     for (const one of dead) one.abort(new Error('link failed'));
     throw error;
   }
 };
 
-/** libp2p passes on nothing of this error of Noise but its text. */
+/** This Noise error is matched by its text, because libp2p passes on nothing else of it. */
 const isOtherKey = (error: unknown): boolean =>
   String(error).includes('does not match expected remote identity key');
 
@@ -253,7 +253,7 @@ const keepConnected = async (
     settings.onOtherKey?.(link.peer);
   };
   while (!closing.aborted) {
-    // Unreachable, cut or silent: all the same to us, all retried.
+    // Every failure is retried in the same way, whether the peer was unreachable, disconnected or silent.
     await converse(node, link, settings, { closing, dialMs }).catch(failed);
     if (link.connected) {
       link.connected = false;
@@ -270,14 +270,14 @@ const keepConnected = async (
   }
 };
 
-/** Returns those that it has ended. */
+/** Aborts all but the newest OF_PEER_MAX entries, and returns the aborted ones. */
 const keepNewest = <T extends Connection | Stream>(oldestFirst: readonly T[]): readonly T[] => {
   const ended = oldestFirst.slice(0, -OF_PEER_MAX);
   for (const one of ended) one.abort(new Error('too many of a peer'));
   return ended;
 };
 
-/** Reads frames of an inbound stream, and pauses it where its owner has no room. */
+/** Reads frames from an inbound stream, and pauses the stream while `onFrame` reports that it has no room. */
 const receive = async (
   link: Link,
   stream: Stream,
@@ -290,7 +290,7 @@ const receive = async (
   const hear = (): void => {
     link.silentTurns = 0;
   };
-  // A large frame may take longer than a silence: its parts are heard, too.
+  // A large frame may take longer than `silenceMs` to arrive, so every chunk resets the silence count.
   stream.addEventListener('message', hear);
   for (const old of keepNewest([...link.inbound.add(stream)])) link.inbound.delete(old);
   try {
@@ -300,7 +300,7 @@ const receive = async (
       while (!settings.onFrame(link.peer.id, bytes, traceparent) && !closing.aborted) {
         if (stream.readStatus === 'readable') stream.pause();
         await pause(NO_ROOM_PAUSE_MS, closing);
-        hear(); // it may have much to say: it is we who do not listen
+        hear(); // the peer does not count as silent while this node is not reading
       }
     }
   } catch (error) {
@@ -346,7 +346,7 @@ export const openNetwork = async (settings: NetworkSettings): Promise<Network> =
     keepNewest(node.getConnections(connection.remotePeer));
     linkOf(connection.remotePeer)?.meet(connection);
   });
-  // Now that it understands whoever comes.
+  // The node starts only after its handlers are registered, so that it can serve the first peer that connects.
   await node.start();
   const loops = links.map((link) => keepConnected(node, link, settings, closing.signal));
   return {

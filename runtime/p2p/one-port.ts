@@ -1,15 +1,15 @@
 /**
- * Connections of TLS on the port of libp2p, so that a node has one port to open. The first byte tells them apart: a handshake of
- * TLS begins with 22, and libp2p with 19, the length of the name of its protocol.
+ * Accepts TLS connections on the libp2p port, so that a node needs only one open port. The first byte tells them apart: a TLS
+ * handshake begins with 22, and libp2p with 19, the length of its protocol name.
  */
 import type { Server, Socket } from 'node:net';
 import type { Transport } from '@libp2p/interface';
 
 const TLS_HANDSHAKE = 22;
-/** Whoever connects has something to say at once. */
+/** Timeout for the first byte. In both protocols the client sends data as soon as it connects. */
 const FIRST_BYTE_MS = 10_000;
 
-/** Connections that have not shown yet who they are: together, and from one address, which cannot take the room of others. */
+/** Limits on unauthenticated connections, in total and per address, so that one address cannot crowd out the others. */
 export const STRANGERS_MAX = 128;
 export const STRANGERS_OF_ADDRESS_MAX = 16;
 
@@ -17,19 +17,19 @@ export class Strangers {
   private readonly byAddress = new Map<string, number>();
   private count = 0;
   private isTold = false;
-  /** Once for each time that there are too many. */
+  /** Called for the first rejected connection, and not again until the count has dropped to zero. */
   private readonly refused: (address: string) => void;
 
   constructor(refused: (address: string) => void) {
     this.refused = refused;
   }
 
-  /** Returns what ends its stay, which may be called again. Undefined: there are too many, and its connection is reset. */
+  /** Returns an idempotent function that frees the socket's slot. At a limit, resets the connection and returns undefined. */
   admit(socket: Socket): (() => void) | undefined {
     const { remoteAddress: address = '' } = socket;
     const known = this.byAddress.get(address) ?? 0;
     if (this.count >= STRANGERS_MAX || known >= STRANGERS_OF_ADDRESS_MAX) {
-      socket.on('error', () => {}); // it closes
+      socket.on('error', () => {}); // errors do not matter, because the socket is being closed
       socket.resetAndDestroy();
       if (!this.isTold) this.refused(address);
       this.isTold = true;
@@ -69,10 +69,10 @@ const peeked = (socket: Socket, take: (first: number) => void): void => {
   });
 };
 
-/** `known` is to be called once the handshake has shown who it is. */
+/** The handler must call `known` once the handshake has authenticated the client. */
 export type OnTls = (socket: Socket, known: () => void) => void;
 
-/** Without `onTls` the transport is as it was. `refused` hears of an address that has too many connections. */
+/** Returns the transport unchanged if `onTls` is absent. `refused` is called with an address that was rejected at a limit. */
 export const withTls = (
   transport: Transport,
   refused: (address: string) => void,
@@ -84,7 +84,7 @@ export const withTls = (
   return Object.assign(transport, {
     createListener: (options: Parameters<typeof create>[0]) => {
       const listener = create(options);
-      // Its types hide the server, and libp2p has no other way to share a port.
+      // The listener's type hides its server, and libp2p offers no other way to share a port.
       const { server } = listener as unknown as { readonly server: Server };
       const accept = server.listeners('connection')[0] as (socket: Socket) => void;
       server.removeAllListeners('connection');
@@ -93,7 +93,7 @@ export const withTls = (
         if (known === undefined) return;
         peeked(socket, (first) => {
           if (first === TLS_HANDSHAKE) return onTls(socket, known);
-          known(); // libp2p has a bound of its own for those who are still to prove themselves
+          known(); // libp2p has its own limit on unauthenticated connections
           accept(socket);
           socket.resume();
         });

@@ -4,13 +4,13 @@
  */
 import type { ConnectionEncrypter, MessageStream, Transport, Upgrader } from '@libp2p/interface';
 
-/** An honest peer needs less than a tenth of it. */
+/** An honest peer needs less than a tenth of this limit. */
 const NEGOTIATION_BYTES_MAX = 1024;
 
-/** Connections on which Noise has begun. It bounds its own messages. */
+/** Connections on which the Noise handshake has begun. Noise limits the size of its own messages. */
 const negotiated = new WeakSet<MessageStream>();
 
-/** A listener of our own would make the connection hand out its data before libp2p listens. */
+/** Counts bytes by wrapping `dispatchEvent`. Adding a listener would make the connection emit its data before libp2p listens. */
 const bounded = <Connection extends MessageStream>(connection: Connection): Connection => {
   const dispatch = connection.dispatchEvent.bind(connection);
   let bytes = 0;
@@ -31,7 +31,7 @@ const bounding = (upgrader: Upgrader): Upgrader =>
       upgrader.upgradeOutbound(bounded(connection), options),
   } satisfies Partial<Upgrader>);
 
-/** The encrypter of the same node has to be one of `endingNegotiation`. */
+/** The node's encrypter must be wrapped with `endingNegotiation`, which lifts the limit when Noise begins. */
 export const withShortNegotiation = (transport: Transport): Transport => {
   const { dial, createListener } = transport;
   return Object.assign(transport, {

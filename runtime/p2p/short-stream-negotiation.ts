@@ -4,20 +4,20 @@
  */
 import type { MessageStream, Stream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface';
 
-/** An honest peer opens one stream and answers one, with about 100 bytes each. If it ever uses this up, it dials again. */
+/** An honest peer opens one stream and accepts one, using about 100 bytes each. If it ever exhausts this budget, it redials. */
 const NEGOTIATION_BYTES_MAX = 4096;
-/** What a stream counts as before it has sent anything. */
+/** The fixed charge against the budget for each inbound stream, before it has sent any data. */
 const STREAM_BYTES = 64;
 
-/** Takes so many bytes from what the connection may spend. False: there are none left, and the connection has been ended. */
+/** Deducts bytes from the connection's budget. If the budget is exceeded, aborts the connection and returns false. */
 type Spend = (bytes: number) => boolean;
 
-/** One name of a protocol behind its length. The other answers are the greeting, `na`, and a list that ends with an empty line. */
+/** Matches one length-prefixed protocol name, but not the other responses: the greeting, `na`, or a list ending in an empty line. */
 const ACCEPTANCE = /^[\x80-\xff]?[^\x80-\xff]\/(?!multistream\/)[^\n]*\n$/;
 
 /**
- * The peer may send data as soon as it has our acceptance, while libp2p still waits for room in the connection and has not named
- * the stream's protocol. That data must not count.
+ * The peer may send data as soon as it receives the acceptance, while libp2p is still waiting for the connection to drain and has
+ * not set `stream.protocol`. That data must not count against the budget.
  */
 const watchAcceptance = (stream: Stream, onAccepted: () => void): void => {
   const send = stream.send;

@@ -1,6 +1,6 @@
 /**
- * Frames that carry a trace context before their bytes: a byte 1 and 24 bytes of context, or a byte 0. They have a
- * protocol name of their own; a peer that does not know it is spoken to without.
+ * Frames prefixed with a trace context: either a byte 1 and 24 bytes of context, or a byte 0. They use a separate protocol name, and
+ * a peer that does not support it receives plain frames.
  */
 import {
   CONTEXT_BYTES,
@@ -26,7 +26,7 @@ export const withContext = ({ bytes, traceparent }: TracedFrame): Uint8Array => 
   return out;
 };
 
-/** What is no context is none; the bytes after it are for their own reader to judge. */
+/** An invalid trace context is treated as absent. The payload is passed on unchecked, for its receiver to validate. */
 export const frameOf = (read: Uint8Array): TracedFrame => {
   if (read[0] !== 1 || read.length < 1 + CONTEXT_BYTES) {
     return { bytes: read.subarray(1), traceparent: '' };

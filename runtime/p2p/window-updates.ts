@@ -1,17 +1,17 @@
 /**
- * yamux tells a sender of new room after each frame that was read, which costs both sides as much as a small frame itself. Here
- * it is told when there is so much of it that the sender could soon miss it (github.com/hashicorp/yamux/blob/master/spec.md).
+ * yamux sends a window update after each frame read, which costs both sides as much as a small frame. This module combines the
+ * updates until the sender could soon need the credit (github.com/hashicorp/yamux/blob/master/spec.md).
  */
 import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface';
 
-/** A quarter of the window that each stream begins with: the rest is enough to go on sending. */
+/** An update is sent at a quarter of a stream's initial window. The rest of the window is enough for the sender to continue. */
 const TOLD_BYTES = 64 << 10;
 const FRAME_BYTES = 12;
 const WINDOW_UPDATE = 1;
 
 const gathering = (connection: MessageStream): MessageStream => {
   const send = connection.send.bind(connection);
-  /** By the number of the stream: room that its sender has not heard of. */
+  /** Window credit that has not been announced to the sender yet, by stream id. */
   const untold = new Map<number, number>();
   connection.send = (data) => {
     if (data.byteLength !== FRAME_BYTES) return send(data);
@@ -20,7 +20,7 @@ const gathering = (connection: MessageStream): MessageStream => {
     const [type, flags, stream] = [view.getUint8(1), view.getUint16(2), view.getUint32(4)];
     if (type !== WINDOW_UPDATE) return send(frame);
     const bytes = view.getUint32(8) + (untold.get(stream) ?? 0);
-    // With flags it also opens or ends the stream.
+    // An update with flags also opens or closes the stream, so it is never delayed.
     if (flags === 0 && bytes < TOLD_BYTES) {
       untold.set(stream, bytes);
       return true;

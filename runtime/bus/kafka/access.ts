@@ -4,7 +4,7 @@ import { z } from 'zod';
 const file = (what: string) =>
   z.string().min(1).optional().describe(`${what}; relative to the working directory`);
 
-/** Names of containers have underscores, so only what no host can have is refused: a scheme, or a list in one string. */
+/** Container names may contain underscores, so the check rejects only what cannot be a host, such as a URL or a list. */
 export const brokers = z
   .array(z.string().regex(/^[^\s/,]+:\d{1,5}$/, 'expected host:port'))
   .min(1)

@@ -7,10 +7,10 @@ import { promisify } from 'node:util';
 import { zstdDecompress } from 'node:zlib';
 import { Codecs, Types } from 'kafkajs/src/protocol/message/compression/index.js';
 
-/** Size of one decompressed batch. Brokers accept about 1 MiB of compressed data. */
+/** Maximum size of one decompressed batch. Brokers accept about 1 MiB of compressed data. */
 const OPENED_BYTES_MAX = 256 << 20;
 
-/** The data that is decompressed so far. Later parts refer to it. */
+/** The output decompressed so far. Back-references copy from it. */
 type Opened = { bytes: Buffer; length: number };
 
 const need = (holds: boolean): void => {

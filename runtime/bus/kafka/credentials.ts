@@ -12,7 +12,7 @@ const readText = (setting: string, file: string): string => {
   }
 };
 
-/** Reads now, so that a file that is missing ends the start, and again each time it is asked. */
+/** Calls `read` once now, so that a missing file fails at startup. The returned function reads again on every call. */
 const atEachUse = <T>(read: () => T): (() => T) => {
   read();
   return read;
@@ -21,7 +21,7 @@ const atEachUse = <T>(read: () => T): (() => T) => {
 const textIn = (setting: string, file: string | undefined): (() => string | undefined) =>
   atEachUse(() => (file === undefined ? undefined : readText(setting, file)));
 
-/** `at`: the setting that has them, for messages. */
+/** `at` is the path of the parent setting, for use in error messages. */
 export const tlsOf = (at: string, tls: TlsSettings | undefined): Tls | undefined => {
   if (tls === undefined) return undefined;
   const { servername } = tls;

@@ -24,12 +24,12 @@ import { within } from './waiting.ts';
 import { openWatch } from './watch.ts';
 
 const OPEN_MS = 15_000;
-/** Consumers wait two seconds longer than they allow the bus to take. */
+/** Time limit for a broker request. It fits within the two seconds that consumers add to their long-poll time as a margin. */
 const ANSWER_MS = 1500;
 const AGAIN_MS = 50;
 const PREPARE_AGAIN_MS = 1000;
 
-/** Looks for the topics until they exist. The first attempt rejects if waiting does not help. */
+/** Prepares the topics, and retries in the background until that succeeds. Rejects if the first attempt hits a permanent fault. */
 const prepare = async (
   link: Link,
   settings: KafkaSettings,
@@ -67,7 +67,7 @@ type Desk = {
   closed: boolean;
 };
 
-/** Asks again while there is time, because a leader or coordinator may just have changed. */
+/** Retries the request for up to ANSWER_MS, because a leader or coordinator may just have changed. */
 const answered = async <T>(
   desk: Desk,
   topic: string,
@@ -93,8 +93,8 @@ const answered = async <T>(
 };
 
 /**
- * The positions to read from: those of the consumer, or the committed marks of its group if it has none. A partition stays
- * at BEGINNING while it has no leader that could say where that is.
+ * Returns the positions to read from: the consumer's own, or its group's committed marks if it has none. A partition without a
+ * leader stays at BEGINNING, because its first offset cannot be looked up.
  */
 const beginAt = async (
   { link, marks }: Desk,
@@ -168,7 +168,7 @@ export const openKafka = async (settings: KafkaSettings): Promise<KafkaDriver> =
       const [ends, committed] = await answered(desk, topic, () =>
         Promise.all([offsetsOf(link, topic, LATEST), marks.begin(topic, group)]),
       );
-      // Nobody knows the end of a partition without a leader, so nothing counts as unread there.
+      // The end offset of a partition without a leader is unknown, so its lag is reported as zero.
       return {
         ends: ends.map((end, part) => end ?? Math.max(0, committed[part] ?? 0)),
         committed: committed.map((mark) => Math.max(0, mark)),

@@ -7,7 +7,7 @@ export type Fault = {
   readonly remedy: string;
 };
 
-/** An error of the driver's own that says what to do. */
+/** An error raised by the driver itself. Its message includes a remedy. */
 export class KafkaRefusal extends Error {
   readonly fault: Fault;
   constructor(fault: Fault, cause?: unknown) {
@@ -204,11 +204,11 @@ const ofProtocol = ({ type, message }: Clues): Fault | undefined => {
 export const faultOf = (error: unknown): Fault => {
   if (error instanceof KafkaRefusal) return error.fault;
   const clues = cluesOf(error);
-  // The driver could not read a file of `bus.sasl` or `bus.tls`. kafkajs puts words of its own before that message.
+  // The driver could not read a file of `bus.sasl` or `bus.tls`. kafkajs adds its own prefix to that message.
   const own = /bus\.(?:sasl|tls)[.:].*/.exec(clues.message);
   if (own !== null) return passing(own[0], 'correct the file: it is read again automatically');
   if (/SASL/.test(clues.name) || /SASL (?:PLAIN|SCRAM)/.test(clues.message)) {
-    // kafkajs gives this name to every failure while logging in, also to a broker that ends in the middle of it.
+    // kafkajs reports every failure during authentication as a SASL error, even when the broker shuts down midway.
     const closed = /clos(?:ed|ing)|timed? ?out|Not connected/i.test(clues.message);
     if (closed) return passing(`${clues.broker} closed the connection`, 'wait for its restart');
     return /not supported by the server/.test(clues.message)

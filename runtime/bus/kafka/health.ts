@@ -10,7 +10,7 @@ export type Health = {
 
 type Trouble = {
   readonly sinceMs: number;
-  /** What was logged; '' while the failure is too recent. The election of a new leader takes a moment. */
+  /** The reason that was logged, or '' while the failure is too recent to log: a leader election takes a moment. */
   reason: string;
   saidMs: number;
 };

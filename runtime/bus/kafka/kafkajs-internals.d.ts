@@ -20,7 +20,7 @@ declare module 'kafkajs/src/broker/index.js' {
   export type FetchedPartition = {
     readonly partition: number;
     readonly highWatermark: string;
-    /** The end of what READ_COMMITTED shows. */
+    /** The end offset visible to READ_COMMITTED consumers. */
     readonly lastStableOffset: string;
     readonly abortedTransactions?: readonly unknown[];
     readonly messages: readonly FetchedMessage[];
@@ -81,7 +81,7 @@ declare module 'kafkajs/src/broker/index.js' {
     listOffsets(request: {
       readonly replicaId: number;
       readonly isolationLevel: 0 | 1;
-      /** -1: the end, -2: the beginning. */
+      /** A `timestamp` of -1 requests the latest offset, and -2 the earliest. */
       readonly topics: readonly Partitioned<{
         readonly partition: number;
         readonly timestamp: number;

@@ -22,7 +22,7 @@ export type Batch = {
   entries: Entry[];
   producer: ProducerId;
   sequence: number;
-  /** It was sent at least once, so the broker may have appended it. */
+  /** True once the batch has been sent, so the broker may have appended it. */
   sent: boolean;
 };
 
@@ -35,7 +35,7 @@ export type Lane = {
   sequence: number;
   /** Records that may have been appended although their publisher got `unavailable`, by key and hash of the value. */
   readonly doubted: Map<string, Entry>;
-  /** The next so many records are sent one by one, because the broker refused their batch as too large. */
+  /** The number of upcoming records to send one by one, because the broker rejected their batch as too large. */
   alone: number;
   running: boolean;
 };
@@ -43,7 +43,7 @@ export type Lane = {
 export const BATCH_RECORDS_MAX = 500;
 const DOUBTED_MAX = 4096;
 const SEQUENCE_MAX = 0x7fff_ffff;
-/** Upper bounds of what a record and each of its headers take besides their texts. */
+/** Upper bounds on the encoding overhead of a record and of each header. */
 const RECORD_OVERHEAD_BYTES = 64;
 const HEADER_OVERHEAD_BYTES = 8;
 
@@ -125,7 +125,7 @@ export const doubt = (lane: Lane, entry: Entry): void => {
   }
 };
 
-/** Finds the doubtful record that this message repeats, and removes it from the doubtful ones. */
+/** If this message repeats a record in `lane.doubted`, removes that record and returns it. */
 export const doubtedOf = (lane: Lane, message: Publish): Entry | undefined => {
   if (lane.doubted.size === 0) return undefined;
   const identity = identityOf(message);

@@ -16,15 +16,15 @@ import type { KafkaSettings, Sasl } from './settings.ts';
 
 export type Link = {
   /**
-   * The broker that leads each partition, -1 for a partition without a leader, as the cluster said last. Undefined before
-   * its first answer.
+   * Returns the cached leader of each partition, with -1 for a partition that has none. Returns undefined until the topic's metadata
+   * has been fetched.
    */
   readonly known: (topic: string) => readonly number[] | undefined;
-  /** The same. The cluster is asked if the last answer is missing, old or in doubt. */
+  /** Like `known`, but fetches the metadata if the cached copy is missing, expired or invalidated. */
   readonly place: (topic: string) => Promise<readonly number[]>;
-  /** The leaders of this topic may have changed, so the next caller of `place` asks the cluster. */
+  /** Invalidates the cached leaders of this topic, so that the next call to `place` fetches them. */
   readonly doubt: (topic: string) => void;
-  /** Has to be told of failed requests. Asks for the leaders again, and closes connections on which no answer comes. */
+  /** Must be called for failed requests. Invalidates leaders that may have moved, and closes all connections after a timeout. */
   readonly blame: (topic: string, error: unknown) => void;
   /** Resolves to a connected broker. `channel` is 0 for short requests and 1 for fetches. */
   readonly node: (nodeId: number, channel: 0 | 1) => Promise<Broker>;
@@ -49,7 +49,7 @@ const socketsOf = ({ tls: given }: KafkaSettings) => {
   let closed = false;
   return {
     open,
-    /** No socket is opened any more. */
+    /** Prevents new sockets from being opened. */
     close: () => {
       closed = true;
     },
@@ -80,7 +80,7 @@ const socketsOf = ({ tls: given }: KafkaSettings) => {
   };
 };
 
-/** A copy, because kafkajs writes into the object. It reads the password at each connection. */
+/** Returns a copy, because kafkajs mutates the object. The password is read again for each connection. */
 const credentialsOf = (sasl: Sasl): Sasl => ({
   mechanism: sasl.mechanism,
   username: sasl.username,

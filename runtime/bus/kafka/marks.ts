@@ -14,12 +14,12 @@ import { within } from './waiting.ts';
 
 export type Marks = {
   /**
-   * Where the group begins to read: at its marks, and at the first record of partitions without a mark. BEGINNING where a
-   * partition has no leader that could say where that is.
+   * Returns the offsets at which the group starts reading: its marks, or the first offset of a partition without a mark. The value
+   * is BEGINNING if that offset cannot be looked up because the partition has no leader.
    */
   readonly begin: (topic: string, group: string) => Promise<readonly number[]>;
   readonly commit: (topic: string, group: string, positions: readonly number[]) => void;
-  /** Writes the marks that wait, if a broker takes them soon. Resolves in any case. */
+  /** Tries for a short time to commit the pending marks. Never rejects. */
   readonly close: () => Promise<void>;
 };
 
@@ -56,7 +56,7 @@ const at = (marks: Map<string, Pending>, group: string): Pending => {
 
 const nameOf = ({ settings }: Book, group: string): string => `${settings.groupPrefix}${group}`;
 
-/** Asks again for so long, because a coordinator that has just started is ready a moment later. */
+/** Retries for up to `forMs`, because a coordinator that has just started needs a moment to become ready. */
 const patiently = async <T>(
   { link, settings }: Book,
   groupId: string,
@@ -76,8 +76,8 @@ const patiently = async <T>(
 };
 
 /**
- * Reads the marks of a group; -1 where it has none. At the first use of groups the cluster makes its topic of offsets, which
- * takes a moment.
+ * Reads the marks of a group, with -1 for a partition without a mark. The first use of any group takes a moment, because the cluster
+ * then creates its offsets topic.
  */
 const load = async (book: Book, topic: string, group: string): Promise<readonly number[]> => {
   const { link } = book;
@@ -108,7 +108,7 @@ const begin = async (book: Book, topic: string, group: string): Promise<readonly
   const found = await load(book, topic, group);
   const first = found.includes(-1) ? await offsetsOf(book.link, topic, EARLIEST) : [];
   const read = found.map((mark, partition) => (mark < 0 ? (first[partition] ?? BEGINNING) : mark));
-  // Marks that were written while the answer was on its way are newer than it.
+  // Marks that were committed while the response was in flight are newer than the response.
   const marks = higher(read, at(book.written, group).get(topic) ?? []).slice(0, read.length);
   at(book.written, group).set(topic, marks);
   return higher(marks, book.waiting.get(group)?.get(topic) ?? []).slice(0, marks.length);
@@ -157,7 +157,7 @@ const flush = async (book: Book, group: string, forMs = 0): Promise<boolean> => 
   }
 };
 
-/** Tries twice, because the first attempt may find that the connection has ended with its coordinator. */
+/** Tries twice, because the first attempt may fail on a dead connection to a coordinator that has stopped. */
 const flushLast = async (book: Book, group: string): Promise<void> => {
   const worked = (await flush(book, group, CLOSE_MS)) || (await flush(book, group));
   if (!worked) throw new Error(`the offsets of ${nameOf(book, group)} are not committed`);

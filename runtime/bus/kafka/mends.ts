@@ -53,16 +53,16 @@ Connection.prototype.disconnect = async function (): Promise<boolean> {
   this.connectionStatus = 'disconnected';
   this.requestQueue.destroy();
   this.requestQueue.rejectAll(new Error(CLOSED));
-  // An attempt to connect is awaited by somebody, who gets this error. Nobody waits for an open socket.
+  // A pending connection attempt has a caller that needs this error. No caller waits on a socket that is already open.
   if (socket?.connecting === true) socket.destroy(new Error(CLOSED));
   else socket?.destroy();
   return true;
 };
 
-/** From this version on a request can name no topic at all, and say whether missing topics are to be made. */
+/** From this API version on, a metadata request can list no topics and can specify whether missing topics are created. */
 const NO_TOPICS_SINCE = 4;
 
-/** Without the errors of partitions, which only repeat that a leader or a copy is missing. */
+/** Clears the partition error codes, which only repeat that a leader or a replica is missing. */
 const withoutPartitionErrors = (answer: MetadataAnswer): MetadataAnswer => ({
   ...answer,
   topicMetadata: answer.topicMetadata.map((topic) => ({

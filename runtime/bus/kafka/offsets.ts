@@ -28,8 +28,8 @@ const ask = async (broker: Broker, topic: string, partitions: number[], timestam
 };
 
 /**
- * The first (EARLIEST) or next (LATEST) offset of each partition. It is undefined for a partition
- * without a leader, because nobody else knows it.
+ * The first (EARLIEST) or next (LATEST) offset of each partition. It is undefined for a partition without a leader, because only the
+ * leader can report it.
  */
 export const offsetsOf = async (
   link: Link,

@@ -60,9 +60,9 @@ const verdictOf = (error: unknown): Verdict => {
   }
 };
 
-/** Health of publishing is told apart from that of reading, because a topic that can be read may refuse records. */
+/** Publishing has its own health scope, because a topic that can be read may still reject writes. */
 const publishingTo = (topic: string): string => `publishing to ${topic}`;
-/** Without a leader one partition waits, while the others of its topic go on. */
+/** Each partition also has a health scope, because one without a leader stalls while the rest of the topic keeps working. */
 const publishingToPart = ({ topic, partition }: Lane): string =>
   `publishing to partition ${partition} of ${topic}`;
 
@@ -71,7 +71,7 @@ const scopeOf = (lane: Lane, error: unknown): string => {
   return kafkaTypeOf(error) === '' ? CONNECTION : publishingTo(lane.topic);
 };
 
-/** Offset of a record that is in the log, while the broker no longer says where. */
+/** Placeholder for the offset of a record that was appended, but whose offset the broker no longer reports. */
 const SOMEWHERE = -1;
 
 type Desk = {
@@ -158,7 +158,7 @@ const failed = async (desk: Desk, lane: Lane, batch: Batch, error: unknown): Pro
 /** Sends the next batch of a lane. Returns false when that has failed. */
 const attempt = async (desk: Desk, lane: Lane): Promise<boolean> => {
   try {
-    // The queue may have become empty while the identity was asked for.
+    // The queue may become empty while the producer id is being requested.
     const producer = lane.flight === undefined ? await identify(desk) : undefined;
     if (producer !== undefined) {
       lane.flight = nextBatch(lane, producer, desk.settings.recordBytesMax);
@@ -205,7 +205,7 @@ const laneAt = (desk: Desk, topic: string, partition: number): Lane => {
   return lane;
 };
 
-/** Queues a record for its partition. If it repeats a doubtful record, it takes the place of that one. */
+/** Queues a record for its partition. A retry of a record in `lane.doubted` shares that record's outcome instead. */
 const place = (desk: Desk, entry: Entry, partitions: number): void => {
   const { message } = entry;
   const lane = laneAt(desk, message.topic, partitionOf(message.key, partitions));
@@ -222,7 +222,7 @@ const place = (desk: Desk, entry: Entry, partitions: number): void => {
   void run(desk, lane);
 };
 
-/** Asks how many partitions the topic has, until it is known or nobody waits for it any more. */
+/** Looks up the topic's partition count and queues the waiting records. Retries for as long as any record is waiting. */
 const findPlace = async (desk: Desk, topic: string): Promise<void> => {
   for (let failures = 0; !desk.closed && desk.unplaced.get(topic)!.length > 0; failures++) {
     try {
@@ -239,7 +239,7 @@ const findPlace = async (desk: Desk, topic: string): Promise<void> => {
 
 type Settle = NonNullable<Entry['settle']>;
 
-/** The time of a publisher is over. Its record is found by `settle`, because it may have taken the place of another one. */
+/** Answers a publisher with `unavailable`. Its entry is found by `settle`, because a retry may have taken over an earlier entry. */
 const giveUp = (desk: Desk, settle: Settle): void => {
   for (const lane of desk.lanes.values()) {
     const flying = lane.flight?.entries.find((one) => one.settle === settle);

@@ -1,5 +1,5 @@
 /**
- * Reads records for consumers that keep their own positions. They are no members of a consumer group, so nothing is ever
+ * Reads records for consumers that keep their own positions. They are not members of a consumer group, so nothing is ever
  * rebalanced. One request brings about FETCH_BYTES of all partitions together. Records that a consumer has not asked for
  * yet are kept here until its next request, at most that many bytes for each topic and group.
  */
@@ -28,7 +28,7 @@ export type Page = {
 };
 
 type Shelf = {
-  /** The positions from which the records that are kept continue. */
+  /** The positions at which the buffered records start. */
   readonly next: readonly number[];
   readonly page: Page;
 };
@@ -98,16 +98,16 @@ export const fetchFrom = async (
   return responses.flatMap((one) => one.partitions);
 };
 
-/** The partition has records for us, and the answer has none of them: its next batch was too large for what was left. */
+/** True if the partition has unread records but the response has none, because its next batch exceeded the remaining size limit. */
 const isPassedOver = (
   { partition, messages, lastStableOffset }: FetchedPartition,
   positions: readonly number[],
 ): boolean => messages.length === 0 && Number(lastStableOffset) > positions[partition]!;
 
 /**
- * Fetches from one broker. It fills an answer in the order of the request and exceeds the limits only for the first batch,
- * so a large batch comes only when its partition is the first one with records. Partitions that were passed over therefore
- * take turns at being asked for alone.
+ * Fetches from one broker. The broker fills its response in request order and exceeds the size limits only for the first batch, so a
+ * large batch is returned only if its partition is the first with records. Skipped partitions therefore take turns being fetched
+ * alone.
  */
 const fetchAll = async (
   asked: Asked,
@@ -201,7 +201,7 @@ const read = async (asked: Asked, turns: Turns): Promise<Page> => {
   return { records: oldestFirst(lists), after, ends, failure };
 };
 
-/** Replaces positions that the topic does not have, or not any more, by its beginning. An error in the log says so. */
+/** Resets each out-of-range position to the start of its partition and logs an error. */
 const mended = async (
   { link, topic, positions }: Asked,
   settings: KafkaSettings,
@@ -272,8 +272,8 @@ export type Reader = {
 export const openReader = (link: Link, settings: KafkaSettings, health: Health): Reader => {
   const shelves = new Map<string, Shelf>();
   const turns = openTurns();
-  // A consumer whose time is over before a slow broker answers asks again from the same positions. It gets the answer to
-  // its first request, also when that arrives in between.
+  // A consumer that times out on a slow broker retries from the same positions. The retry reuses the response to the first request,
+  // even if that response arrived between the two calls.
   const asked = new Map<string, { next: readonly number[]; page: Promise<Page> }>();
 
   const turn = async (topic: string, group: string, from: readonly number[]): Promise<Page> => {

@@ -7,9 +7,9 @@ import { fetchFrom, OUT_OF_RANGE, recordOf } from './reader.ts';
 
 export type RecordAt =
   | { readonly outcome: 'ok'; readonly record: BusRecord }
-  /** Retention or compaction has removed it. */
+  /** Retention or compaction has removed the record. */
   | { readonly outcome: 'dropped' }
-  /** The topic has no such partition, or the partition ends before it. */
+  /** The topic has no such partition, or the partition ends before the offset. */
   | { readonly outcome: 'beyond' }
   | { readonly outcome: 'unavailable' };
 
@@ -30,7 +30,7 @@ export const recordAt = async (
     const messages = found?.messages ?? [];
     const message = messages.find((one) => Number(one.offset) === offset);
     if (message !== undefined) return { outcome: 'ok', record: recordOf(partition, message) };
-    // Compaction keeps the last batch of each producer even without records, and then that is all the answer has.
+    // Compaction keeps each producer's last batch even when it is empty, so the response may contain only that empty batch.
     const isInside = found !== undefined && Number(found.lastStableOffset) > offset;
     if (messages.length > 0 || isInside) return { outcome: 'dropped' };
   } catch (error) {
@@ -40,6 +40,6 @@ export const recordAt = async (
   if (end === undefined) return { outcome: 'unavailable' };
   if (offset >= end) return { outcome: 'beyond' };
   const begin = (await offsetsOf(link, topic, EARLIEST))[partition];
-  // A record between the two has been written since the fetch, and the next look finds it.
+  // If the offset is between `begin` and `end`, the record was written after the fetch, and the next call will find it.
   return { outcome: begin !== undefined && offset < begin ? 'dropped' : 'unavailable' };
 };

@@ -1,4 +1,4 @@
-/** Reads the addresses of the brokers to begin with. kafkajs cuts them at their first colon, which is within an address of IPv6. */
+/** Parses the addresses of the bootstrap brokers. kafkajs splits them at the first colon, which breaks IPv6 addresses. */
 import { isIPv6 } from 'node:net';
 import type { Builder, Place } from 'kafkajs/src/cluster/connectionPoolBuilder.js';
 
@@ -10,7 +10,7 @@ const placeOf = (address: string): Place => {
   return { host, port: Number(port) };
 };
 
-/** kafkajs asks without a place for the next of `brokers`, and with one for a broker that the cluster has named. */
+/** kafkajs calls `build` without an address for the next bootstrap broker, and with one for a broker from the cluster metadata. */
 export const withIpv6Seeds = (builder: Builder, brokers: readonly string[]): Builder => {
   let turn = 0;
   return { build: (place) => builder.build(place ?? placeOf(brokers[turn++ % brokers.length]!)) };

@@ -19,7 +19,7 @@ export type NewTopics = {
   readonly partitions: number;
   readonly replication: number;
   readonly retentionMs: number;
-  /** Copies that must have a record before it is confirmed. The default is 2 with three copies or more, and 1 otherwise. */
+  /** Replicas that must have a record before it is acknowledged. Defaults to 2 with three or more replicas, and to 1 otherwise. */
   readonly inSyncMin?: number | undefined;
 };
 
@@ -31,20 +31,20 @@ export type KafkaSettings = {
   readonly sasl: Sasl | undefined;
   /** All topics that are published to or read, by their names on the broker. */
   readonly topics: readonly string[];
-  /** Settings for missing topics, which are made. If undefined, the start fails with the names of missing topics. */
+  /** Settings for creating missing topics. If undefined, startup fails with an error that names the missing topics. */
   readonly create: NewTopics | undefined;
   /** Prefix of the names of consumer groups. */
   readonly groupPrefix: string;
   readonly recordBytesMax: number;
   /** A publisher gets an answer within this time, if need be `unavailable`. */
   readonly deliveryMs: number;
-  /** The connections are renewed when a broker has not answered a request for so long. */
+  /** The connections are reopened when a broker does not answer a request within this time. */
   readonly requestMs: number;
-  /** Closing waits so long for records that no broker has confirmed yet. The default is 2,000. */
+  /** How long closing waits for records that no broker has acknowledged yet. The default is 2,000. */
   readonly closeMs?: number;
   readonly now: () => number;
   readonly say: Say;
-  /** Called when a topic has new records, whoever published them. Consumers that wait can read again. */
+  /** Called when a topic has new records from any producer, so that waiting consumers can fetch again. */
   readonly appended: (topic: string) => void;
   /** Called with the end of each partition whenever brokers have reported it. */
   readonly ends: (topic: string, ends: readonly number[]) => void;

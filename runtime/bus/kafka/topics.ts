@@ -18,10 +18,10 @@ const TOPIC_RESOURCE = 2;
 const CREATE_MS = 10_000;
 const LEADERS_MS = 10_000;
 const LOOK_MS = 100;
-/** Room for the header of a batch of one record, above the record itself. */
+/** Allowance for the batch header, on top of the size of a single record. */
 const BATCH_HEADER_BYTES = 1024;
 
-/** If one copy of three were enough, a confirmed record could be lost with its broker. */
+/** If one replica out of three were enough, an acknowledged record could be lost with its broker. */
 const inSyncOf = ({ replication, inSyncMin = replication > 2 ? 2 : 1 }: NewTopics): number =>
   inSyncMin;
 
@@ -107,7 +107,7 @@ const make = async (
   } catch (error) {
     const type = kafkaTypeOf(error);
     if (/AUTHORIZATION_FAILED/.test(type)) throw deniedTopics(missing, type, error);
-    // Another node has made them meanwhile, or a broker that has just started did not know them yet.
+    // The topics may exist after all: another node created them meanwhile, or a newly started broker did not know them yet.
     if (type !== 'TOPIC_ALREADY_EXISTS') throw error;
     isOurs = false;
   }
@@ -145,8 +145,8 @@ const makeMissing = async (link: Link, settings: KafkaSettings): Promise<void> =
 };
 
 /**
- * Returns a function that has to be told of errors while the bus runs. It makes topics again that have been deleted, if the
- * settings allow that. If it fails, the next error starts it again.
+ * Returns a function that must be called with errors that occur while the bus runs. It recreates deleted topics if the settings
+ * allow that. If an attempt fails, the next error triggers another.
  */
 export const topicKeeper = (link: Link, settings: KafkaSettings) => {
   let isMaking = false;

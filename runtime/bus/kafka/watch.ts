@@ -1,7 +1,7 @@
 /**
- * Notices when topics have grown, whoever published. Each broker has one long fetch request open. These requests have
- * connections of their own, because a broker answers the requests of one connection one after the other. Only the ends of
- * the partitions are looked at; consumers read the records.
+ * Detects new records in topics, from any producer. Each broker has one long-poll fetch open. These requests use their own
+ * connections, because a broker answers the requests of a connection in order. Only the end offsets of the partitions are used here;
+ * consumers read the records.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -93,8 +93,7 @@ const backOff = ({ closing }: Post, failures: number): Promise<void> =>
   pause(Math.min(RETRY_FIRST_MS * 2 ** failures, RETRY_LAST_MS), closing);
 
 /**
- * Only failures of the connection are reported here. Consumers report those of a topic: here each other topic that works
- * would cover them up.
+ * Reports connection failures only. Topic failures are left to consumers, because here a success on any other topic would mask them.
  */
 const tell = ({ health, closing }: Post, error: unknown): void => {
   if (!closing.aborted && kafkaTypeOf(error) === '') health.failed(CONNECTION, error);
@@ -124,8 +123,8 @@ const loop = async (post: Post, nodeId: number): Promise<void> => {
 };
 
 /**
- * Watches a topic from its end on. Consumers look once more, in case it has grown since they read. A partition without a
- * leader is watched from its first record on as soon as it has a leader.
+ * Starts watching a topic at its end. Consumers are notified once, in case the topic has grown since their last fetch. A partition
+ * without a leader is watched from its first record as soon as it has a leader.
  */
 const begin = async ({ link, settings, ends }: Post, topic: string): Promise<void> => {
   const found = (await offsetsOf(link, topic, LATEST)).map((end) => end ?? 0);
@@ -134,7 +133,7 @@ const begin = async ({ link, settings, ends }: Post, topic: string): Promise<voi
   settings.appended(topic);
 };
 
-/** A partition may have a leader again, which no error would tell. */
+/** Polls the metadata of topics with leaderless partitions, because no error signals that a leader is back. */
 const findLeaders = async (post: Post): Promise<void> => {
   for (const topic of post.ends.keys()) {
     if (!post.link.known(topic)?.includes(NO_LEADER)) continue;
@@ -176,7 +175,7 @@ const keep = async (post: Post): Promise<void> => {
 
 export const openWatch = (link: Link, settings: KafkaSettings, health: Health): Watch => {
   const closing = new AbortController();
-  // The loop of each broker listens to it, however many there are.
+  // Each broker's loop listens to this signal, and there can be any number of brokers.
   setMaxListeners(0, closing.signal);
   const post: Post = {
     ...{ link, settings, health },
