@@ -1,4 +1,4 @@
-/** What can be known of the bus's settings before the start: files, passwords and names; no broker is asked. */
+/** Checks the files, passwords and topic names in the bus's settings before the start. No broker is contacted. */
 import { accessSync, constants } from 'node:fs';
 import { AUDIT_TOPIC, TOPICS } from '#proto/wire/topics.ts';
 import { didYouMean } from '#runtime/topology/nearest.ts';

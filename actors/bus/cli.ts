@@ -168,7 +168,7 @@ const fail = (io: CliIo, reason: string): number => {
   return EXIT.failure;
 };
 
-/** The embedded log lies in the data folder of a node that must not run; Kafka serves several. */
+/** Runs `work` on the bus. The embedded log can be opened only while its node is stopped, and Kafka at any time. */
 const withBus = async (
   io: CliIo,
   topology: TopologyView,
@@ -184,7 +184,7 @@ const withBus = async (
   if (lock?.ok === false) return fail(io, `${lock.error}: stop it first`);
   try {
     const bus = await openDriver(
-      // Looking at dead letters makes no topics.
+      // Reading dead letters must not create topics.
       settings.driver === 'kafka' ? { ...settings, create: undefined } : settings,
       {
         file,

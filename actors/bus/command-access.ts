@@ -1,4 +1,4 @@
-/** The bus as commands of any actor use it (`CliIo.bus`): topics by their own names, whatever the driver calls them. */
+/** Gives CLI commands access to the bus (`CliIo.bus`). They use the canonical topic names, even if topics are renamed. */
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
@@ -17,7 +17,7 @@ const withOwnNames = (bus: Bus, names: (topic: string) => string): Bus => ({
   close: () => bus.close(),
 });
 
-/** The error says what to do. `say` gets what a driver has to say meanwhile. */
+/** Connects to the bus, or returns an error that says what to do. `say` receives the driver's warnings and errors. */
 export const commandBus = async (
   topology: TopologyView,
   say: (text: string) => void,
@@ -30,7 +30,7 @@ export const commandBus = async (
   try {
     if (settings.driver === 'embedded') return ok(withOwnNames(await connectBus(dataDir), names));
     const bus = await openDriver(
-      // A command makes no topics.
+      // A command must not create topics.
       { ...settings, create: undefined },
       {
         file: '',

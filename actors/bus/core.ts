@@ -1,6 +1,6 @@
 /**
- * The bus actor: turns publishes, long polls and marks into commands of its driver. It keeps no record:
- * only the polls that wait, each with its deadline, at most `fetchesOpenMax` of them.
+ * The bus actor turns publishes, long polls and offset commits into commands for its driver. It stores no
+ * records, only the waiting polls and their deadlines. At most `fetchesOpenMax` polls can wait.
  */
 import { EMPTY } from '#proto/bytes.ts';
 import { unreachable } from '#proto/result.ts';
@@ -31,7 +31,7 @@ export type Self =
       readonly committed: readonly number[];
     }
   | { readonly kind: 'pollDue'; readonly id: number }
-  /** Somebody, perhaps in another process, has appended to a topic. */
+  /** A producer, possibly in another process, has appended to a topic. */
   | { readonly kind: 'appended'; readonly topic: string };
 
 /** One long poll: `dueMs` is Unix milliseconds. */
@@ -56,15 +56,15 @@ export type State = {
   readonly openMax: number;
   /** Polls that found nothing and wait, by id. */
   readonly parked: Map<number, Poll>;
-  /** Appends seen for each topic: a poll that raced one reads again. */
+  /** The number of appends seen for each topic. A poll whose read raced with an append reads again. */
   readonly appends: Map<string, number>;
-  /** What `appends` was when the poll last read. */
+  /** By poll id, the topic's count in `appends` when the poll last read. */
   readonly seen: Map<number, number>;
   nextId: number;
 };
 
 const RECORDS_MAX = 4096;
-/** What a `blob` field carries. */
+/** The largest size of a `blob` field. */
 const BLOB_BYTES_MAX = 32 << 20;
 type Fx = Parameters<NonNullable<Core<BusConfig, State, Self, Commands>['step']>>[2];
 
@@ -112,7 +112,7 @@ const fetched = (state: State, poll: Poll, outcome: FetchOutcome, fx: Fx, atMs: 
   const raced = (state.appends.get(poll.topic) ?? 0) !== state.seen.get(poll.id);
   if (raced) return read(state, poll, fx);
   if (state.parked.size >= state.openMax) return answer(state, poll, outcome, fx);
-  // A consumer that began at its mark learns from the empty answer, too, where that is.
+  // The positions are kept, so that even an empty answer tells a new consumer its committed offsets.
   state.parked.set(poll.id, { ...poll, positions: outcome.positions });
   fx.after(poll.dueMs - atMs, { kind: 'pollDue', id: poll.id }, `poll-${poll.id}`);
 };
@@ -126,7 +126,7 @@ const published = (state: State, message: Extract<Self, { kind: 'published' }>, 
   if (outcome.outcome === 'ok') appended(state, topic, fx);
 };
 
-/** Whoever waits for the topic reads again. */
+/** Makes all polls that wait for the topic read again. */
 const appended = (state: State, topic: string, fx: Fx): void => {
   state.appends.set(topic, (state.appends.get(topic) ?? 0) + 1);
   for (const poll of [...state.parked.values()]) {

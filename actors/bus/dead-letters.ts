@@ -1,4 +1,4 @@
-/** Dead letters of the bus (`ai.dlq.v1`): read, told apart, and published again as they were. */
+/** Reads, filters and replays the dead letters of the bus (`ai.dlq.v1`). */
 import { DLQ_HEADERS, TOPICS } from '#proto/wire/topics.ts';
 import type { Bus, Publish, PublishOutcome } from '#runtime/bus/driver.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
@@ -9,26 +9,26 @@ export type DeadLetter = {
   readonly atMs: number;
   readonly code: string;
   readonly detail: string;
-  /** Canonical name of the topic that it came from, and where it lay there. */
+  /** The canonical name of the original record's topic. `partition` and `offset` are its position there. */
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
   readonly key: string;
   readonly value: Uint8Array;
-  /** What the record carried besides. */
+  /** All headers except the dead-letter headers. */
   readonly headers: { readonly [name: string]: string };
 };
 
-/** On a record that was replayed: the id of its dead letter. Verifiers do not read it. */
+/** This header of a replayed record holds the id of its dead letter. Verifiers do not read it. */
 export const REPLAYED_HEADER = 'replayed-from';
 
 /**
- * On a record of the topic of dead letters that is none: its letters, found by where they came from, have been
- * replayed as the record `partition:offset` of that topic. It has their key, so it lies behind them and outlives them.
+ * This header identifies a replay marker in the dead-letter topic, and holds the `partition:offset` of the replayed record. A marker
+ * covers all dead letters with the same origin. It has their key, so it follows them in their partition and outlives them.
  */
 const DONE_HEADER = 'replayed-as';
 
-/** A consumer group that never commits: reading dead letters moves nothing. */
+/** This consumer group never commits, so reading dead letters moves no offset. */
 const GROUP = 'dlq-reader';
 const PAGE_RECORDS = 512;
 const OWN: readonly string[] = Object.values(DLQ_HEADERS);
@@ -50,7 +50,7 @@ export const letterOf = (record: BusRecord): DeadLetter => {
   };
 };
 
-/** Which letters are meant: all that is given must hold. */
+/** A filter for dead letters. A letter must match every field that is set. */
 export type Wanted = {
   readonly ids?: readonly string[] | undefined;
   readonly code?: string | undefined;
@@ -64,10 +64,10 @@ const isWanted = (letter: DeadLetter, { ids, code, topic }: Wanted): boolean =>
 
 const TRIES = 5;
 
-/** A busy broker may need a moment more than one question allows. */
+/** Tries a request up to `TRIES` times, because a busy broker may miss the deadline of a single one. */
 const patiently = async <T>(ask: () => Promise<T | undefined>): Promise<T> => {
   for (let k = 1; k < TRIES; k++) {
-    const answer = await ask().catch(() => undefined); // the last try says what is wrong
+    const answer = await ask().catch(() => undefined); // The last attempt reports the error.
     if (answer !== undefined) return answer;
   }
   const answer = await ask();
@@ -75,7 +75,7 @@ const patiently = async <T>(ask: () => Promise<T | undefined>): Promise<T> => {
   return answer;
 };
 
-/** Every record of the topic of dead letters up to the ends that it has now, a page at a time. */
+/** Yields the records of the dead-letter topic up to its current end offsets, one page at a time. */
 async function* pagesOf(bus: Bus, topic: string): AsyncGenerator<readonly BusRecord[]> {
   const { ends } = await patiently(() => bus.ends(topic, GROUP));
   let positions: readonly number[] = [];
@@ -93,15 +93,15 @@ async function* pagesOf(bus: Bus, topic: string): AsyncGenerator<readonly BusRec
   }
 }
 
-/** The refused message: each validator writes a letter of its own about it. */
+/** Identifies the rejected message. Each validator writes its own dead letter for the same message. */
 const originOf = ({ topic, partition, offset }: DeadLetter): string =>
   `${topic}/${partition}/${offset}`;
 
 const isDone = ({ headers }: DeadLetter): boolean => DONE_HEADER in headers;
 
 /**
- * The wanted letters that are there now and were not replayed, at most the newest `max`, oldest first within a partition.
- * `names` gives a topic its name on the broker. Rejects with a sentence where the bus cannot be read.
+ * Returns at most the newest `max` matching letters that have not been replayed, oldest first within a partition.
+ * `names` maps a topic to its name on the broker. Rejects with a readable message if the bus cannot be read.
  */
 export const readLetters = async (
   bus: Bus,
@@ -123,17 +123,17 @@ export const readLetters = async (
   return letters;
 };
 
-/** One letter for each message, whoever else refused it. */
+/** Keeps one letter for each message, however many validators rejected it. */
 export const oncePerMessage = (letters: readonly DeadLetter[]): readonly DeadLetter[] => [
   ...new Map(letters.map((one) => [originOf(one), one])).values(),
 ];
 
 export type Replayed = { readonly letter: DeadLetter; readonly outcome: PublishOutcome };
 
-/** Far below what a driver takes at once. */
+/** This is far below the size that a driver accepts in one call. */
 const REPLAY_BYTES = 4 << 20;
 
-/** Cuts what is to be published into parts of REPLAY_BYTES, or of one letter that is larger. */
+/** Splits the letters into batches of at most REPLAY_BYTES. A larger letter gets a batch of its own. */
 const partsOf = (letters: readonly DeadLetter[]): readonly (readonly DeadLetter[])[] => {
   const parts: DeadLetter[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
@@ -148,7 +148,7 @@ const partsOf = (letters: readonly DeadLetter[]): readonly (readonly DeadLetter[
   return parts;
 };
 
-/** Again where the bus was not there; the last outcome where it does not come. */
+/** Publishes a batch, retries the records whose outcome is `unavailable`, and returns the last outcome of each record. */
 const published = async (
   bus: Bus,
   batch: readonly Publish[],
@@ -170,7 +170,7 @@ const messageOf = (letter: DeadLetter, names: (topic: string) => string): Publis
   headers: { ...letter.headers, [REPLAYED_HEADER]: letter.id },
 });
 
-/** Says that a message has been replayed, where the next reader of dead letters sees it. */
+/** Builds the marker that shows later readers of the dead-letter topic that a message has been replayed. */
 const noteOf = ({ letter, outcome }: Replayed, names: (topic: string) => string): Publish[] => {
   if (outcome.outcome !== 'ok') return [];
   return [
@@ -189,8 +189,9 @@ const noteOf = ({ letter, outcome }: Replayed, names: (topic: string) => string)
 };
 
 /**
- * Publishes the original bytes under their key to where they came from, part by part, and notes that. Ends with the first
- * part for which the bus is away: the rest is `unavailable`, too. After a crash between both, a message is replayed twice.
+ * Publishes the original bytes and keys to their original topics in batches, and writes the replay markers after each batch. Once the
+ * bus is unavailable for a batch, all later letters are reported as `unavailable` too. After a crash between a batch and its markers,
+ * a message can be replayed twice.
  */
 export const replay = async (
   bus: Bus,

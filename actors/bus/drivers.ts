@@ -1,4 +1,4 @@
-/** Opens what stands behind the bus, as its settings say. */
+/** Opens the bus driver that the settings select. */
 import { AUDIT_TOPIC, TOPICS } from '#proto/wire/topics.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { openEmbedded } from '#runtime/bus/embedded.ts';
@@ -9,7 +9,7 @@ import type { BusConfig, EmbeddedConfig, KafkaConfig } from './config.ts';
 /** The file of the embedded bus within the folder of its actor. */
 export const EMBEDDED_FILE = 'bus.sqlite';
 
-/** What a driver needs of its surroundings. Topics have their names on the broker here. */
+/** The dependencies of a driver. The callbacks receive topic names as they are on the broker. */
 export type Surroundings = {
   /** Absolute path of the embedded log. */
   readonly file: string;
@@ -57,11 +57,11 @@ const embedded = (config: EmbeddedConfig, { file, now, say, ends }: Surroundings
     recovered: (text) => say('info', text),
   });
 
-/** Loaded by those whose bus it is. */
+/** Imports the Kafka driver lazily, so that only nodes that use it load it. */
 const kafka = async (settings: KafkaSettings): Promise<Bus> =>
   (await import('#runtime/bus/kafka/driver.ts')).openKafka(settings);
 
-/** Rejects with a sentence when waiting would not help. */
+/** Rejects with a readable message if the failure is permanent. */
 export const openDriver = async (
   config: BusConfig,
   surroundings: Surroundings,

@@ -13,28 +13,28 @@ import { serveBus } from './local-access.ts';
 
 const BATCH_MAX = 512;
 
-/** With the trace of the step that published, unless the message brought one (a dead letter that is published again). */
+/** Adds the trace context of the publishing step, unless the message has its own, as a replayed dead letter may. */
 const headersOf = (text: string, traceparent: string): { readonly [name: string]: string } => ({
   ...(traceparent === '' ? {} : { traceparent }),
   ...(text === '' ? {} : JSON.parse(text)),
 });
 
 const deliver = (port: IoPort<Self>, message: Self, traceparent?: string): void => {
-  // The bound of the actor's own mailbox is far above the open questions: this cannot happen in a sound system.
+  // The mailbox holds far more messages than there are open requests, so a full mailbox is a bug.
   if (!port.deliver(message, traceparent))
     throw new Error('the mailbox of the bus is full of its own results');
 };
 
-/** Topics by the names that their consumers know. */
+/** Maps a topic's name on the broker back to the canonical name that consumers use. */
 const canonicalNames = (config: BusConfig) => {
   const names = new Map(Object.entries(config.topics).map(([own, name]) => [name, own]));
   return (topic: string): string => names.get(topic) ?? topic;
 };
 
-/** Each keeps its own trace, whoever else is in its batch. */
+/** Each publish keeps its own trace context, even when it is batched with others. */
 type Traced = Commands['publish'] & { readonly traceparent: string };
 
-/** Gathers what is published in one turn of the event loop; `settled` resolves when nothing is on its way. */
+/** Batches the publishes of one turn of the event loop. `settled` resolves when those in flight have finished. */
 const publisher = (driver: Bus, config: BusConfig, port: IoPort<Self>) => {
   let batch: Traced[] = [];
   let gathering: Promise<void> | undefined;
@@ -79,7 +79,7 @@ const publisher = (driver: Bus, config: BusConfig, port: IoPort<Self>) => {
   };
 };
 
-/** A hint: when it does not fit, the polls that wait end at their own time. */
+/** `appended` is only a hint. If the mailbox is full, it is dropped and the waiting polls end at their deadlines. */
 const hinting = (config: BusConfig, port: IoPort<Self>) => {
   const canonical = canonicalNames(config);
   return (topic: string): void => void port.deliver({ kind: 'appended', topic: canonical(topic) });
@@ -127,7 +127,7 @@ export const io: Io<BusConfig, Self, Commands> = async (config, port) => {
           const read = await driver.ends(renamed(config, topic), group);
           deliver(port, { kind: 'endsRead', replyTo, ...read });
         } catch {
-          // The driver has said what is wrong; whoever asked meets its own deadline and asks again.
+          // The driver has logged the failure. The requester times out and asks again.
           port.emit('ends_failed', 1);
         }
       },

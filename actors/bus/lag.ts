@@ -1,7 +1,7 @@
-/** How far consumers are behind, as gauges: one a group (all its topics together), and the largest of all. */
+/** Reports consumer lag as gauges: one for each group, summed over its topics, and one for the largest lag of any group. */
 const LARGEST = 'lag_records';
 const GROUPS_MAX = 64;
-/** The metrics of a thread hold names of 56 bytes. */
+/** The name of a metric can have at most 56 bytes. */
 const NAME_MAX = 48;
 
 const word = (name: string): string => name.replaceAll(/[^A-Za-z0-9]+/g, '_');
@@ -12,7 +12,7 @@ const sum = (values: Iterable<number>): number => {
   return all;
 };
 
-/** `gauge` is told when a figure has changed; groups after the 64th count for the largest only. */
+/** Calls `gauge` when a lag changes. With more than 64 groups, only the gauge of the largest lag is updated. */
 export const lagGauges = (gauge: (name: string, value: number) => void) => {
   const groups = new Map<string, Map<string, number>>();
   const sums = new Map<string, number>();
@@ -29,8 +29,8 @@ export const lagGauges = (gauge: (name: string, value: number) => void) => {
 };
 
 /**
- * The lag of each group of each topic, from the ends that a driver hears of and the positions that consumers have got to:
- * it grows with the topic while a consumer does not ask, too.
+ * Computes the lag of each group on each topic from the driver's end offsets and the consumers'
+ * positions. The lag therefore grows with the topic even while a consumer does not fetch.
  */
 export const lagsOf = (tell: (topic: string, group: string, records: number) => void) => {
   const known = new Map<string, readonly number[]>();

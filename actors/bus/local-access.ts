@@ -1,6 +1,6 @@
 /**
- * The embedded bus for commands beside the running node: its log has one writer, the node, so they speak through a
- * socket in the data folder that only its owner can open.
+ * Lets CLI commands use the embedded bus of a running node. The node is the only writer of the log,
+ * so commands call it through a socket in the data folder that only its owner can open.
  */
 import { join } from 'node:path';
 import type { Bus, FetchOutcome } from '#runtime/bus/driver.ts';
@@ -14,7 +14,7 @@ type BusCalls = Pick<Bus, 'publish' | 'fetch' | 'ends'>;
 
 export const busSocket = (dataDir: string): string => join(dataDir, 'bus.sock');
 
-/** `appended` hears of each topic that got a record: whoever waits for it reads again. */
+/** `appended` is called with the topic of each published record, so that waiting polls read again. */
 export const serveBus = (
   dataDir: string,
   driver: Bus,
@@ -35,7 +35,7 @@ export const serveBus = (
   return serveCalls(busSocket(dataDir), calls);
 };
 
-/** The bus of the node that runs on `dataDir`; rejects when none does. Marks of groups are not moved through it. */
+/** Connects to the bus of the node that runs on `dataDir`, and rejects if none does. The connection cannot commit offsets. */
 export const connectBus = async (dataDir: string): Promise<Bus> => {
   const { remote, within, close } = await connectCalls<BusCalls>(busSocket(dataDir));
   const call = <T>(work: Promise<T>, what: string): Promise<T> =>

@@ -1,4 +1,4 @@
-/** The commands of `cli.ts`, a line each. */
+/** A one-line summary of each command in `cli.ts`. */
 export const summaries = {
   dlq: 'list, show or replay the dead letters of the bus',
 } as const;

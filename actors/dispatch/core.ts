@@ -36,7 +36,7 @@ const INFORM_DEADLINE_MS = 15_000;
 const READ_WAIT_MS = 10_000;
 const READ_BLOCKS_MAX = 64;
 const READ_BYTES_MAX = 4 << 20;
-/** A large block has as many policies, and all of them should be in force at the same time. */
+/** A large block can have this many policies, and all of them should take effect at the same time. */
 const IN_FLIGHT_MAX = 1024;
 
 const inform = (fx: Fx): void =>
@@ -70,11 +70,11 @@ const read = (kind: 'blocks' | 'readAgain', above: number, room: number, fx: Fx)
     maxBytes: READ_BYTES_MAX,
     waitMs: READ_WAIT_MS,
   } as const;
-  // Whatever block comes next is not an effect of the last one, so it begins a new trace.
+  // The next block is not caused by the previous one, so it begins a new trace.
   fx.under('', () => fx.ask(executor, question, { kind }, READ_WAIT_MS + 2000));
 };
 
-/** Reads new blocks, and once more those whose commit events found no room the first time. */
+/** Reads new blocks, and rereads the blocks whose commit events did not fit into the queue the first time. */
 const readOn = (state: State, fx: Fx): void => {
   const { commits, open, readHeight } = state;
   const { blocksOpenMax } = state.config;

@@ -1,4 +1,4 @@
-/** Signs with the validator's key, and stores how far dispatch has come. */
+/** Signs with the validator's key, and stores the progress of dispatch. */
 import { isAbsolute, join } from 'node:path';
 import { crypto, readPrivateKey } from '#native/crypto.ts';
 import { openStore } from '#native/store.ts';

@@ -116,7 +116,7 @@ export const openBlock = (state: State, committed: CommittedBlock, fx: Fx): read
   return due;
 };
 
-/** The job is published, or not needed any more. */
+/** Ends a job whose message has been published or is no longer needed. */
 export const finish = (state: State, id: string, fx: Fx): void => {
   const job = state.jobs.get(id);
   if (job === undefined) return;

@@ -21,7 +21,7 @@ type Policy = NonNullable<Job['policy']>;
 
 const again = (job: string, fx: Fx): void => fx.after(AGAIN_MS, { kind: 'due', job }, job);
 
-/** Asks for the state under the root of this anchor, which the two blocks of the proof lead to. */
+/** Asks the executor for the policy's value and Merkle proof at the height of the anchor block. */
 const askState = (state: State, job: Job, policy: Policy, anchor: Uint8Array, fx: Fx): void => {
   const decoded = decodeAnchor(anchor);
   if (!decoded.ok) throw new Error(`our own chain's proof does not decode: ${decoded.error}`);

@@ -14,10 +14,10 @@ import type { DispatchConfig } from './config.ts';
 export type Progress = {
   /** Everything up to this height has been published. */
   readonly height: number;
-  /** The same for policies alone and for commit events alone; `height` where they are absent. */
+  /** The published heights of policies and of commit events separately. Both default to `height`. */
   readonly policies?: number;
   readonly commits?: number;
-  /** Jobs of policies above that which are finished. */
+  /** The finished policy jobs above the height `policies`. */
   readonly done: readonly string[];
 };
 
@@ -110,7 +110,7 @@ export type State = {
   readonly commits: {
     /** The newest block whose commit event has got a job. It may be far below `readHeight`. */
     height: number;
-    /** Heights of the unfinished ones, ascending. */
+    /** The heights of the unfinished commit events, ascending. */
     readonly open: Set<number>;
     /** Blocks above `height` are being read again. */
     reading: boolean;

@@ -30,9 +30,9 @@ const readerOf = oncePer(
 export const watch = (state: State, fx: Fx): void => poll(state.sub, fx, { kind: 'watched' });
 
 /**
- * Decides whether another validator's message counts. One with a bad signature or a bad proof does
- * not, and neither does one that some readers would refuse: otherwise whoever published it could
- * keep the policy from those readers.
+ * Checks whether another validator has validly published a policy. A message with a bad signature
+ * or proof does not count. Neither does one that some readers would reject, because its publisher
+ * could otherwise withhold the policy from those readers.
  */
 const see = (state: State, bytes: Uint8Array, fx: Fx): void => {
   const { committee, crypto } = state;

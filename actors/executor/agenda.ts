@@ -14,7 +14,7 @@ import {
   type PolicyState,
 } from '#proto/state.ts';
 
-/** Each has its own pace: policies matter most, the rest is housekeeping. */
+/** Each subject has its own sweep limit. Policies matter most, and the rest is housekeeping. */
 export const SUBJECTS = ['nonces', 'policies', 'retention'] as const;
 export type Subject = (typeof SUBJECTS)[number];
 
@@ -22,14 +22,14 @@ export type Due = { readonly key: string; readonly dueMs: number };
 
 export type Agenda = {
   readonly parameters: GenesisParameters;
-  /** Minute of being due -> keys, by subject. */
+  /** For each subject, the keys grouped by the minute in which they expire. */
   readonly buckets: Readonly<Record<Subject, Map<number, Set<string>>>>;
   readonly dueMs: Map<string, number>;
-  /** `producer/nonce` -> the newest key under which it stands. */
+  /** Maps `producer/nonce` to the newest state key of that nonce. */
   readonly nonceKeys: Map<string, string>;
-  /** Records that are due later are not noted. */
+  /** Anomalies and evidence that expire after this time are not added to the agenda. */
   notedMs: number;
-  /** No block later than this may be executed: what is due until then has not been read from the disk yet. */
+  /** Expiries up to this time have been read from disk. A later block may have to wait for the next read. */
   knownMs: number;
 };
 
@@ -47,11 +47,11 @@ export const agenda = (
 
 const namespaceOf = (key: string): string => key.slice(0, key.indexOf('/'));
 
-/** Namespaces of records: many, and execution asks only whether they stand, so their values are on disk alone. */
+/** The namespaces of records. Records are numerous and execution needs only their hashes, so their values stay on disk. */
 export const RECORDS = ['anomalies', 'evidence', 'nonces'] as const;
 const records: ReadonlySet<string> = new Set(RECORDS);
 export const isRecord = (key: string): boolean => records.has(namespaceOf(key));
-/** Nonces are forgotten after minutes, and looked up by their name until then. */
+/** Nonces are always in the agenda, because they expire within minutes and are looked up by name until then. */
 const isStoredRecord = (key: string): boolean => isRecord(key) && !key.startsWith('nonces/');
 
 const subjects: ReadonlyMap<string, Subject> = new Map<string, Subject>([
@@ -74,7 +74,7 @@ export const nonceDueMs = (minute: number, parameters: GenesisParameters): numbe
 export const dueOfNonce = (key: string, parameters: GenesisParameters): number =>
   nonceDueMs(minuteIn(key), parameters);
 
-/** When a key leaves the state; undefined for what stays. `value` is the decoded one, unused for nonces. */
+/** Returns when a key expires, or undefined if it never does. `value` is the decoded value, and is ignored for nonces. */
 export const dueOf = (
   key: string,
   value: unknown,
@@ -95,7 +95,7 @@ export const dueOf = (
   }
 };
 
-/** The same of an encoded value. */
+/** Like `dueOf`, but takes an encoded value. */
 export const dueOfBytes = (
   key: string,
   value: Uint8Array,
@@ -127,7 +127,7 @@ const noteNonce = (book: Agenda, key: string, stands: boolean): void => {
   }
 };
 
-/** A committed write or removal. */
+/** Updates the agenda for a committed write or removal. */
 export const note = (book: Agenda, key: string, value: Uint8Array | null): void => {
   const subject = subjectOf(key);
   if (subject === undefined) return;
@@ -145,7 +145,7 @@ const enter = (book: Agenda, subject: Subject, { key, dueMs }: Due): void => {
   book.buckets[subject].set(minuteOf(dueMs), bucket);
 };
 
-/** What the disk says of records, whose values nobody needs. */
+/** Adds expiry times that were read from disk. The values of the records are not needed. */
 export const noteDues = (book: Agenda, dues: readonly Due[]): void => {
   for (const due of dues) {
     const subject = subjectOf(due.key);
@@ -156,7 +156,7 @@ export const noteDues = (book: Agenda, dues: readonly Due[]): void => {
   }
 };
 
-/** How many anomalies, pieces of evidence and offences are due in the time that is known; a minute less is counted. */
+/** Counts the anomalies, pieces of evidence and offences that expire before the minute of `knownMs`. */
 export const knownDues = ({ buckets, knownMs }: Agenda): number => {
   let count = 0;
   for (const [minute, keys] of buckets.retention) {
@@ -165,11 +165,11 @@ export const knownDues = ({ buckets, knownMs }: Agenda): number => {
   return count;
 };
 
-/** The order in which what is due is done: the same on every replica. */
+/** The order in which expired keys are swept. It is the same on every replica. */
 export const dueOrder = (a: Due, b: Due): number =>
   a.dueMs - b.dueMs || (a.key < b.key ? -1 : a.key > b.key ? 1 : 0);
 
-/** What of a subject is due at `timeMs`, in `dueOrder`; sorts no further than it is read. */
+/** Yields the keys of a subject that have expired at `timeMs`, in `dueOrder`. Each minute is sorted only when it is reached. */
 export function* dueBy(book: Agenda, subject: Subject, timeMs: number): Generator<Due> {
   const buckets = book.buckets[subject];
   const minutes = [...buckets.keys()].filter((minute) => minute * MINUTE_MS <= timeMs);

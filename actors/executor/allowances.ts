@@ -4,7 +4,7 @@ import { type PolicyRule, targetNetworks } from '#proto/policy.ts';
 import { ALLOWED_KEY, type AllowedState } from '#proto/state.ts';
 import { read, type Scratch, write } from './scratch.ts';
 
-/** Addresses and networks in all: each is compared with every new policy. */
+/** The total of allowed addresses and networks is bounded, because every new policy is compared with each of them. */
 const ALLOWED_MAX = 1024;
 
 const all = (pad: Scratch): AllowedState => read(pad, ALLOWED_KEY) ?? [];
@@ -12,7 +12,7 @@ const all = (pad: Scratch): AllowedState => read(pad, ALLOWED_KEY) ?? [];
 export const allowedAt = (pad: Scratch, timeMs: number): readonly Cidr[] =>
   all(pad).flatMap((one) => (one.expiresMs > timeMs ? targetNetworks(one) : []));
 
-/** False where there would be too many. */
+/** Adds an allowance. Returns false if that would exceed `ALLOWED_MAX`. */
 export const allow = (
   pad: Scratch,
   { policy_id: policy, target: { ips = [], cidrs = [] } }: PolicyRule,
@@ -24,7 +24,7 @@ export const allow = (
   return true;
 };
 
-/** It was taken back, or its time is over. */
+/** Removes an allowance that was revoked or has expired. */
 export const allowNoMore = (pad: Scratch, policyId: string): void => {
   const others = all(pad).filter(({ policy }) => policy !== policyId);
   write(pad, ALLOWED_KEY, others);

@@ -1,6 +1,6 @@
 /**
- * Verifies each block that leaves the store, whoever asks for it: peers that catch up, SQL, dispatch or the API. A block that this
- * process has written or verified is recognised by its digest, which costs one hash.
+ * Verifies each block that is read from the store, whether for a peer that catches up, SQL, dispatch or the
+ * API. A block that this process has written or verified is recognised by its digest, which costs one hash.
  */
 import { crypto } from '#native/crypto.ts';
 import { equal } from '#proto/bytes.ts';
@@ -16,7 +16,7 @@ const KNOWN_MAX = 4096;
 /** A stored block that is not the one that was agreed on. */
 export type Damage = { readonly height: number; readonly reason: string };
 
-/** By height, oldest first. */
+/** The digests of verified blocks by height, in insertion order. */
 export type KnownDigests = Map<number, Uint8Array>;
 
 export const knowDigest = (known: KnownDigests, height: number, digest: Uint8Array): void => {
@@ -50,7 +50,7 @@ const faultOf = (
   return fault;
 };
 
-/** At least one block, whatever its size; ends before a damaged one. */
+/** Reads blocks up to the size limit, which does not apply to the first block. Stops before a damaged block. */
 export const readBlocks = (
   sql: Statements,
   job: ReadJob,
@@ -61,7 +61,7 @@ export const readBlocks = (
   const bytesMax = Math.min(job.maxBytes, READ_BYTES_MAX);
   let bytes = 0;
   let damage: Damage | null = null;
-  // One row at a time: a peer may ask for 256 blocks, each of which fills an answer.
+  // Rows are read one at a time, because a peer may ask for 256 blocks that are each as large as a whole answer.
   for (const row of sql.blocks.each(job.fromHeight, Math.max(1, job.maxBlocks))) {
     if (blocks.length > 0 && bytes + row.committed.length > bytesMax) break;
     const reason = faultOf(sql, row, trust, known);

@@ -20,9 +20,9 @@ import type { Ask, BlockRow, KeptEvidence, PageChanges, ValueJob } from './chain
 import { CONVICTED, type Conviction, convictionOf } from './convictions.ts';
 import type { Stored } from './ledger.ts';
 
-/** At least so many changes are taken back at once: some ten milliseconds of hashing. */
+/** An undo step ends once it has this many changes, which take about ten milliseconds to hash. */
 const UNDO_CHANGES = 2000;
-/** More than one block writes, so that a read always gets on. */
+/** This is more than one block can write, so every read makes progress. */
 const DUES_MAX = 100_000;
 
 const EVIDENCE = evidenceKey('');
@@ -97,10 +97,10 @@ export const statementsOf = (store: Store) => ({
 });
 export type Statements = ReturnType<typeof statementsOf>;
 
-/** Behind every key of the namespace and before every other. */
+/** Returns the exclusive upper bound of the keys in a namespace. */
 const endOf = (namespace: string): string => `${namespace}0`;
 
-/** The values that execution reads, all but the records between them; throws where one is not that of the tree. */
+/** Loads the values that execution reads, which excludes records. Throws if a value does not match its hash in the tree. */
 const valuesOf = (sql: Statements, tree: Tree): readonly Change[] => {
   const starts = ['', ...RECORDS.map(endOf)];
   const ends = [...RECORDS.map((one) => `${one}/`), '\u{10ffff}'];
@@ -113,14 +113,14 @@ const valuesOf = (sql: Statements, tree: Tree): readonly Change[] => {
   );
 };
 
-/** The tree of a file from before it was stored is made from the whole state once. */
+/** Loads the tree. If the file has no stored tree, it is built once from the whole state and then stored. */
 const treeOf = (store: Store, sql: Statements): Tree => {
   const { tree, isStored } = treeIn(store);
   if (!isStored) store.transaction(() => writePages(sql, changedPages(null, tree)));
   return tree;
 };
 
-/** Of anomalies and evidence; `untilMs` lies before `toMs` where there are too many for one read. */
+/** Reads the expiry times of anomalies and evidence. `untilMs` is before `toMs` if there are too many for one read. */
 export const duesOf = (
   sql: Statements,
   fromMs: number,
@@ -136,7 +136,7 @@ export const duesOf = (
   return { dues, untilMs: isCut ? last - 1 + ttlMs : toMs };
 };
 
-/** What a restart needs; null for a chain without a block, of which genesis says it all. */
+/** Loads what a restart needs. Returns null for a chain without blocks, whose state follows from the genesis. */
 export const storedOf = (
   store: Store,
   sql: Statements,
@@ -182,7 +182,7 @@ export const writeState = (sql: Statements, changes: readonly Change[]): void =>
 export const writeBlock = (sql: Statements, block: BlockRow, digest: Uint8Array): void => {
   sql.addBlock.run(block.height, block.hash, block.header, block.committed, block.proof, digest);
   for (const [key, value] of block.changes) {
-    // A record is written once, where none stood: nothing has to be looked up for most of the keys.
+    // Records are never overwritten, so most keys need no lookup of their previous value.
     const isNew = value !== null && isRecord(key);
     const replaced = isNew ? null : (sql.value.get(key)?.value ?? null);
     sql.addUndo.run(block.height, key, replaced);
@@ -195,7 +195,7 @@ export const readHeaders = (
   { fromHeight, count }: Pick<Ask<'headers'>, 'fromHeight' | 'count'>,
 ) => sql.headers.all(fromHeight, count).map(({ header }) => header);
 
-/** The newest first. */
+/** Returns a page of evidence, newest first. */
 export const readEvidence = (
   sql: Statements,
   { beforeMs, beforeId, limit }: Pick<Ask<'evidence'>, 'beforeMs' | 'beforeId' | 'limit'>,
@@ -207,7 +207,7 @@ export const readEvidence = (
       return { id: key.slice(EVIDENCE.length), ...facts };
     });
 
-/** The newest first. */
+/** Returns up to `limit` convictions, newest first. */
 export const readConvictions = (
   sql: Statements,
   limit: number,
@@ -218,7 +218,7 @@ export const readConvictions = (
     .sort((a, b) => b.committedMs - a.committedMs)
     .slice(0, limit);
 
-/** The value with this hash: the newest, or what a block above the height in question has replaced. */
+/** Finds the key's value with this hash, in the current state or in the undo rows above the requested height. */
 export const readValue = (sql: Statements, { ask, hash, answer }: ValueJob) => {
   const fits = (value: Uint8Array | null | undefined): value is Uint8Array =>
     value !== null && value !== undefined && equal(crypto.sha256(value), hash);
@@ -231,19 +231,19 @@ export const readValue = (sql: Statements, { ask, hash, answer }: ValueJob) => {
   return undefined;
 };
 
-/** What the blocks from `from` down to above `to` have replaced, newest first; ends early where it is much. */
+/** Reads the undo rows of the heights from `from` down to `to + 1`, newest first. Stops early after `UNDO_CHANGES` rows. */
 export const readUndo = (sql: Statements, from: number, to: number) => {
   const changes: Change[] = [];
   let height = from;
   while (height > to && changes.length < UNDO_CHANGES) {
     const rows = sql.undoOf.all(height);
-    if (rows.length === 0) break; // every block writes something: this one is behind the horizon
+    if (rows.length === 0) break; // Every block has undo rows, so this height is outside the horizon.
     for (const { key, value } of rows) changes.push([key, value]);
     height -= 1;
   }
   return { height, changes };
 };
 
-/** Which contents (SHA-256) records of the state stand for. */
+/** Returns, for each content hash (SHA-256), whether the state has a record with that content. */
 export const readKnown = (sql: Statements, ids: readonly Uint8Array[]): readonly boolean[] =>
   ids.map((id) => sql.content.get(hex(id)) !== undefined);

@@ -21,12 +21,12 @@ export type ReadJob = {
   readonly maxBlocks: number;
   readonly maxBytes: number;
   readonly waitMs: number;
-  /** It is not answered yet, whatever blocks there are. */
+  /** The read is collecting blocks and is not answered before its timer fires, even if blocks are available. */
   readonly gathers?: boolean;
   readonly replyTo: Ask<'read'>['replyTo'];
 };
 
-/** A value that is on disk: the rest of the answer is known. */
+/** A read of a value from disk. The rest of the answer is already known. */
 export type ValueJob = {
   readonly ask: Ask<'state'>;
   readonly hash: Uint8Array;
@@ -37,16 +37,16 @@ export type ValueJob = {
   };
 };
 
-/** A version below those in memory, which is being made from what the blocks above it have replaced. */
+/** A state version that is older than those in memory and is being rebuilt from undo rows. */
 export type OlderVersion = {
   readonly height: number;
   readonly asks: Ask<'state'>[];
-  /** `tree` is the version of this height. */
+  /** The height to which `tree` has been rolled back so far. */
   at: number;
   tree: Tree;
 };
 
-/** Pages of the state's tree that differ, by place; null removes. */
+/** The changed pages of the state tree, by position. null removes a page. */
 export type PageChanges = readonly (readonly [place: number, bytes: Uint8Array | null])[];
 
 /** One block with all that a restart needs of it. */
@@ -64,13 +64,13 @@ export type KeptEvidence = { readonly id: string } & Omit<EvidenceState, 'conten
 
 export type Commands = {
   load: Record<never, never>;
-  /** Writes the state of a chain that has not begun. */
+  /** Writes the genesis state of a new chain. */
   begin: {
     readonly header: Header;
     readonly changes: readonly Change[];
     readonly pages: PageChanges;
   };
-  /** One transaction; delivers `appended` when it is on disk. Undo rows below the horizon go. */
+  /** Appends blocks in one transaction and deletes undo rows below the horizon. Delivers `appended` when they are durable. */
   append: {
     readonly blocks: readonly BlockRow[];
     readonly pages: PageChanges;
@@ -81,14 +81,14 @@ export type Commands = {
   convictions: Ask<'convictions'>;
   evidence: Ask<'evidence'>;
   value: ValueJob;
-  /** What the blocks from height `from` down to above `to` have replaced, or the first of them where that is much. */
+  /** Reads the undo rows of the heights from `from` down to `to + 1`, or of the highest ones if there are too many rows. */
   undo: { readonly from: number; readonly to: number };
   /** Anomalies and evidence that are due later than `fromMs`, up to `toMs`. */
   dues: { readonly fromMs: number; readonly toMs: number };
   known: Ask<'known'>;
 };
 
-/** Commits whose blocks are on their way to the disk, with everybody who waits for them. */
+/** The blocks that are being written to disk, and the commit requests that wait for them. */
 export type Storing = {
   readonly line: readonly Version[];
   readonly proof: Uint8Array;
@@ -100,7 +100,7 @@ export type Chain = {
   readonly ledger: Ledger;
   /** The head and every executed block above it. */
   readonly executed: Map<HashHex, Version>;
-  /** Transactions whose signatures need no second look; in order of arrival. */
+  /** Transactions whose signatures have already been verified, in order of arrival. */
   readonly verified: Set<HashHex>;
   storing: Storing | undefined;
   /** Commits that arrived while others are being stored. */
@@ -110,8 +110,8 @@ export type Chain = {
   nextRead: number;
   /** Height of the damaged block that was reported last; 0: none. */
   damaged: number;
-  /** The first is being made. */
+  /** The queue of older versions to rebuild. The first one is in progress. */
   readonly older: OlderVersion[];
-  /** Blocks later than what is known to be due by then: they wait until the disk has said it. */
+  /** Requests that wait until the expiries up to their block's time have been read from disk. */
   readonly early: (Ask<'build'> | Ask<'execute'> | Ask<'commit'>)[];
 };

@@ -1,4 +1,4 @@
-/** From executed to final: one transaction of the store, then the new head, then the answers. */
+/** Commits executed blocks: writes them in one store transaction, then moves the head, and then answers the requests. */
 
 import { ingest } from '#actors/ingest/protocol.ts';
 import { fromHex, hex } from '#proto/bytes.ts';
@@ -15,7 +15,7 @@ import { serveReads } from './reads.ts';
 import { hasToWait, readAhead } from './upcoming.ts';
 import { descends, type Version } from './version.ts';
 
-/** Commits that wait for the disk: the replica asks one after another, a catch-up a few. */
+/** The limit on commits that wait for the disk. The replica sends one at a time, or a few while it catches up. */
 const COMMITS_MAX = 64;
 
 const refuse = (message: Ask<'commit'>, reason: string, fx: Fx): void => {
@@ -23,7 +23,7 @@ const refuse = (message: Ask<'commit'>, reason: string, fx: Fx): void => {
   fx.reply(message.replyTo, { ok: false, height: 0, reason });
 };
 
-/** Why the proof is none for this block; the replica has verified its signatures. */
+/** Returns why the proof does not apply to this block, or undefined. The replica has already verified its signatures. */
 const proofProblem = (chain: Chain, version: Version, proof: Uint8Array): string | undefined => {
   const decoded = decodeAnchor(proof);
   if (!decoded.ok) return 'bad-proof';
@@ -64,7 +64,7 @@ export const commitBlock = (chain: Chain, message: Ask<'commit'>, fx: Fx): void 
   });
 };
 
-/** Oldest first, from the head's child on; undefined where the block stands on another fork. */
+/** Returns the blocks from the head's child up to `version`, or undefined if `version` does not descend from the head. */
 const lineTo = (chain: Chain, version: Version): readonly Version[] | undefined => {
   const line: Version[] = [];
   let at: Version | null = version;
@@ -90,7 +90,7 @@ const rowOf = (version: Version, proof: Uint8Array): BlockRow => ({
   changes: [...version.changes],
 });
 
-/** Everything up to `height` is on disk. */
+/** Completes a commit once all blocks up to `height` are on disk. */
 export const stored = (chain: Chain, height: number, fx: Fx): void => {
   const { storing, ledger } = chain;
   if (storing === undefined) throw new Error('blocks stored that nobody commits');
@@ -114,7 +114,7 @@ export const stored = (chain: Chain, height: number, fx: Fx): void => {
   fx.signal({ kind: 'fact', name: 'state_root', value: ledger.head.header.stateRoot });
   serveReads(chain, fx);
   readAhead(chain, fx);
-  // The newest first: it takes the others with it, in one transaction and one fsync.
+  // The newest commit goes first. It includes its ancestors, so all of them share one transaction and one fsync.
   for (const message of chain.commits.splice(0).reverse()) commitBlock(chain, message, fx);
 };
 

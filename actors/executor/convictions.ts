@@ -1,28 +1,28 @@
-/** Which validators the chain has convicted by their own signatures, as its state keeps that. */
+/** Reads from the state which validators have been convicted of misbehaviour by their own signatures. */
 import { hex } from '#proto/bytes.ts';
 import type { Committee } from '#proto/consensus/committee.ts';
 import { decodeState, evidenceKey } from '#proto/state.ts';
 
-/** JSON, an entry of what `convictions` answers. */
+/** One entry of the JSON answer to `convictions`. */
 export type Conviction = {
   /** Id of the validator. */
   readonly id: string;
   readonly name: string;
   readonly deed: string;
-  /** The view in which it contradicted itself. */
+  /** The view in which the validator contradicted itself. */
   readonly view: number;
-  /** Of the block with the proof. */
+  /** The height of the block that contains the proof. */
   readonly height: number;
   readonly committedMs: number;
 };
 
 const NAMESPACE = evidenceKey('');
-/** As execution names it (transaction.ts): the kind of the proof, the first digits of the validator's id, the view. */
+/** The id that transaction.ts gives a conviction: the kind of proof, the first digits of the validator's id, and the view. */
 const NAME = /^(amnesia|double-proposal|double-vote)-([0-9a-f]{16})-(\d+)$/;
-/** Keys of the state below which they are; a detector may have named its evidence alike. */
+/** The key prefixes of convictions. A detector's evidence may have the same prefix. */
 export const CONVICTED = ['amnesia-', 'double-proposal-', 'double-vote-'].map(evidenceKey);
 
-/** undefined where the evidence is a detector's. */
+/** Returns undefined if the evidence comes from a detector. */
 export const convictionOf = (
   key: string,
   value: Uint8Array,

@@ -1,6 +1,6 @@
 /**
- * The executor: forks of the state in memory, the chain in its store. Execution is pure and happens in a step; what
- * is committed is answered only after the store has it on disk.
+ * The executor keeps forks of the state in memory and the chain in its store. Execution is pure and
+ * takes one step. A commit is answered only after the store has written it to disk.
  */
 
 import { hex, utf8 } from '#proto/bytes.ts';
@@ -33,11 +33,11 @@ export type State = {
   readonly crypto: Crypto;
   /** undefined until the store has been read. */
   chain: Chain | undefined;
-  /** What arrived before, in order. */
+  /** Requests that arrived before the store was read, in order. */
   readonly early: Question[];
 };
 
-/** Nobody asks more than a few questions before the first answer; more than this are dropped and time out. */
+/** Callers send only a few requests before their first answer. Requests beyond this limit are dropped and time out. */
 const EARLY_MAX = 1024;
 
 const load = (state: State, message: Extract<Self, { kind: 'loaded' }>, fx: Fx): void => {
@@ -109,7 +109,7 @@ const question = (chain: Chain, message: Question, fx: Fx): void => {
   }
 };
 
-/** Oldest first out: what is still needed was verified a moment ago. */
+/** Caches verified transaction ids. The oldest is evicted first, because the ones still needed were verified recently. */
 const remember = ({ verified, config }: Chain, ids: readonly Uint8Array[]): void => {
   for (const id of ids) {
     verified.add(hex(id));
@@ -151,7 +151,7 @@ export const executorCore = (crypto: Crypto): Core<ExecutorConfig, State, Self, 
   },
 });
 
-/** What the chain asked its store or its timer for. */
+/** Handles the results of store commands and timers. */
 const fromStore = (
   chain: Chain,
   message: Exclude<Self, Question | { kind: 'loaded' }>,

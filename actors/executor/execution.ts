@@ -1,6 +1,7 @@
 /**
- * A block on its parent's state: pure, integer, in header time. `build` leaves out what is invalid or known;
- * `execute` is fail-closed: one invalid transaction makes the whole block invalid, so nobody votes for it.
+ * Executes a block on its parent's state. Execution is pure, uses integers, and has the header time as its clock. `build` leaves out
+ * invalid and duplicate transactions. `execute` is fail-closed: one invalid transaction makes the whole block invalid, so no validator
+ * votes for it.
  */
 import { hex } from '#proto/bytes.ts';
 import { type Block, encodeBlock } from '#proto/consensus/block.ts';
@@ -20,7 +21,7 @@ import type { Site } from './site.ts';
 import { applyTransaction, type Item } from './transaction.ts';
 import type { Branch, Version } from './version.ts';
 
-/** What a leader decides about a block before its transactions. */
+/** The header fields that a leader sets before it chooses the transactions. */
 export type Draft = Pick<
   Header,
   'epoch' | 'height' | 'view' | 'parentHash' | 'parentView' | 'proposerId' | 'timeMs'
@@ -30,13 +31,13 @@ export type Verified = (txId: HashHex) => boolean;
 
 export type Built = {
   readonly version: Version;
-  /** Candidates that no block may carry as things stand, with the code. */
+  /** Candidates that are invalid in the current state, each with its error code. */
   readonly refused: readonly { readonly txId: HashHex; readonly reason: string }[];
   /** Candidates that the branch holds already, with the id of their message. */
   readonly skipped: readonly Receipt[];
 };
 
-/** What can be said of a header without its transactions; undefined where all is well. */
+/** Checks the header fields that do not depend on the transactions. Returns undefined if they are valid. */
 const draftProblem = (draft: Draft, parent: Header, rules: Rules): string | undefined => {
   if (draft.epoch !== rules.committee.epoch) return 'epoch';
   if (draft.height !== parent.height + 1) return 'height';
@@ -56,7 +57,7 @@ const headerProblem = (block: Block, rules: Rules, ids: readonly Uint8Array[]) =
   return header.txRoot === hex(listRoot(ids, crypto)) ? undefined : 'tx-root';
 };
 
-/** The block below is final wherever this one is: its proposer is credited here. */
+/** The parent is committed whenever this block is, so this block credits the parent's proposer with a commit. */
 const creditProposers = (pad: Scratch, draft: Draft, parent: Header): void => {
   if (parent.height > 0) {
     const below = must(pad, validatorKey(parent.proposerId));
@@ -92,7 +93,7 @@ const outcomeOf = ({ pad, rules }: Site, receipts: readonly Receipt[]): Outcome 
 
 const itemOf = (tx: Transaction, id: Uint8Array): Item => ({ tx, txId: hex(id) });
 
-/** JSON can spell half of a surrogate pair in the id of a policy. CBOR cannot, so the block could not be stored. */
+/** Rejects a policy id with a lone surrogate. JSON can encode one but CBOR cannot, so the block could not be stored. */
 const storable = (applied: Result<Receipt, string>): Result<Receipt, string> =>
   applied.ok && !applied.value.policyId.isWellFormed() ? err('bad-field') : applied;
 
@@ -133,14 +134,14 @@ type Chosen = {
 };
 
 /**
- * A block is stored with the policies that it wrote, and is read back only up to `COMMITTED_BYTES_MAX`. Those of operators
- * can be much larger than their messages, so a block takes no further one once they have this size together.
+ * A block is stored with the policies that it wrote, and is read back only up to `COMMITTED_BYTES_MAX`. Operators'
+ * policies can be much larger than their messages, so a block takes no more of them once their total reaches this size.
  */
 const ORDERED_BYTES_MAX = 1 << 20;
 
 const choose = (site: Site, candidates: readonly Transaction[]): Chosen => {
   const { blockTxMax, blockBytesMax } = site.rules.parameters;
-  // What the uncommitted blocks below carry is most of what a busy mempool offers: left out without a look.
+  // Most candidates from a busy mempool are already in an uncommitted ancestor, so those are skipped without execution.
   const seen = new Set(
     site.branch.uncommitted.flatMap(({ receipts }) => receipts.map((one) => one.txId)),
   );

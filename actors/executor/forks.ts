@@ -1,4 +1,4 @@
-/** Building and executing blocks on what has been executed so far. */
+/** Builds and executes blocks on top of the head or an executed fork. */
 
 import { ingest } from '#actors/ingest/protocol.ts';
 import { equal, fromHex, hex } from '#proto/bytes.ts';
@@ -19,7 +19,7 @@ import { branchOf, descends, type Version } from './version.ts';
 /** `list` fields carry at most 4,096 items. */
 export const LIST_ITEMS_MAX = 4000;
 const NOTHING = new Uint8Array(0);
-/** Not a fault: the content is in the chain. */
+/** This reason is not an error. It means that the content is already in the chain. */
 const REASON_COMMITTED = 'committed';
 
 const parentOf = (chain: Chain, hash: HashHex): Result<Version, string> => {
@@ -28,9 +28,9 @@ const parentOf = (chain: Chain, hash: HashHex): Result<Version, string> => {
 };
 
 /**
- * At the bound the oldest block that the new one does not stand on is forgotten: whoever needs it again asks for its
- * execution again. Blocks that a long time without a commit leaves behind go this way. What stands on it goes with it,
- * because versions know their parents by identity. Blocks on their way to the disk stay: the last becomes the head.
+ * Keeps an executed block. Above `forksMax`, the oldest block that is not its ancestor is evicted, and must be executed again
+ * if it is needed. This clears the forks left by a long time without a commit. Descendants are evicted too, because versions
+ * refer to their parents by identity. Blocks that are being stored stay, because the last of them becomes the head.
  */
 const keep = (chain: Chain, version: Version): void => {
   chain.executed.set(version.hash, version);
@@ -69,7 +69,7 @@ const built = (chain: Chain, message: Ask<'build'>): Result<Built, string> => {
   return buildBlock(rules, branch, draft, candidates.value, isVerified(chain));
 };
 
-/** Skipped for what is final, not for what an uncommitted block may yet lose: the mempool can let go of these. */
+/** Returns the skipped candidates that the mempool can drop: those that are committed, not just in a fork that may be lost. */
 const committed = ({ ledger }: Chain, { skipped }: Built) => {
   const { tree } = ledger.head;
   const stands = (id: string): boolean =>
@@ -110,7 +110,7 @@ const parsed = (message: Ask<'execute'>, chain: Chain): Result<Block, string> =>
 
 const executed = (chain: Chain, message: Ask<'execute'>, block: Block): Result<Version, string> => {
   const known = chain.executed.get(hex(message.hash));
-  // The hash covers the transactions through txRoot; another body under it fails execution, so it is not cached.
+  // The hash covers the transactions through txRoot. Another body with the same hash fails execution and is never cached.
   if (known !== undefined && equal(known.block, message.block)) return ok(known);
   const parent = parentOf(chain, block.header.parentHash);
   if (!parent.ok) return parent;

@@ -17,14 +17,14 @@ import { allowNoMore } from './allowances.ts';
 import { accept, must, read, type Scratch, uncommittedOf, write, written } from './scratch.ts';
 import type { Branch } from './version.ts';
 
-/** A block sweeps at most so many. */
+/** The most keys of each subject that one block sweeps. */
 export const SWEEP_MAX: Readonly<Record<Subject, number>> = {
   nonces: 2000,
   policies: 100,
   retention: 1000,
 };
 
-/** Due in the committed state or in the uncommitted blocks below, in order. */
+/** Yields the expired keys of the committed state and of the uncommitted ancestors, in `dueOrder`. */
 function* dueInBranch(branch: Branch, subject: Subject, timeMs: number): Generator<Due> {
   const above = branch.uncommitted
     .flatMap((version) => version.dues)
@@ -40,7 +40,7 @@ function* dueInBranch(branch: Branch, subject: Subject, timeMs: number): Generat
   yield* above.slice(next);
 }
 
-/** When the newest value of the key is due; undefined where nothing stands. */
+/** Returns when the key's newest value expires, or undefined if the key does not exist. */
 const dueAt = (pad: Scratch, { book, uncommitted }: Branch, key: string): number | undefined => {
   const own = written(pad, key);
   if (own !== undefined) return own === null ? undefined : dueOf(key, own, book.parameters);
@@ -65,8 +65,8 @@ export const sweep = (pad: Scratch, branch: Branch, timeMs: number): void => {
     let left = SWEEP_MAX[subject];
     for (const { key, dueMs } of dueInBranch(branch, subject, timeMs)) {
       if (left === 0) break;
-      // An uncommitted block may have removed or renewed it since it was noted: its turn is that of the newest
-      // value, whether that is committed here already or not.
+      // An uncommitted block may have removed or renewed the key. Only the expiry of the newest
+      // value counts, whether or not this replica has committed that value yet.
       if (dueAt(pad, branch, key) !== dueMs) continue;
       if (subject === 'policies') sweepPolicy(pad, key);
       else write(pad, key, null);

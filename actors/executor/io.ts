@@ -40,7 +40,7 @@ const genesisOf = (port: IoPort<Self>): Genesis => {
   return genesis.value;
 };
 
-/** Throws where the folder has blocks of another genesis. */
+/** Throws if the folder has blocks of another genesis. */
 const refuseOtherChain = (
   dataDir: string,
   store: Store,
@@ -53,7 +53,7 @@ const refuseOtherChain = (
   if (sql.newest.get() !== undefined) {
     throw new Error(`${dataDir} belongs to the chain of genesis ${begun}, not ${own}`);
   }
-  // No block yet: only a genesis file was read, and the ceremony had it replaced by the right one.
+  // There is no block yet, so the state comes only from a genesis file that was replaced during the ceremony.
   store.transaction(() => {
     sql.clear.run();
     sql.clearPages.run();
@@ -66,7 +66,7 @@ export const io: Io<ExecutorConfig, Self, Commands> = (config, port) => {
     checked: CHECKED_TABLES,
   });
   const sql = statementsOf(store);
-  /** How long anomalies and evidence stay; genesis says it. */
+  /** The retention time of anomalies and evidence, from the genesis. */
   let ttlMs = 0;
   let trust: Trust | undefined;
   const known: KnownDigests = new Map();

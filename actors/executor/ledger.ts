@@ -1,4 +1,4 @@
-/** The committed side of the chain: the head, what execution reads of its state, what is due, and recent versions. */
+/** The committed part of the chain: the head, the state values that execution reads, the expiries and recent versions. */
 import { hex } from '#proto/bytes.ts';
 import type { Header } from '#proto/consensus/header.ts';
 import type { HashHex } from '#proto/consensus/shape.ts';
@@ -16,10 +16,10 @@ export type Ledger = {
   readonly rules: Rules;
   readonly horizonBlocks: number;
   readonly book: Agenda;
-  /** By key, all values of the committed state but those of records, which are on disk alone. */
+  /** The values of the committed state by key, except for records, whose values are only on disk. */
   readonly values: Map<string, Uint8Array>;
   readonly policies: PolicyIndex;
-  /** The newest versions by height, ascending, the head last; older ones are made anew from the disk. */
+  /** The newest versions by height, ascending, with the head last. Older ones are rebuilt from disk. */
   readonly recent: Map<number, { readonly tree: Tree; readonly changes: number }>;
   /** Hashes of committed blocks within the horizon, ascending by height. */
   readonly heights: Map<HashHex, number>;
@@ -28,20 +28,20 @@ export type Ledger = {
   proof: Uint8Array;
 };
 
-/** What a store holds of a chain that has begun. */
+/** The data loaded from the store for a chain that has blocks. */
 export type Stored = {
   readonly tree: Tree;
-  /** Of all keys but those of records. */
+  /** The values of all keys except records. */
   readonly values: readonly Change[];
-  /** Of all nonces, and of anomalies and evidence until `duesMs`. */
+  /** The expiry times of all nonces, and those of anomalies and evidence up to `duesMs`. */
   readonly dues: readonly Due[];
   readonly duesMs: number;
   readonly head: { readonly header: Header; readonly proof: Uint8Array };
-  /** Of the blocks within the horizon, newest first. */
+  /** The hashes of the blocks within the horizon, newest first. */
   readonly hashes: readonly { readonly height: number; readonly hash: HashHex }[];
 };
 
-/** What recent versions have changed, in keys: each keeps some 3 KB of its own in memory. */
+/** The limit on changed keys across the recent versions. Each changed key takes about 3 KB of memory. */
 const RECENT_CHANGES_MAX = 8192;
 
 const ledgerOf = (
@@ -66,7 +66,7 @@ const ledgerOf = (
   return ledger;
 };
 
-/** What a block has written, or what a store holds. */
+/** Applies the writes of a block, or the values loaded from the store, to the ledger. */
 const take = ({ book, values, policies }: Ledger, changes: Iterable<Change>): void => {
   for (const [key, value] of changes) {
     note(book, key, value);
@@ -77,7 +77,7 @@ const take = ({ book, values, policies }: Ledger, changes: Iterable<Change>): vo
   indexPolicies(policies, changes);
 };
 
-/** A chain that has not begun. */
+/** Creates the ledger of a new chain from its genesis. */
 export const beginLedger = (
   rules: Rules,
   horizonBlocks: number,
@@ -90,7 +90,7 @@ export const beginLedger = (
   return ledgerOf(rules, horizonBlocks, head, genesisChanges, header.timeMs);
 };
 
-/** A chain as its store holds it; the error says what does not fit together. */
+/** Restores the ledger from the store. Returns an error if the stored state does not match the head's state root. */
 export const restoreLedger = (
   rules: Rules,
   horizonBlocks: number,

@@ -20,7 +20,7 @@ export type Self =
     }
   /** The appended blocks are on disk. */
   | { readonly kind: 'appended'; readonly height: number }
-  /** `damage`: why there are no more, where a stored block is not the one that was agreed on. */
+  /** `damage` is set if the read stopped at a stored block that differs from the agreed one. */
   | {
       readonly kind: 'readDone';
       readonly job: ReadJob;
@@ -48,7 +48,7 @@ export type Self =
       readonly job: ValueJob;
       readonly value: Uint8Array | undefined;
     }
-  /** Applied to the version that was asked from, the changes give that of `height`. */
+  /** Applying `changes` to the version at which the undo began gives the version at `height`. */
   | { readonly kind: 'undone'; readonly height: number; readonly changes: readonly Change[] }
   | { readonly kind: 'dues'; readonly toMs: number; readonly dues: readonly Due[] }
   | {

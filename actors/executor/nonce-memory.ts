@@ -1,6 +1,6 @@
 /**
- * Whether a producer's nonce stands in the state: in this block, in an uncommitted one below, or in the head. A
- * block writes nonces under the minute of its header time, so each of them has one key to look at.
+ * Looks up a producer's nonce in this block, in its uncommitted ancestors and in the head. A block writes
+ * nonces under the minute of its header time, so only one key has to be checked for each block.
  */
 import { minuteOf, nonceStateKey } from '#proto/state.ts';
 import { nonceDueMs } from './agenda.ts';
@@ -27,8 +27,8 @@ const keyIn = (
 };
 
 /**
- * Whether this nonce was used, and for the same content or another; `contentHash` in hex. A minute counts until it lies `nonceTtlMs` behind the
- * header time, whether or not it has been swept: sweeping is bounded and may lag.
+ * Returns whether the nonce was used, and whether for the same content (`contentHash`, in hex). A nonce counts until its minute
+ * is `nonceTtlMs` behind the header time, whether or not it has been swept, because sweeping is bounded and may lag.
  */
 export const nonceUse = (
   pad: Scratch,

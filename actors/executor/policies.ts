@@ -23,7 +23,7 @@ import { targetsOf, targetText } from './targets.ts';
 
 type Of<K extends VerifiedMessage['kind']> = Extract<VerifiedMessage, { kind: K }>;
 
-/** The policy's id, or the code of why there is none. Never a reason to refuse the anomaly itself. */
+/** Returns the id of the derived policy, or a code that says why there is none. An error never rejects the anomaly itself. */
 export const policyFromAnomaly = (site: Site, verified: Of<'anomaly'>): Result<string, string> => {
   const { pad, rules, timeMs } = site;
   const { id, producerId } = verified.message;
@@ -64,7 +64,7 @@ export const policyFromOperator = (site: Site, verified: Of<'policy'>): Result<s
   const rule = parsed.value;
   const producer = hex(producerId);
   if (rule.action === 'remove') {
-    // Genesis may let detectors propose blocks; to undo one takes a person.
+    // The genesis may let detectors propose policies, but only an operator may remove one.
     if (roleOf(rules.roles, producerId) !== 'operator') return err('removal-needs-operator');
     return removePolicy(site, rule, params, producer);
   }

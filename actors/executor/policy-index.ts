@@ -1,21 +1,21 @@
-/** Which policies the committed state has, in the order of their writing: no question walks over the whole state. */
+/** An index of the committed policies in the order in which they were written, so that no query scans the whole state. */
 import type { Change } from '#proto/merkle.ts';
 import { decodeState, policyKey } from '#proto/state.ts';
 
 type Written = {
-  /** Of the block that wrote it last. */
+  /** The height of the block that last wrote the policy. */
   readonly height: number;
-  /** In force until then; 0 after its removal. */
+  /** When the policy expires, or 0 if it was removed. */
   readonly endsMs: number;
-  /** What a search looks at, in lower case. */
+  /** The searchable text, in lower case. */
   readonly words: string;
 };
-/** By id, oldest first: by height, in a block by id. */
+/** The policies by id, oldest first. They are ordered by height, and by id within a block. */
 export type PolicyIndex = Map<string, Written>;
 
 const NAMESPACE = policyKey('');
 
-/** What a block has written, or all that a state holds. */
+/** Updates the index with the writes of a block, or with all values of a state. */
 export const indexPolicies = (index: PolicyIndex, changes: Iterable<Change>): void => {
   const written: [string, Written][] = [];
   for (const [key, value] of changes) {
@@ -41,7 +41,7 @@ type Page = {
   readonly search: string;
 };
 
-/** Ids, newest first. */
+/** Returns the policy ids of a page, newest first. */
 export const policiesOn = (index: PolicyIndex, page: Page): readonly string[] => {
   const { beforeHeight, beforeId, which, atMs, limit } = page;
   const sought = page.search.toLowerCase().split(/\s+/);

@@ -20,10 +20,10 @@ export const executor = address('executor', {
   /** The newest committed block. At genesis height 0, hash = genesis hash, proof empty. */
   head: question({}, { height: f64, hash: bytes(32), stateRoot: bytes(32), proof: blob }),
   /**
-   * Builds a block on a known parent (committed head or an executed fork of it) from candidates (CBOR list
-   * of transactions); what is invalid or already in that branch is left out. The built block counts as
-   * executed. `reason` says why not: 'unknown-parent' (execute its ancestors first),
-   * 'header-time' and the like.
+   * Builds a block from `candidates` (a CBOR list of transactions) on the committed head or an
+   * executed fork of it. Transactions that are invalid or already in that branch are left out. The
+   * built block counts as executed. On failure, `reason` is a code such as 'header-time' or
+   * 'unknown-parent' (execute the ancestors first).
    */
   build: question(
     {
@@ -38,7 +38,7 @@ export const executor = address('executor', {
     },
     { ok: bool, block: blob, reason: str },
   ),
-  /** Executes a block on a fork of its parent's state. Fail-closed: one wrong transaction refuses it. */
+  /** Executes a block on a fork of its parent's state. It is fail-closed: one invalid transaction rejects the block. */
   execute: question(
     { hash: bytes(32), block: blob },
     { ok: bool, stateRoot: bytes(32), reason: str },
@@ -49,8 +49,8 @@ export const executor = address('executor', {
    */
   commit: question({ hash: bytes(32), proof: blob }, { ok: bool, height: f64, reason: str }),
   /**
-   * Long poll: answers when a block at `fromHeight` exists or after `waitMs`. CBOR list of CommittedBlock. Who is in no hurry
-   * sets `gatherMs`, and gets what comes within this time in one answer; `maxBlocks` are answered at once.
+   * A long poll that returns a CBOR list of CommittedBlock once a block at `fromHeight` exists, or after `waitMs`. With
+   * `gatherMs`, the blocks committed within that time come in one answer, unless `maxBlocks` are already available.
    */
   read: question(
     { fromHeight: f64, maxBlocks: u32, maxBytes: u32, waitMs: u32, gatherMs: optional(u32) },
@@ -67,10 +67,10 @@ export const executor = address('executor', {
     { found: bool, value: blob, proof: blob, height: f64, root: bytes(32) },
   ),
   /**
-   * Ids of policies in the committed state, newest first: by the height of the block that wrote them last, in a block by id.
-   * A page goes on before the last one of the page before; `beforeHeight` 0 begins. `active`: in force at `atMs`.
-   * `search`: words that stand in its id, its action, its targets or its anomaly, each of them; '' matches all. `height` is
-   * that of the state.
+   * Returns ids of committed policies, newest first: by the height that last wrote them, then by id.
+   * `beforeHeight` and `beforeId` name the last entry of the previous page; `beforeHeight` 0 gives the first
+   * page. `active` means in force at `atMs`. Every word of `search` must occur in the policy's id, action,
+   * targets or anomaly; '' matches all. `height` is the height of the state.
    */
   policies: question(
     {
@@ -86,13 +86,13 @@ export const executor = address('executor', {
   /** Which content hashes are in the committed state already, in the order asked. */
   known: question({ ids: list(bytes(32)) }, { known: list(bool) }),
   /**
-   * Evidence that the state keeps, newest first; a page goes on behind the last one of the page before, and begins with
-   * `beforeMs` 0. JSON: a list of `KeptEvidence`, chain.ts.
+   * Returns the evidence in the state, newest first, as a JSON list of `KeptEvidence` (chain.ts). `beforeMs`
+   * and `beforeId` name the last entry of the previous page; `beforeMs` 0 gives the first page.
    */
   evidence: question({ beforeMs: f64, beforeId: str, limit: u32 }, { json: blob }),
   /** The newest cases of proven misbehaviour that the state keeps. JSON: a list of `Conviction`, convictions.ts. */
   convictions: question({ limit: u32 }, { json: blob }),
-  /** From ingest: ids of transactions whose signatures this validator has verified: no second look. */
+  /** Ingest sends the ids of transactions whose signatures it has verified, so that they are not verified again. */
   verified: { ids: list(bytes(32)) },
   /** JSON of `ChainContext`, proto/chain-context.ts. */
   context: question({}, { bytes: blob }),

@@ -1,4 +1,4 @@
-/** What others may know of the chain: head, blocks, policies. */
+/** Answers queries about the chain's head, blocks and policies. */
 import { encodeContext } from '#proto/chain-context.ts';
 import { encodeCommittedList } from '#proto/consensus/committed.ts';
 import { hashBytes } from '#proto/consensus/shape.ts';
@@ -65,7 +65,7 @@ const wait = (chain: Chain, job: ReadJob, fx: Fx): void => {
   fx.after(Math.min(job.waitMs, WAIT_MS_MAX), { kind: 'readDue', id }, dueKey(id));
 };
 
-/** Whoever asks for a damaged block gets none, as if it did not exist yet, and waits as long. */
+/** A read that begins at a damaged block waits and gets no blocks, as if that block did not exist yet. */
 export const readDone = (
   chain: Chain,
   message: Extract<Self, { kind: 'readDone' }>,
@@ -94,7 +94,7 @@ export const readDue = (chain: Chain, id: number, fx: Fx): void => {
   readOrWait(chain, gathered, fx);
 };
 
-/** The head has moved: those who waited for it are served. */
+/** Serves the waiting long polls after the head has moved. */
 export const serveReads = (chain: Chain, fx: Fx): void => {
   for (const [id, job] of chain.reads) {
     if (job.gathers === true || job.fromHeight > chain.ledger.head.header.height) continue;

@@ -1,4 +1,4 @@
-/** What does not change from block to block: the rules that genesis sets, prepared for use. */
+/** The rules that the genesis sets, prepared for use. They are the same for every block. */
 import type { Committee } from '#proto/consensus/committee.ts';
 import type { Crypto } from '#proto/crypto.ts';
 import { type Genesis, type GenesisParameters, genesisCommittee } from '#proto/genesis.ts';

@@ -10,11 +10,11 @@ import type { Branch } from './version.ts';
 export type Scratch = {
   readonly branch: Branch;
   readonly crypto: Crypto;
-  /** Values of the base that were read, so that each is decoded once. */
+  /** A cache of the values read from the parent's state, so that each is decoded once. */
   readonly known: Map<string, unknown>;
   /** Accepted writes; null removes. */
   readonly writes: Map<string, unknown>;
-  /** Writes of the transaction in hand: kept by `accept`, forgotten by `reject`. */
+  /** The writes of the current transaction. `accept` keeps them and `reject` discards them. */
   readonly pending: Map<string, unknown>;
 };
 
@@ -26,7 +26,7 @@ export const scratch = (branch: Branch, crypto: Crypto): Scratch => ({
   pending: new Map(),
 });
 
-/** What the newest uncommitted block below has written: null where it removed the key, undefined where none touched it. */
+/** Returns the key's newest value in the uncommitted ancestors: null if it was removed, undefined if none of them wrote it. */
 export const uncommittedOf = (branch: Branch, key: string): Uint8Array | null | undefined => {
   for (const { changes } of branch.uncommitted) {
     const bytes = changes.get(key);
@@ -45,15 +45,15 @@ const fromBase = (pad: Scratch, key: string): unknown => {
   return value;
 };
 
-/** What this block has written so far: null where it removed the key, undefined where it did not touch it. */
+/** Returns the value that this block has written: null if it removed the key, undefined if it did not touch it. */
 export const written = <T>(pad: Scratch, key: StateKey<T>): T | null | undefined => {
   const value = pad.pending.get(key);
   return (value === undefined ? pad.writes.get(key) : value) as T | null | undefined;
 };
 
-/** null where nothing stands. Values are never changed in place: write a new one. Not for records: ask `stands`. */
+/** Returns null if the key does not exist. Never change a value in place; write a new one. Use `stands` for records. */
 export const read = <T>(pad: Scratch, key: StateKey<T>): T | null => {
-  // Its value would be here in an uncommitted block and not in a committed one, which validators have at different times.
+  // A record's value is in memory only until its block is committed, and validators commit at different times.
   if (isRecord(key)) throw new Error(`the value of ${key} is on disk`);
   const value = written(pad, key);
   return value === undefined ? (fromBase(pad, key) as T | null) : value;
@@ -65,7 +65,7 @@ export const stands = (pad: Scratch, key: StateKey<unknown>): boolean => {
   return valueHashOf(pad.branch.parent.tree, key, pad.crypto) !== null;
 };
 
-/** Whether exactly this value stands there, which its hash tells. */
+/** Checks whether the key has exactly this value. Values of the parent's state are compared by hash. */
 export const holds = <T>(pad: Scratch, key: StateKey<T>, value: T): boolean => {
   const bytes = encodeState(value);
   const own = written(pad, key);
@@ -74,7 +74,7 @@ export const holds = <T>(pad: Scratch, key: StateKey<T>, value: T): boolean => {
   return hash !== null && equal(hash, pad.crypto.sha256(bytes));
 };
 
-/** For keys that genesis wrote and nothing removes. */
+/** Reads a key that is known to exist, and throws if it does not. */
 export const must = <T>(pad: Scratch, key: StateKey<T>): T => {
   const value = read(pad, key);
   if (value === null) throw new Error(`the state has no ${key}`);

@@ -11,6 +11,6 @@ export type Site = {
   readonly height: number;
   /** Header time, the only clock. */
   readonly timeMs: number;
-  /** Signatures that this very validator has verified need no second look. */
+  /** Whether this validator has already verified the signatures of a transaction. */
   readonly verified: (txId: HashHex) => boolean;
 };

@@ -1,6 +1,6 @@
 /**
- * Single keys of the state with their proofs. Hashes of recent versions are in memory, values and what older versions differ
- * in are on disk.
+ * Reads single keys of the state with their proofs. The trees of recent versions are in memory.
+ * Values, and the undo rows that lead to older versions, are on disk.
  */
 import { encodeProof, type MerkleProof } from '#proto/merkle.ts';
 import { prove, rootOf, type Tree, update, valueHashOf } from '#proto/merkle-tree.ts';
@@ -9,7 +9,7 @@ import type { Ask, Chain, OlderVersion } from './chain.ts';
 import type { Fx, Self } from './messages.ts';
 
 const NOTHING = new Uint8Array(0);
-/** Questions of older versions that wait at once: people ask them, one after another. */
+/** The limit on waiting queries for older versions. They normally come from people, one at a time. */
 const OLDER_MAX = 256;
 
 type StateAsk = Ask<'state'>;
@@ -46,7 +46,7 @@ export const answerState = (chain: Chain, ask: StateAsk, fx: Fx): void => {
   if (chain.older.length === 1) beginOlder(chain, fx);
 };
 
-/** From the oldest version in memory downwards, a few blocks at a time: consensus does not wait for it. */
+/** Rolls back from the oldest version in memory, a few blocks in each step, so that consensus is not held up. */
 const beginOlder = (chain: Chain, fx: Fx): void => {
   const next = chain.older[0];
   if (next === undefined) return;
@@ -66,12 +66,12 @@ const goDown = (chain: Chain, older: OlderVersion, fx: Fx): void => {
   beginOlder(chain, fx);
 };
 
-/** What the blocks above `height` have replaced. */
+/** Applies the undo rows of the blocks above `message.height` to the version that is being rebuilt. */
 export const undone = (chain: Chain, message: Extract<Self, { kind: 'undone' }>, fx: Fx): void => {
   const [older] = chain.older;
   if (older === undefined) throw new Error('a version that nobody has asked for');
   if (message.height === older.at) {
-    // The horizon has passed it by, or was shorter when its blocks were written.
+    // The undo rows are gone: the version is outside the horizon, or the horizon was shorter when its blocks were written.
     for (const ask of older.asks) answerNone({ ...ask, height: older.height }, fx);
     chain.older.shift();
     return beginOlder(chain, fx);
@@ -81,7 +81,7 @@ export const undone = (chain: Chain, message: Extract<Self, { kind: 'undone' }>,
   goDown(chain, older, fx);
 };
 
-/** undefined where the disk does not have the value any more: the horizon has passed it by. */
+/** Answers a state query. `value` is undefined if its version has left the horizon in the meantime. */
 export const valueRead = (message: Extract<Self, { kind: 'valueRead' }>, fx: Fx): void => {
   const { job, value } = message;
   if (value === undefined) return answerNone({ ...job.ask, height: job.answer.height }, fx);

@@ -1,4 +1,4 @@
-/** The name of a policy's target in keys of the state: what makes two policies policies of one target. */
+/** Names a policy's target in state keys. Two policies have the same target if this name is equal. */
 import { hex, utf8 } from '#proto/bytes.ts';
 import type { Crypto } from '#proto/crypto.ts';
 import { canonicalJson } from '#proto/json.ts';
@@ -7,13 +7,13 @@ import type { PolicyRule } from '#proto/policy.ts';
 const NAME_CHARACTERS_MAX = 96;
 const HASH_DIGITS = 16;
 
-/** Addresses and networks, sorted: for people and for the cap of names. */
+/** Returns the target's addresses and networks, sorted, for display and for the target's name. */
 export const targetsOf = ({ target }: Pick<PolicyRule, 'target'>): readonly string[] =>
   [...(target.ips ?? []), ...(target.cidrs ?? [])].sort();
 
 /**
- * One address as it is; whatever else narrows or widens the target is told apart by a hash of all of it. The
- * direction alone does not: nobody wants two policies for one address and action.
+ * A short list of addresses is its own name. A target with other fields, or with a long list, is identified
+ * by a hash. The direction is ignored, so that one address and action do not get two policies.
  */
 export const targetText = (
   rule: Pick<PolicyRule, 'target'>,

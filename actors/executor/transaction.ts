@@ -1,6 +1,6 @@
 /**
- * One transaction against the state of its branch. An error says why the transaction must not stand in a block; a
- * receipt says what became of one that may.
+ * Applies one transaction to the state of its branch. An error says why a block must not contain
+ * the transaction. A receipt gives the outcome of a valid one.
  */
 
 import { hex } from '#proto/bytes.ts';
@@ -99,7 +99,7 @@ const anomaly = (site: Site, txId: HashHex, verified: Of<'anomaly'>): Applied =>
   const event = verified.message;
   const key = anomalyKey(event.id);
   if (stands(pad, key)) {
-    pad.pending.clear(); // a known content under a new nonce is skipped, the nonce with it
+    pad.pending.clear(); // Known content is skipped, and its new nonce is not recorded.
     return ok(receipt(txId, event.id, 'duplicate'));
   }
   const derived = policyFromAnomaly(site, verified);
@@ -147,7 +147,7 @@ const countEvidence = (pad: Scratch): void => {
   write(pad, TOTALS_KEY, { ...totals, evidence: totals.evidence + 1 });
 };
 
-/** One conviction for a signer, kind and view: the same deed can be proven by many pairs of messages. */
+/** A signer is convicted only once for each kind and view, because many pairs of messages can prove the same offence. */
 const misbehaviour = (site: Site, { tx, txId }: Item): Applied => {
   const { pad, rules, height, timeMs } = site;
   const decoded = decodeEvidence(tx.bytes);

@@ -1,6 +1,6 @@
 /**
- * Anomalies and evidence that fall due are read from the disk some time ahead. A block that is later than what was read, as
- * the first one after an outage is, waits for it.
+ * Reads the expiry times of anomalies and evidence from disk ahead of time. A block whose time is
+ * beyond the range that was read, such as the first block after an outage, waits for the next read.
  */
 import { knownDues, noteDues } from './agenda.ts';
 import type { Ask, Chain } from './chain.ts';
@@ -8,12 +8,12 @@ import { SWEEP_MAX } from './housekeeping.ts';
 import type { Fx, Self } from './messages.ts';
 
 const AHEAD_MS = 600_000;
-/** The replica asks one after another, a catch-up a few. */
+/** The limit on waiting requests. The replica sends one at a time, or a few while it catches up. */
 const EARLY_MAX = 64;
 
 const readUntil = ({ ledger }: Chain, toMs: number, fx: Fx): void => {
   const { book } = ledger;
-  // One read at a time. What is committed during it is noted as it comes.
+  // Only one read runs at a time. Records that are committed meanwhile are added to the agenda directly.
   if (toMs <= book.notedMs || book.notedMs > book.knownMs) return;
   fx.io('dues', { fromMs: book.knownMs, toMs });
   book.notedMs = toMs;
@@ -29,13 +29,13 @@ export const readAhead = (chain: Chain, fx: Fx): void => {
 type Later = Ask<'build'> | Ask<'execute'> | Ask<'commit'>;
 
 /**
- * A block sweeps a bounded number, the earliest first: where more than that is known, nothing later matters. So a leader that
- * names a time in the far future makes nobody read the whole state.
+ * A block sweeps a bounded number of keys, earliest first, so later expiries do not matter once enough are known. A
+ * leader therefore cannot make validators read the whole state by proposing a time in the far future.
  */
 const isKnown = ({ ledger: { book }, executed }: Chain, timeMs: number): boolean =>
   timeMs <= book.knownMs || knownDues(book) >= SWEEP_MAX.retention * (executed.size + 1);
 
-/** Whether the message waits; `timeMs` is that of its block. What comes behind one that waits keeps its place. */
+/** Queues the message and returns true if it must wait. `timeMs` is its block's time. Later messages queue behind it. */
 export const hasToWait = (chain: Chain, message: Later, timeMs: number, fx: Fx): boolean => {
   if (chain.early.length === 0 && isKnown(chain, timeMs)) return false;
   if (chain.early.length >= EARLY_MAX) {
@@ -47,7 +47,7 @@ export const hasToWait = (chain: Chain, message: Later, timeMs: number, fx: Fx):
   return true;
 };
 
-/** Gives what waited and may go on now. */
+/** Adds the expiries that were read to the agenda, and returns the waiting messages so that they are tried again. */
 export const duesRead = (
   { ledger, early }: Chain,
   { dues, toMs }: Extract<Self, { kind: 'dues' }>,

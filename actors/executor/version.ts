@@ -22,9 +22,9 @@ export type Version = {
   readonly policies: readonly PolicyWrite[];
   /** What the block wrote (null: removed). */
   readonly changes: ReadonlyMap<string, Uint8Array | null>;
-  /** When what the block wrote falls due, in `dueOrder`. */
+  /** The expiry times of the keys that the block wrote, in `dueOrder`. */
   readonly dues: readonly Due[];
-  /** null for the committed head: nothing below it is needed to go on. */
+  /** It is null for the committed head, whose ancestors are no longer needed. */
   parent: Version | null;
 };
 
@@ -45,7 +45,7 @@ export const headVersion = (header: Header, tree: Tree, crypto: Crypto): Version
 /** What execution reads of the committed head besides the tree. */
 export type Committed = {
   readonly book: Agenda;
-  /** By key, all but those of records. */
+  /** The values by key, except for records. */
   readonly values: ReadonlyMap<string, Uint8Array>;
 };
 
@@ -61,7 +61,7 @@ export const branchOf = (parent: Version, { book, values }: Committed): Branch =
   return { parent, uncommitted, book, values };
 };
 
-/** Whether `version` stands on `ancestor`, or is it. */
+/** Whether `version` is `ancestor` or one of its descendants. */
 export const descends = (version: Version, ancestor: Version): boolean => {
   for (let at: Version | null = version; at !== null; at = at.parent) {
     if (at === ancestor) return true;

@@ -64,8 +64,8 @@ const isBuried = ({ letters }: State, place: TopicPosition): boolean =>
   );
 
 /**
- * What is known of a nonce, for the nonce check of the wire format. If only a peer has shown it so
- * far, it counts as the nonce of this very record, because the peer has read the same record.
+ * Describes an earlier use of a nonce for the wire format's nonce check. A nonce known only from a
+ * peer counts as the nonce of this record, because the peer has read the same record.
  */
 const sighting = (
   seen: SeenNonce | undefined,
@@ -78,7 +78,7 @@ const sighting = (
   return { contentHash, position: { partition: at.partition, offset: at.offset } };
 };
 
-/** A message, with what was found out about it before the checks. */
+/** A message with the results of the lookups that precede its checks. */
 type Looked = {
   readonly item: Item;
   /** For each of its signatures, whether it verifies. */

@@ -35,10 +35,7 @@ const begin = (state: State, lane: Lane | null, items: readonly Item[], fx: Fx):
   fx.io('verify', { batch: id, claims, nonces });
 };
 
-/**
- * Only a record of a registered producer claims its nonce, so that strangers cannot fill the memory
- * that processes share.
- */
+/** Only a record of a registered producer claims its nonce, so that unknown producers cannot fill the shared nonce store. */
 const nonceClaim = ({ chain }: State, item: Item): NonceClaim | null => {
   const { place, nonce: key, contentHash, claims } = item;
   if (chain === undefined || place === null || key === undefined) return null;

@@ -1,7 +1,4 @@
-/**
- * Checks what no single setting shows: a whole block has to fit into the mempool that it is built
- * from.
- */
+/** Checks that a whole block fits into the mempool that it is built from, which depends on both the settings and the genesis. */
 import { readFileSync } from 'node:fs';
 import { defaultParameters, parseGenesis } from '#proto/genesis.ts';
 import { actorsOf, type CheckMessage, type TopologyCheck } from '#runtime/topology/view.ts';

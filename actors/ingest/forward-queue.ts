@@ -7,7 +7,7 @@ import { TXS_ENCODED_BYTES_MAX } from '#proto/consensus/transaction.ts';
 /** The batches of each peer, oldest first. The peer whose turn it is comes first, and no list is empty. */
 export type ForwardQueue = Map<string, Uint8Array[]>;
 
-/** False: the peer has `batchesMax` batches waiting, or would have more bytes than one block holds. */
+/** Queues a batch. Returns false if the peer has `batchesMax` batches waiting, or would exceed the bytes of one block. */
 export const offerForward = (
   queue: ForwardQueue,
   from: string,

@@ -27,7 +27,7 @@ export type Item = {
   readonly bytes: Uint8Array;
   /** The key of the record. It is '' for a message that a peer forwarded. */
   readonly key: string;
-  /** Where the record stands on the bus. It is null for a message that a peer forwarded. */
+  /** The position of the record on the bus. It is null for a message that a peer forwarded. */
   readonly place: TopicPosition | null;
   /**
    * When the bus appended the record, in Unix milliseconds. For a message that a peer forwarded it

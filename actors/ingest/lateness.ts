@@ -85,8 +85,8 @@ export const admitted = (
 };
 
 /**
- * Is called every second and at each commit. While blocks are committed in time, an old message does
- * not hold back the clock: it has only been outranked by more urgent ones.
+ * Updates the lateness every second and at each commit. While blocks are committed on time, an old
+ * message does not hold back the clock, because it has only been outranked by more urgent ones.
  */
 export const look = ({ lateness, pool, chain }: State, atMs: number): void => {
   if (chain === undefined) return;

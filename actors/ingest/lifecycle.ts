@@ -68,7 +68,7 @@ const CODES: ReadonlySet<string> = new Set([
   'removal-needs-operator',
 ]);
 
-/** A transaction has left the mempool without a block. One from our own records becomes a dead letter. */
+/** Handles a transaction that left the mempool uncommitted. If it was read from the bus, it becomes a dead letter. */
 const giveUp = (state: State, entry: Entry, fault: Fault, fx: Fx, atMs: number): void => {
   forgetContent(state.nonces, entry.contentHash);
   if (entry.place === null) return;
@@ -76,7 +76,7 @@ const giveUp = (state: State, entry: Entry, fault: Fault, fx: Fx, atMs: number):
   reportUncommitted(state, entry, fault.code, atMs);
 };
 
-/** The rules of the chain keep these transactions out of every block. */
+/** Removes the transactions that the rules of the chain exclude from every block. */
 export const refused = (state: State, message: Of<'refused'>, fx: Fx, atMs: number): void => {
   for (const [at, id] of message.ids.entries()) {
     const entry = remove(state.pool, hex(id));
@@ -139,8 +139,8 @@ export const housekeep = (state: State, fx: Fx, atMs: number): void => {
   if (chain === undefined) return;
   const gone = expire(state.pool, oldestOf(state, chain));
   look(state, atMs);
-  // The same code as that of validators that read it too late, because feedback only adds up equal
-  // reports.
+  // Validators that read the message too late use the same code, which matters because feedback
+  // only adds up equal reports.
   const fault = { code: 'timestamp', detail: 'grew too old while it waited for a block' };
   for (const entry of gone) giveUp(state, entry, fault, fx, atMs);
   if (gone.length > 0) fx.emit('expired', gone.length);

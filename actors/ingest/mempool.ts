@@ -74,7 +74,7 @@ export const mempool = (limits: PoolLimits): Mempool => ({
 const rank = (pool: Mempool, entry: Entry): number =>
   entry.admittedMs - entry.severity * pool.limits.severityStepMs;
 
-/** Equal ranks stay in the order of admission, in which the removal of a policy follows the policy. */
+/** Equal ranks keep their order of admission, so that the removal of a policy follows the policy. */
 const before = (pool: Mempool) => (a: Entry, b: Entry) => rank(pool, a) - rank(pool, b);
 
 const insert = (pool: Mempool, entry: Entry): void => {
@@ -140,10 +140,7 @@ export const adopt = (pool: Mempool, txId: string, place: TopicPosition, key: st
   pool.byContent.set(entry.contentHash, own);
 };
 
-/**
- * The entries that go first, as many as both limits allow, of those that are wanted. They stay in
- * the mempool.
- */
+/** Returns the wanted entries in order of priority, as many as both limits allow. They stay in the mempool. */
 export const best = (
   pool: Mempool,
   countMax: number,

@@ -67,7 +67,7 @@ const forgetBucket = (seen: Nonces, minute: number): void => {
   seen.buckets.delete(minute);
 };
 
-/** Forgets a message that has not counted after all, so that it may come again. */
+/** Forgets a message that was dropped uncommitted, so that it can be sent again. */
 export const forgetContent = (seen: Nonces, contentHash: string): void => {
   const key = seen.contents.get(contentHash);
   if (key === undefined) return;

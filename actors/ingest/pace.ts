@@ -22,10 +22,7 @@ export const pace = (perSecond: number): Pace => ({
   counts: new Map(),
 });
 
-/**
- * Takes one admission from both limits. If one of them has none left, it is named and neither is
- * changed.
- */
+/** Charges one admission to both limits. If either is exhausted, returns its name and charges neither. */
 export const mayEnter = (
   one: Pace,
   producer: string,

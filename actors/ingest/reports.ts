@@ -81,9 +81,9 @@ export const reportUncommitted = (
 };
 
 /**
- * Has the reports signed. Until the key is loaded they wait, and beyond the bound they are dropped.
- * Those about evidence wait for the next one about an anomaly or the next tick (`isDue`), because
- * nobody follows what becomes of evidence.
+ * Sends the reports for signing. They wait until the key is loaded, and those beyond `reportsMax`
+ * are dropped. Reports about evidence are not urgent, so they wait for the next report about an
+ * anomaly or the next tick (`isDue`).
  */
 export const signReports = (state: State, isDue: boolean, fx: Fx): void => {
   const over = state.unsigned.length - state.config.reportsMax;

@@ -12,7 +12,7 @@ import type { NonceClaim, Self } from './state.ts';
 
 /** A batch of records waits no longer than this for Redis. */
 const DEADLINE_MS = 500;
-/** So many claims wait while Redis cannot be reached. Beyond it the oldest are forgotten. */
+/** At most this many claims wait while Redis is unreachable. Beyond that, the oldest are dropped. */
 const LATE_MAX = 100_000;
 const LATE_BATCH = 1_000;
 
@@ -99,7 +99,7 @@ const lateOf = (port: IoPort<Self>) => {
   };
 };
 
-/** Is used without the setting `redis`, when nothing is shared. */
+/** Connects to Redis. Without the setting `redis`, returns a stub that shares nothing. */
 export const openSharedNonces = async (
   config: IngestConfig,
   port: IoPort<Self>,
@@ -139,7 +139,7 @@ export const openSharedNonces = async (
       try {
         if (!link.isUp()) throw new Error('Redis is away');
         const seen = [...(await setAll(link, prefix, asked))];
-        // Redis was reachable but did not accept writes, because it is full or read-only.
+        // Claims are left over if Redis was reachable but rejected writes, because it was full or read-only.
         if (late.waits()) catchUp().catch(failed);
         return claims.map((one) => (one === null ? null : (seen.shift() ?? null)));
       } catch (fault) {

@@ -174,15 +174,15 @@ export type State = {
   readonly forwards: ForwardQueue;
   peerBusy: boolean;
   /**
-   * Transactions that were admitted in this step. The executor and the peers are told of them at
-   * its end.
+   * Transactions that were admitted in this step. At its end they are reported to the executor, and
+   * our own ones are queued for forwarding.
    */
   fresh: { readonly tx: Transaction; readonly txId: Uint8Array; readonly own: boolean }[];
   /**
    * Our own transactions that have not been forwarded to the peers yet, in the order of admission.
    */
   unforwarded: { readonly txId: string; readonly admittedMs: number }[];
-  /** What the replica was told last about waiting transactions. */
+  /** The last `pending` message that was sent to the replica. */
   told: { count: number; latestMs: number };
 };
 

@@ -1,4 +1,4 @@
-/** `rebuild-sql`: the SQL projection made anew from the chain, while the node is stopped. */
+/** `rebuild-sql` rebuilds the SQL projection from the chain while the node is stopped. */
 import { existsSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { CHAIN_FILE, DamagedChainError } from '#native/chain-file.ts';
@@ -25,7 +25,7 @@ const OPTIONS = {
 
 type ProjectionFiles = {
   readonly settings: ReturnType<typeof config.parse>;
-  /** Of the embedded database. */
+  /** The folder of the embedded database. */
   readonly folder: string;
   readonly chainFile: string;
 };
@@ -33,7 +33,7 @@ type ProjectionFiles = {
 const folderOf = ({ node }: TopologyView, path: string): string =>
   join(node.dataDir, ...path.split('.'));
 
-/** Where the projection and its chain lie; the error says what the topology or the disk does not have. */
+/** Locates the projection and its chain. The error says what is missing from the topology or the disk. */
 const placeOf = (topology: TopologyView): Result<ProjectionFiles, string> => {
   const [projector] = actorsOf(topology, 'persistence');
   if (projector === undefined) return err(`${topology.file} has no persistence actor`);
@@ -50,7 +50,7 @@ const placeOf = (topology: TopologyView): Result<ProjectionFiles, string> => {
   return ok({ settings, folder, chainFile });
 };
 
-/** What the rebuild itself found, in contrast to what a server said. */
+/** Whether the error comes from the rebuild's own checks rather than from the database server. */
 const isOurs = (fault: unknown): fault is Error =>
   fault instanceof ForeignChainError ||
   fault instanceof LeaseHeldError ||
@@ -69,7 +69,7 @@ const run = async (topology: TopologyView, force: boolean): Promise<Result<Rebui
       await rebuild({
         database: {
           ...{ url, passwordFile, folder, connectionsMax, statementTimeoutMs, retriesMax },
-          onError: () => undefined, // the query in hand rejects with it
+          onError: () => undefined, // The running query rejects with the same error.
         },
         chainFile,
         genesis: readGenesis(pinned.value),
@@ -82,7 +82,7 @@ const run = async (topology: TopologyView, force: boolean): Promise<Result<Rebui
     return err(isOurs(fault) ? fault.message : explainFault(fault, url));
   } finally {
     const { dataDir } = topology.node;
-    // From the first folder below the data folder on, so that no link on the way is followed.
+    // Ownership is restored from the first folder below the data folder, so that no symbolic link in the path is followed.
     handOverAll(join(dataDir, relative(dataDir, folder).split(sep)[0]!), otherOwnerOf(dataDir));
   }
 };

@@ -1,9 +1,9 @@
 /**
- * The projector: reads the chain of one validator in batches, has each written to SQL, and goes on from
- * what SQL holds. It pulls, so a slow or absent database stalls nothing: blocks wait in the chain.
+ * The projector reads one validator's chain in batches and writes them to SQL, resuming at the height that
+ * SQL has. It pulls, so a slow or unreachable database stalls nothing: the blocks wait in the chain.
  *
- * Of several that share a database the holder of the lease writes. The others read the same chain and compare it
- * with what is in SQL, and one of them takes over when the lease expires.
+ * If several projectors share a database, only the lease holder writes. The others compare the chain with the
+ * blocks in SQL, and one of them takes over when the lease expires.
  */
 import { unreachable } from '#proto/result.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
@@ -24,7 +24,7 @@ import type { Commands, Self, Standing, State } from './state.ts';
 type Fx = Effects<Self, Commands>;
 
 const READ_WAIT_MS = 2000;
-/** SQL may be so far behind the chain: what is committed meanwhile is one transaction. */
+/** SQL may lag the chain by this time, so that the blocks committed meanwhile are written in one transaction. */
 const GATHER_MS = 500;
 const READ_MARGIN_MS = 5000;
 const READ_BYTES_MAX = 8 << 20;
@@ -32,12 +32,12 @@ const RETRY_FIRST_MS = 100;
 const RETRY_LAST_MS = 10_000;
 const STATE_DEADLINE_MS = 2000;
 const ACKS_RETRY_MS = 1000;
-/** How long one that compares waits for SQL to have more. */
+/** How long a projector without the lease waits for more blocks to appear in SQL. */
 const COMPARE_MS = 1000;
-/** Renewed so often while it lasts. */
+/** The number of renewals in each lease period. */
 const RENEWALS = 3;
 
-/** Blocks of the chain that are not in SQL yet, as far as the chain has answered. */
+/** The number of blocks that are not in SQL yet, based on the last known head. */
 const lagOf = ({ head, height }: State): number => Math.max(0, head - Math.max(0, height));
 
 const showLevels = (state: State, fx: Fx): void => {
@@ -47,11 +47,11 @@ const showLevels = (state: State, fx: Fx): void => {
   fx.gauge('holds_lease', state.holds ? 1 : 0);
 };
 
-/** Shown in the status of the node; '': for nothing. */
+/** Shows in the node's status what the projector waits for. '' clears it. */
 const waitFor = (what: string, fx: Fx): void =>
   fx.signal({ kind: 'fact', name: 'waits_for', value: what });
 
-/** Begins with the newest block that SQL has: its hash is compared once more, whatever happened meanwhile. */
+/** Reads the next blocks. Unless `checked` is set, it begins with the newest block in SQL, to compare its hash again. */
 const readNext = (state: State, fx: Fx): void => {
   if (state.isDoubted) state.checked = state.height === 0;
   state.isDoubted = false;
@@ -64,7 +64,7 @@ const readNext = (state: State, fx: Fx): void => {
       maxBlocks: state.config.blocksMax,
       maxBytes: READ_BYTES_MAX,
       waitMs: READ_WAIT_MS,
-      // The first read shows whether the database is of this chain, and waits for nothing.
+      // The first read checks that the database belongs to this chain, so it does not wait to collect blocks.
       gatherMs: state.drainTo < 0 && state.checked ? GATHER_MS : 0,
     },
     { kind: 'read' },
@@ -104,7 +104,7 @@ const opened = (state: State, message: Extract<Self, { kind: 'opened' }>, fx: Fx
   readNext(state, fx);
 };
 
-/** Writes from now on, or does not. What is under way goes on, the one way or the other. */
+/** Switches between writing and comparing, according to the lease. Work in progress continues in either case. */
 const stand = (state: State, standing: Standing, fx: Fx): void => {
   const held = state.holds;
   if (held && !standing.holds) fencedOut(state, fx);
@@ -125,7 +125,7 @@ const fencedOut = (state: State, fx: Fx): void => {
   fx.log('warn', 'another node has taken the SQL lease: this one only compares from now on');
 };
 
-/** Nothing of the blocks in hand was written: whoever has the lease writes them, this one compares them. */
+/** The lease was lost before the current batch was written. The new holder writes it, and this projector compares it. */
 const onFenced = (state: State, fx: Fx): void => {
   if (state.holds) fencedOut(state, fx);
   state.connected = true;
@@ -135,7 +135,7 @@ const onFenced = (state: State, fx: Fx): void => {
   readNext(state, fx);
 };
 
-/** Goes on behind what SQL has; waits a moment where it has no more. */
+/** Continues after the last compared block, with a pause if SQL has no more blocks yet. */
 const compared = (state: State, message: Extract<Self, { kind: 'compared' }>, fx: Fx): void => {
   state.height = Math.max(state.height, message.height);
   state.checked ||= message.height > 0;
@@ -147,7 +147,7 @@ const compared = (state: State, message: Extract<Self, { kind: 'compared' }>, fx
   fx.after(COMPARE_MS, { kind: 'retry' }, 'retry');
 };
 
-/** A database made anew lacks what lies below the mark: acknowledgements are read from the start. */
+/** A recreated database lacks the acknowledgements below the committed offsets, so the topic is read from the start. */
 const askAckEnds = (state: State, fx: Fx): void => {
   const { topic, group } = state.acks;
   fx.ask(bus, { kind: 'ends', topic, group }, { kind: 'ackEnds' }, STATE_DEADLINE_MS);
@@ -167,7 +167,7 @@ const onAckEnds = (state: State, result: Answered<typeof bus, 'ends'>, fx: Fx): 
   poll(state.acks, fx, { kind: 'acks' });
 };
 
-/** The rows of validators follow the newest state; a question that fails is asked again with the next block. */
+/** Updates the validator rows from the newest state. A failed query is repeated with the next block. */
 const followValidators = (state: State, fx: Fx): void => {
   for (const id of state.validators) {
     const question = { kind: 'state', key: `validators/${id}`, height: 0 } as const;
@@ -194,7 +194,7 @@ const projected = (state: State, message: Extract<Self, { kind: 'projected' }>, 
   state.failures = 0;
   showLevels(state, fx);
   if (isDrained(state)) return fx.stop('normal');
-  // Once the chain is caught up with, not block by block.
+  // The validator rows are updated only once SQL has caught up, not for every block.
   if (state.height >= state.head) followValidators(state, fx);
   readNext(state, fx);
 };
@@ -210,7 +210,7 @@ const setBack = (state: State, height: number, fx: Fx): void => {
   readNext(state, fx);
 };
 
-/** Blocks that are missing show when the newest one is written again. Nothing shows which acknowledgements are. */
+/** Rewriting the newest block reveals missing blocks. Missing acknowledgements cannot be detected, so all are read again. */
 const rewound = (state: State, fx: Fx): void => {
   fx.log('warn', 'SQL is back at an earlier state: what it lacks is written again');
   state.isDoubted = true;
@@ -221,7 +221,7 @@ const onAcks = (state: State, result: Answered<typeof bus, 'fetch'>, fx: Fx): vo
   const { records, retryMs } = onFetched(state.acks, result);
   if (retryMs > 0) return fx.after(retryMs, { kind: 'pollAcks' }, 'acks');
   if (records.length > 0) state.unsavedAcks = records;
-  // One that does not write any more keeps them until it does.
+  // A projector that has lost the lease keeps the records until it has the lease again.
   if (!state.holds) return;
   if (records.length > 0) follow(records, fx, () => fx.io('acks', records));
   else pollAcks(state, fx);
@@ -244,11 +244,11 @@ const acksSaved = (
   fx.after(GATHER_MS, { kind: 'pollAcks' }, 'acks');
 };
 
-/** Whoever only compares owes SQL nothing. */
+/** A projector without the lease has nothing to write, so it counts as drained. */
 const isDrained = ({ drainTo, height, holds }: State): boolean =>
   drainTo >= 0 && ((height >= 0 && !holds) || Math.max(0, height) >= drainTo);
 
-/** What the chain holds now still goes into SQL. What comes later, or finds no database, waits in the chain. */
+/** Writes the blocks up to the current head. Later blocks stay in the chain, as do all if the database is unavailable. */
 const drain = (state: State, fx: Fx): void => {
   if (state.height >= 0 && !state.holds) return fx.stop('normal');
   fx.ask(state.source, { kind: 'head' }, { kind: 'drainTo' }, STATE_DEADLINE_MS);
@@ -259,7 +259,7 @@ const onDrainTo = (state: State, result: Answered<typeof executor, 'head'>, fx: 
   if (isDrained(state) || state.failures > 0) fx.stop('normal');
 };
 
-/** The alarm of whoever sees it, the one that writes or one that compares. */
+/** Raises an alarm and halts, whether this projector writes or only compares. */
 const diverged = (message: Extract<Self, { kind: 'diverged' }>, fx: Fx): void => {
   const { height, reason } = message;
   const text = `SQL differs from the chain at height ${height}`;

@@ -1,14 +1,14 @@
 /**
- * The SQL database behind one `pg` pool: a server by its URL, or PGlite (PostgreSQL as WebAssembly) in
- * this thread behind a socket, so that every statement goes the same way. PGlite does not fsync: it holds
- * only what the chain can rebuild.
+ * Opens the SQL database through a `pg` pool. It is either a server given by its URL, or PGlite
+ * (PostgreSQL as WebAssembly), which runs in this thread behind a socket so that both use the same
+ * code path. PGlite does not fsync, because it holds only data that can be rebuilt.
  */
 import pg from 'pg';
 import { faultCode, passwordIn } from '#native/postgres.ts';
 import { MIGRATIONS } from './migrations.ts';
 import { openServers } from './servers.ts';
 
-/** Within the folder of the actor: the embedded database. */
+/** The folder of the embedded database, within the actor's folder. */
 export const EMBEDDED_FOLDER = 'pglite';
 
 export type Client = Pick<pg.ClientBase, 'query'>;
@@ -17,14 +17,14 @@ export type Work<T> = (client: Client) => Promise<T>;
 
 export type Database = {
   /**
-   * SERIALIZABLE; the whole of `work` is retried on 40001 and 40P01, so it must have no other effect. Where the
-   * connection breaks at the COMMIT, nobody knows whether it counts: `look` then looks by key for what `work`
-   * would have written, and gives its result, or undefined where there is none of it and it has to be repeated.
+   * Runs `work` in a SERIALIZABLE transaction. It is retried on 40001 and 40P01, so it must have no other effect. If
+   * the connection breaks during COMMIT, the outcome is unknown. `look` then looks up by key what `work` would have
+   * written, and returns the result, or undefined if nothing was written and `work` has to be repeated.
    */
   transaction<T>(work: Work<T>, look?: Work<T | undefined>): Promise<T>;
   query(text: string, values?: readonly unknown[]): Promise<pg.QueryResult>;
   readonly retries: () => number;
-  /** It answers nothing any more and has to be opened anew: the embedded one after its PANIC. */
+  /** Whether the embedded database has stopped after a PANIC and has to be reopened. */
   readonly isDead: () => boolean;
   close(): Promise<void>;
 };
@@ -39,45 +39,45 @@ export type DatabaseSettings = {
   readonly statementTimeoutMs: number;
   readonly retriesMax: number;
   readonly onError: (error: Error) => void;
-  /** Nobody waits for the database any more: a new embedded one is not made to its end. */
+  /** Aborts the creation of a new embedded database when it is no longer needed. */
   readonly signal?: AbortSignal;
 };
 
 const RETRYABLE = new Set(['40001', '40P01']);
-/** A server that takes no writes. A hot standby gives the second code for SERIALIZABLE. */
+/** The SQLSTATE codes of a read-only server. A hot standby returns the second one for SERIALIZABLE. */
 const READ_ONLY = new Set(['25006', '0A000']);
 const RETRY_FIRST_MS = 5;
 
-/** At a COMMIT: the server may have carried it out. */
+/** Whether the server may have carried out a COMMIT that failed with this error. */
 const isUnknown = (error: unknown): boolean => {
-  // What the server has not said is a broken connection or a deadline.
+  // An error that does not come from the server is a broken connection or a timeout.
   if (!(error instanceof pg.DatabaseError)) return true;
   const { code = '' } = error;
   return code === '40003' || code.startsWith('08') || code.startsWith('57');
 };
 
-/** Whether a transaction counts is not known; `cause` is what the connection said. */
+/** It is unknown whether the transaction was committed. `cause` is the connection's error. */
 class OutcomeUnknownError extends Error {}
 
-/** Exponential with full jitter: colliding writers must not meet again. */
+/** Backs off exponentially with full jitter, so that conflicting writers do not collide again. */
 const backOff = (attempt: number): Promise<void> =>
   new Promise((resolve) => setTimeout(resolve, Math.random() * RETRY_FIRST_MS * 2 ** attempt));
 
-/** A connection of a pool; released with an error it is thrown away. */
+/** A pooled connection. Releasing it with an error discards it. */
 export type Connection = Client & {
   release(broken?: Error): void;
   on(event: 'error', listener: (error: Error) => void): unknown;
   off(event: 'error', listener: (error: Error) => void): unknown;
 };
 
-/** Uses one connection; what breaks it is thrown away with it. */
+/** Runs `use` on one connection, and discards the connection if it breaks. */
 const connected = async <T>(
   connect: () => Promise<Connection>,
   use: (client: Client, lost: (error: Error) => void) => Promise<T>,
 ): Promise<T> => {
   const client = await connect();
   let broken: Error | undefined;
-  // A lost connection is an event besides the failure of the query; unheard it would end the thread.
+  // A lost connection fails the query and also emits an error event, which would end the thread without a listener.
   const lost = (error: Error): void => {
     broken = error;
   };
@@ -108,7 +108,7 @@ const once = <T>(connect: () => Promise<Connection>, work: Work<T>): Promise<T> 
       return result;
     } catch (error) {
       await client.query('ROLLBACK').catch(lost);
-      // After a failover only a new connection finds the primary, and one that is in use is never closed for being idle.
+      // The connection is discarded: after a failover only a new one finds the primary, and a busy one never idles out.
       if (READ_ONLY.has(faultCode(error))) lost(error as Error);
       throw error;
     }
@@ -121,7 +121,7 @@ export const transactions = (
   pause: (attempt: number) => Promise<void> = backOff,
 ): Pick<Database, 'transaction' | 'retries'> => {
   let retries = 0;
-  /** What an unanswered COMMIT has left behind; undefined: nothing. Rejects where that cannot be looked up. */
+  /** Looks up the result of an unanswered COMMIT, which is undefined if nothing was written. Rejects if it cannot find out. */
   const outcome = async <T>(error: OutcomeUnknownError, look: Work<T | undefined> | undefined) => {
     if (look === undefined) throw error.cause;
     return await connected(connect, look);
@@ -144,13 +144,13 @@ export const transactions = (
   return { retries: () => retries, transaction };
 };
 
-/** What two that migrate at once do to each other, IF NOT EXISTS or not: unique names, types, tuples. */
+/** Concurrent migrations cause these conflicts on unique names, types and tuples, even with IF NOT EXISTS. */
 const MIGRATION_RACES = new Set(['23505', '42P07', '42710', '40001', '40P01', 'XX000']);
 const MIGRATION_TRIES = 8;
 
 /**
- * Several may migrate at once. Whoever loses a race repeats the one statement, which then finds the winner's work done:
- * a race costs one repetition, however many statements there are.
+ * Several nodes may migrate at once. The loser of a race repeats only the failed statement, which then finds
+ * the winner's work done. A race therefore costs one retry, however many statements there are.
  */
 export const migrate = async (query: Database['query']): Promise<void> => {
   const settle: Database['query'] = async (text, values) => {
@@ -178,17 +178,17 @@ export const migrate = async (query: Database['query']): Promise<void> => {
   }
 };
 
-/** What a pool makes its connections of: each reads the password anew, so that a file that was changed needs no restart. */
+/** Returns a client class that reads the password file for each connection, so that a new password needs no restart. */
 const clientWith = (passwordFile: string): typeof pg.Client =>
   class extends pg.Client {
     constructor(config?: string | pg.ClientConfig) {
       super(config);
-      // The one in the URL, or none, would win over an option of this name.
+      // A `password` option would be overridden by the URL, even by a URL without a password.
       Object.assign(this, { password: () => passwordIn(passwordFile) });
     }
   };
 
-/** Whoever has a server loads none of it. */
+/** Imports PGlite lazily, so that nodes with a database server do not load it. */
 const embeddedIn = async (folder: string, signal: AbortSignal | undefined) =>
   (await import('./embedded-server.ts')).startEmbedded(folder, signal);
 

@@ -7,7 +7,7 @@ import { PGLiteSocketServer } from '@electric-sql/pglite-socket';
 import { compileOnce, START_PARAMETERS } from './embedded-settings.ts';
 import { layNewDatabase } from './new-database.ts';
 
-/** With it PostgreSQL leaves a statement that has failed, and goes on with the next. */
+/** The exit status with which PostgreSQL abandons a failed statement and continues with the next one. */
 const LONG_JUMP = 100;
 const ENDED = 'the embedded database has ended';
 
@@ -15,13 +15,13 @@ const isLongJump = (fault: unknown): boolean =>
   typeof fault === 'object' && fault !== null && 'status' in fault && fault.status === LONG_JUMP;
 
 /**
- * PGlite hands what is left of a message to PostgreSQL again and again, whatever has come of it: also after a PANIC (it
- * cannot write its log), where it runs in a circle for ever, with its thread. This one is asked nothing more then, and its
- * files are closed.
+ * PGlite keeps passing the rest of a message to PostgreSQL, whatever the outcome. After a PANIC,
+ * such as a failed write to the log, it loops for ever and blocks its thread. This subclass stops
+ * calling PostgreSQL after a PANIC and closes its files.
  */
 class Postgres extends PGlite {
   isDead = false;
-  /** Called once it is dead, when its last words are on their way. */
+  /** Is called after a PANIC, once the final error message is being sent. */
   died: () => void = () => {};
   private isGuarded = false;
 
@@ -39,12 +39,12 @@ class Postgres extends PGlite {
     }
   }
 
-  /** Of a dead one nothing would be rolled back. */
+  /** A dead database reports no transaction, because it could not roll one back. */
   override isInTransaction(): boolean {
     return !this.isDead && super.isInTransaction();
   }
 
-  /** The functions of PostgreSQL that the base class calls for a message. */
+  /** Wraps the PostgreSQL functions that the base class calls for a message. */
   private guard(): void {
     this.isGuarded = true;
     const { Module } = this;
@@ -62,7 +62,7 @@ class Postgres extends PGlite {
     const { stackRestore } = Module;
     Module._PostgresMainLoopOnce = watched(Module._PostgresMainLoopOnce);
     Module._PostgresMainLongJmp = watched(Module._PostgresMainLongJmp);
-    // Where a fault is taken up: nothing but another one leads out of the circle.
+    // The base class calls this after it catches an error. Throwing another error here is the only way out of its loop.
     Module.stackRestore = (to) => {
       if (this.isDead) throw new Error(ENDED);
       return stackRestore(to);
@@ -74,7 +74,7 @@ class Postgres extends PGlite {
   }
 }
 
-/** Makes the database where there is none. Rejects when `signal` aborts meanwhile. */
+/** Starts the server, and first creates the database if there is none. Rejects if `signal` aborts meanwhile. */
 export const startEmbedded = async (folder: string, signal = new AbortController().signal) => {
   if (!existsSync(folder)) await layNewDatabase(folder, signal);
   signal.throwIfAborted();
@@ -85,7 +85,7 @@ export const startEmbedded = async (folder: string, signal = new AbortController
   const sockets = mkdtempSync(join(tmpdir(), 'cybermesh-sql-'));
   const path = join(sockets, '.s.PGSQL.5432');
   const server = new PGLiteSocketServer({ db, path, maxConnections: 16 });
-  // Clients that wait for an answer hear that there will be none.
+  // Stopping the server disconnects the clients that wait for an answer.
   db.died = () => void server.stop();
   const close = async (): Promise<void> => {
     await server.stop();

@@ -1,8 +1,8 @@
-/** How the embedded PostgreSQL runs: for one reader and writer, within a process that has other things to do. */
+/** Settings for the embedded PostgreSQL, which has one client and shares its process with the rest of the node. */
 import { setFlagsFromString } from 'node:v8';
 import { PGlite } from '@electric-sql/pglite';
 
-/** PostgreSQL touches all of them within minutes; files that are read again are in the page cache of the system, too. */
+/** The buffers are small, because PostgreSQL touches all of them within minutes and the system's page cache holds the files too. */
 const SHARED_BUFFERS = '16MB';
 
 export const START_PARAMETERS: readonly string[] = [
@@ -11,9 +11,9 @@ export const START_PARAMETERS: readonly string[] = [
 ];
 
 /**
- * V8 compiles WebAssembly once, quickly. To compile what is used often a second time, for speed, takes a second of a processor
- * and 300 MiB for PostgreSQL, and makes a projector that writes a few blocks a second 15 % faster. It holds for all
- * WebAssembly that is compiled from now on in this process: nothing else of ours is.
+ * These flags make V8 compile WebAssembly only once, with its baseline compiler. Optimising PostgreSQL's hot functions
+ * costs a second of CPU time and 300 MiB, and makes a projector that writes a few blocks a second only 15 % faster. The
+ * flags apply to all WebAssembly that this process compiles afterwards, but we use no other.
  */
 export const COMPILED_ONCE: readonly string[] = ['--no-wasm-tier-up', '--no-wasm-dynamic-tiering'];
 

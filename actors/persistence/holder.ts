@@ -6,7 +6,7 @@ import { writeWhole } from '#native/disk.ts';
 
 const HOLDER_FILE = 'holder.id';
 
-/** Names this installation: the same after a restart, another in another data folder. */
+/** Returns the name of this installation. It survives restarts and differs between data folders. */
 export const holderOf = (folder: string, node: string): string => {
   const file = join(folder, HOLDER_FILE);
   if (!existsSync(file)) {

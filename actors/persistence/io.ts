@@ -1,4 +1,4 @@
-/** The projector's contact with SQL. A database that is away is a message to the core, not a crash. */
+/** The projector's SQL commands. An unreachable database results in a message to the core, not in a crash. */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DiskFullError, DiskReadOnlyError, hasRoom, isDiskReadOnly } from '#native/disk.ts';
@@ -38,9 +38,9 @@ import type { Commands, Self } from './state.ts';
 
 const MS_PER_S = 1000;
 const UNDEFINED_TABLE = '42P01';
-/** What PostgreSQL asks for at once: a segment of its write-ahead log. */
+/** PostgreSQL allocates this much disk space at once, for one segment of its write-ahead log. */
 const EMBEDDED_ROOM_BYTES = 16 << 20;
-/** Opens the database. An embedded one that a crash has damaged is made anew: the chain fills it again. */
+/** Opens the database. An embedded database that a crash has damaged is recreated and then refilled from the chain. */
 const open = async (
   config: PersistenceConfig,
   port: IoPort<Self>,
@@ -58,7 +58,7 @@ const open = async (
     return await openDatabase(settings);
   } catch (error) {
     if (url !== 'embedded' || signal.aborted) throw error;
-    // Without room it fails in many words, and nothing is wrong with it; a new one would not fit either.
+    // A full disk causes many different errors although the database is intact, and a new one would not fit either.
     if (!hasRoom(folder, EMBEDDED_ROOM_BYTES)) throw new DiskFullError(folder, error);
     if (isDiskReadOnly(folder)) throw new DiskReadOnlyError(folder, error);
     if (!existsSync(folder)) throw error;
@@ -73,18 +73,18 @@ const open = async (
 
 type Session = {
   database: Database | undefined;
-  /** While this projector is the one that writes. */
+  /** It is set while this projector holds the lease. */
   lease: Lease | undefined;
   readonly continuity: Continuity;
-  /** The row of the genesis is there. */
+  /** Whether the genesis row has been written. */
   hasGenesis: boolean;
-  /** A statement has missed a table: the server may have come back with an empty database. */
+  /** A statement failed on a missing table. The server may have come back with an empty database. */
   lacksTables: boolean;
-  /** Of each validator the newest row that is not in SQL yet. */
+  /** For each validator, the newest row that is not in SQL yet. */
   readonly validators: Map<string, ValidatorRow>;
-  /** Commands go one after the other: they would meet each other in the row of the lease. */
+  /** Commands run one at a time, because they would otherwise conflict on the lease row. */
   turn: Promise<void>;
-  /** Aborted when the actor has stopped: nobody hears the result of what is still on its way. */
+  /** It is aborted when the actor stops. The results of commands that are still running may then be dropped. */
   readonly closing: AbortController;
   readonly config: PersistenceConfig;
   readonly genesis: Genesis;
@@ -94,7 +94,7 @@ type Session = {
   readonly port: IoPort<Self>;
 };
 
-/** What has died under an actor ends it: its next life opens the database anew, and says why it cannot. */
+/** Crashes the actor if the embedded database has died. After its restart, the actor reopens it or reports why it cannot. */
 const mourned = ({ database, port }: Session): void => {
   if (database?.isDead() !== true) return;
   const folder = join(port.dataDir, EMBEDDED_FOLDER);
@@ -104,7 +104,7 @@ const mourned = ({ database, port }: Session): void => {
 
 const inTurn = (session: Session, work: () => Promise<void>): Promise<void> => {
   const turn = session.turn.then(work).then(() => mourned(session));
-  session.turn = turn.catch(() => undefined); // who gave the command hears of it
+  session.turn = turn.catch(() => undefined); // The caller gets the error through `turn`.
   return turn;
 };
 
@@ -113,7 +113,7 @@ const opened = ({ database }: Session): Database => {
   return database;
 };
 
-/** The database as the holder of the lease has it. Its transactions reject with FencedError. */
+/** Returns the database with fenced transactions, which reject with FencedError once the lease is lost. */
 const writable = (session: Session): Database => {
   const { lease, config } = session;
   if (lease === undefined) throw new FencedError({ holder: session.holder, fence: 0 });
@@ -123,7 +123,7 @@ const writable = (session: Session): Database => {
 const reasonOf = ({ port }: Session, error: unknown): string =>
   explainFault(error, port.node.database.url);
 
-/** A failure as a message: fenced out, another block or fewer blocks in SQL, or a database to be tried again. */
+/** Turns an error into a message: the lease is lost, SQL has diverged or lost blocks, or the database is unavailable. */
 const failure = (session: Session, error: unknown): Self => {
   if (error instanceof FencedError) {
     session.lease = undefined;
@@ -153,13 +153,13 @@ const attempt = async (session: Session, work: () => Promise<Self>): Promise<voi
   session.deliver(message);
 };
 
-/** Takes the lease if it can be had. Resolves to what the holder has to know of SQL. */
+/** Tries to take the lease. Resolves to whether it is held, the height in SQL, and whether SQL has acknowledgements. */
 const claim = async (session: Session) => {
   const { config, holder, port } = session;
   const database = opened(session);
   const claimed = await claimLease(database, holder, config.leaseMs);
   const standing = { height: await newestHeight(database), hasAcks: await hasAcks(database) };
-  // Only when nothing can fail any more: a lease that the core never hears of would be renewed for ever, with nobody writing.
+  // The lease is stored only after the last query that can fail. One unknown to the core would be renewed for ever, unused.
   session.lease = claimed.held ? claimed.lease : undefined;
   if (claimed.held)
     port.log('info', 'this node holds the SQL lease and writes', { fence: claimed.lease.fence });
@@ -177,7 +177,7 @@ const project = async (session: Session, blocks: Uint8Array): Promise<Self> => {
   const began = performance.now();
   const database = writable(session);
   if (!session.hasGenesis) {
-    // Not before there is a block: until then the committee may refuse the genesis of this validator.
+    // The genesis is written with the first block, because until then the committee may reject this validator's genesis.
     await recordGenesis(database, session.genesis);
     session.hasGenesis = true;
   }
@@ -186,7 +186,7 @@ const project = async (session: Session, blocks: Uint8Array): Promise<Self> => {
   return { kind: 'projected', height, seconds };
 };
 
-/** Renews a lease that is held; takes it where that is possible. */
+/** Renews the lease if it is held, and otherwise tries to take it. */
 const lease = async (session: Session): Promise<void> => {
   try {
     if (session.lease === undefined) {
@@ -198,12 +198,12 @@ const lease = async (session: Session): Promise<void> => {
     const message = failure(session, error);
     if (message.kind === 'diverged') return session.deliver(message);
     const lost: Self = { kind: 'lease', holds: false, height: 0, hasAcks: true };
-    // A database that is away is the finding of those that have something to write.
+    // An unreachable database is reported by the commands that have something to write.
     session.deliver(message.kind === 'fenced' ? lost : { kind: 'leaseKept' });
   }
 };
 
-/** The answers about all validators come one right after the other: they are one transaction. */
+/** The states of all validators arrive in quick succession, so they are collected and written in one transaction. */
 const saveValidators = async (session: Session): Promise<void> => {
   await new Promise((resolve) => setImmediate(resolve));
   const rows = [...session.validators.values()];
@@ -258,7 +258,7 @@ export const io: Io<PersistenceConfig, Self, Commands> = (config, port) => {
     holder: holderOf(port.dataDir, port.node.name),
     port,
     deliver: (message) => {
-      // At most two results a command, and commands go one at a time: a full mailbox here is a bug.
+      // Commands run one at a time and have at most two results each, so a full mailbox is a bug.
       if (port.deliver(message) || session.closing.signal.aborted) return;
       throw new Error('the mailbox of persistence has no room for its own result');
     },

@@ -1,9 +1,9 @@
 /**
- * Who may write: one projector of all that share a database. The row of the lease names its holder and a fencing
- * token that grows with every change of hands. Each transaction of the projector takes the row first, so a taker
- * waits for it, and one that lost the lease meanwhile fails before it has written anything.
+ * The lease selects one writer among the projectors that share a database. Its row names the holder and a fencing token
+ * that grows with every claim. Each transaction of the holder locks the row first. A takeover therefore waits for the
+ * transaction, and a projector that has lost the lease fails before it writes anything.
  *
- * Time is the server's. An expired lease that nobody has taken still counts.
+ * Expiry uses the server's clock. An expired lease stays valid until another projector takes it.
  */
 import type { Client, Database } from './database.ts';
 
@@ -15,7 +15,7 @@ export type Claim =
   | { readonly held: true; readonly lease: Lease }
   | { readonly held: false; readonly by: string };
 
-/** Somebody else projects by now; nothing was written. */
+/** Another projector has taken the lease. The transaction wrote nothing. */
 export class FencedError extends Error {
   constructor(lease: Lease) {
     super(`the lease ${lease.fence} of the projector has passed to somebody else`);
@@ -23,7 +23,7 @@ export class FencedError extends Error {
   }
 }
 
-/** Takes the lease where it is free, expired or our own from before; its fence is a new one in each case. */
+/** Takes the lease if it is free, expired or already ours. In each case it gets a new fencing token. */
 const CLAIM = `INSERT INTO projector_lease (name, holder, fence, expires_at)
   VALUES ($1, $2, 1, now() + $3::INT8 * INTERVAL '1 millisecond')
   ON CONFLICT (name) DO UPDATE SET holder = excluded.holder,
@@ -38,7 +38,7 @@ const HOLD = `UPDATE projector_lease SET expires_at = now() + $4::INT8 * INTERVA
 const RELEASE = `UPDATE projector_lease SET expires_at = now() - INTERVAL '1 millisecond'
   WHERE name = $1 AND holder = $2 AND fence = $3`;
 
-/** `holder` names an installation: it may take its own lease over, for its earlier process is dead. */
+/** `holder` names an installation. It may take over its own lease, because its earlier process has ended. */
 export const claimLease = (database: Database, holder: string, leaseMs: number): Promise<Claim> =>
   database.transaction<Claim>(async (client) => {
     const { rows } = await client.query(CLAIM, [NAME, holder, leaseMs]);
@@ -49,8 +49,8 @@ export const claimLease = (database: Database, holder: string, leaseMs: number):
   });
 
 /**
- * Every transaction of the holder moves the end of its lease. So an earlier end than the one that was committed last shows that the
- * database has lost transactions, as a standby has that lagged behind when it was promoted.
+ * Every transaction of the holder extends its lease. An expiry earlier than the last committed one therefore
+ * shows that the database has lost transactions, as happens when a lagging standby is promoted.
  */
 export type Continuity = { endsAt: Date; readonly onBreak: () => void };
 
@@ -58,8 +58,8 @@ const EVER = new Date(0);
 export const newContinuity = (onBreak: () => void): Continuity => ({ endsAt: EVER, onBreak });
 
 /**
- * Within a transaction, before its writes: the row stays locked to its end. Gives the new end of the lease, and whether the old one
- * was before `since`. Rejects with FencedError.
+ * Renews the lease and locks its row until the transaction ends. Call it before any write. Returns the new
+ * expiry, and whether the old one was before `since`. Rejects with FencedError if the lease is lost.
  */
 const hold = async (client: Client, lease: Lease, leaseMs: number, since: Date) => {
   const { holder, fence } = lease;
@@ -71,12 +71,12 @@ const hold = async (client: Client, lease: Lease, leaseMs: number, since: Date) 
   throw new FencedError(lease);
 };
 
-/** For an orderly end: the next one need not wait until it expires. */
+/** Releases the lease at a clean shutdown, so that the next holder need not wait for it to expire. */
 export const releaseLease = async (database: Database, lease: Lease): Promise<void> => {
   await database.query(RELEASE, [NAME, lease.holder, lease.fence]);
 };
 
-/** The same database, each of whose transactions holds and renews the lease. They reject with FencedError. */
+/** Wraps the database so that each transaction locks and renews the lease, or rejects with FencedError if it is lost. */
 export const fenced = (
   database: Database,
   lease: Lease,
@@ -96,6 +96,6 @@ export const fenced = (
   },
 });
 
-/** Rejects with FencedError. */
+/** Rejects with FencedError if the lease is lost. */
 export const renewLease = (...given: Parameters<typeof fenced>): Promise<void> =>
   fenced(...given).transaction(async () => undefined);

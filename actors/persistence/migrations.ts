@@ -62,7 +62,7 @@ const STATE = [
 ];
 
 const INDEXES = [
-  // A message may stand in two blocks: its second time is skipped there, but counted.
+  // This index is not unique: a message may be in two blocks. Execution skips the second copy, but it still gets a row.
   'CREATE INDEX IF NOT EXISTS transactions_by_id ON transactions (tx_id)',
   'CREATE INDEX IF NOT EXISTS transactions_by_content ON transactions (content_hash)',
   'CREATE INDEX IF NOT EXISTS anomalies_by_state ON anomalies (lifecycle_state, detected_at)',
@@ -79,10 +79,7 @@ export const MIGRATIONS: readonly Migration[] = [
   { version: 2, statements: INDEXES },
 ];
 
-/**
- * Tables that hold what the chain can rebuild: what `rebuild-sql` empties. Acknowledgements come from
- * the bus and stay.
- */
+/** The tables that can be rebuilt from the chain, which `rebuild-sql` empties. Acknowledgements come from the bus and are kept. */
 export const PROJECTED_TABLES = [
   'audit_log',
   'state_snapshots',

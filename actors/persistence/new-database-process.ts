@@ -1,4 +1,4 @@
-/** Makes an empty database in the folder that it is given, and ends: new-database.ts. */
+/** The child process of new-database.ts. It creates an empty database in the given folder and exits. */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { PGlite } from '@electric-sql/pglite';
@@ -8,7 +8,7 @@ import { START_PARAMETERS } from './embedded-settings.ts';
 const folder = process.argv[2]!;
 const halfOf = (pid: number | string): string => `${folder}.${pid}`;
 
-/** What others have left behind that were killed at it. */
+/** Removes the unfinished databases that killed processes have left behind. */
 const clear = (): void => {
   const prefix = basename(halfOf(''));
   for (const name of readdirSync(dirname(folder))) {
@@ -25,7 +25,7 @@ const leave = (code: number): never => {
   process.exit(code);
 };
 
-// Nobody waits for it any more.
+// The parent has gone, so the database is no longer needed.
 process.once('disconnect', () => leave(1));
 clear();
 mkdirSync(half, { recursive: true, mode: 0o700 });
@@ -34,7 +34,7 @@ try {
   await database.close();
   renameSync(half, folder);
 } catch (error) {
-  if (!existsSync(folder)) throw error; // else another node was quicker
+  if (!existsSync(folder)) throw error; // If the folder exists, another node created it first.
 } finally {
   rmSync(half, { recursive: true, force: true });
 }

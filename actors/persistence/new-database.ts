@@ -1,6 +1,6 @@
 /**
- * An empty database for a new data folder. PostgreSQL's initdb takes seconds of a processor and half a gigabyte in
- * WebAssembly, so a process of its own makes one for each user and version of PGlite, and data folders get copies.
+ * Provides an empty database for a new data folder. In WebAssembly, initdb takes seconds of CPU time and half a
+ * gigabyte, so a child process creates one template for each user and PGlite version, and data folders get copies.
  */
 import { fork } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { userCache } from '#native/user-cache.ts';
 import { COMPILED_ONCE } from './embedded-settings.ts';
 
-/** What carries a decision is starting, too, and goes first; on a machine that is full it still gets a third of a turn. */
+/** The actors that detect and enforce start at the same time and have priority. Under load, initdb gets a third of a CPU share. */
 const NICE = 5;
 const MAKER = fileURLToPath(new URL('./new-database-process.ts', import.meta.url));
 
@@ -19,7 +19,7 @@ export const pgliteVersion = (): string => {
   return JSON.parse(readFileSync(manifest, 'utf8')).version;
 };
 
-/** Has the small process make a database in `folder`. Rejects when it has not, or `signal` aborts. */
+/** Runs the child process that creates a database in `folder`. Rejects if it fails or `signal` aborts. */
 const make = (folder: string, signal: AbortSignal): Promise<void> =>
   new Promise((resolve, reject) => {
     const child = fork(MAKER, [folder], {
@@ -36,7 +36,7 @@ const make = (folder: string, signal: AbortSignal): Promise<void> =>
     });
   });
 
-/** Lays an empty database into `folder`, which is not there yet: as a whole or not at all. */
+/** Atomically creates an empty database in `folder`, which must not exist yet. */
 export const layNewDatabase = async (
   folder: string,
   signal: AbortSignal,
@@ -46,7 +46,7 @@ export const layNewDatabase = async (
   const kept = join(cache, `database-${pgliteVersion()}`);
   if (!existsSync(kept)) await make(kept, signal);
   const copy = `${folder}.new`;
-  rmSync(copy, { recursive: true, force: true }); // of a start that was killed
+  rmSync(copy, { recursive: true, force: true }); // A killed start may have left a partial copy.
   cpSync(kept, copy, { recursive: true });
   renameSync(copy, folder);
 };

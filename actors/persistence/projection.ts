@@ -21,7 +21,7 @@ import {
   type Rows,
 } from './rows.ts';
 
-/** SQL holds another block at a height than the chain: never overwritten, always said. */
+/** SQL and the chain have different blocks at the same height. This is always reported, and the row is never overwritten. */
 export class DivergedError extends Error {
   readonly height: number;
   constructor(height: number, theirs: string, ours: string) {
@@ -31,7 +31,7 @@ export class DivergedError extends Error {
   }
 }
 
-/** SQL ends below the blocks in hand, as after a backup was restored: to write them would leave a gap. */
+/** Writing the batch would leave a gap, because SQL has lost earlier blocks, for example after a backup was restored. */
 export class SetBackError extends Error {
   readonly height: number;
   constructor(height: number) {
@@ -49,7 +49,7 @@ const insert = async (client: Client, rows: Rows): Promise<void> => {
   }
 };
 
-/** Rejects with DivergedError where SQL has another block at one of their heights, or below the first, and with SetBackError. */
+/** Rejects with DivergedError if SQL differs from these blocks or their parent, and with SetBackError if there is a gap. */
 const checkHashes = async (client: Client, blocks: readonly ProjectedBlock[]): Promise<void> => {
   const [first, last] = [blocks[0]!, blocks.at(-1)!];
   const { rows } = await client.query(
@@ -76,8 +76,8 @@ const checkHashes = async (client: Client, blocks: readonly ProjectedBlock[]): P
 };
 
 /**
- * Blocks that follow each other, oldest first, in one SERIALIZABLE transaction with one statement for each table; resolves to
- * the newest height. Rejects with DivergedError or SetBackError.
+ * Writes consecutive blocks, oldest first, in one SERIALIZABLE transaction with the rows of each
+ * table batched. Resolves to the newest height. Rejects with DivergedError or SetBackError.
  */
 export const projectCommitted = async (
   database: Database,
@@ -98,7 +98,7 @@ export const projectCommitted = async (
   return height;
 };
 
-/** Hex; undefined where SQL has no block at this height. */
+/** Returns the block hash in hex, or undefined if SQL has no block at this height. */
 const hashIn = async (client: Client, height: number): Promise<string | undefined> => {
   const { rows } = await client.query('SELECT block_hash FROM blocks WHERE height = $1', [height]);
   const hash = rows[0]?.block_hash as Buffer | undefined;
@@ -106,8 +106,8 @@ const hashIn = async (client: Client, height: number): Promise<string | undefine
 };
 
 /**
- * What one does who does not project: compares (height, hash), writes nothing. Resolves to the newest height that
- * SQL has, too, and whether that is all of them. Rejects with DivergedError.
+ * Compares the hashes of the blocks with SQL and writes nothing, for a projector without the lease. Resolves
+ * to the newest matching height and whether SQL has all of the blocks. Rejects with DivergedError.
  */
 export const compareBlocks = async (
   database: Database,
@@ -132,7 +132,7 @@ export const compareBlocks = async (
   return { height, all: true };
 };
 
-/** Oldest first. Resolves to the newest height among them, 0 where there are none. */
+/** Writes the blocks, oldest first. Resolves to the newest height among them, or 0 if there are none. */
 export const projectBlocks = async (database: Database, encoded: Uint8Array): Promise<number> => {
   let height = 0;
   for (const run of runsOf(decodeCommittedList(encoded))) {
@@ -141,10 +141,10 @@ export const projectBlocks = async (database: Database, encoded: Uint8Array): Pr
   return height;
 };
 
-/** So many transactions of the chain are written in one of SQL, or one block with more. */
+/** One SQL transaction writes at most this many blocks and chain transactions, unless a single block has more. */
 const TOGETHER_MAX = 500;
 
-/** Most blocks are small, and a transaction of SQL costs as much as what it writes for one of them. */
+/** Groups blocks into batches. Most blocks are small, and the overhead of a SQL transaction costs as much as writing one. */
 export function* runsOf(blocks: Iterable<CommittedBlock>): Generator<readonly CommittedBlock[]> {
   let run: CommittedBlock[] = [];
   let size = 0;
@@ -177,7 +177,7 @@ export const hasAcks = async (database: Database): Promise<boolean> => {
 /** A client or a pool of them. */
 type Asked = { query(text: string): Promise<Pick<pg.QueryResult, 'rows'>> };
 
-/** A database of another chain is refused by name. Rejects with DivergedError. */
+/** Rejects with a DivergedError that names both chains if the database belongs to another chain. */
 export const checkGenesis = async (asked: Asked, genesis: Genesis): Promise<void> => {
   const { rows } = await asked.query('SELECT chain_id, config_hash FROM genesis');
   const theirs = rows[0] as { chain_id: string; config_hash: Buffer } | undefined;
@@ -186,7 +186,7 @@ export const checkGenesis = async (asked: Asked, genesis: Genesis): Promise<void
   }
 };
 
-/** The genesis row. Rejects with DivergedError where it is of another chain. */
+/** Writes the genesis row. Rejects with DivergedError if the database belongs to another chain. */
 export const recordGenesis = (database: Database, genesis: Genesis): Promise<void> =>
   database.transaction(async (client) => {
     await checkGenesis(client, genesis);
@@ -233,7 +233,7 @@ const parametersOf = ({ id, value, height }: ValidatorRow): readonly unknown[] =
   ];
 };
 
-/** Validators as they are after `height`, in one transaction; an older height never overwrites a newer one. */
+/** Writes the validator rows in one transaction. A row from an older height never overwrites a newer one. */
 export const recordValidators = async (
   database: Database,
   rows: readonly ValidatorRow[],
@@ -245,8 +245,8 @@ export const recordValidators = async (
 };
 
 /**
- * Acknowledgements of registered enforcers. Resolves to how many were left out: what is malformed, forged or of a
- * stranger is on the bus, but nobody's word.
+ * Writes the acknowledgements of registered enforcers. Resolves to the number of records that were
+ * skipped because they are malformed, forged or from an unknown signer.
  */
 export const recordAcks = async (
   database: Database,

@@ -1,4 +1,4 @@
-/** The SQL projection of the chain. It pulls from an executor, so nobody tells it anything. */
+/** The SQL projection of the chain. It pulls blocks from an executor, so it receives only status requests. */
 import { address, bool, f64, question } from '#runtime/actor.ts';
 
 export const persistence = address('persistence', {

@@ -1,4 +1,4 @@
-/** Makes the SQL projection anew from the chain on disk. The node is stopped; nobody else writes. */
+/** Rebuilds the SQL projection from the chain on disk. The node is stopped, and there is no other writer. */
 import { rmSync } from 'node:fs';
 import { type ChainFile, openChainFile } from '#native/chain-file.ts';
 import { crypto } from '#native/crypto.ts';
@@ -24,8 +24,8 @@ export type Rebuilt = {
 };
 
 /**
- * Every projected table is emptied, and that of acknowledgements where they belong to another chain. A genesis of
- * the same name may have another hash: its row is made anew as well.
+ * Empties every projected table, and also the acknowledgements if they belong to another chain. The
+ * genesis row is removed too, because a genesis with the same name may have another hash.
  */
 const empty = async (database: Database, otherChain: boolean): Promise<void> => {
   const tables = [...PROJECTED_TABLES, 'genesis', ...(otherChain ? ['acks'] : [])];
@@ -48,7 +48,7 @@ const countRows = async (database: Database): Promise<Rebuilt['tables']> => {
   return Object.fromEntries(counts);
 };
 
-/** Another chain: a server that is shared by mistake is not emptied without being told to. */
+/** The data belongs to another chain. A database that is shared by mistake is emptied only with `--force`. */
 export class ForeignChainError extends Error {}
 
 /** Another node projects into this database at the moment. */
@@ -79,14 +79,14 @@ export type RebuildSettings = {
   readonly database: Parameters<typeof openDatabase>[0];
   readonly chainFile: string;
   readonly genesis: Genesis;
-  /** Empties a server that holds another chain, too. */
+  /** Empties the database even if it holds another chain. */
   readonly force: boolean;
-  /** Of the lease: the name of the installation that rebuilds. */
+  /** The name under which this installation takes the lease. */
   readonly holder: string;
   readonly leaseMs: number;
 };
 
-/** Rejects with ForeignChainError, LeaseHeldError, DamagedChainError, and with whatever the database or the chain's file says. */
+/** Rejects with ForeignChainError, LeaseHeldError, DamagedChainError, or an error from the database or the chain file. */
 export const rebuild = async (settings: RebuildSettings): Promise<Rebuilt> => {
   const chain = openChainFile(settings.chainFile);
   try {
@@ -95,7 +95,7 @@ export const rebuild = async (settings: RebuildSettings): Promise<Rebuilt> => {
     if (begun !== undefined && begun !== ours) {
       throw new ForeignChainError(`${settings.chainFile} belongs to genesis ${begun}, not ${ours}`);
     }
-    // Before anything is emptied: a copy of what was altered would be worse than the old one.
+    // The chain is verified before anything is emptied, because a copy of an altered chain would be worse than the old copy.
     chain.check({ committee: genesisCommittee(settings.genesis, crypto), crypto });
     return await rebuildFrom(chain, settings);
   } finally {
@@ -105,7 +105,7 @@ export const rebuild = async (settings: RebuildSettings): Promise<Rebuilt> => {
 
 const rebuildFrom = async (chain: ChainFile, settings: RebuildSettings): Promise<Rebuilt> => {
   const { url, folder } = settings.database;
-  // The embedded database holds nothing but copies, and may be what has to be repaired.
+  // The embedded database is deleted, because it holds only copies and may itself be damaged.
   if (url === 'embedded') rmSync(folder, { recursive: true, force: true });
   const opened = await openDatabase(settings.database);
   try {

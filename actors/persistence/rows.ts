@@ -14,13 +14,13 @@ import { decodeEvidence } from '#proto/wire/evidence.ts';
 import { decodePolicyEvent } from '#proto/wire/policy-event.ts';
 
 export type SqlValue = string | number | boolean | null | Uint8Array | Date;
-/** Rows of one table; `key` are the columns of its conflict target. A repeat changes nothing. */
+/** Rows of one table. `key` lists the columns of its conflict target. Writing the rows again changes nothing. */
 export type Rows = {
   readonly table: string;
   readonly columns: readonly string[];
   readonly key: readonly string[];
   readonly rows: readonly (readonly SqlValue[])[];
-  /** Columns that the same or a later `block_height` overwrites; none: the first row stays. */
+  /** The columns that a row with the same or a later `block_height` overwrites. If absent, the first row is kept. */
   readonly update?: readonly string[];
 };
 
@@ -34,18 +34,15 @@ export type ProjectedBlock = {
 
 const PPM = 1_000_000;
 const MS_PER_S = 1000;
-/** Validators commit any value as an address, and an index refuses a long one. `payload` has all of it. */
+/** Addresses are truncated, because validators accept any value and an index rejects a long one. `payload` has the full value. */
 const ADDRESS_MAX = 256;
-/** The last moment of year 9999: what JavaScript and SQL both hold, whatever a message claims. */
+/** Times from messages are capped at the end of the year 9999, which both JavaScript and SQL can represent. */
 const TIME_MAX_MS = 253_402_300_799_999;
 export const dateOf = (ms: number): Date => new Date(Math.min(ms, TIME_MAX_MS));
 const idOf = (crypto: Pick<Crypto, 'sha256'>, text: string): string =>
   uuidOf(crypto.sha256(utf8(text)));
 
-/**
- * Text as SQL takes it: neither NUL nor half a surrogate pair, which PostgreSQL refuses. The signed bytes themselves
- * stand in `transactions.payload`.
- */
+/** Replaces NUL and lone surrogates, which PostgreSQL rejects. The original signed bytes are kept in `transactions.payload`. */
 export const sqlText = (text: string): string => text.toWellFormed().replaceAll('\0', '\ufffd');
 
 const sqlData = (value: unknown): unknown => {
@@ -55,10 +52,10 @@ const sqlData = (value: unknown): unknown => {
   return Object.fromEntries(Object.entries(value).map(([k, v]) => [sqlText(k), sqlData(v)]));
 };
 
-/** The same for JSON, where such characters hide in escapes. */
+/** Like `sqlText`, but for JSON. The characters are replaced before serialisation turns them into escapes. */
 const sqlJson = (value: unknown): string => JSON.stringify(sqlData(value));
 
-/** What every ai.* message has. A transaction in a committed block is decodable: execution refused others. */
+/** Decodes an ai.* message for its common fields. Committed transactions always decode, because execution rejects others. */
 const signedPart = (tx: Transaction) => {
   const decoded =
     tx.kind === 'anomaly'
@@ -137,7 +134,7 @@ const anomalyRows = (committed: CommittedBlock, txs: readonly Transaction[], c: 
       event.severity,
       Math.round(event.confidence * PPM),
       body.spoofable === true,
-      // There are rows of what is committed only, and that is final.
+      // Only committed anomalies get a row, and that state is final.
       'COMMITTED',
       sqlJson(body),
       dateOf(event.ts * MS_PER_S),
@@ -268,7 +265,7 @@ const policyRows = (committed: CommittedBlock, c: Context): readonly Rows[] => {
   ];
 };
 
-/** Everything that one block says to SQL. */
+/** Returns all SQL rows of one block. */
 export const projectBlock = (
   committed: CommittedBlock,
   crypto: Crypto,
@@ -331,7 +328,7 @@ export const projectBlock = (
   };
 };
 
-/** Of rows with the same key the last one, where it overwrites: one statement may not write a row twice. */
+/** Keeps only the last row of each key for an upsert, because one statement may not update a row twice. */
 const newestOf = (rows: Rows): Rows => {
   if (rows.update === undefined) return rows;
   const places = rows.key.map((column) => rows.columns.indexOf(column));
@@ -341,7 +338,7 @@ const newestOf = (rows: Rows): Rows => {
   return { ...rows, rows: [...byKey.values()] };
 };
 
-/** The tables of blocks that follow each other, each once. Foreign keys allow this order: they lead to `blocks`, the first. */
+/** Merges the rows of consecutive blocks by table. All foreign keys refer to `blocks`, which comes first. */
 export const joinedTables = (blocks: readonly ProjectedBlock[]): readonly Rows[] => {
   const joined = new Map<string, Rows>();
   for (const one of blocks.flatMap(({ tables }) => tables)) {
@@ -353,7 +350,7 @@ export const joinedTables = (blocks: readonly ProjectedBlock[]): readonly Rows[]
 
 const PARAMETERS_MAX = 20_000;
 
-/** INSERT statements of at most 20,000 parameters each; a repeated key changes nothing or what `update` names. */
+/** Builds INSERT statements of at most 20,000 parameters each. On a conflict, only the columns in `update` change. */
 export const insertsOf = (rows: Rows): readonly { text: string; values: SqlValue[] }[] => {
   const perStatement = Math.max(1, Math.floor(PARAMETERS_MAX / rows.columns.length));
   const onConflict =

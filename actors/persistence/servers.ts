@@ -1,4 +1,4 @@
-/** Connections to the server of a URL. Of a URL that lists several, they go to the one that takes writes. */
+/** Connects to the database server of a URL. If the URL lists several servers, the one that accepts writes is used. */
 import pg from 'pg';
 import { placeOf, serversOf } from '#native/postgres.ts';
 
@@ -16,7 +16,7 @@ export const openServers = (config: pg.PoolConfig, onError: (error: Error) => vo
   const poolOf = (own: pg.PoolConfig) => new pg.Pool({ ...config, ...own }).on('error', onError);
   const urls = serversOf(config.connectionString ?? '');
   if (urls.length === 1) return poolOf({});
-  /** The one that was used last comes first. */
+  /** The server that was used last is tried first. */
   let servers = urls.map((url) => ({
     place: placeOf(url),
     pool: poolOf({ connectionString: url, onConnect: refuseReadOnly }),

@@ -1,4 +1,4 @@
-/** What the projector knows, what it hears of itself, and what it has its io do. Types only. */
+/** The types of the projector's state, messages and commands. */
 import type { Answered, at, MessagesTo } from '#runtime/actor.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
 import type { BusPosition, BusRecord } from '#runtime/bus/record.ts';
@@ -22,7 +22,7 @@ export type Self =
       readonly validators: readonly string[];
     } & Standing)
   | ({ readonly kind: 'lease' } & Standing)
-  /** Renewed, or nobody knows: the next time shows. */
+  /** The lease was renewed, or the outcome is unknown until the next attempt. */
   | { readonly kind: 'leaseKept' }
   | { readonly kind: 'fenced' }
   | { readonly kind: 'leaseDue' }
@@ -59,7 +59,7 @@ export type Commands = {
   open: null;
   /** CBOR list of CommittedBlock. */
   project: Uint8Array;
-  /** The same list, for one that does not write. */
+  /** The same list, to be compared by a projector without the lease. */
   compare: Uint8Array;
   /** Renews the lease or takes it. */
   lease: null;
@@ -75,7 +75,7 @@ export type State = {
   validators: readonly string[];
   /** Acknowledgements that SQL has not taken yet. */
   unsavedAcks: readonly BusRecord[];
-  /** SQL lacks acknowledgements below the mark of the bus: the next fetch begins at the start of the topic. */
+  /** SQL lacks acknowledgements below the committed offsets, so the next fetch begins at the start of the topic. */
   lacksAcks: boolean;
   /** Newest projected block; -1 before the database has opened. */
   height: number;
@@ -85,11 +85,11 @@ export type State = {
   /** SQL may have lost its newest block: the next read begins with that one again. */
   isDoubted: boolean;
   connected: boolean;
-  /** The lease: this projector writes. */
+  /** Whether this projector holds the lease and therefore writes. */
   holds: boolean;
   failures: number;
   /** At a coordinated shutdown: the block after which the projector may end; -1 otherwise. */
   drainTo: number;
-  /** What is to be done again after a pause. */
+  /** The operation or the batch of blocks to retry after a pause. */
   pending: 'open' | 'read' | Uint8Array;
 };

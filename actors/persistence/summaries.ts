@@ -1,4 +1,4 @@
-/** The commands of `cli.ts`, a line each. */
+/** A one-line summary of each command in `cli.ts`. */
 export const summaries = {
   'rebuild-sql': 'rebuild the SQL database from the chain',
 } as const;

@@ -9,7 +9,7 @@ import type { Fx, State } from './messages.ts';
 
 const sendTo = (state: State, to: HashHex | null, message: GenesisMessage, fx: Fx): void => {
   const frame = encodeMessage(message);
-  // Not into the queues of those who are away: each is attested to when it connects.
+  // Nothing is queued for disconnected peers, because each peer gets an attestation when it connects.
   for (const peer of to === null ? state.connected : [to]) fx.io('send', { to: peer, frame });
 };
 
@@ -42,14 +42,14 @@ const carryAll = (state: State, effects: readonly CeremonyEffect[], fx: Fx): boo
   return effects.some(({ kind }) => kind === 'done');
 };
 
-/** What `status` says of it; '' before the genesis file is read. */
+/** The progress of the ceremony for `status`. It is '' before the genesis file is read. */
 export const genesisSummary = ({ ceremony }: State): string =>
   ceremony === undefined ? '' : summary(ceremony);
 
 const showGenesis = (state: State, fx: Fx): void =>
   fx.signal({ kind: 'fact', name: 'genesis', value: genesisSummary(state) });
 
-/** Begins or, with the certificate of an earlier start, ends at once. True: consensus may begin. */
+/** Starts the ceremony, which ends at once if an earlier start left a certificate. Returns true if consensus may begin. */
 export const openCeremony = (state: State, fx: Fx): boolean => {
   const { id, sign, committee, configHash, certificate } = state.opened!;
   const { crypto } = state;
@@ -63,7 +63,7 @@ export const openCeremony = (state: State, fx: Fx): boolean => {
   return carryAll(state, effects, fx);
 };
 
-/** True: consensus may begin, said once. Before the genesis file is read nothing is heard: peers repeat. */
+/** Returns true once, when consensus may begin. Events before the genesis file is read are dropped, because peers resend. */
 export const tellCeremony = (state: State, event: CeremonyEvent, fx: Fx): boolean => {
   const { ceremony } = state;
   if (ceremony === undefined) return false;

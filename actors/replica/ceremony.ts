@@ -1,11 +1,11 @@
 /**
- * The genesis ceremony of one replica, pure: `open`, then `step` for every event. Nothing is proposed or voted on
- * before it says `done`.
+ * The genesis ceremony of one replica, as a pure state machine: call `open`, then `step` for every event. Nothing is proposed
+ * or voted on before it emits `done`.
  *
- * Each validator sends its attestation to every peer. The leader of view 0 makes a certificate of a quorum of them at once;
- * where it is away, every other one does so after `GATHER_AFTER_TICKS`: two certificates of one configuration are as good
- * as one. The certificate is kept on disk before it is passed on. Who has it answers each attestation with it, so a
- * validator that comes late, or lost the message, asks by attesting again; everybody attests to a peer that connects.
+ * Each validator sends its attestation to every peer, and again when a peer connects. The leader of view 0 makes a certificate
+ * as soon as it has a quorum of attestations. If it is absent, the others do so after `GATHER_AFTER_TICKS`; certificates of the
+ * same configuration are equivalent. The certificate is written to disk before it is sent. A validator that has it answers each
+ * attestation with it, so one that starts late or missed the message gets it by attesting again.
  */
 import type { Trust } from '#proto/consensus/certificate.ts';
 import { validatorOf } from '#proto/consensus/committee.ts';
@@ -30,7 +30,7 @@ import { unreachable } from '#proto/result.ts';
 export type CeremonyEvent =
   | { readonly kind: 'connected'; readonly peer: HashHex }
   | { readonly kind: 'heard'; readonly from: HashHex; readonly message: GenesisMessage }
-  /** Time to say again what may have been lost. */
+  /** It is time to resend the attestation, which may have been lost. */
   | { readonly kind: 'tick' }
   /** The certificate is on disk. */
   | { readonly kind: 'kept' };
@@ -40,23 +40,23 @@ export type CeremonyEffect =
   | { readonly kind: 'send'; readonly to: HashHex | null; readonly message: GenesisMessage }
   | { readonly kind: 'tick-later' }
   | { readonly kind: 'keep'; readonly certificate: GenesisCertificate }
-  /** What `summary` says has changed; `refused` is new. */
+  /** The result of `summary` has changed. `refused` describes a new refusal, if there is one. */
   | { readonly kind: 'changed'; readonly refused: string | null }
-  /** The committee is of one configuration: consensus may begin. Once. */
+  /** The committee has agreed on the configuration, so consensus may begin. It is emitted once. */
   | { readonly kind: 'done' };
 
 export type Ceremony = {
   readonly trust: Trust;
   readonly own: GenesisReady;
   readonly sign: Sign;
-  /** Matching attestations by signer, the own one among them. */
+  /** Matching attestations by signer, including this validator's own. */
   readonly readies: Map<HashHex, GenesisReady>;
   /** Validators whose newest attestation does not match, and why. */
   readonly refused: Map<HashHex, string>;
   certificate: GenesisCertificate | null;
   /** The certificate is on disk. */
   isKept: boolean;
-  /** Ticks since a quorum has been there without a certificate. */
+  /** The number of ticks with a quorum of attestations but no certificate. */
   ticks: number;
 };
 
@@ -70,7 +70,7 @@ const WORDS: { readonly [mismatch in GenesisMismatch]: string } = {
 };
 const UNSIGNED = 'its attestation is not signed with its key';
 
-/** Validator by its name, for sentences. */
+/** Names a validator for log and status messages. */
 const nameOf = ({ trust }: Ceremony, id: HashHex): string =>
   `validator ${validatorOf(trust.committee, id)?.name ?? id}`;
 
@@ -87,7 +87,7 @@ const quorumWeight = ({ trust }: Ceremony): number =>
 
 const hasQuorum = (ceremony: Ceremony): boolean => weightOf(ceremony) >= quorumWeight(ceremony);
 
-/** In a line: `agreed`, or how far it is; and who is refused, by name. */
+/** Returns one line with `agreed` or the progress so far, followed by the refused validators and the reasons. */
 export const summary = (ceremony: Ceremony): string => {
   const words = ceremony.isKept
     ? ['agreed']
@@ -133,7 +133,7 @@ const attest = (ceremony: Ceremony, to: HashHex | null, emit: Emit): void =>
 
 const onReady = (ceremony: Ceremony, from: HashHex, ready: GenesisReady, emit: Emit): void => {
   const { trust, own, readies, refused, certificate } = ceremony;
-  // Only the validator itself speaks for itself: one place for each member, no more.
+  // A validator may send only its own attestation, so each member has at most one entry.
   if (ready.signer !== from) return;
   if (!verifyReady(ready, trust).ok) return refuse(ceremony, from, UNSIGNED, emit);
   const mismatch = mismatchOf(ready, own);
@@ -184,7 +184,7 @@ const onTick = (ceremony: Ceremony, emit: Emit): void => {
 export const step = (ceremony: Ceremony, event: CeremonyEvent, emit: Emit): void => {
   switch (event.kind) {
     case 'connected':
-      // Also with a certificate: who refused an earlier attestation of ours hears that it is mended.
+      // This is sent even with a certificate, so that a peer that refused our earlier attestation gets the corrected one.
       return attest(ceremony, event.peer, emit);
     case 'heard':
       if (event.message.kind === 'genesis-ready') {
@@ -200,7 +200,7 @@ export const step = (ceremony: Ceremony, event: CeremonyEvent, emit: Emit): void
   }
 };
 
-/** `kept` is the certificate of an earlier start, verified; with it there is nothing left to do. */
+/** `kept` is the verified certificate of an earlier start. If there is one, the ceremony is done at once. */
 export const open = (
   claim: GenesisClaim,
   self: { readonly id: HashHex; readonly sign: Sign },

@@ -1,18 +1,18 @@
-/** What is known of the validators before the start: how many votes decide. */
+/** Reports the size of the quorum before the start. */
 import { readFileSync } from 'node:fs';
 import { quorum } from '#proto/consensus/quorum.ts';
 import { parseGenesis } from '#proto/genesis.ts';
 import { actorsOf, type TopologyNote, type TopologyView } from '#runtime/topology/view.ts';
 
-/** Voting power of all validators; undefined while it is not known, since the file is not there. */
+/** Returns the total voting power, or undefined if it is unknown because the genesis file is missing or invalid. */
 const votesOf = (topology: TopologyView): number | undefined => {
   const { create, file } = topology.genesis;
   try {
     const genesis = parseGenesis(readFileSync(file));
-    if (!genesis.ok) return undefined; // `start` says what is wrong with it
+    if (!genesis.ok) return undefined; // `start` reports the error.
     return genesis.value.validators.reduce((sum, { weight }) => sum + weight, 0);
   } catch {
-    // The first start makes it: a vote for each validator of the topology.
+    // With `create`, the first start writes a genesis that gives each validator of the topology one vote.
     return create ? actorsOf(topology, 'replica').length : undefined;
   }
 };

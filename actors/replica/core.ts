@@ -1,6 +1,6 @@
 /**
- * Binds the consensus machine to the actor: what its neighbours, peers, disk and timers say becomes its
- * events, and its effects become asks, frames and io. It decides nothing about agreement itself.
+ * Binds the consensus machine to the actor. Input from other actors, peers, the disk and timers becomes events of the
+ * machine, and its effects become requests, frames and io. This file makes no consensus decisions.
  */
 import { fromHex, hex } from '#proto/bytes.ts';
 import type { AnchorProof } from '#proto/consensus/anchor.ts';
@@ -31,10 +31,10 @@ const HEAD_RETRY_MS = 100;
 
 type Heard = Extract<Self, { kind: 'heard' }>;
 
-/** Hands an event to the machine and carries out what it says, in its order. */
+/** Passes an event to the machine and carries out the resulting effects in order. */
 const tell = (state: State, event: Event, fx: Fx, atMs: number): void => {
   const { machine } = state;
-  if (machine === undefined) return; // before its start the machine hears nothing: peers repeat
+  if (machine === undefined) return; // Events before the start are dropped, because peers resend.
   const effects: Effect[] = [];
   advance(machine, event, (effect) => effects.push(effect), atMs);
   for (const effect of effects) carryOut(state, effect, fx, atMs);
@@ -108,7 +108,7 @@ const persisted = (state: State, seq: Seq, fx: Fx, atMs: number): void => {
 
 const taken = (message: Extract<Self, { kind: 'taken' }>, fx: Fx): void => {
   const { build, result } = message;
-  // Without an answer of the mempool the leader still proposes: an empty block keeps the chain going.
+  // The leader proposes even if the mempool does not answer, because an empty block keeps the chain going.
   const candidates = result.ok ? result.value.transactions : encodeTransactions([]);
   fx.ask(
     executor,
@@ -139,7 +139,7 @@ const built = (state: State, message: Extract<Self, { kind: 'built' }>, fx: Fx, 
   tell(state, { kind: 'built', request, block: block.value, reason: '' }, fx, atMs);
 };
 
-/** What an executor says that has restarted, dropped the fork or is full: no judgement of the block. */
+/** These reasons mean that the executor has restarted, evicted the fork or is overloaded, not that the block is invalid. */
 const TRANSIENT: ReadonlySet<string> = new Set(['unknown-parent', 'unknown-block', 'busy']);
 
 const outcomeOf = ({ ok, reason }: { readonly ok: boolean; readonly reason: string }): Outcome =>
@@ -185,7 +185,7 @@ const committed = (
 const served = (state: State, message: Extract<Self, { kind: 'served' }>, fx: Fx): void => {
   const { to, fromHeight, blocksMax, result } = message;
   state.serving.delete(to);
-  if (!result.ok) return; // the peer asks another one
+  if (!result.ok) return; // The peer will ask another validator.
   const chain = decodeCommittedList(result.value.blocks);
   const committed = chain.map((one) => ({ block: blockOf(one), proof: toAnchor(one.proof) }));
   const selection = selectForSync(committed, blocksMax);
@@ -200,7 +200,7 @@ const served = (state: State, message: Extract<Self, { kind: 'served' }>, fx: Fx
 
 const linked = (state: State, message: Extract<Self, { kind: 'linked' }>, fx: Fx): void => {
   const { to, fromHeight, selection, result } = message;
-  // Fewer while the executor still commits up to the anchor: the peer asks again.
+  // Headers are missing while the executor is still committing up to the anchor. The peer will ask again.
   if (!result.ok || result.value.headers.length < selection.linkCount) return;
   const links = result.value.headers.map((bytes) => {
     const header = decodeHeader(bytes);
@@ -236,7 +236,7 @@ const status = (state: State, message: Status, fx: Fx): void => {
   });
 };
 
-/** The ceremony's messages end here, all others at the machine. */
+/** Routes genesis messages to the ceremony and all others to the machine. */
 const heard = (state: State, { from, message }: Heard, fx: Fx, atMs: number): void => {
   if (message.kind === 'genesis-ready' || message.kind === 'genesis-certificate') {
     return ceremony(state, { kind: 'heard', from, message }, fx);
@@ -244,7 +244,7 @@ const heard = (state: State, { from, message }: Heard, fx: Fx, atMs: number): vo
   tell(state, { kind: 'message', from, message }, fx, atMs);
 };
 
-/** The machine is not made before the committee has agreed on its genesis: so nothing is voted on before. */
+/** The machine is created only after the committee has agreed on the genesis, so no vote can be cast before that. */
 const ceremony = (state: State, event: CeremonyEvent, fx: Fx): void => {
   if (tellCeremony(state, event, fx)) askHead(fx);
   noteJoined(state);
@@ -266,7 +266,7 @@ const peer = (state: State, { id, connected }: Extract<Self, { kind: 'peer' }>, 
   if (connected) ceremony(state, { kind: 'connected', peer: id }, fx);
 };
 
-/** Ready to serve: that does not wait for the others. */
+/** The replica signals that it is ready without waiting for its peers. */
 const opened = (state: State, message: Extract<Self, { kind: 'opened' }>, fx: Fx): void => {
   state.opened = message;
   fx.signal({ kind: 'ready' });
@@ -325,7 +325,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
   }
 };
 
-/** Own admitted transactions, for every peer: whoever leads next has them. */
+/** Broadcasts transactions that this validator has admitted, so that the next leader has them. */
 const forward = (state: State, transactions: Uint8Array, fx: Fx): void => {
   const txs = decodeTransactions(transactions);
   if (!txs.ok) throw new Error(`our own ingest's transactions do not decode: ${txs.error}`);

@@ -1,4 +1,4 @@
-/** The machine's effects as asks of the neighbours, frames to the peers, timers and io. */
+/** Turns the machine's effects into requests to other actors, frames to peers, timers and io. */
 import { fromHex } from '#proto/bytes.ts';
 import { type AnchorProof, decodeAnchor, encodeAnchor } from '#proto/consensus/anchor.ts';
 import { encodeBlock } from '#proto/consensus/block.ts';
@@ -39,7 +39,7 @@ export const toAnchor = (proof: Uint8Array): AnchorProof => {
 
 const askBuild = (state: State, build: BuildRequest, fx: Fx): void => {
   const { blockTxMax, blockBytesMax } = state.opened!;
-  // Twice a block: the best of the mempool may stand in the uncommitted block below, which the builder skips.
+  // Take enough for two blocks, because the best candidates may be in the uncommitted parent, and the builder skips those.
   const maxTransactions = Math.min(2 * blockTxMax, BLOCK_TX_MAX);
   fx.ask(
     ingest,
@@ -61,7 +61,7 @@ const askCommits = (blocks: readonly IdentifiedBlock[], proof: AnchorProof, fx: 
   }
 };
 
-/** One request of a peer at a time: each costs megabytes, and an honest peer waits for its answer. */
+/** Serves one request for each peer at a time. A request costs megabytes, and an honest peer waits for its answer. */
 const serveSync = (state: State, effect: Extract<Effect, { kind: 'serve-sync' }>, fx: Fx): void => {
   const { to, fromHeight, blocksMax } = effect;
   if (state.serving.has(to)) return;
@@ -93,7 +93,7 @@ const persist = (effect: Extract<Effect, { kind: 'persist' }>, fx: Fx): void => 
   fx.io('persist', { seq, record, block, incarnations });
 };
 
-/** One effect of the machine, in the words of the kernel. */
+/** Carries out one effect of the machine through the actor runtime. */
 export const carryOut = (state: State, effect: Effect, fx: Fx, atMs: number): void => {
   switch (effect.kind) {
     case 'persist':
@@ -134,7 +134,7 @@ export const carryOut = (state: State, effect: Effect, fx: Fx, atMs: number): vo
         from: effect.from,
       });
     case 'count-pending':
-      return; // core.ts answers it: an event, not an effect on the world
+      return; // core.ts answers this effect with a `txs-ready` event.
     case 'evidence': {
       const tx = { kind: 'misbehaviour', bytes: encodeEvidence(effect.evidence) } as const;
       fx.log('warn', 'proof of misbehaviour', {

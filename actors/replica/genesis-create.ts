@@ -1,6 +1,6 @@
 /**
- * What `start` needs before the system: the pinned genesis and the keys. With `genesis.create` they are made
- * under dataDir at the first start; that is for one process on loopback. Else they are read and compared.
+ * Prepares the pinned genesis and the keys before `start` runs the actors. With `genesis.create`, which is meant for
+ * one process on loopback, they are created under dataDir at the first start. Otherwise they are read and checked.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
@@ -23,18 +23,18 @@ import type { Prepared } from '#runtime/cli/command.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import type { ReplicaConfig } from './config.ts';
 
-/** Messages a minute that validators take from a producer: the rate limit of a detector is 100 a second. */
+/** The messages a minute that validators accept from a producer. A detector limits itself to 100 a second. */
 export const QUOTA_PER_MINUTE = 12_000;
 const LOOPBACK = /^\/ip4\/127\.|^\/ip6\/::1\//;
 
-/** File of a key by its name in a configuration. */
+/** Resolves a key name from the configuration to its file. */
 export const keyFile = (dataDir: string, key: string): string =>
   isAbsolute(key) ? key : join(dataDir, 'keys', key);
 
-/** Where the hash of a genesis file that was made here is pinned. */
+/** The file that pins the hash of a locally created genesis file. */
 export const pinFile = (genesisFile: string): string => `${genesisFile}.sha256`;
 
-/** The key pair in that file under <dataDir>/keys; it is made where there is none. */
+/** Reads the key pair from its file under <dataDir>/keys, and creates it if it does not exist. */
 export const keyOf = (dataDir: string, key: string): KeyPair => keyPairIn(keyFile(dataDir, key));
 
 type Producer = { readonly name: string; readonly role: ProducerRole; readonly key: string };
@@ -79,7 +79,7 @@ const makeGenesis = (view: TopologyView): Genesis => {
 const pin = (file: string, genesis: Genesis): void =>
   writeWhole(pinFile(file), `${hex(configHash(genesis, crypto))}\n`);
 
-/** A replica has a folder of its own before it does anything. */
+/** Whether any replica has run here. A replica's folder is created before it does anything else. */
 const hasBegun = (view: TopologyView): boolean =>
   actorsOf(view, 'replica').some(({ path }) =>
     existsSync(join(view.node.dataDir, ...path.split('.'))),
@@ -92,7 +92,7 @@ const create = (view: TopologyView): Result<Prepared, string> => {
     return err(`genesis.create is for loopback only, and ${place}: give genesis.file and .sha256`);
   }
   const { file } = view.genesis;
-  // A first start that died between the two is taken up: no validator has begun with another genesis.
+  // Resume a first start that died between writing the genesis and its pin. No validator can have used another genesis yet.
   if (existsSync(file) && !existsSync(pinFile(file)) && !hasBegun(view)) {
     const genesis = parseGenesis(readFileSync(file));
     if (genesis.ok) pin(file, genesis.value);

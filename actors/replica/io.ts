@@ -1,4 +1,4 @@
-/** The replica's contact with the world: its disk and its peers. Frames are decoded here, once. */
+/** The replica's disk and network io. Frames are decoded here, once. */
 import { isAbsolute, join } from 'node:path';
 import { crypto, readPrivateKey, readSeed } from '#native/crypto.ts';
 import { readGenesis } from '#native/genesis-file.ts';
@@ -35,7 +35,7 @@ const peersOf = (config: ReplicaConfig, committee: Committee, self: string): rea
 const keyFile = (config: ReplicaConfig, port: IoPort<Self>): string =>
   isAbsolute(config.key) ? config.key : join(port.node.dataDir, 'keys', config.key);
 
-/** Who this replica is; a key that genesis does not know by this name is refused. */
+/** Loads this replica's identity. Throws if its key is not the one that the genesis lists under its name. */
 const identityOf = (config: ReplicaConfig, port: IoPort<Self>, committee: Committee) => {
   const file = keyFile(config, port);
   const pair = readPrivateKey(file);
@@ -50,8 +50,8 @@ const identityOf = (config: ReplicaConfig, port: IoPort<Self>, committee: Commit
 };
 
 /**
- * The certificate of an earlier start. One of another configuration means that the genesis file or the data folder has
- * been exchanged: with it this validator would vote in a chain that its committee has not agreed on.
+ * Loads the certificate of an earlier start. Throws if it is for another configuration, which means that the genesis file or
+ * the data folder was replaced. The validator would otherwise vote in a chain that its committee has not agreed on.
  */
 const keptCertificate = (store: ReplicaStore, claim: GenesisClaim, committee: Committee) => {
   const certificate = store.certificate();
@@ -67,7 +67,7 @@ const keptCertificate = (store: ReplicaStore, claim: GenesisClaim, committee: Co
 
 type Deliver = (message: Self) => void;
 
-/** False where the mailbox does not take the message. */
+/** Decodes and delivers a frame. Returns false if the mailbox does not accept the message. */
 const hear = (
   port: IoPort<Self>,
   from: string,
@@ -81,7 +81,7 @@ const hear = (
   return true;
 };
 
-/** The streams to the other validators; what they say is decoded before it becomes a message. */
+/** Opens the streams to the other validators. Their frames are decoded before they enter the mailbox. */
 const peerNetwork = (
   config: ReplicaConfig,
   port: IoPort<Self>,
@@ -97,7 +97,7 @@ const peerNetwork = (
     frameBytesMax: MESSAGE_BYTES_MAX,
     queueFramesMax: config.queueFramesMax,
     queueBytesMax: config.queueBytesMax,
-    // A suspected peer may just be busy: dialling it anew would cost both of us more.
+    // A suspected peer may just be busy, and reconnecting would add load on both sides.
     silenceMs: SILENCE_FACTOR * config.heartbeatMs * config.heartbeatsMissedMax,
     onFrame: (from, bytes, traceparent) =>
       shares.within(from, bytes.length, () => hear(port, from, bytes, traceparent)),
@@ -110,7 +110,7 @@ const peerNetwork = (
 
 type Write = Commands['persist'];
 
-/** Records of one moment cost one fsync: the newest holds what the earlier ones said. */
+/** Writes of one event loop turn share one fsync. Only the newest safety record is stored, as it supersedes the others. */
 const joinedWrites = (store: ReplicaStore, deliver: Deliver) => {
   let waiting: Write[] = [];
   let writing: Promise<void> | undefined;
@@ -153,7 +153,7 @@ export const io: Io<ReplicaConfig, Self, Commands> = async (config, port) => {
   };
   const certificate = keptCertificate(store, claim, committee);
   const deliver: Deliver = (message) => {
-    // Losing the word that a record is durable would stop the replica for good.
+    // Losing a `persisted` message would stall the replica permanently.
     if (!port.deliver(message)) throw new Error('the mailbox of the replica is full');
   };
   const peers = peersOf(config, committee, self.id);

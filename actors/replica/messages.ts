@@ -1,4 +1,4 @@
-/** What the replica actor hears, keeps and asks of its io: the types that its files share. */
+/** The types of the replica actor's messages, state and commands. */
 import type { Committee } from '#proto/consensus/committee.ts';
 import type { GenesisCertificate } from '#proto/consensus/genesis-ready.ts';
 import type { Header } from '#proto/consensus/header.ts';
@@ -21,14 +21,14 @@ import type { Loaded } from './store.ts';
 export type Incoming = MessagesTo<typeof replica>;
 export type Status = Extract<Incoming, { kind: 'status' }>;
 
-/** What io knows at the start; all but the committed head, which the executor knows. */
+/** The data that io loads at the start. The committed head comes from the executor instead. */
 export type Opened = {
   readonly id: HashHex;
   readonly sign: Sign;
   readonly committee: Committee;
   readonly genesis: Header;
   readonly configHash: HashHex;
-  /** Of an earlier start, verified; null before the ceremony is over. */
+  /** The verified certificate of an earlier start, or null if the ceremony has not finished. */
   readonly certificate: GenesisCertificate | null;
   readonly acceptanceSkewMs: number;
   readonly blockTxMax: number;
@@ -95,7 +95,7 @@ export type Commands = {
   keepCertificate: GenesisCertificate;
   /** Sends the stored block of this hash to a peer, if there is one. */
   serveStored: { readonly to: HashHex; readonly hash: HashHex };
-  /** So much of a peer's share of the mailbox is free again (shares.ts). */
+  /** Frees `units` of a peer's share of the mailbox (shares.ts). */
   release: { readonly peer: HashHex; readonly units: number };
   /** `to` null: every peer. */
   send: { readonly to: HashHex | null; readonly frame: Uint8Array };
@@ -115,11 +115,11 @@ export type State = {
   readonly connected: Set<HashHex>;
   /** Peers for which the executor is reading blocks. */
   readonly serving: Set<HashHex>;
-  /** Stays true: what becomes of the others later says nothing of this one. */
+  /** Whether this replica has been in a connected quorum. It stays true, because peers that fail later are not its fault. */
   joined: boolean;
-  /** The operator has been told that this clock is behind the chain. */
+  /** Whether the local clock has been reported as being behind the chain. */
   isClockBehind: boolean;
-  /** Own proposals on their way: block hash to when it was sent, for the commit latency. */
+  /** The send times of this replica's uncommitted proposals by block hash, to measure the commit latency. */
   readonly proposed: Map<HashHex, number>;
   pending: { readonly count: number; readonly latestMs: number };
 };

@@ -1,9 +1,9 @@
-/** What the machine notes, as counters, levels and log lines. */
+/** Turns the machine's notes into counters, gauges and log lines. */
 
 import type { Note, Standing } from './machine/events.ts';
 import type { Fx, State } from './messages.ts';
 
-/** Own proposals whose commit is awaited; older ones are forgotten first. */
+/** The limit on own uncommitted proposals that are tracked. The oldest is dropped first. */
 const PROPOSED_MAX = 256;
 const MS_PER_S = 1000;
 
@@ -18,12 +18,12 @@ const committed = (
   const sentAtMs = state.proposed.get(note.hash);
   if (sentAtMs === undefined) return;
   state.proposed.delete(note.hash);
-  // The last, empty block of a burst is committed by the next burst: its wait is no latency of anybody's.
+  // The empty block that ends a burst is committed only by the next burst. It delays no transaction, so it is not measured.
   if (note.txCount === 0) return;
   fx.emit('commit_latency_seconds', (atMs - sentAtMs) / MS_PER_S);
 };
 
-/** What `status` says of a validator's part in the committee. */
+/** The text that `status` shows for each standing of a validator. */
 export const STANDINGS: { readonly [standing in Standing]: string } = {
   newcomer: 'newcomer: a quorum has not confirmed yet that its key is new',
   member: 'member',

@@ -1,6 +1,6 @@
 /**
- * Header times only grow, and a validator votes for none that is ahead of its clock. So one whose clock is behind the chain
- * waits, and its operator has to hear why.
+ * Header times only increase, and a validator does not vote for a block that is ahead of its clock. A validator whose
+ * clock is behind the chain therefore waits, and this check reports the reason to its operator.
  */
 import type { Fx, State } from './messages.ts';
 

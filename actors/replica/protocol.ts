@@ -1,22 +1,22 @@
 /**
- * What a replica hears from its own companions. Peers speak to it over libp2p, not through this mailbox.
- * One replica a validator branch; it alone signs consensus messages.
+ * The messages that a replica receives from local actors. Peers reach it over libp2p, not through this
+ * address. Each validator branch has one replica, which is the only actor that signs consensus messages.
  */
 import { address, blob, bool, f64, question, str, u32 } from '#runtime/actor.ts';
 
 export const replica = address('replica', {
   /**
-   * From ingest: `count` admitted, uncommitted transactions exist. Ends the idle state. `latestMs` is the latest header time
-   * with which a block can carry all of them; 0: none waits.
+   * Ingest reports `count` admitted, uncommitted transactions, which ends the idle state. `latestMs` is the
+   * latest header time at which a block can carry all of them, or 0 if there is no limit.
    */
   pending: { count: u32, latestMs: f64 },
-  /** From ingest: own admitted transactions for every peer. CBOR list of [kindCode, bytes]. */
+  /** Ingest sends admitted transactions to be forwarded to every peer, as a CBOR list of [kindCode, bytes]. */
   forward: { transactions: blob },
   /**
-   * `committee` is JSON: [{id, name, weight, leader}]. Views and heights are safe integers. `genesis` says how far the
-   * ceremony is: `agreed`, or `waiting: ...`, each with the validators that are refused, by name and reason. `joined`:
-   * once since its start it had agreed on the genesis and stood, itself included, in a connected quorum. `standing`:
-   * `member`, or `newcomer: ...` or `observer: ...` with the reason; '' before it has read its chain.
+   * `committee` is JSON: [{id, name, weight, leader, connected}]. Views and heights are safe integers. `genesis` is
+   * `agreed` or `waiting: ...`, followed by the refused validators and the reasons. `joined` is true if, at some time
+   * since its start, the replica had agreed on the genesis and was part of a connected quorum. `standing` is `member`,
+   * or `newcomer: ...` or `observer: ...` with the reason; it is '' until the replica has read its chain.
    */
   status: question(
     {},

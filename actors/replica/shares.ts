@@ -5,24 +5,24 @@
 import type { HashHex } from '#proto/consensus/shape.ts';
 import type { Commands, Self } from './messages.ts';
 
-/** In units: a frame is one, and one more for each `UNIT_BYTES`. The mailbox has room for 100 shares. */
+/** A share in units. A frame costs one unit, plus one for each `UNIT_BYTES`. The mailbox has room for 100 shares. */
 const SHARE_MAX = 256;
 const UNIT_BYTES = 64 << 10;
 
 type Share = {
-  /** Taken, and not known to be handled. */
+  /** The units that were delivered and are not yet known to be handled. */
   used: number;
-  /** Of those, what no `heardSoFar` follows yet. */
+  /** The part of `used` that no `heardSoFar` message covers yet. */
   unmarked: number;
 };
 
 export type Shares = {
-  /** Calls `take` if the peer has room. False where it has none, or `take` says false. */
+  /** Calls `take` if the peer's share has room. Returns false if it has none, or if `take` returns false. */
   readonly within: (peer: HashHex, frameBytes: number, take: () => boolean) => boolean;
   readonly release: (handled: Commands['release']) => void;
 };
 
-/** The core answers each `heardSoFar` with `release`: by then it has handled what came before. */
+/** The core answers each `heardSoFar` with `release`, which shows that it has handled all earlier messages. */
 export const peerShares = (deliver: (message: Self) => boolean): Shares => {
   const shares = new Map<HashHex, Share>();
   const shareOf = (peer: HashHex): Share => {
@@ -37,7 +37,7 @@ export const peerShares = (deliver: (message: Self) => boolean): Shares => {
       const units = isTaken ? 1 + Math.floor(frameBytes / UNIT_BYTES) : 0;
       share.used += units;
       share.unmarked += units;
-      // At half of the share, so that a peer whose messages are handled in time never waits.
+      // `heardSoFar` is sent at half of the share, so that a peer whose messages are handled in time never waits.
       const isDue = share.unmarked >= SHARE_MAX / 2;
       if (isDue && deliver({ kind: 'heardSoFar', peer, units: share.unmarked })) share.unmarked = 0;
       return isTaken;

@@ -44,28 +44,28 @@ export type Loaded = {
   readonly blocks: readonly StoredBlock[];
   /** 32 random bytes, the same for as long as the folder exists. */
   readonly nonce: HashHex;
-  /** One of each validator, the first that was written. */
+  /** For each validator, the first incarnation that was stored. */
   readonly incarnations: readonly Incarnation[];
 };
 
 export type ReplicaStore = {
-  /** Throws when a record or an incarnation is there and is not readable. */
+  /** Throws if the stored safety record or an incarnation cannot be decoded. */
   load(): Loaded;
-  /** The newest record, and every block and incarnation that came with it or before. */
+  /** Writes the newest safety record, together with the blocks and incarnations added since the last write. */
   write(
     record: DurableRecord,
     blocks: readonly StoredBlock[],
     incarnations?: readonly Incarnation[],
   ): void;
-  /** null where none of this hash is stored above the committed height, or it does not read. */
+  /** Returns null if no block with this hash is stored above the committed height, or if it cannot be decoded. */
   block(hash: HashHex): StoredBlock | null;
-  /** null before the genesis ceremony is over. Throws when one is there and is not readable. */
+  /** Returns null before the genesis ceremony is over. Throws if the stored certificate cannot be decoded. */
   certificate(): GenesisCertificate | null;
   keepCertificate(certificate: GenesisCertificate): void;
   close(): void;
 };
 
-/** A record that does not read is never taken for none: the replica could vote twice. */
+/** A corrupt safety record must never be treated as missing, because the replica could then vote twice. */
 const recordOf = (file: string, bytes: Uint8Array, crypto: Crypto): DurableRecord => {
   const record = decodeRecord(bytes, crypto);
   if (record.ok) return record.value;
@@ -74,7 +74,7 @@ const recordOf = (file: string, bytes: Uint8Array, crypto: Crypto): DurableRecor
   );
 };
 
-/** Made once; what this returns is on the disk. */
+/** Returns the folder's nonce, and creates it on first use. The nonce is on disk before it is returned. */
 const nonceIn = (store: Store): HashHex => {
   const read = store.statement<[], { readonly nonce: Uint8Array }>('SELECT nonce FROM folder');
   const known = read.get()?.nonce;

@@ -1,4 +1,4 @@
-/** The commands of `cli.ts`, a line each. */
+/** A one-line summary of each command in `cli.ts`. */
 export const summaries = {
   keygen: 'create an Ed25519 key pair, or show the public key of one',
   genesis: 'create a genesis file from public keys, or show the hash of one',

@@ -1,4 +1,4 @@
-/** Keys and the genesis of a cluster, made at its first start in one folder: for one machine and for trying out. */
+/** Creates a cluster's keys and genesis in one folder at its first start. This is meant for trials on one machine. */
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { crypto } from '#native/crypto.ts';
@@ -17,7 +17,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { keyOf, pinFile, QUOTA_PER_MINUTE } from '../genesis-create.ts';
 import { VALIDATORS } from './plan.ts';
 
-/** Each process has its own key in its own folder, and no other. */
+/** The folder of each process holds only that process's key. */
 const publicKey = (folder: string, member: string, key: string): string =>
   hex(keyOf(path.join(folder, member), key).publicKey);
 
@@ -46,7 +46,7 @@ const genesisOf = (folder: string): Genesis => {
   };
 };
 
-/** The genesis file and its hash; both are made, with every key, where they are not there yet. */
+/** Returns the genesis file and its hash. If the file does not exist, it is created together with all keys. */
 export const prepareChain = (
   folder: string,
 ): Result<{ readonly file: string; readonly sha256: string }, string> => {

@@ -46,7 +46,7 @@ type Wanted = {
 
 const portOf = (text: string | undefined, otherwise: number, name: string) => {
   const port = Number(text ?? otherwise);
-  // Six processes follow each other from it.
+  // The six processes use consecutive ports, starting with this one.
   const isOne = Number.isInteger(port) && port > 0 && port < 65_530;
   return isOne ? ok(port) : err(`--${name} takes a port, 1..65529, not ${text}`);
 };
@@ -93,7 +93,7 @@ const say =
 
 type Services = { readonly members: readonly Member[]; readonly stop: () => Promise<void> };
 
-/** Broker, database, keys and genesis, and from them what each process is started with. */
+/** Prepares the keys, genesis, broker and database, and derives the arguments of each process from them. */
 const prepare = async (wanted: Wanted, io: CliIo): Promise<Result<Services, string>> => {
   const { folder, ...rest } = wanted;
   const genesis = prepareChain(folder);

@@ -4,7 +4,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 export const VALIDATORS = ['v1', 'v2', 'v3', 'v4'] as const;
 
 export type ClusterSettings = {
-  /** Absolute; each process has a folder of its name in it. */
+  /** An absolute path. Each process has a subfolder named after it. */
   readonly folder: string;
   readonly brokers: readonly string[];
   readonly database: string;
@@ -12,11 +12,11 @@ export type ClusterSettings = {
   /** kind or kind:path, as `--source` takes it. */
   readonly source: string;
   readonly backend: string;
-  /** The first validator listens here for the others, the next one above it. */
+  /** The peer port of the first validator. The other validators use the following ports. */
   readonly port: number;
-  /** The API of the detector; the other processes follow it. */
+  /** The API port of the detector. The other processes use the following ports. */
   readonly apiPort: number;
-  /** Settings of single processes, in order; they win over what a cluster gives. */
+  /** Settings of single processes, in order. They override the cluster's settings. */
   readonly set: readonly MemberSetting[];
 };
 
@@ -29,14 +29,14 @@ export type Member = {
   readonly topology: 'detector' | 'validator' | 'enforcer';
   readonly dataDir: string;
   readonly apiPort: number;
-  /** What follows `start <topology file>`. */
+  /** The arguments after `start <topology file>`. */
   readonly args: readonly string[];
 };
 
-/** In the order in which they start; the detector is last, so that nobody misses its first word. */
+/** The processes in start order. The detector is last, so that the others do not miss its first message. */
 export const memberNames: readonly string[] = [...VALIDATORS, 'enforcer', 'detector'];
 
-/** `<name>.<path>=<value>`. The error is a sentence. */
+/** Parses `<name>.<path>=<value>`. The error is a message for the user. */
 export const memberSetting = (text: string): Result<MemberSetting, string> => {
   const [, member, line] = /^([^.=]+)\.([^=]+=.*)$/s.exec(text) ?? [];
   if (member === undefined || line === undefined) {
@@ -64,7 +64,7 @@ const ownSets = (settings: ClusterSettings, name: string): string[] => {
   return name === 'enforcer' ? [`enforcer.config.backend=${settings.backend}`] : [];
 };
 
-/** Port of the API of a process: that of the detector is the first. */
+/** Returns the API port of a process. The detector has the first one. */
 const apiPortOf = ({ apiPort }: ClusterSettings, name: string): number =>
   apiPort + ['detector', ...VALIDATORS, 'enforcer'].indexOf(name);
 

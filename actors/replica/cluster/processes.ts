@@ -1,6 +1,6 @@
 /**
- * The processes of a cluster: started, shown, started again when they end, stopped in order. Each is a child that
- * dies with this process, in a process group of its own: Ctrl-C reaches it through us, so the order holds.
+ * Starts the processes of a cluster, shows their output, restarts them and stops them in order. Each child dies with
+ * this process. It has its own process group, so Ctrl-C reaches only this process, which keeps the shutdown order.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
@@ -16,7 +16,7 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 
 const AGAIN_FIRST_MS = 1000;
 const AGAIN_LAST_MS = 10_000;
-/** A process that lasted so long begins anew with the shortest pause. */
+/** The restart delay is reset for a process that has run this long. */
 const STEADY_MS = 60_000;
 const STOP_MS = 30_000;
 const LAST_LINES_MS = 5000;
@@ -24,14 +24,14 @@ const LAST_LINES_MS = 5000;
 export type Say = (name: string, text: string) => void;
 
 export type Processes = {
-  /** Resolves with a sentence when one cannot be started at all. */
+  /** Resolves with the reason when a process cannot be started at all. */
   readonly failed: Promise<string>;
-  /** The detector first, then all others at once; SIGKILL after 30 s. */
+  /** Stops the detector first and then all others at once. A process gets SIGKILL after 30 s. */
   readonly stop: () => Promise<void>;
   readonly kill: () => void;
 };
 
-/** A log line of a node as a person reads it; anything else as it is. */
+/** Formats a node's JSON log line for people. Other lines are returned unchanged. */
 export const readable = (line: string): string => {
   try {
     const {
@@ -64,7 +64,7 @@ const startOne = ({ topology, args }: Member, hear: (line: string) => void): Chi
     {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       detached: true,
-      // As the launcher does: with the channel the child notices our death (runtime/main.ts).
+      // As with the launcher, the child notices through the IPC channel when this process dies (runtime/main.ts).
       env: { ...process.env, PINNED_NODE: process.execPath },
     },
   );
@@ -82,7 +82,7 @@ const ended = (child: ChildProcess): Promise<void> =>
     else child.once('exit', () => resolve());
   });
 
-/** Ended, and its last lines heard; whoever else holds its output open is not waited for. */
+/** Waits for the child's exit and its last output. The second wait is bounded, because another process may hold the pipes. */
 const heardOut = async (child: ChildProcess): Promise<void> => {
   const heard = new AbortController();
   child.once('close', () => heard.abort());
@@ -98,7 +98,7 @@ const end = async (child: ChildProcess): Promise<void> => {
   clearTimeout(timer);
 };
 
-/** `isReady` is asked when a process ends: one that never was ready will not be next time. */
+/** `isReady` is called when a process exits. One that never became ready is not restarted, because it would fail again. */
 export const startProcesses = (
   members: readonly Member[],
   say: Say,

@@ -1,4 +1,4 @@
-/** How the processes of a cluster are, asked over their APIs; and how one of them is restarted. */
+/** Checks the readiness of a cluster's processes through their APIs, and restarts single processes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { err, ok, type Result } from '#proto/result.ts';
 import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
@@ -19,7 +19,7 @@ const get = async ({ apiPort, dataDir }: Api, route: string): Promise<unknown> =
     const { status, body } = await readApi(apiSocket(dataDir), url, ANSWER_MS);
     if (status === 200) return body;
   } catch {
-    // Not there yet, or not any more: that is what is being asked.
+    // The process is not running yet or has stopped, which is an expected result of this check.
   }
   return undefined;
 };
@@ -31,13 +31,13 @@ type Consensus = {
   readonly committee: readonly { readonly connected: boolean }[];
 };
 
-/** A validator is ready with a quorum; here all are meant to run, and the next one may be whichever. */
+/** Readiness needs only a quorum. A rolling restart needs all peers connected, because any of them may be stopped next. */
 const hasAllOthers = async (place: RunningMember): Promise<boolean> => {
   const consensus = (await get(place, 'consensus/overview')) as Consensus | undefined;
   return consensus?.committee.every((one) => one.connected) ?? false;
 };
 
-/** Ready, and a validator not before the others have it back. */
+/** Whether the process is ready and, if it is a validator, connected to all its peers. */
 const isBack = async (place: RunningMember): Promise<boolean> =>
   (await isReady(place)) && (place.topology !== 'validator' || (await hasAllOthers(place)));
 
@@ -50,7 +50,7 @@ const untilTrue = async (look: () => Promise<boolean>, withinMs: number): Promis
   return false;
 };
 
-/** Resolves with the names that are not ready after `withinMs`; `told` hears of each that is. */
+/** Calls `told` for each process that becomes ready. Resolves with the names that are not ready after `withinMs`. */
 export const awaitReady = async (
   places: readonly RunningMember[],
   told: (name: string) => void,
@@ -73,7 +73,7 @@ export const awaitReady = async (
   return late;
 };
 
-/** The process of the node on this data folder; undefined when none answers. */
+/** Returns the process id of the node on this data folder, or undefined if no node answers. */
 export const pidOf = async (dataDir: string): Promise<number | undefined> => {
   try {
     const node = await connectControl(dataDir);
@@ -83,13 +83,13 @@ export const pidOf = async (dataDir: string): Promise<number | undefined> => {
       node.close();
     }
   } catch {
-    return undefined; // it does not run, or not yet
+    return undefined; // The node has stopped or is still starting.
   }
 };
 
 /**
- * Ends one process (it drains first) and waits until whoever keeps it has started it again and it is back: a
- * validator among the others. The error is a sentence.
+ * Stops one process gracefully, and waits until the cluster has restarted it and it is ready. A
+ * validator must also have reconnected to its peers. The error is a message for the user.
  */
 export const restartOne = async (place: RunningMember): Promise<Result<number, string>> => {
   const { name, dataDir } = place;

@@ -1,4 +1,4 @@
-/** The broker and the database that a cluster runs on, where none are given: started here and stopped with it. */
+/** Starts a broker and a database for a cluster if none are given. They stop with the cluster. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import {
   chmodSync,
@@ -21,9 +21,9 @@ export type Service<T> = { readonly value: T; readonly stop: () => Promise<void>
 type Say = (text: string) => void;
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
-/** Where `npm run kafka` and most brokers for trying out listen. */
+/** The address on which `npm run kafka` and most development brokers listen. */
 const HERE = { host: '127.0.0.1', port: 9092 } as const;
-/** The first time, Kafka itself is fetched. */
+/** The timeout is long because the first run downloads Kafka. */
 const BROKER_MS = 300_000;
 const DATABASE_MS = 60_000;
 const STOP_MS = 20_000;
@@ -37,12 +37,12 @@ const stopped = async (child: ChildProcess, signal: NodeJS.Signals): Promise<voi
   const gone = new Promise<void>((resolve) => {
     child.once('exit', () => resolve());
   });
-  // Its whole group: what npm or the server has started goes with it.
+  // The signal goes to the whole process group, so that the children of npm or the server stop too.
   const tell = (name: NodeJS.Signals): void => {
     try {
       process.kill(-(child.pid as number), name);
     } catch {
-      // It ended by itself meanwhile.
+      // The process has already exited.
     }
   };
   tell(signal);
@@ -56,7 +56,7 @@ const hasScript = (name: string): boolean => {
     readonly scripts?: { readonly [name: string]: string };
   };
   const program = manifest.scripts?.[name]?.split(' ').at(-1);
-  // The published package names it and does not hold it.
+  // The published package lists the script but does not contain its file.
   return program !== undefined && existsSync(path.join(ROOT, program));
 };
 
@@ -72,7 +72,7 @@ const isOpen = (host: string, port: number): Promise<boolean> =>
     socket.once('timeout', () => give(false));
   });
 
-/** The broker that runs on this machine already, else that of `npm run kafka`. */
+/** Uses the broker that already runs on this machine, or else starts one with `npm run kafka`. */
 export const startBroker = async (say: Say): Promise<Result<Service<string>, string>> => {
   if (await isOpen(HERE.host, HERE.port)) {
     return ok({ value: `${HERE.host}:${HERE.port}`, stop: async () => undefined });
@@ -80,7 +80,7 @@ export const startBroker = async (say: Say): Promise<Result<Service<string>, str
   return hasScript('kafka') ? runBroker(say) : err('no broker is given: use --brokers host:port');
 };
 
-/** `npm run kafka`: its first line with an address is where the broker is. */
+/** Runs `npm run kafka`, and takes the first address in its output as the broker's address. */
 const runBroker = (say: Say): Promise<Result<Service<string>, string>> => {
   const child = spawn('npm', ['run', '--silent', 'kafka'], {
     cwd: ROOT,
@@ -122,7 +122,7 @@ const postgresBin = (): string | undefined => {
 
 type Owner = { readonly uid?: number; readonly gid?: number };
 
-/** PostgreSQL refuses to run as root: there it runs as the user `postgres`. */
+/** PostgreSQL refuses to run as root, so root runs it as the user `postgres`. */
 const owner = (): Owner => {
   if (process.getuid?.() !== 0) return {};
   const lines = readFileSync('/etc/passwd', 'utf8').split('\n');
@@ -146,7 +146,7 @@ const cluster = (bin: string, folder: string, as: Owner): void => {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (as.uid !== undefined && as.gid !== undefined) {
     chownSync(folder, as.uid, as.gid);
-    // Its parent is ours alone; the server has to get through it to its own folder, and sees nothing else.
+    // The parent folder is private. The server must be able to traverse it to reach its own folder, but not to list it.
     chmodSync(path.dirname(folder), 0o711);
   }
   const how = ['--no-locale', '-E', 'UTF8', '-A', 'trust', '-U', 'cybermesh'];
@@ -154,7 +154,7 @@ const cluster = (bin: string, folder: string, as: Owner): void => {
   execFileSync(path.join(bin, 'initdb'), [...how, '-D', path.join(folder, 'data')], options);
 };
 
-/** A server of our own in `folder`, reachable through a socket in it and over no network. */
+/** Starts a private PostgreSQL server in `folder`. It listens only on a Unix socket in that folder. */
 export const startDatabase = async (folder: string): Promise<Result<Service<string>, string>> => {
   const bin = postgresBin();
   const hint = 'use --database postgres://user@host/database';
