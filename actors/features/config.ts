@@ -3,7 +3,7 @@ import { WINDOW_DEFAULTS } from './windows/settings.ts';
 
 const port = z.int().min(0).max(65_535);
 
-/** What the windows count apart, and how much they may remember. */
+/** The ports that the windows treat specially, and the limits on their memory. */
 const windows = z.strictObject({
   hostsMax: z
     .int()

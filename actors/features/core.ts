@@ -67,26 +67,26 @@ export type State = {
   epoch: number;
   capture: string;
   isRecorded: boolean;
-  /** Of the newest output batch of this epoch; 0 = none yet. */
+  /** The sequence number of this epoch's newest output batch; 0 = none yet. */
   seq: number;
-  /** Of windows.dropped and windows.late, what has been reported. */
+  /** The values of `windows.dropped` and `windows.late` that were last reported. */
   dropped: number;
   late: number;
-  /** Whether the log has said that only one direction is heard. */
+  /** Whether the warning that only one direction is captured has been logged. */
   isOneWay: boolean;
   /** The second at which this epoch began to watch a network; 0 before its first traffic, and for a recording. */
   watchedSecond: number;
-  /** Of the life or the epoch before, until the traffic goes on. */
+  /** The relations from before the restart or from the previous epoch. They are held here until live traffic resumes. */
   inherited: Relations | undefined;
   isEnding: boolean;
 };
 
-/** A crash costs the relations that have begun within so long. */
+/** A crash loses the relations that were learnt since the last save. */
 const SAVE_EVERY_MS = 600_000;
 
 const NOTHING: FlowBatch = { count: 0, vectors: new Float32Array(0), columns: new Uint8Array(0) };
 
-/** Leaves out rows that are not 79 finite numbers, except those of exporters, which say that they cannot be. */
+/** Drops rows that are not 79 finite numbers. Rows that are marked as exported are kept, because exporters lack some features. */
 const onlyVectors = (batch: FlowBatch): FlowBatch => {
   if (areFinite(batch.vectors.subarray(0, batch.count * FEATURE_COUNT))) return batch;
   const good: number[] = [];
@@ -105,7 +105,7 @@ const onlyVectors = (batch: FlowBatch): FlowBatch => {
   return { count: good.length, vectors, columns };
 };
 
-/** What ends with a batch: its file, and with the last file everything. */
+/** Whether a batch is the last of its file (`flush`), and the last of the whole source (`end`). */
 type Ending = { readonly flush: boolean; readonly end: boolean };
 const GOES_ON: Ending = { flush: false, end: false };
 
@@ -126,7 +126,7 @@ const send = (state: State, flows: FlowBatch, { flush, end }: Ending, fx: Fx): v
     end,
     isRecorded: state.isRecorded,
   } as const;
-  // The ensemble first: it must know a batch before the first verdict on it.
+  // The ensemble gets the batch first, because it must know a batch before any verdict on it arrives.
   const isFileEnd = state.isRecorded && flush;
   fx.tell(ensemble, {
     ...batch,
@@ -142,7 +142,7 @@ const send = (state: State, flows: FlowBatch, { flush, end }: Ending, fx: Fx): v
   if (windows > 0) fx.emit('windows', windows);
 };
 
-/** Hands out what is ready. The last batch says what ends, and is there for that alone where it must. */
+/** Sends all finished flows and windows. The last batch carries `ending`, and is sent empty if an end must be announced. */
 const handOut = (state: State, flows: readonly FlowBatch[], ending: Ending, fx: Fx): void => {
   const waiting = [...flows];
   const isSaid = ending.end || (ending.flush && state.isRecorded);
@@ -155,7 +155,7 @@ const handOut = (state: State, flows: readonly FlowBatch[], ending: Ending, fx: 
   }
 };
 
-/** Undefined where there is nothing that a later epoch could go on with, or nothing new. */
+/** The relations to save or to pass on to a later epoch. Undefined if no live traffic has added to them. */
 const learnt = ({ windows, watchedSecond, inherited }: State): Relations | undefined =>
   watchedSecond === 0 || inherited !== undefined ? undefined : relationsOf(windows, watchedSecond);
 
@@ -173,7 +173,7 @@ const followNetwork = (state: State, batch: Batch): void => {
   state.inherited = undefined;
 };
 
-/** Begins anew where the message is of a newer epoch; false where it is of an older one. */
+/** Resets the state for a message of a newer epoch. Returns false for a message of an older epoch. */
 const isCurrent = (state: State, message: Batch, fx: Fx): boolean => {
   if (message.epoch < state.epoch) {
     fx.emit('stale_batches', 1);
@@ -182,7 +182,7 @@ const isCurrent = (state: State, message: Batch, fx: Fx): boolean => {
   if (message.epoch > state.epoch) {
     state.inherited ??= learnt(state);
     state.watchedSecond = 0;
-    // Clearing tables that were never used would make the system give memory to all of them.
+    // Clearing tables that were never used would make the operating system allocate all their pages.
     if (state.isUsed) {
       state.meter.reset();
       resetWindows(state.windows);
@@ -220,13 +220,13 @@ const passed = (state: State, message: Batch, fx: Fx): void => {
 const onPackets = (state: State, message: Packets, fx: Fx): void => {
   const view = recordsOf(message.packets);
   let begun = 0;
-  // One after the other: the code of both at once does not fit the processor's cache.
+  // The meter and the windows run in separate loops, because their code together does not fit the CPU cache.
   for (let row = 0; row < message.count; row++) {
     if (state.meter.packet(view, row)) begun += 1;
   }
   for (let row = 0; row < message.count; row++) {
     observePacket(state.windows, view, row);
-    // A second may close with many records at once: they go on before the next one has no room.
+    // Closing a second may produce many records. They are sent early, so that the next second has room for its own.
     if (pendingWindows(state.windows) > WINDOWS_MAX / 2) send(state, NOTHING, GOES_ON, fx);
   }
   if (message.flush) {
@@ -249,10 +249,10 @@ const onRows = (state: State, message: Rows, fx: Fx): void => {
   const view = recordsOf(message.columns);
   let packets = 0;
   for (let row = 0; row < message.count; row++) {
-    // Without addresses a row is nobody's: all of them would be one host that talks to itself.
+    // Rows without addresses are skipped, because they would all count as one host that talks to itself.
     const marks = FLOW.get.marks(view, row);
     const isKnown = (marks & FLOW_MARK.addressUnknown) === 0;
-    // The flow in which something was asked is told by another row.
+    // An excerpt describes a request. The flow that carried the request has its own row.
     const isFlow = (marks & FLOW_MARK.excerpt) === 0;
     if (isKnown && isFlow) observeFlow(state.windows, view, row, vectors);
     else if (isExchange(view, row)) observeExchange(state.windows, view, row);
@@ -260,12 +260,12 @@ const onRows = (state: State, message: Rows, fx: Fx): void => {
     if (pendingWindows(state.windows) > WINDOWS_MAX / 2) send(state, NOTHING, GOES_ON, fx);
   }
   if (message.flush) flushWindows(state.windows);
-  // Only the windows need them, and engines may run on other machines.
+  // Only the windows need the login hashes. They are removed because the engines may run on other machines.
   const columns = withoutLogins(message.columns, message.count);
   const flows = { count: message.count, vectors, columns };
   handOut(state, message.count > 0 ? [flows] : [], message, fx);
   if (packets > 0) fx.emit('packets', packets);
-  // Of flows, only those of logs show it; the collector judges each router by itself.
+  // Only flows from logs reveal a one-way capture here. The collector checks each router separately.
   if (message.count > 0 && isOfLog(view, 0)) tellDirections(state, fx);
 };
 

@@ -8,7 +8,7 @@ import type { FeaturesConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
 import type { Relations } from './windows/relations.ts';
 
-/** The file is gzip, for its checksum, of 32-bit words: this version, the first and the last second, and the tables. */
+/** The file holds 32-bit words: this version, the first and the last second, and the tables. Gzip provides a checksum. */
 const VERSION = 1;
 const HEAD_WORDS = 3;
 const UNPACKED_BYTES_MAX = 16 << 20;

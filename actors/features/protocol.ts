@@ -15,7 +15,7 @@ export const features = address('features', {
     form,
     /** `kind:base name` of what is read in this epoch, or the kind alone. */
     capture: str,
-    /** All of it was there before reading began: nothing is late, however long it takes. */
+    /** The whole source existed before reading began, so nothing is late however long processing takes. */
     isRecorded: optional(bool),
     /** The file ends here: every open flow and window is finished. */
     flush: bool,
@@ -36,8 +36,8 @@ export const features = address('features', {
     end: bool,
   },
   /**
-   * What two addresses have sent and got around a time, Unix ms by the clock of the traffic; '' asks for nobody. JSON:
-   * `Traffic`, windows/history.ts.
+   * The traffic that `source` sent and `target` received in a span of capture time (Unix ms). An address of '' is skipped. The answer
+   * is `Traffic` (windows/history.ts) as JSON.
    */
   traffic: question({ source: str, target: str, fromMs: f64, toMs: f64 }, { json: blob }),
 });

@@ -17,7 +17,7 @@ A later verdict replaces an earlier one. explain and the API show the latest, an
   --reason text      is stored with the verdict
   --set path=value   set anything in the tree, as at the start of the node`,
   changes: () => '',
-  // Every start of a node loads this file, and judges nothing.
+  // The import is lazy, because every node loads this file at its start without running the command.
   run: async (args, io) => (await import('./judging/command.ts')).run(args, io, judge),
 };
 

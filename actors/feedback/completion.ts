@@ -1,6 +1,6 @@
 /**
- * When a finite run is complete: its source has ended, all that it caused has a final state and an acknowledgement,
- * and SQL has the blocks that say so.
+ * Decides when a finite run is complete: its source has ended, its anomalies have a final state, its policies are acknowledged, and
+ * SQL has the corresponding blocks.
  */
 import type { Answered } from '#runtime/actor.ts';
 import { persistence } from '../persistence/protocol.ts';
@@ -16,10 +16,10 @@ const isSettled = ({ drained, busCaughtUp, ledger }: State): boolean =>
   unacked(ledger) === 0 &&
   unseenPolicies(ledger) === 0;
 
-/** After the end of the source, and then in doubling steps. */
+/** The first log line comes this long after the source has ended. The time doubles for each further line. */
 const TELL_FIRST_MS = 30_000;
 
-/** Says what a finite run still waits for, where that takes long. */
+/** Logs what a finite run is still waiting for, if the wait is long. */
 export const tellOpen = (state: State, fx: Fx, atMs: number): void => {
   const { drained, complete: isComplete, busCaughtUp, ledger, waiting } = state;
   if (!drained || isComplete) return;
@@ -41,7 +41,7 @@ const complete = (state: State, fx: Fx): void => {
   fx.signal({ kind: 'complete' });
 };
 
-/** Called whenever something has changed, and by each sweep: a projector that is behind is asked again then. */
+/** Called after every change and for each sweep, so that a lagging projector is asked again. */
 export const completeIfSettled = (state: State, fx: Fx, atMs: number): void => {
   if (state.complete || !isSettled(state)) return;
   if (state.config.projectionWaitMs === 0) return complete(state, fx);
@@ -51,7 +51,7 @@ export const completeIfSettled = (state: State, fx: Fx, atMs: number): void => {
   fx.ask(persistence, { kind: 'status' }, { kind: 'projector' }, STATUS_DEADLINE_MS);
 };
 
-/** Newest height that f+1 validators have told. */
+/** The newest height on which f+1 validators agree. */
 const newestHeight = ({ ledger }: State): number =>
   Math.max(0, ...[...ledger.heights.values()].filter((e) => e.policies >= 0).map((e) => e.height));
 

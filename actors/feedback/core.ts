@@ -56,7 +56,7 @@ const opened = (state: State, message: Opened, fx: Fx): void => {
   for (const [id, final] of message.finished) ledger.finished.set(id, final);
   state.roles = roleBook(message.genesis);
   for (const topic of HEARD) {
-    // Not the group's mark: another detector of this name may have read what is missing here.
+    // The group's committed offset is not used, because another detector in this group may have read records missing here.
     state.reading.subs[topic].positions = message.positions[topic];
     pollTopic(state, topic, fx);
   }
@@ -77,12 +77,12 @@ const save = (state: State, fx: Fx): void => {
 
 const onSaved = (state: State, records: readonly Finished[], fx: Fx, atMs: number): void => {
   saved(state.reading, records, fx);
-  // Those that the bound had stopped go on; the others have their question open already.
+  // Resumes the topics that were paused at the limit. The others already have a fetch pending.
   for (const topic of HEARD) pollTopic(state, topic, fx);
   completeIfSettled(state, fx, atMs);
 };
 
-/** Deadlines pass, settled blocks are forgotten, levels are shown. */
+/** Applies deadlines, forgets settled blocks and updates the gauges. */
 const sweep = (state: State, fx: Fx, atMs: number): void => {
   const { ledger, config } = state;
   for (const anomaly of [...ledger.open.values()]) {
@@ -103,7 +103,7 @@ const sweep = (state: State, fx: Fx, atMs: number): void => {
   fx.after(pauseMs, { kind: 'sweep' }, 'sweep');
 };
 
-/** The topic has been read to the end that it had after the last publish. */
+/** Checks whether the anomalies topic has been read up to its end offsets after the last publish. */
 const onEnds = (state: State, result: Answered<typeof bus, 'ends'>, fx: Fx, atMs: number): void => {
   if (!result.ok) return;
   const { marks } = state.reading.subs.anomalies;

@@ -22,7 +22,7 @@ import type { LifecycleState } from './protocol.ts';
 import { type Commands, type Finished, HEARD, type HeardTopic, type Self } from './state.ts';
 import { MIGRATIONS, STORE_FILE } from './store.ts';
 
-/** What agents said is kept for the longest time that a policy of the ladder lasts, and as long again. */
+/** Acknowledgements are kept for twice the longest policy duration on the escalation ladder. */
 const ACKS_KEPT_MS = 14 * 86_400_000;
 const ACKS_MAX = 1000;
 const LIST_MAX = 1000;
@@ -112,7 +112,7 @@ const reader = (store: Store, marks: ReadMarks, config: FeedbackConfig) => {
   };
 };
 
-/** An anomaly with what a person has said of it. */
+/** The view of an anomaly with its operator's verdict. */
 const judged = (anomaly: Anomaly, judgements: Judgements): AnomalyView => {
   const judgement = judgements.of(anomaly.id);
   return { ...viewOf(anomaly), ...(judgement && { judgement }) };
@@ -168,7 +168,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
     'SELECT state, count(*) AS n FROM anomalies GROUP BY state',
   );
   const deliver = (message: Self): void => {
-    // One result a question that is itself bounded: a full mailbox here is a bug, not load.
+    // Each request has one result and requests are bounded, so a full mailbox is a bug and not overload.
     if (!port.deliver(message))
       throw new Error('the mailbox of feedback has no room for its own result');
   };

@@ -1,13 +1,13 @@
 /**
- * What feedback keeps in memory: anomalies without a final state, what validators said of blocks, and the
- * policies that wait for an acknowledgement. Pure; everything changed is handed out to be made durable.
+ * The in-memory state of feedback: anomalies without a final state, the validators' reports on blocks, and policies that await an
+ * acknowledgement. The module does no I/O, and collects all changes for the caller to store.
  */
 import { NOT_CANARY } from '#proto/ack-codes.ts';
 import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { type Anomaly, believersNeeded, isTerminal, type Report, report } from './lifecycle.ts';
 import type { LifecycleState } from './protocol.ts';
 
-/** What validators say of one height; it counts when f+1 say the same. */
+/** The validators' reports on one height. They count once f+1 of them agree. */
 export type HeightWords = {
   readonly height: number;
   readonly words: { readonly validator: string; readonly said: string }[];
@@ -24,10 +24,10 @@ export type PolicyTrack = {
   acked: '' | 'applied' | 'failed';
 };
 
-/** What one agent said last of a policy. */
+/** One agent's latest acknowledgement of a policy. */
 export type AgentWord = {
   readonly policy: string;
-  /** Key (hex) and name: two agents may bear one name. */
+  /** The agent's key (hex) and name. Both are needed, because two agents may share a name. */
   readonly key: string;
   readonly agent: string;
   readonly result: 'applied' | 'failed';
@@ -36,7 +36,7 @@ export type AgentWord = {
   readonly reason: string;
   /** By the clock of the agent, Unix ms. */
   readonly atMs: number;
-  /** When it was heard here. */
+  /** When feedback received the acknowledgement. */
   readonly heardAtMs: number;
 };
 
@@ -46,7 +46,7 @@ export type Changes = {
   readonly policies: Map<string, PolicyTrack>;
   /** By policy and agent. */
   readonly acks: Map<string, AgentWord>;
-  /** Anomalies of whose policies an agent said that they hurt ordinary clients, and when that was heard, Unix ms. */
+  /** The anomalies whose policies hurt legitimate clients according to an agent, and when that report arrived, Unix ms. */
   readonly harms: Map<string, number>;
 };
 
@@ -54,11 +54,11 @@ export type Ledger = {
   readonly open: Map<string, Anomaly>;
   readonly heights: Map<number, HeightWords>;
   readonly policies: Map<string, PolicyTrack>;
-  /** Words on anomalies that are not on our side of the bus yet, by id, oldest first. */
+  /** Reports on anomalies that have not been read from the bus yet, by id, oldest first. */
   readonly early: Map<string, Report[]>;
   /**
-   * Final states by id, oldest first: what is said of these anomalies again changes nothing. `disputed`: somebody has
-   * said otherwise since, and it was told.
+   * Final states by id, oldest first. Further reports on these anomalies change nothing. `disputed` means that a validator has
+   * contradicted the final state, and that this has been logged.
    */
   readonly finished: Map<string, LifecycleState | 'disputed'>;
   /** The newest final states, true = committed, oldest first. */
@@ -66,7 +66,7 @@ export type Ledger = {
   changes: Changes;
 };
 
-/** Of what came before what it speaks of, or after it was forgotten: so much is kept, the newest. */
+/** The limit on reports and acknowledgements whose subject is not known yet or already forgotten. The newest are kept. */
 export const EARLY_MAX = 10_000;
 const HEIGHTS_MAX = 4096;
 export const FINISHED_MAX = 100_000;
@@ -114,7 +114,7 @@ const bounded = <K, V>(map: Map<K, V>, max: number): void => {
   if (map.size > max) map.delete(map.keys().next().value as K);
 };
 
-/** The final state that a validator's word speaks against, the first time that one does; it stands all the same. */
+/** Returns the final state if this report is the first to contradict it. The anomaly keeps that state. */
 export const disputes = (ledger: Ledger, id: string, word: Report): LifecycleState | undefined => {
   const final = ledger.finished.get(id);
   if (final === undefined || final === 'disputed' || word.kind === 'admitted') return undefined;
@@ -123,7 +123,7 @@ export const disputes = (ledger: Ledger, id: string, word: Report): LifecycleSta
   return final;
 };
 
-/** A validator's word on an anomaly. Words that come before the anomaly itself wait for it. */
+/** Applies a validator's report on an anomaly. A report that arrives before its anomaly is held until then. */
 export const say = (
   ledger: Ledger,
   id: string,
@@ -173,8 +173,8 @@ export const sawPolicy = (ledger: Ledger, id: string, height: number, atMs: numb
 };
 
 /**
- * An acknowledgement; one that comes before its policy is kept with it. The newest counts, but for an agent for which
- * the policy is not meant: it says nothing of what another one has done.
+ * Records an acknowledgement, even if its policy has not arrived yet. The newest one counts, except that NOT_CANARY never replaces
+ * another: an agent that the policy is not meant for knows nothing about the other agents.
  */
 export const sawAck = (
   ledger: Ledger,
@@ -192,7 +192,7 @@ export const sawAck = (
 export const unacked = (ledger: Ledger): number =>
   [...ledger.policies.values()].filter((track) => track.acked === '').length;
 
-/** Policies that committed blocks announced and nobody has published to us yet. */
+/** The number of policies that committed blocks have announced, but that have not arrived on the bus yet. */
 export const unseenPolicies = (ledger: Ledger): number => {
   const seen = new Map<number, number>();
   for (const { height } of ledger.policies.values()) seen.set(height, (seen.get(height) ?? 0) + 1);

@@ -1,6 +1,6 @@
 /**
- * The life of an anomaly in seven states, as pure functions. A state
- * that validators report counts only when f+1 distinct ones say the same: one validator moves nothing.
+ * The seven states of an anomaly's lifecycle, as pure functions. A state that validators report counts only when f+1 distinct
+ * validators agree, so a faulty one cannot change it.
  */
 import type { Band } from './learning/calibration.ts';
 import type { Judgement, LifecycleState } from './protocol.ts';
@@ -44,14 +44,14 @@ export type Anomaly = {
   height: number;
 };
 
-/** What the API shows of one. */
+/** An anomaly as the API shows it. */
 export type AnomalyView = Omit<Anomaly, 'admittedBy' | 'rejectedBy' | 'committedBy'> & {
   readonly validators: {
     readonly admitted: number;
     readonly rejected: number;
     readonly committed: number;
   };
-  /** Absent while nobody has said anything of it. */
+  /** Absent until an operator has judged the anomaly. */
   readonly judgement?: Judgement;
   /** How often such incidents were right. Absent in lists, and while too few have been judged. */
   readonly calibration?: Band;
@@ -101,7 +101,7 @@ const count = (anomaly: Anomaly, report: Report): void => {
   else once(anomaly.committedBy, report);
 };
 
-/** Counts one validator's word and moves the anomaly as far as f+1 words carry it. Returns the new states. */
+/** Counts one validator's report, and makes every transition that f+1 reports support. Returns the new states. */
 export const report = (
   anomaly: Anomaly,
   word: Report,
@@ -121,7 +121,7 @@ export const report = (
   };
   const height = word.kind === 'committed' ? word.height : 0;
   const commits = anomaly.committedBy.filter((c) => c.height === height).length;
-  // What is committed was admitted, even where that word is still on its way.
+  // A committed anomaly must have been admitted, even if those reports have not arrived yet.
   if (anomaly.admittedBy.length >= needed || (height > 0 && commits >= needed)) {
     move('ADMITTED', Math.max(anomaly.admittedBy.length, commits));
   }
@@ -138,7 +138,7 @@ export const report = (
 
 export type Deadlines = { readonly timeoutMs: number; readonly expiryMs: number };
 
-/** What time does: PUBLISHED times out without an answer, both open states expire. */
+/** Applies the deadlines: PUBLISHED times out without an answer, and both open states expire. */
 export const elapse = (
   anomaly: Anomaly,
   deadlines: Deadlines,

@@ -12,18 +12,18 @@ import type { Anomaly } from './lifecycle.ts';
 import { STATES } from './protocol.ts';
 import type { Self } from './state.ts';
 
-/** In the own store: what Redis lacks, and which Redis it was that has the rest. */
+/** Local tables for the anomalies that Redis lacks, and for the mark that identifies the Redis with all the others. */
 export const MIRROR_MIGRATION = `
   CREATE TABLE mirror_due (id TEXT PRIMARY KEY, version INTEGER NOT NULL);
   CREATE TABLE mirror_mark (id INTEGER PRIMARY KEY CHECK (id = 1), value TEXT NOT NULL);`;
 
 export const KEYS = {
   anomaly: (id: string): string => `anomaly:${id}`,
-  /** Sorted set: member the id, score the moment (Unix ms) of the transition into this state. */
+  /** A sorted set of ids, scored by the time (Unix ms) of their transition into this state. */
   timeline: (state: string): string => `anomaly:timeline:${state}`,
-  /** Hash: hour (`2026-01-31T05`, UTC) to how many came into this state in it. */
+  /** A hash from each hour (`2026-01-31T05`, UTC) to the number of anomalies that entered this state in that hour. */
   hourly: (state: string): string => `anomaly:hourly:${state}`,
-  /** What tells a filled Redis from an empty one. */
+  /** This key distinguishes a filled Redis from an empty one. */
   mark: 'anomaly:mirror',
 } as const;
 
@@ -62,7 +62,7 @@ type Mirror = {
   readonly port: IoPort<Self>;
 };
 
-/** A Redis without our mark lacks what the store takes for written. */
+/** A Redis without our mark lacks the earlier writes, so all anomalies are queued again. */
 const checkMark = async ({ store, queries, link }: Mirror): Promise<void> => {
   const ours = queries.mark.get()?.value;
   const theirs = await link.run((redis) => redis.get(KEYS.mark));
@@ -75,7 +75,7 @@ const checkMark = async ({ store, queries, link }: Mirror): Promise<void> => {
   await link.run((redis) => redis.set(KEYS.mark, mark));
 };
 
-/** One transaction of Redis. Repeats change nothing. */
+/** Writes the anomalies in one idempotent Redis transaction. */
 const writeAnomalies = ({ link, retainMs }: Mirror, anomalies: readonly Anomaly[]) =>
   link.run((redis) => {
     const multi = redis.multi();
@@ -100,7 +100,7 @@ const writeAnomalies = ({ link, retainMs }: Mirror, anomalies: readonly Anomaly[
     return multi.exec();
   });
 
-/** Counted from the timelines, so a repeat counts nothing twice. */
+/** The hourly counts are computed from the timelines, so a retry counts nothing twice. */
 const writeHours = async ({ link }: Mirror, anomalies: readonly Anomaly[]): Promise<void> => {
   const touched = new Map<string, { readonly state: string; readonly atMs: number }>();
   for (const { transitions } of anomalies) {
@@ -133,7 +133,7 @@ const forgetOld = async ({ link, retainMs, port }: Mirror): Promise<void> => {
   }
 };
 
-/** Writes until nothing is due. Rejects where Redis goes away. */
+/** Writes until nothing is due. Rejects if Redis becomes unreachable. */
 const catchUp = async (mirror: Mirror): Promise<number> => {
   const { store, queries, port } = mirror;
   let written = 0;
@@ -153,14 +153,14 @@ const catchUp = async (mirror: Mirror): Promise<number> => {
 };
 
 export type LifecycleMirror = {
-  /** Within the transaction that changes this anomaly in the own store. */
+  /** Queues an anomaly for Redis. Call this within the transaction that changes the anomaly in the local store. */
   due(id: string): void;
-  /** What is due goes to Redis, if it is there. */
+  /** Writes the queued anomalies, if Redis is connected. */
   flush(): void;
   close(): Promise<void>;
 };
 
-/** One writer at a time; what becomes due meanwhile is written behind it. */
+/** Runs one write at a time. Anomalies that are queued meanwhile are written afterwards. */
 const flusherOf = (mirror: Mirror, url: string) => {
   const { port, link } = mirror;
   let working: Promise<void> | undefined;
@@ -181,7 +181,7 @@ const flusherOf = (mirror: Mirror, url: string) => {
     forgottenMs = port.now();
     await forgetOld(mirror);
   };
-  /** A Redis that is there and takes nothing (full, read-only) is tried again after a pause. */
+  /** If Redis is reachable but rejects writes (full or read-only), they are retried after a pause. */
   const failed = (fault: unknown): void => {
     isMarked = false;
     const reason = explainRedis(fault, url);
@@ -202,7 +202,7 @@ const flusherOf = (mirror: Mirror, url: string) => {
         if (isAgain) flush();
       });
   };
-  /** Redis has come, or a pause is over: what it has is not known. */
+  /** Runs after a connect or a retry pause, when the content of Redis is unknown. */
   const anew = (): void => {
     clearTimeout(retry);
     retry = undefined;
@@ -217,7 +217,7 @@ const flusherOf = (mirror: Mirror, url: string) => {
   return { flush, anew, end };
 };
 
-/** Without settings a mirror of nothing. */
+/** Without settings, returns a mirror that does nothing. */
 export const openMirror = async (
   store: Store,
   settings: RedisSettings | undefined,

@@ -1,4 +1,4 @@
-/** What became of every anomaly: told by detection, learned from the chain, asked by the API. */
+/** Feedback tracks the outcome of every anomaly. The detector announces it, the chain decides it, and the API queries it. */
 import {
   address,
   blob,
@@ -12,7 +12,7 @@ import {
   u32,
 } from '#runtime/actor.ts';
 
-/** The life of an anomaly, in its order. */
+/** The states of an anomaly, in lifecycle order. */
 export const STATES = [
   'DETECTED',
   'PUBLISHED',
@@ -24,13 +24,13 @@ export const STATES = [
 ] as const;
 export type LifecycleState = (typeof STATES)[number];
 
-/** What people say of an incident; `expected`: it was that, and it is meant to be. */
+/** An operator's possible verdicts. `expected` means that the incident was identified correctly but is intended. */
 export const WORDS = ['right', 'wrong', 'expected'] as const;
 export type Judgement = {
   readonly word: (typeof WORDS)[number];
-  /** Who said it. */
+  /** The operator who gave the verdict. */
   readonly by: string;
-  /** '' without one. */
+  /** '' if no reason was given. */
   readonly reason: string;
   readonly atMs: number;
 };
@@ -42,22 +42,22 @@ export const feedback = address('feedback', {
   /** From the signer: a finite source has ended and all `published` of its anomalies are on the bus. */
   drained: { published: u32 },
   /**
-   * Newest first. `state` is a state's name or '' for all; `before` (Unix ms, 0 = now) pages on. `anomalies` is
-   * JSON: a list of AnomalyView (lifecycle.ts).
+   * Lists anomalies, newest first. `state` is a state's name, or '' for all. `before` (Unix ms, 0 = now) is the paging cursor.
+   * `anomalies` is a JSON list of AnomalyView (lifecycle.ts).
    */
   list: question(
     { state: str, severityMin: u32, limit: u32, before: f64 },
     { anomalies: blob, total: u32 },
   ),
   one: question({ id: str }, { found: bool, anomaly: blob }),
-  /** A person's word on an anomaly, which replaces the one before; answered when it is on the disk. */
+  /** Records an operator's verdict on an anomaly, replacing any earlier one. The answer is sent once it is on disk. */
   judge: question({ id: str, word: oneOf(...WORDS), by: str, reason: str }, { found: bool }),
   /**
-   * From the ensemble: the thresholds of its settings; answered with those that people's words have made of them. Both are
-   * JSON, {threat: threshold}.
+   * The ensemble sends its configured thresholds, and gets them back as adjusted by operators' verdicts. Both are JSON, {threat:
+   * threshold}.
    */
   thresholds: question({ configured: blob }, { inForce: blob }),
-  /** JSON: the newest word of each agent on a policy, a list of AgentWord (ledger.ts), newest first. */
+  /** Each agent's latest acknowledgement of a policy, as a JSON list of AgentWord (ledger.ts), newest first. */
   acks: question({ policy: str }, { acks: blob }),
   /** JSON: counts by state, acceptance rate, open policies. */
   summary: question({}, { json: blob }),

@@ -1,4 +1,4 @@
-/** What each record of the bus says to feedback, after its signature and its sender's role are checked. */
+/** Applies each record of the bus to feedback's state, after checking its signature and its sender's role. */
 
 import { HARMS_CLIENTS } from '#proto/ack-codes.ts';
 import { hex } from '#proto/bytes.ts';
@@ -13,7 +13,7 @@ import { type Anomaly, type Report, report } from './lifecycle.ts';
 import type { Fx, HeardTopic, State } from './state.ts';
 
 const MS_PER_S = 1000;
-/** Policies of older blocks are acknowledged without a measurement. */
+/** Commit times are kept for this many blocks. No latency is measured for the policies of older blocks. */
 const HEIGHTS_MAX = 4096;
 
 const refused = (fx: Fx, topic: HeardTopic, code: string): void => {
@@ -43,7 +43,7 @@ const context = (state: State, atMs: number) => ({
   atMs,
 });
 
-/** A word on an anomaly, and what it moved shown as counters and times. */
+/** Applies a validator's report on an anomaly, and emits counters and latencies for the resulting transitions. */
 const tell = (state: State, id: string, word: Report, record: BusRecord, fx: Fx, atMs: number) => {
   const before = state.ledger.open.get(id);
   const final = disputes(state.ledger, id, word);
@@ -62,7 +62,7 @@ const tell = (state: State, id: string, word: Report, record: BusRecord, fx: Fx,
   }
 };
 
-/** Of a payload that has been verified, and so is an object. */
+/** Reads a text field. The payload has been verified, so it is a JSON object. */
 const textOf = (payload: Uint8Array, field: string): string => {
   const value = JSON.parse(new TextDecoder().decode(payload))[field];
   return typeof value === 'string' ? value : '';
@@ -108,7 +108,7 @@ const published = (state: State, record: BusRecord, fx: Fx, atMs: number): void 
 };
 
 const validated = (state: State, record: BusRecord, fx: Fx, atMs: number): void => {
-  // Half of these are about evidence, whose fate nobody follows: a signature costs more than all else.
+  // Half of these records concern evidence, which is not tracked. They are skipped before the costly signature check.
   const said = decodeControl('evidence-request', record.value);
   if (said.ok && said.value.anomalyId === '') return;
   const event = control(state, 'evidence-request', 'evidenceRequests', record, fx);
@@ -125,7 +125,7 @@ const committed = (state: State, record: BusRecord, fx: Fx, atMs: number): void 
   if (event === undefined) return;
   const validator = hex(event.producerId);
   const said = `${hex(event.blockHash)} ${hex(event.stateRoot)}`;
-  // What an operator orders is none of the source's doing: only derived policies are waited for.
+  // A run waits only for derived policies, because an operator's policies are not caused by its source.
   const word = { validator, said, policies: event.derivedPolicyCount ?? event.policyCount };
   sayHeight(state.ledger, event.height, word, state.roles!.validators);
   noteCommit(state, event.height, record.timestampMs);
@@ -140,14 +140,14 @@ const noteCommit = ({ committedAtMs }: State, height: number, atMs: number): voi
   if (committedAtMs.size > HEIGHTS_MAX) committedAtMs.delete(committedAtMs.keys().next().value!);
 };
 
-/** By the agent's own clock, which has to agree with that of the bus. */
+/** Records an acknowledgement. Its latency is measured with the agent's clock, which must agree with that of the bus. */
 const acknowledged = (state: State, record: BusRecord, fx: Fx, atMs: number): void => {
   const event = control(state, 'policy-ack', 'policyAcks', record, fx);
   if (event === undefined) return;
   const { policyId, result, appliedAtMs } = event;
   const key = hex(event.producerId);
   const { controllerInstance: agent, errorCode: code, reason } = event;
-  // Agents of the first release tell whole seconds only.
+  // An agent that does not send `ackedAtMs` reports only whole seconds.
   const ackedAtMs = event.ackedAtMs || event.ackedAt * MS_PER_S;
   state.ledger.changes.acks.set(`${policyId} ${key} ${agent}`, {
     ...{ policy: policyId, key, agent, result, code, reason, atMs: ackedAtMs, heardAtMs: atMs },

@@ -1,4 +1,4 @@
-/** What feedback's core is told, what it remembers, and what it asks of its io. */
+/** The messages and the state of feedback's core, and its commands to its io. */
 import type { Crypto } from '#proto/crypto.ts';
 import type { Genesis } from '#proto/genesis.ts';
 import type { RoleBook } from '#proto/roles.ts';
@@ -26,7 +26,7 @@ export type AcksQuestion = Extract<Incoming, { kind: 'acks' }>;
 
 export type SummaryQuestion = Extract<Incoming, { kind: 'summary' }>;
 
-/** Which topics are heard, by the key of the subscription. */
+/** The topics that feedback reads, by subscription key. */
 export const HEARD = [
   'anomalies',
   'evidenceRequests',
@@ -39,7 +39,7 @@ export type HeardTopic = (typeof HEARD)[number];
 
 export type Opened = {
   readonly genesis: Genesis;
-  /** Where each topic is read on, by partition; never empty. */
+  /** The offsets at which each topic resumes, by partition; never empty. */
   readonly positions: { readonly [T in HeardTopic]: readonly number[] };
   readonly open: readonly Anomaly[];
   readonly heights: readonly HeightWords[];
@@ -108,9 +108,9 @@ export type State = {
   readonly crypto: Crypto;
   readonly ledger: Ledger;
   readonly reading: Reading<HeardTopic>;
-  /** Content hash (hex) to when the signer took the detection; oldest out at 10,000. */
+  /** When the signer accepted each detection, by content hash (hex). The newest 10,000 are kept. */
   readonly detected: Map<string, number>;
-  /** By height, when the bus had the first validator's word that it is committed, Unix ms; oldest out at 4,096. */
+  /** When the first commit report for each height reached the bus, Unix ms. The newest 4,096 are kept. */
   readonly committedAtMs: Map<number, number>;
   roles: RoleBook | undefined;
   /** A finite source has ended; the run is complete when all that it caused is settled. */
@@ -120,7 +120,7 @@ export type State = {
   /** Unix ms at which everything but SQL was settled; 0 before. */
   settledAtMs: number;
   asksProjector: boolean;
-  /** Since when the end of the run is waited for, Unix ms, 0 before; and after how long that is said next. */
+  /** When the wait for the end of the run began (Unix ms, 0 = not yet), and how long after that the next log line is due. */
   readonly waiting: { sinceMs: number; nextMs: number };
 };
 

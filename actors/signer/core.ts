@@ -39,7 +39,7 @@ const releaseOf = (state: State, entry: Entry, atMs: number): Release => {
   return release;
 };
 
-/** Nobody waits for further detections when none can come, or as many are there as may go at once. */
+/** The time until the next round. It is 0 if no more detections can arrive, or if `inFlightMax` of them are already waiting. */
 const untilReleaseMs = (state: State, atMs: number): number => {
   const { entries, busy, draining, ended, config } = state;
   const isWhole = draining || ended || entries.size - busy.size >= config.inFlightMax;
@@ -58,7 +58,7 @@ const pump = (state: State, fx: Fx, atMs: number): void => {
     if (state.busy.has(entry.entity) && !entry.hasFailed) continue;
     const underway = entry.hasFailed ? state.repeating : state.trying;
     if (underway.size >= inFlightMax) {
-      // Each first attempt ends soon, and this runs again then.
+      // Every first attempt ends soon, and `pump` then runs again.
       if (!entry.hasFailed) return;
       continue;
     }
@@ -105,7 +105,7 @@ const queueAgain = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
   pump(state, fx, atMs);
 };
 
-/** One part is not on its way any more. With the last one the detection is finished, or queued again. */
+/** Called when one part is no longer in flight. After the last part, the detection is finished or queued again. */
 const landed = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
   entry.underway -= 1;
   if (entry.underway > 0) return;
@@ -168,8 +168,8 @@ const onPublishAgain = (
 const END_AGAIN_MS = 5000;
 
 /**
- * Tells feedback that the source has ended and everything is published. It is told again from time
- * to time, because after a restart it would not know and wait for ever.
+ * Notifies feedback that the source has ended and everything is published. The message is repeated periodically, because a restarted
+ * feedback actor would otherwise wait for ever.
  */
 const settleEnd = (state: State, fx: Fx): void => {
   if (!state.loaded || state.accepting > 0 || state.entries.size > 0) return;
@@ -192,8 +192,7 @@ const onAccepted = (state: State, accepted: Accepted, fx: Fx, atMs: number): voi
       return pump(state, fx, atMs);
     case 'known': {
       const entry = state.entries.get(accepted.row);
-      // It was finished after the outbox was read and before this message came, so it has been
-      // published.
+      // The detection was finished between the outbox lookup and this message, so it has been published.
       if (entry === undefined) break;
       entry.epoch = epoch;
       entry.seq = seq;

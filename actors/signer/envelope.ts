@@ -18,13 +18,13 @@ import {
 import type { MessagesTo } from '#runtime/actor.ts';
 import type { signer } from './protocol.ts';
 
-/** What the ensemble hands over, and the parts of it that are repeated in the envelopes. */
+/** A detection from the ensemble, with the fields that are repeated in the envelopes. */
 export type Detection = Omit<
   Extract<MessagesTo<typeof signer>, { readonly kind: 'detection' }>,
   'kind' | 'epoch' | 'seq'
 >;
 
-/** What a message gets from the limiter: its time, and the nonces `counter` and `counter + 1`. */
+/** The time and the nonces (`counter` and `counter + 1`) that a detection gets when the limiter releases it. */
 export type Release = {
   readonly tsMs: number;
   readonly instance: number;
@@ -107,10 +107,7 @@ export const encodeSigned = ({ evidence, anomaly }: Signed) => ({
   anomaly: encodeAnomaly(anomaly),
 });
 
-/**
- * Returns what a validator would object to at first sight, so that an invalid detection is never
- * stored in the outbox.
- */
+/** Returns why a validator's format checks would reject the detection, so that an invalid one is never stored in the outbox. */
 export const problemOf = (detection: Detection, identity: Identity): string | undefined => {
   const unsigned: Identity = {
     ...identity,

@@ -12,8 +12,7 @@ import type { Accepted, Commands, Self } from './messages.ts';
 import { openSignerStore, type SignerStore } from './store.ts';
 
 const deliver = (port: IoPort<Self>, message: Self): void => {
-  // The numbers of detections on their way are bounded far below the size of the mailbox, so this
-  // is a bug.
+  // Far fewer detections can be in flight than the mailbox holds, so a full mailbox is a bug.
   if (!port.deliver(message))
     throw new Error('the mailbox of the signer is full of its own results');
 };

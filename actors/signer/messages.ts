@@ -18,10 +18,7 @@ export type Accepted = {
   readonly seq: number;
 } & (
   | { readonly outcome: 'queued'; readonly waiting: Waiting }
-  /**
-   * The same content is already waiting. When it is published, the newest epoch and seq are
-   * answered.
-   */
+  /** The same content is already in the outbox. When it is published, the answer carries the newest epoch and seq. */
   | { readonly outcome: 'known'; readonly row: number }
   | { readonly outcome: 'duplicate' }
   | { readonly outcome: 'refused'; readonly reason: string }

@@ -1,7 +1,6 @@
 /**
- * Detections that follow each other closely are released in rounds. What comes after a pause begins
- * a round and goes at once; what follows waits for the next one. Validators need hardly longer to
- * agree on several detections than on one.
+ * Detections that follow each other closely are released in rounds. The first detection after a pause begins a round and is released
+ * at once, and later ones wait for the next round. Validators need hardly longer to agree on several detections than on one.
  */
 export type Rounds = {
   readonly everyMs: number;
@@ -9,7 +8,7 @@ export type Rounds = {
   beganMs: number;
 };
 
-/** Detections of the same traffic are stored together, and become ready one after the other. */
+/** A round stays open this long, because detections of the same traffic are stored together but become ready one by one. */
 const OPEN_MS = 10;
 
 export const rounds = (everyMs: number): Rounds => ({
@@ -27,7 +26,7 @@ export const untilRound = (state: Rounds, atMs: number): number => {
   return isOver(state, atMs) || atMs - beganMs <= OPEN_MS ? 0 : everyMs - (atMs - beganMs);
 };
 
-/** Something is released: it begins a round, or belongs to the one that has begun. */
+/** Records a release, which begins a new round or joins the current one. */
 export const joinRound = (state: Rounds, atMs: number): void => {
   if (isOver(state, atMs)) state.beganMs = atMs;
 };

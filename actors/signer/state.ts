@@ -21,7 +21,7 @@ export type Entry = {
   bytes: { readonly evidence: Uint8Array; readonly anomaly: Uint8Array } | undefined;
   /** An attempt to publish it has failed. It keeps its entity busy even while it is queued again. */
   hasFailed: boolean;
-  /** What the bus does not have yet, and how much of it is on its way. */
+  /** The parts that the bus does not have yet, and how many of them are in flight. */
   left: readonly Part[];
   underway: number;
   fate: Fate;
@@ -43,8 +43,8 @@ export type State = {
   /** Entities that have a detection on its way. */
   readonly busy: Set<string>;
   /**
-   * The rows that are on their way for the first time, and those that are being repeated. Each set
-   * has at most `inFlightMax`, so that what a partition without a leader refuses holds up no others.
+   * The rows that are in flight for the first time, and those that are being retried. Each set holds at most `inFlightMax`, so that
+   * retries for a partition without a leader do not block other detections.
    */
   readonly trying: Set<number>;
   readonly repeating: Set<number>;
@@ -57,7 +57,7 @@ export type State = {
 
 const publisherOf = (topic: string, config: SignerConfig): Publisher<Message> => {
   const { publishTimeoutMs: deadlineMs, retryFirstMs, retryLastMs } = config;
-  // Nothing may wait in a publisher, where it would grow too old unnoticed.
+  // The limit covers both sets of rows, so that no message queues in a publisher, where it could expire unnoticed.
   const inFlightMax = 2 * config.inFlightMax;
   return publisher({ topic, inFlightMax, deadlineMs, retryFirstMs, retryLastMs });
 };

@@ -5,18 +5,18 @@ import { S, totalOf } from './state.ts';
 
 const { offset: P } = PACKET;
 
-/** Payload of a server up to the client's next turn, which is its certificates and little else, bytes. */
+/** These limits apply to a TLS server's payload up to the client's next message, which is mostly its certificates. */
 const LONE_BYTES_MIN = 700;
-/** A certificate and that of its issuer are never so short, even on elliptic curves and packed. */
+/** A certificate together with its issuer's is always longer, even with elliptic curves and compression. */
 const LONE_BYTES_MAX = 1_750;
 
-/** More than any server says of itself; programs that take a host over have more. */
+/** No server banner is this long, while the payloads that take over a host are longer. */
 const PUSHED_BYTES_MIN = 30_000;
 
-/** Nobody sends more before he has heard from the other side. A larger gap is that between the numbers of two connections. */
+/** No client sends more before it gets a response. A larger gap means that the sequence numbers belong to two connections. */
 const LOST_BYTES_MAX = 1 << 16;
 
-/** The first words that were seen of an initiator who was seen to begin. Where the capture lost earlier ones, their numbers are missing. */
+/** Checks the initiator's first payload in a flow with a SYN, unless a sequence gap shows that the capture lost earlier payload. */
 const heedFirstWords = (slab: Float64Array, base: number, view: DataView, at: number): void => {
   const missing =
     (view.getUint32(at + P.tcpSequence, true) - slab[base + S.firstSequence]! - 1) | 0;
@@ -28,8 +28,9 @@ const heedFirstWords = (slab: Float64Array, base: number, view: DataView, at: nu
 };
 
 /**
- * The initiator says so many bytes, which the flow has counted already. Of a connection that was open before, a single byte is a
- * keep-alive (RFC 9293, 3.8.4), and strange words may be the middle of a TLS record, until the next one begins.
+ * Checks `bytes` of payload from the initiator, which the flow has already counted. In a connection that was already open, a single
+ * byte is a keep-alive (RFC 9293, 3.8.4), and unrecognised payload may be the middle of a TLS record, as the start of the next record
+ * will show.
  */
 export const heedWords = (
   slab: Float64Array,
@@ -52,7 +53,7 @@ export const heedWords = (
     slab[base + S.clues] = clues | CLUE.unheard;
 };
 
-/** More methods in one conversation are the work of a program that takes stock. */
+/** More remote method calls in one flow indicate an inventory program. */
 const RUNS_MAX = 3;
 
 const countRun = (slab: Float64Array, base: number): number => {
@@ -60,7 +61,7 @@ const countRun = (slab: Float64Array, base: number): number => {
   return slab[base + S.runs]! > RUNS_MAX ? CLUE.often : 0;
 };
 
-/** After a TLS client has introduced itself; the flow listens until its next turn. */
+/** Measures the server's response to a TLS ClientHello, up to the client's next payload. */
 const listen = (slab: Float64Array, base: number, forward: boolean, payloadBytes: number): void => {
   if (!forward) {
     slab[base + S.helloBytes] = slab[base + S.helloBytes]! + payloadBytes;
@@ -75,7 +76,7 @@ const listen = (slab: Float64Array, base: number, forward: boolean, payloadBytes
   }
 };
 
-/** Of a web request, its name counts until the next one. */
+/** Returns the flow's clues after a new web request. A harmless path counts only until the next request. */
 const ask = (slab: Float64Array, base: number, clues: number, target: number): number => {
   const known = slab[base + S.clues]!;
   const { sends, madeUp, harmless, changing } = CLUE;
@@ -86,7 +87,7 @@ const ask = (slab: Float64Array, base: number, clues: number, target: number): n
   return (known & ~harmless) | (isChanging ? changing : 0);
 };
 
-/** Adds a packet of the flow at `base` that has clues, or payload while the flow listens. */
+/** Adds a packet to the flow at `base`. The packet has clues, or has payload while the response to a ClientHello is measured. */
 export const heedClues = (
   slab: Float64Array,
   base: number,
@@ -99,7 +100,7 @@ export const heedClues = (
   if (slab[base + S.helloBytes] !== 0) listen(slab, base, forward, payloadBytes);
   if (clues === 0) return;
   if ((clues & CLUE.hello) !== 0 && forward) slab[base + S.helloBytes] = 1;
-  // Who has called is ordered about, and not who was called; and he tells of himself, while others let him read of theirs.
+  // A bot is the initiator: it receives commands and sends its own system details. Neither clue counts in the other direction.
   if ((clues === CLUE.commands && forward) || (clues === CLUE.tells && !forward)) return;
   let known = slab[base + S.clues]!;
   if ((clues & CLUE.asks) !== 0) {
@@ -111,7 +112,7 @@ export const heedClues = (
   slab[base + S.clues] = known | clues | often | (isDisguised ? CLUE.disguised : 0);
 };
 
-/** Adds up the pings that say something else than the one before. */
+/** Adds up the payload bytes of the pings whose content differs from that of the previous ping. */
 export const heedPing = (
   slab: Float64Array,
   base: number,

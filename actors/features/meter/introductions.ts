@@ -17,39 +17,39 @@ const { offset: P } = PACKET;
 
 const PLACES_MAX = 16_384;
 const CLIENTS_MAX = 8_192;
-/** Whoever has asked for his own address has a use for it soon. */
+/** A host that has looked up its own public address uses it within this time. */
 const KNOWS_ITSELF_US = 900e6;
-/** Whoever has got an answer calls so soon, most of the time. */
+/** A host usually connects within this time after a DNS answer. */
 const SOON_US = 1e6;
 
-/** Of a host that gets answers, µs: when it has asked for its own address last (0 = never), and when for anything. */
+/** A DNS client. `ownUs` is when it last looked up its own address (0 = never), and `lastUs` when it last got any answer. */
 type Client = {
   ownUs: number;
   lastUs: number;
   lastKind: number;
-  /** Domains that do not exist, one after the other, since when, and when they were enough; µs. */
+  /** The current run of nonexistent domains: its length, its newest domain, its start, and when it last was long enough. */
   lost: number;
   lostDomain: number;
   lostSinceUs: number;
   searchedUs: number;
-  /** It has a browser. */
+  /** Whether the host runs a browser. */
   isPerson: boolean;
 };
 
-/** So many cheap names in vain within so long are no mistake of somebody who types; what is found soon after was looked for. */
+/** This many failed lookups of cheap names are a search and not typos. A name that resolves soon afterwards is its result. */
 const LOST_MIN = 3;
 const LOST_WITHIN_US = 60e6;
 const FOUND_WITHIN_US = 30e6;
 
 export type Introductions = {
-  /** Networks that a name has led to, with bits of DOUBT for what kind of name it was. */
+  /** The networks that names have resolved to, with the DOUBT bits for the kind of name. */
   readonly places: Map<number, number>;
-  /** ... and with bits of CONTEXT, where the newest name has any. */
+  /** The CONTEXT bits of the newest name for each network, if that name has any. */
   readonly contexts: Map<number, number>;
   readonly clients: Map<number, Client>;
-  /** Hosts that take part in a net in which files are shared: they talk with anybody. */
+  /** Hosts in a peer-to-peer file-sharing network, which connect to arbitrary addresses. */
   readonly sharers: Set<number>;
-  /** The capture cuts answers off, so that nobody knows where names lead. */
+  /** Whether the capture truncates DNS answers, so that their addresses are unknown. */
   isCut: boolean;
 };
 
@@ -58,7 +58,7 @@ export const newIntroductions = (): Introductions => ({
   ...{ sharers: new Set(), isCut: false },
 });
 
-/** Of several names for one place, an ordinary one counts. */
+/** If several names resolve to one network, an ordinary name takes precedence. */
 const note = (heard: Introductions, network: number, kind: number): void => {
   const { places } = heard;
   if (network === CUT_OFF) heard.isCut = true;
@@ -94,7 +94,7 @@ const clientOf = ({ clients }: Introductions, key: number): Client => {
   return client;
 };
 
-/** A name that does not exist; that of the own network is asked for with many words in front. */
+/** Counts a nonexistent domain. Repeats are skipped, because the local domain is queried with many different prefixes. */
 const heedLost = (client: Client, domain: number, timeUs: number): void => {
   if (domain === client.lostDomain) return;
   client.lostDomain = domain;
@@ -108,7 +108,7 @@ const contextOf = (question: number, { searchedUs }: Client, timeUs: number): nu
   contextOfName(question) |
   (searchedUs > 0 && timeUs - searchedUs <= FOUND_WITHIN_US ? CONTEXT.searched : 0);
 
-/** Hears a message about a name, in the packet at `at`. */
+/** Records the DNS message in the packet at `at`, if it is an answer. */
 export const hearName = (
   heard: Introductions,
   view: DataView,
@@ -123,7 +123,7 @@ export const hearName = (
   client.lastUs = timeUs;
   client.lastKind = kind;
   if ((question & QUESTION.noSuchName) !== 0) {
-    // Filters against advertising say so of any other name.
+    // Only cheap names count, because ad blockers return NXDOMAIN for all kinds of other names.
     const isCheap = (question & QUESTION.cheap) !== 0;
     if (isCheap) heedLost(client, view.getUint32(at + P.domainHead, true), timeUs);
     return;
@@ -136,16 +136,16 @@ export const hearName = (
   }
 };
 
-/** The packet at `at` belongs to such a net. */
+/** Records that the sender of the packet at `at` is in a file-sharing network. */
 export const hearSharer = ({ sharers }: Introductions, view: DataView, at: number): void => {
   if (sharers.size < CLIENTS_MAX) sharers.add(clientAt(view, at + P.source));
 };
 
-/** Whether the host with these words of an address (FlowTable) has done so by now, which its first flows could not know. */
+/** Whether the host with this address (four words of a FlowTable key) has shared files so far, maybe after its flow began. */
 export const isSharer = ({ sharers }: Introductions, words: Uint32Array): boolean =>
   sharers.has((words[3]! ^ words[1]!) >>> 0);
 
-/** What is doubtful of a flow that begins between the addresses at `from` and `to`. */
+/** The DOUBT bits of a new flow between the addresses at `from` and `to`. */
 export const doubtsOfPlace = (
   { places, clients, sharers, isCut }: Introductions,
   view: DataView,
@@ -163,7 +163,7 @@ export const doubtsOfPlace = (
   return shares | kind | (isRecent ? DOUBT.knowsItself : 0);
 };
 
-/** Hears the name by which a TLS client calls a server, or what that says of itself, for the flow at `base`. */
+/** Adds the bits for a TLS server's name, as the client or the server states it, to the flow at `base`. */
 export const heedServerName = (slab: Float64Array, base: number, question: number): void => {
   slab[base + S.doubts] = slab[base + S.doubts]! | doubtsOfName(question);
   slab[base + S.context] = slab[base + S.context]! | contextOfName(question);
@@ -183,7 +183,7 @@ const NO_BROWSER =
   DOUBT.stated;
 const UNNAMED = CLUE.nameless | CLUE.numbered;
 
-/** It has introduced itself to a server with a name as browsers do, or has looked at a page there. */
+/** Whether the client has sent a browser's ClientHello or page request to a server that it addressed by name. */
 const isBrowsing = (clues: number, doubts: number): boolean =>
   (clues & (CLUE.hello | CLUE.looks)) !== 0 &&
   (clues & (CLUE.unheard | UNNAMED)) === 0 &&
@@ -192,7 +192,7 @@ const isBrowsing = (clues: number, doubts: number): boolean =>
 const { get, set, offset: O, size: FLOW_BYTES } = FLOW;
 const TCP = 6;
 
-/** Adds to a finished flow what only its end tells: the initiator has a browser by now, or has asked for its own address meanwhile. */
+/** Adds what is known only when a flow ends: whether its initiator runs a browser, or has looked up its own address meanwhile. */
 export const hearEnd = ({ clients }: Introductions, view: DataView, row: number): void => {
   const clues = get.clues(view, row);
   if (clues === 0 || get.protocol(view, row) !== TCP) return;

@@ -44,9 +44,7 @@ export type MeterConfig = {
   readonly flowTimeoutMs: number;
   readonly activityTimeoutMs: number;
   readonly lingerMs: number;
-  /**
-   * A packet up to this much older than its flow's last is out of order; beyond it time began anew.
-   */
+  /** A packet up to this much older than its flow's last packet is reordered. An older one starts a new timeline. */
   readonly reorderMs: number;
   readonly flowsMax: number;
 };
@@ -59,11 +57,11 @@ export type FlowBatch = {
 };
 
 export type Meter = {
-  /** Adds one PACKET record; true where it begins a flow. */
+  /** Adds one PACKET record. Returns true if it begins a flow. */
   packet(view: DataView, row: number): boolean;
-  /** Full batches of finished flows, or with `all` the unfilled one, too. */
+  /** Takes the full batches of finished flows, and with `all` the partial batch too. */
   take(all: boolean): FlowBatch[];
-  /** Capture time has come to this, in microseconds: silent and ended flows leave. */
+  /** Advances the capture time and emits the idle and closed flows that are due. */
   advance(timeUs: number): void;
   /** Ends every open flow. */
   flush(): void;
@@ -75,7 +73,7 @@ const { offset: P, size: PACKET_BYTES } = PACKET;
 const TCP = 6;
 const UDP = 17;
 
-/** Finished flows are written into the same memory again and again, and leave it as copies of their own size. */
+/** Finished flows are written into reused buffers. Each batch is a copy of the filled part. */
 type Out = {
   full: FlowBatch[];
   readonly vectors: Float32Array;
@@ -122,7 +120,7 @@ const cut = (out: Out): void => {
 const queueOf = (table: FlowTable, phase: number): Queue =>
   phase >= PHASE.closedByFin ? table.ended : table.open;
 
-/** A host that shares files has often begun to talk before it showed that. */
+/** Marks the flow of a file-sharing host when it ends, because many flows begin before the host is recognised. */
 const mark = ({ table, introductions }: State, slot: number): void => {
   const { slab } = table;
   const base = slot * ROW;
@@ -145,8 +143,8 @@ const finish = (state: State, slot: number, otherwise: CloseReason): void => {
 };
 
 /**
- * Whether a flow has been silent for longer than `silenceUs`. One from before the clock was set back would never be, and would
- * hold up all flows behind it. It leaves once the new time has lasted, which that of a few stray packets does not.
+ * Whether a flow has been idle for longer than `silenceUs`. A flow from before the clock was set back would never time out and would
+ * block the queue. It is due once the new timeline has lasted a while, so that a few stray packets do not end it.
  */
 const isDue = (state: State, slot: number, silenceUs: number): boolean => {
   const { table, limits, clockUs } = state;
@@ -167,7 +165,7 @@ const sweep = (state: State): void => {
   }
 };
 
-/** The clock of the capture: the newest time seen, unless time begins anew (joined captures). */
+/** Sets the capture clock to the newest time seen, or back to the start of a new timeline, as in concatenated captures. */
 const tick = (state: State, timeUs: number): void => {
   if (timeUs > state.clockUs || state.clockUs - timeUs > state.limits.reorderUs) {
     if (timeUs < state.clockUs) state.backUs = timeUs;
@@ -176,7 +174,7 @@ const tick = (state: State, timeUs: number): void => {
   }
 };
 
-/** TCP's way to its end, after the packet was added. */
+/** Updates the TCP teardown phase after the packet was added. */
 const follow = (table: FlowTable, slot: number, bits: number): void => {
   const base = slot * ROW;
   const { slab } = table;
@@ -194,7 +192,7 @@ const follow = (table: FlowTable, slot: number, bits: number): void => {
   touch(table, slot, queueOf(table, phase), queueOf(table, next));
 };
 
-/** A later packet of this flow belongs to the next one. */
+/** Whether the flow is over, so that a packet with this time and these flags begins a new flow. */
 const isOver = (state: State, slot: number, timeUs: number, bits: number): boolean => {
   const base = slot * ROW;
   const { slab } = state.table;
@@ -205,7 +203,7 @@ const isOver = (state: State, slot: number, timeUs: number, bits: number): boole
   );
 };
 
-/** ICMP of another type and code is another conversation. */
+/** An ICMP packet begins a new flow if both its type and its code differ. */
 const isOtherIcmp = (slab: Float64Array, base: number, view: DataView, at: number): boolean => {
   const protocol = slab[base + S.protocol];
   if (protocol !== 1 && protocol !== 58) return false;
@@ -215,7 +213,7 @@ const isOtherIcmp = (slab: Float64Array, base: number, view: DataView, at: numbe
   );
 };
 
-/** What a flow cut by the flow timeout leaves to the part that follows. */
+/** The state that a flow passes on to its continuation when the flow timeout splits it. */
 type Inherited = {
   readonly reversed: number;
   readonly handshake: number;
@@ -250,7 +248,7 @@ const open = (state: State, bucket: number, bits: number, from: Inherited | unde
     finish(state, oldest, 'evicted');
   }
   const slot = insert(table, bucket);
-  // An answer without its question: the capture lost or delayed the SYN.
+  // A flow begins with a SYN-ACK if the capture lost or delayed the SYN.
   const isAnswer = (bits & TCP_FLAG.syn) !== 0 && (bits & TCP_FLAG.ack) !== 0;
   const reversed = table.reversed !== isAnswer ? 1 : 0;
   table.slab[slot * ROW + S.reversed] = from?.reversed ?? reversed;
@@ -258,7 +256,7 @@ const open = (state: State, bucket: number, bits: number, from: Inherited | unde
   return slot;
 };
 
-/** What is doubtful of a new flow before it says anything; a name is heard where somebody asks for one. */
+/** Sets the doubts and the context of a new flow from earlier DNS answers. DNS packets go to `hearName` instead. */
 const introduce = (state: State, base: number, view: DataView, at: number, forward: boolean) => {
   const { slab } = state.table;
   const [from, to] = forward ? [P.source, P.destination] : [P.destination, P.source];

@@ -12,7 +12,7 @@ const MAX = 3;
 const MIN = 4;
 const TOTAL = 5;
 
-/** Where each field begins that has so many numbers, in the order in which they lie. */
+/** Turns the sizes of consecutive fields into their offsets. */
 const placesOf = <const T extends { readonly [field: string]: number }>(
   sizes: T,
 ): { readonly [K in keyof T]: number } => {
@@ -24,7 +24,7 @@ const placesOf = <const T extends { readonly [field: string]: number }>(
   return Object.fromEntries(places) as { [K in keyof T]: number };
 };
 
-/** A bulk in one direction: what is kept of it, from its begin in a row. */
+/** The fields for the bulk transfers in one direction, as offsets from `fwdBulk` or `bwdBulk`. */
 export const BULK = placesOf({
   runPackets: 1,
   runBytes: 1,
@@ -38,8 +38,8 @@ export const BULK = placesOf({
 const BULK_SIZE = Object.keys(BULK).length;
 
 /**
- * A row: of statistics, lengths are of L4 payload, bytes; times are microseconds. A packet waits for each line of memory that it
- * touches, so first there is what all of them need, then what only those of one direction do, and last what is rare.
+ * The fields of a row. Lengths are bytes of L4 payload, and times are microseconds. Each cache line that a packet touches costs time,
+ * so the fields for all packets come first, then those for one direction, and the rarely used ones last.
  */
 const SIZES = {
   lastUs: 1,
@@ -56,20 +56,18 @@ const SIZES = {
   payloadBytes: 1,
   /** Index in HANDSHAKES. */
   handshake: 1,
-  /**
-   * Sequence number that acknowledges all the responder sent; -1 = it sent nothing to acknowledge.
-   */
+  /** The sequence number that acknowledges all that the responder has sent; -1 = nothing to acknowledge. */
   bwdNextSequence: 1,
   length: STATISTIC,
   interval: STATISTIC,
   subflows: 1,
   activeStartUs: 1,
-  /** 1 + what a TLS server has answered to the client's first words; 0 = that is over, or never was. */
+  /** 1 + the bytes that a TLS server has sent in response to the ClientHello; 0 = not being measured. */
   helloBytes: 1,
   clues: 1,
   doubts: 1,
   context: 1,
-  /** Of the initiator's newest request: its state, its beginning, and the sequence number after it (waiting.ts). */
+  /** The state and the start time of the initiator's newest request, and the sequence number after it (waiting.ts). */
   request: 1,
   requestUs: 1,
   requestEnd: 1,
@@ -117,7 +115,7 @@ const SIZES = {
   questions: 1,
   unusualQuestions: 1,
   noSuchNames: 1,
-  /** Methods that were run on another machine. */
+  /** The number of remote method calls. */
   runs: 1,
   /** Pauses that the responder ended with payload. */
   wakes: 1,
@@ -125,12 +123,12 @@ const SIZES = {
   idle: STATISTIC,
 } as const;
 
-/** Begin of each field within a row. */
+/** The offset of each field within a row. */
 export const S = placesOf(SIZES);
-/** Doubles in a row: whole lines of the cache. */
+/** The number of doubles in a row, rounded up to whole cache lines. */
 export const ROW = 8 * Math.ceil(Object.values(SIZES).reduce((sum, size) => sum + size, 0) / 8);
 
-/** How far a TCP connection is on its way to its end. */
+/** The phases of a TCP connection's teardown. */
 export const PHASE = { open: 0, firstFin: 1, bothFin: 2, closedByFin: 3, closedByRst: 4 } as const;
 
 export const observe = (slab: Float64Array, at: number, value: number): void => {

@@ -7,7 +7,7 @@ import { ROW } from './state.ts';
 
 const { offset: P, size: PACKET_BYTES } = PACKET;
 
-/** Words of a key: two addresses, the ports, the protocol. The smaller end stands first. */
+/** The 32-bit words of a key: two addresses, the ports and the protocol. The lower endpoint comes first. */
 const KEY = 10;
 const NONE = -1;
 
@@ -27,7 +27,7 @@ export type FlowTable = {
   readonly ended: Queue;
   free: number;
   used: number;
-  /** The key of the packet at hand, set by `keyOf`, and whether its source is the second end. */
+  /** The key of the current packet, set by `keyOf`, and whether its source is the second endpoint. */
   readonly key: Uint32Array;
   reversed: boolean;
 };
@@ -68,7 +68,7 @@ const grow = (table: FlowTable): void => {
   table.older = copy(table.older, new Int32Array(slots));
 };
 
-/** True where the source end of the packet is the greater one. */
+/** Whether the packet's source is the higher of its two endpoints. */
 const isReversed = (view: DataView, base: number): boolean => {
   for (let i = 0; i < 16; i += 4) {
     const a = view.getUint32(base + P.source + i, true);
@@ -148,7 +148,7 @@ export const insert = (table: FlowTable, bucket: number): number => {
   }
   const { slab, keys, key } = table;
   slab.fill(0, slot * ROW, (slot + 1) * ROW);
-  // `set` leaves compiled code, which takes longer than to write so few.
+  // For so few elements a loop is faster than `set`, which calls out of compiled code.
   for (let i = 0; i < KEY; i++) keys[slot * KEY + i] = key[i]!;
   table.chain[slot] = table.buckets[bucket]!;
   table.buckets[bucket] = slot;
@@ -181,7 +181,7 @@ export const remove = (table: FlowTable, slot: number, from: Queue): void => {
   table.size -= 1;
 };
 
-/** Writes the address of the first or second end of a flow, as they were in its key, to `to` of `view`. */
+/** Copies the address of the first or second endpoint in a flow's key to offset `to` of `view`. */
 export const writeEnd = (
   { keys }: FlowTable,
   slot: number,
@@ -193,7 +193,7 @@ export const writeEnd = (
   for (let i = 0; i < 4; i++) view.setUint32(to + i * 4, keys[from + i]!, true);
 };
 
-/** The four words of such an address: a view of the table. */
+/** The four words of an endpoint's address, as a view into the table. */
 export const wordsOf = ({ keys }: FlowTable, slot: number, second: boolean): Uint32Array => {
   const from = slot * KEY + (second ? 4 : 0);
   return keys.subarray(from, from + 4);

@@ -43,7 +43,7 @@ const flags = (slab: Float64Array, base: number, bits: number, forward: boolean)
   if (bits & TCP_FLAG.cwr) add(slab, base + S.cwr, 1);
 };
 
-/** A payload packet ends the other direction's bulk and goes on with its own. */
+/** A packet with payload ends the bulk of the other direction and continues that of its own. */
 const bulk = (
   slab: Float64Array,
   at: number,
@@ -76,8 +76,8 @@ const bulk = (
 };
 
 /**
- * Follows the initiator's proof that it reads the responder's answers (HANDSHAKES): an
- * acknowledgement of exactly what the responder has sent.
+ * Tracks the handshake (HANDSHAKES). The initiator proves that it receives the responder's packets by acknowledging exactly what the
+ * responder has sent.
  */
 const followHandshake = (
   slab: Float64Array,
@@ -146,7 +146,7 @@ const begin = (slab: Float64Array, base: number, view: DataView, at: number, tim
   slab[base + S.icmpCode] = view.getUint8(at + P.icmpCode);
 };
 
-/** A name that is asked again says nothing new; of several domains the one with most to say stays. */
+/** Counts a DNS message. A repeated name adds no bytes. Among several domains, the one with the most name bytes is kept. */
 const ask = (slab: Float64Array, base: number, view: DataView, at: number, bits: number): void => {
   if ((bits & QUESTION.answer) !== 0) {
     if ((bits & QUESTION.noSuchName) !== 0) add(slab, base + S.noSuchNames, 1);

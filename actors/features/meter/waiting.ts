@@ -14,15 +14,15 @@ const AT_ONCE_US = 2_000_000;
 
 /** Bits of `S.request`. */
 const REQUEST = {
-  /** The initiator has spoken last. */
+  /** The initiator sent the newest payload. */
   pending: 0x01,
-  /** Its newest segment began a request and did not end it. */
+  /** The initiator's newest segment began a request and did not end it. */
   unfinished: 0x02,
-  /** Over TLS it has added to a request once, after a pause, as a client does that cancels it or closes. */
+  /** The initiator has added to a TLS request once after a pause, as a client does when it cancels or closes. */
   added: 0x04,
-  /** Its window is closed. */
+  /** The initiator's receive window is zero. */
   full: 0x08,
-  /** The others are about the whole flow. */
+  /** The remaining bits describe the whole flow. */
   stalled: 0x10,
   answeredLate: 0x20,
   reused: 0x40,
@@ -73,7 +73,7 @@ const heedResponse = (slab: Float64Array, base: number, pauseUs: number): void =
   slab[base + S.request] = (state & ~OF_NEWEST) | (isSlow ? blame : 0);
 };
 
-/** A burst may fill the initiator's window for a moment. Whoever opens it again only after a pause reads slowly. */
+/** A burst may fill the initiator's window for a moment. A client that reopens it only after a pause is reading slowly. */
 const heedWindow = (slab: Float64Array, base: number, bytes: number, pauseUs: number): void => {
   const state = slab[base + S.request]!;
   if (bytes === 0) slab[base + S.request] = state | REQUEST.full;
@@ -99,7 +99,7 @@ export const heedSegment = (
   }
 };
 
-/** Bits of CONTEXT for a flow that has ended. Without its beginning, the first request may have been seen only in part. */
+/** The CONTEXT bits of a finished flow. If its SYN is missing, the first request may have been seen only in part. */
 export const pausesOf = (slab: Float64Array, base: number): number => {
   const state = slab[base + S.request]!;
   if ((state & STALLING) !== 0) return CONTEXT.stalled;

@@ -6,28 +6,28 @@
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { pairOfEquals } from './sketch.ts';
 
-/** Pairs share a place with three others, of which the oldest gives way: one that was seen lately is never lost by chance. */
+/** Each set holds four pairs and evicts the oldest, so a single collision never loses a recent pair. */
 const WAYS = 4;
 const SETS = 1 << 14;
-/** Of a pair: its print, and the second in which it was seen last. */
+/** An entry holds the fingerprint of a pair and the second in which the pair was last seen. */
 const ENTRY_WORDS = 2;
 const SET_WORDS = WAYS * ENTRY_WORDS;
-/** So long after they have talked, two hosts are strangers again. */
+/** A pair is forgotten this long after its hosts last communicated. */
 const KEPT_S = 3_600;
-/** Of one packet. */
+/** The weight of an unanswered packet from a known peer. */
 export const ACQUAINTED_WEIGHT = 1 / 16;
-/** The same where the receiver has called the sender itself, which no attacker can make it do. */
+/** The weight if the receiver has itself connected to the sender, which an attacker cannot make it do. */
 export const CALLED_WEIGHT = 1 / 256;
-/** The same of what a collector of logs or flow records gets: thousands a second are ordinary. */
+/** The weight of a datagram to a collector of logs or flow records, for which thousands a second are normal. */
 const COLLECTED_WEIGHT = 1 / 64;
-/** Of its own house, where all routers and programs may report to one. */
+/** The weight if the sender is at the collector's own site, where all routers and programs may report to one collector. */
 const REPORTED_WEIGHT = 1 / 1024;
-/** Of a SYN to a service that has answered this client before, and is away now. */
+/** The weight of a SYN to a service that has answered this client before and is now down. */
 export const RETRY_WEIGHT = 1 / 64;
 
 const V4_MAPPED = 0xffff;
 
-/** Both addresses are private, or of the same 65,536 (IPv6: of the same site). */
+/** Whether two addresses belong to one site: both are private, or in the same IPv4 /16 or IPv6 /48. */
 export const isOneHouse = (view: DataView, a: number, b: number): boolean => {
   if (isPrivateAt(view, a) && isPrivateAt(view, b)) return true;
   if (view.getUint32(a) !== view.getUint32(b) || view.getUint16(a + 4) !== view.getUint16(b + 4)) {
@@ -37,7 +37,7 @@ export const isOneHouse = (view: DataView, a: number, b: number): boolean => {
   return !isV4 || view.getUint16(a + 12) === view.getUint16(b + 12);
 };
 
-/** Of a datagram to a collector; the addresses of its sender and of the collector are at `from` and `to`. */
+/** The weight of a datagram to a collector. The sender's address is at `from`, and the collector's at `to`. */
 export const collectedWeight = (view: DataView, from: number, to: number): number =>
   isOneHouse(view, from, to) ? REPORTED_WEIGHT : COLLECTED_WEIGHT;
 
@@ -55,14 +55,14 @@ export const forgetAcquaintances = ({ words }: Acquaintances): void => {
   words.fill(0);
 };
 
-/** The sensor was away for so long, which does not count towards the hour. */
+/** Shifts all entries by the sensor's downtime, so that it does not count towards their expiry. */
 export const resumeAcquaintances = ({ words }: Acquaintances, pauseS: number): void => {
   for (let at = 1; at < words.length; at += ENTRY_WORDS) {
     if (words[at] !== 0) words[at] = words[at]! + pauseS;
   }
 };
 
-/** Both are hashes of addresses. */
+/** Records the pair of hashes `a` and `b`, in either order. */
 export const acquaint = ({ words }: Acquaintances, a: number, b: number, second: number): void => {
   const print = pairOfEquals(a, b);
   const from = setOf(words, print);

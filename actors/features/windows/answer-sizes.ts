@@ -4,13 +4,13 @@
  */
 import { isWeb, type Turn } from './turn.ts';
 
-/** Less is a refusal, or word that nothing has changed. */
+/** A smaller response is an error or a 304 Not Modified. */
 const FILE_BYTES_MIN = 1_024;
-/** Sizes of one class differ by less than a fifth, as those of a page that is made anew each time. */
+/** Sizes in one class differ by less than a fifth, as the sizes of a dynamically generated page do. */
 const CLASSES_PER_DOUBLING = 4;
-/** A few pages with their images have so many classes. */
+/** A few pages with their images span this many classes. */
 const CLASSES_MIN = 10;
-/** The largest is 16 times the smallest. The answers to a flood of searches differ, too, but by less. */
+/** The largest response must be 16 times the smallest. The responses to a flood of searches vary too, but by less. */
 const CLASSES_APART_MIN = 4 * CLASSES_PER_DOUBLING;
 
 /** The bit of the class of an answer's size; 0 where the answer is too small to be a file. */

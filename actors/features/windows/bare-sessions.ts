@@ -1,12 +1,12 @@
 /** TLS sessions in which the client sends little more than the handshake, as load and guessing tools do. */
 import type { Turn } from './turn.ts';
 
-/** The client's part of the keys, and a request without the headers and cookies of a browser. */
+/** Enough for the client's key exchange and a request without the headers and cookies of a browser. */
 const BARE_BYTES_MAX = 330;
-/** A certificate at least. */
+/** The server must have sent at least a certificate. */
 const KEYS_BYTES_MIN = 500;
 
-/** Keys cost a server a hundred times what they cost its client, who wants nothing else here. */
+/** Whether a closed session was little more than a key exchange, which costs the server 100 times as much as the client. */
 export const isBare = ({ closed, helloBytes, initiatorBytes, answerBytes }: Turn): boolean =>
   closed &&
   helloBytes > 0 &&
@@ -14,13 +14,13 @@ export const isBare = ({ closed, helloBytes, initiatorBytes, answerBytes }: Turn
   answerBytes >= KEYS_BYTES_MIN;
 
 /**
- * Each turn of a client counts as a request, also its hello and its keys. Once it has sent a real request, all three are one. Returns how
- * many were counted too much, if this segment is the one that shows it.
+ * Each turn of a client counts as a request, including its hello and its key exchange. Once it has sent a real request, the three
+ * count as one. Returns the surplus if this segment reveals the real request, and 0 otherwise.
  */
 export const handshakeTurns = (turn: Turn, payloadBytes: number): number => {
   const sinceHello = turn.initiatorBytes - turn.helloBytes;
   if (turn.helloBytes === 0 || sinceHello <= BARE_BYTES_MAX) return 0;
   if (sinceHello - payloadBytes > BARE_BYTES_MAX) return 0;
-  // A request that follows the keys at once is no turn of its own.
+  // A request that directly follows the key exchange was not counted as a separate turn.
   return turn.asked ? 2 : 1;
 };

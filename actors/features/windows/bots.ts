@@ -11,12 +11,12 @@ import type { Segment } from './segment.ts';
 import { isShared } from './shared-address.ts';
 import { isRequest, type Turn } from './turn.ts';
 
-/** No reader loads so many pages without their files, and no browser opens so many connections in vain. */
+/** No person loads this many pages without their assets, and no browser opens this many unused connections. */
 const EVENTS_MIN = 5;
 const PAGE_SHARE_MIN = 0.8;
-/** A client that loads files by FTP says more than this for each connection. */
+/** Even a client that downloads files by FTP sends more than this per connection. */
 const EMPTY_BYTES_MAX = 4;
-/** A client counts no more than this in a second. One that floods a server by itself has rules of its own, which name it. */
+/** The most that one client adds per second. A client that floods a server alone is identified by other rules. */
 const COUNTED_PER_SECOND_MAX = 6;
 
 const lately = (client: Host, second: number, counter: number): number =>
@@ -32,18 +32,18 @@ const saysNothing = (client: Host, second: number): boolean => {
   return made >= EVENTS_MIN && lately(client, second, C.payloadBytes) <= EMPTY_BYTES_MAX * made;
 };
 
-/** A client is judged once a second, by the seconds before. */
+/** Classifies a client once a second, from its traffic in the preceding seconds. */
 const judge = (client: Host, second: number): void => {
   const isAlone = !isShared(client, second);
   const allowed = (isBot: boolean): number => (isBot && isAlone ? COUNTED_PER_SECOND_MAX : 0);
   client.botSecond = second;
   client.botPagesLeft = allowed(asksOnlyForPages(client, second));
   client.botConnectionsLeft = allowed(saysNothing(client, second));
-  // Internal programs call each other like that all day.
+  // Private addresses are exempt, because internal programs repeat their requests all day.
   client.isRepeater = isRepeating(client.repeats, second) && isAlone && !isPrivate(client.address);
 };
 
-/** The usual rate of a server's repeated requests is that of about five minutes. What it has when the node starts is usual at once. */
+/** A server's baseline of repeated requests covers about five minutes. The rate at the node's start is taken as the baseline. */
 const USUAL_OVER_S = 300;
 const START_S = 30;
 const SURGE_FACTOR = 3;

@@ -5,7 +5,7 @@ import type { Host } from './host.ts';
 import { find, type HostTable } from './host-table.ts';
 import { hashAddress } from './sketch.ts';
 
-/** What a host is attacked with in few packets, and how many of each it takes at least. */
+/** The counters of attacks on a host that need few packets, each with the minimum count for an attack. */
 const ATTACKS = [
   { counter: C.requests, of: WINDOW.get.requests, countMin: 100 },
   { counter: C.handshakes, of: WINDOW.get.handshakes, countMin: 100 },
@@ -13,7 +13,7 @@ const ATTACKS = [
   { counter: C.fatalPackets, of: WINDOW.get.fatalPackets, countMin: 1 },
 ] as const;
 
-/** What a source is accused of in few packets. */
+/** The counters for which a source can be reported despite few packets. */
 const DEEDS = [
   ...ATTACKS,
   { counter: C.stalls, of: WINDOW.get.stalls, countMin: 8 },
@@ -21,7 +21,7 @@ const DEEDS = [
 ] as const;
 type Deed = (typeof DEEDS)[number];
 
-/** Whether the window has enough of these, and the peer had part in fewer than half of them. */
+/** Whether the window reaches the minimum count of `deed`, and the peer accounts for less than half of the count. */
 const isBeside = (peer: Host, deed: Deed, second: number, view: DataView, row: number): boolean => {
   const count = deed.of(view, row);
   if (count < deed.countMin) return false;
@@ -33,15 +33,15 @@ const isBeside = (peer: Host, deed: Deed, second: number, view: DataView, row: n
   return own < count / 2;
 };
 
-/** Whether most of these in the window of a destination came from others. One upload or download has more packets than a flood of requests. */
+/** Whether other peers caused most of the attack on a destination. One file transfer has more packets than a request flood. */
 export const isBystander = (peer: Host, second: number, view: DataView, row: number): boolean => {
   for (const attack of ATTACKS) if (isBeside(peer, attack, second, view, row)) return true;
   return false;
 };
 
 /**
- * Whether the busiest peer in the window of a source is not the one that it attacks. Only what stands out most counts: a flood keeps its
- * target although its source also asks a resolver for names.
+ * Whether the busiest peer in a source's window is not the host that it attacks. Only the most prominent counter is checked, so a
+ * flood keeps its target even if its source also sends DNS queries.
  */
 export const isSpared = (
   destinations: HostTable,

@@ -1,6 +1,6 @@
 /**
- * Who began a conversation, and how far it came: a bounded, set-associative table over packets. What it forgets
- * counts as new; a forgotten handshake is never completed, so its counts are lower bounds.
+ * Tracks the initiator and the state of each conversation in a bounded, set-associative table. An evicted conversation counts as new.
+ * An evicted handshake is never completed, so the counts of handshakes are lower bounds.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { type Connections, E, ENTRY_WORDS, STATE } from './conversation.ts';
@@ -13,7 +13,7 @@ import { clearTurn, newTurn, type Turn } from './turn.ts';
 
 const WAYS = 4;
 
-/** Idle for longer, a conversation is over. */
+/** A conversation that is idle for longer is over. */
 const IDLE_MAX_S = 120;
 
 /** `entries` is rounded up to a power of two. 64 bytes an entry. */
@@ -35,12 +35,12 @@ const isOver = (state: number | undefined): boolean =>
   state === STATE.left;
 
 const SNMP = 161;
-/** Instead of the hash of a login: an answer that refuses one. */
+/** A response that rejects a login has this value in place of a login hash. */
 const REFUSED = 1;
 const TCP = 6;
 const UDP = 17;
 
-/** Where a conversation begins in the words of the table; -1 where it is not there. */
+/** The offset of a conversation in `words`, or -1 if it is not in the table. */
 const find = ({ prints, words }: Connections, set: number, print: number): number => {
   for (let entry = set * WAYS; entry < (set + 1) * WAYS; entry += 1) {
     if (prints[entry] !== print) continue;
@@ -50,19 +50,20 @@ const find = ({ prints, words }: Connections, set: number, print: number): numbe
   return -1;
 };
 
-/** What has been over for so long gets no more packets. */
+/** A conversation that ended this long ago gets no more packets. */
 const SETTLED_S = 3;
 const RANK = { over: 2_000, unfinished: 1_000 } as const;
 
 /**
- * Conversations that are over give way first: a full table must not lose the attempts whose answers are on their way. Then unfinished
- * attempts do, because a flood must not wash the sessions out. Among equals it is the one that was idle longest.
+ * The eviction priority of an entry. Finished conversations go first, so that a full table keeps the attempts that await an answer.
+ * Unfinished attempts go next, so that a flood does not evict established sessions. Within a rank, the entry that has been idle
+ * longest goes first.
  */
 const dispensabilityOf = ({ words }: Connections, at: number, second: number): number => {
   const state = words[at + E.state];
   if (state === STATE.empty) return Number.MAX_SAFE_INTEGER;
   const idle = second - words[at + E.lastSecond]!;
-  // Nothing marks the end of datagrams. A question and its answer are over within seconds, and a stream is not.
+  // Datagrams have no teardown. A query and its response are over within seconds, unlike a stream.
   const isBrief = words[at + E.lastSecond]! - words[at + E.firstSecond]! < SETTLED_S;
   const hasEnded = isOver(state) || (state === STATE.answered && isBrief);
   if (idle > IDLE_MAX_S || (hasEnded && idle >= SETTLED_S)) return idle + RANK.over;
@@ -71,7 +72,7 @@ const dispensabilityOf = ({ words }: Connections, at: number, second: number): n
   return isUnfinished ? idle + RANK.unfinished : idle;
 };
 
-/** Where the conversation begins that gives way to a new one. */
+/** The offset of the entry to evict for a new conversation. */
 const victimIn = (table: Connections, set: number, second: number): number => {
   let victim = set * WAYS * ENTRY_WORDS;
   let victimAge = -1;
@@ -88,12 +89,12 @@ const victimIn = (table: Connections, set: number, second: number): number => {
 
 const { syn, ack, rst, fin, urg } = TCP_FLAG;
 
-/** The state in which a TCP conversation is that is first seen with this segment. */
+/** The initial state of a TCP conversation whose first captured segment has these flags. */
 const firstState = (flags: number): number => {
   if ((flags & rst) !== 0) return STATE.closed;
   if ((flags & syn) === 0) return STATE.lone;
   if ((flags & ack) === 0) return STATE.begun;
-  // Nobody answers a SYN like that.
+  // No stack answers a SYN with FIN or URG set.
   return (flags & (fin | urg)) === 0 ? STATE.unaskedAnswer : STATE.lone;
 };
 
@@ -103,7 +104,7 @@ const beginTcp = (table: Connections, at: number, p: Segment): void => {
   table.words[at + E.state] = state;
   turn.stray = state !== STATE.begun;
   turn.began = state === STATE.begun || state === STATE.lone;
-  // Whatever its flags: a segment of a stream acknowledges something, and mostly carries data.
+  // Only a segment with an ACK, data and no SYN is taken for the middle of a stream, whatever its other flags are.
   const isOdd = (p.tcpFlags & ack) === 0 || (p.tcpFlags & syn) !== 0;
   turn.attempt = turn.began && (isOdd || p.payloadBytes === 0);
   if (state === STATE.begun) expectPayload(table, at, p);
@@ -122,7 +123,7 @@ const begin = (
   const { turn } = table;
   const tcp = p.protocol === TCP;
   const isAnswer = tcp && firstState(p.tcpFlags) === STATE.unaskedAnswer;
-  // `fill` leaves compiled code, which takes longer than to clear so few.
+  // For so few elements a loop is faster than `fill`, which calls out of compiled code.
   for (let i = at; i < at + ENTRY_WORDS; i += 1) table.words[i] = 0;
   table.prints[at / ENTRY_WORDS] = print;
   table.words[at + E.initiator] = isAnswer ? destination : source;
@@ -136,12 +137,12 @@ const begin = (
   if (tcp) return beginTcp(table, at, p);
   table.words[at + E.state] = STATE.begun;
   turn.began = true;
-  // Of ICMP, only who asks for an echo wants something.
+  // The only ICMP message that expects an answer is an echo request.
   turn.attempt = !isIcmp(p.protocol) || p.echoRequest;
   turn.unanswered = true;
 };
 
-/** Of pings, the size of the newest one is remembered as the bytes of their initiator. */
+/** Stores the size of the newest echo request in `E.bytes`, and compares replies with it. */
 const echo = (table: Connections, at: number, p: Segment): void => {
   const { turn } = table;
   if (turn.fromInitiator) {
@@ -149,11 +150,11 @@ const echo = (table: Connections, at: number, p: Segment): void => {
   } else turn.isSwollen = p.echoAnswer && p.payloadBytes > table.words[at + E.bytes]!;
 };
 
-/** Each request is a login or none, so what was refused is the newest one. */
+/** Follows logins over UDP. Each request replaces the stored login, so a rejection refers to the newest request. */
 const logIn = (table: Connections, at: number, p: Segment): void => {
   const { turn, words } = table;
   const before = words[at + E.login]!;
-  // Whoever has the wrong name of a community hears nothing, and tries the next one.
+  // An SNMP client with a wrong community string gets no response, and tries the next string.
   if (turn.fromInitiator && p.destinationPort === SNMP) {
     if (before !== 0 && p.clientHash !== before) turn.refusedForm = p.clientHash;
   }

@@ -3,83 +3,81 @@ import type { Turn } from './turn.ts';
 
 export const STATE = {
   empty: 0,
-  /** Begun: a SYN, or a first datagram. */
+  /** A SYN or a first datagram was seen. */
   begun: 1,
   /** The other side answered. */
   answered: 2,
   /** The initiator acknowledged the responder's own sequence number: its address is real. */
   complete: 3,
   closed: 4,
-  /** First seen in its middle: its initiator is a guess. */
+  /** The conversation was first seen in midstream, so its initiator is a guess. */
   midstream: 5,
-  /** One segment out of nowhere: the middle of a stream, or a probe, or one packet of a flood. */
+  /** A single segment without a handshake: the middle of a stream, a probe, or one packet of a flood. */
   lone: 6,
-  /** An answer to a SYN that nobody has seen: it took another way, or was forged. */
+  /** A SYN-ACK whose SYN was not seen, because it took another route or was spoofed. */
   unaskedAnswer: 7,
-  /** The responder wants nothing of it. */
+  /** The attempt was refused with a reset. */
   refused: 8,
-  /** The initiator goes on, and the answers take another way. */
+  /** The initiator continues, but the responses take another route. */
   unheard: 9,
-  /** The responder goes on, and what it answers to takes another way. */
+  /** The responder continues, but the requests take another route. */
   unasked: 10,
-  /** The responder has reset it after all. */
+  /** The responder has reset the connection after the handshake. */
   reset: 11,
-  /** The responder has hung up, and nothing was heard of the initiator since. */
+  /** The responder has sent a FIN, and the initiator has sent nothing since. */
   left: 12,
 } as const;
 
 export const WAIT = {
   none: 0,
   stalled: 1,
-  /** Not yet, and the last words were those with which a web server has refused a request. */
+  /** Not stalled yet. The last payload was a web server's error response. */
   refused: 2,
-  /** By its newest words, which may still be answered. */
+  /** The client's newest payload looks like a stall, but may still be answered. */
   suspected: 3,
-  /** No, and over TLS the responder has spoken long after the handshake: it has had a whole request. */
+  /** Not stalled. The TLS server has sent data long after the handshake, so it has received a whole request. */
   served: 4,
-  /** Not yet: over TLS it has added one word after a pause, as a client does that cancels a request or closes. */
+  /** Not stalled yet. The TLS client has added a few bytes after a pause, as it does when it cancels a request or closes. */
   added: 5,
-  /** By its window, which a burst may have filled for a moment. */
+  /** The client's zero window looks like a stall, but a burst may have filled it only for a moment. */
   full: 6,
 } as const;
 
-/**
- * Words of a conversation: one line of the cache, so that a packet waits for memory once.
- */
+/** The 32-bit words of an entry. They fill one cache line, so that a packet waits for memory only once. */
 export const E = {
   state: 0,
   lastSecond: 1,
   initiator: 2,
   /**
-   * Sequence number that completes the handshake, and from then on the second in which the responder was heard last; of a lone
-   * segment, and of one side alone, what it acknowledged first. Of sound and pictures (RTP), the number of the newest datagram.
+   * The sequence number that completes the handshake, and after that the second of the responder's last packet. For a lone segment or
+   * a one-sided capture it is the first acknowledgement number, and for RTP the newest sequence number.
    */
   expected: 3,
   /** Payload of the initiator, and of the responder. */
   bytes: 4,
   answerBytes: 5,
-  /** What it speaks, of SPEECH. */
+  /** The application protocol, as a value of SPEECH. */
   speech: 6,
-  /** What the responder has said since the initiator spoke, bytes. */
+  /** The bytes that the responder has sent since the initiator's last payload. */
   answered: 7,
-  /** Whether the initiator made it wait, of WAIT. Above that are the low 29 bits of its next sequence number (stalls.ts). */
+  /** A value of WAIT in the low 3 bits, and above them the low 29 bits of the initiator's next sequence number (stalls.ts). */
   wait: 8,
   /** Logins that were refused, up to REFUSALS_MAX. */
   refusals: 9,
-  /** Of SSH, the responder's smallest segment since it has keys, up to SMALL_BYTES; one of LOGIN once somebody got in, or may have. */
+  /** For SSH, the server's smallest encrypted segment, up to SMALL_BYTES. After a certain or possible login, a value of LOGIN. */
   smallest: 10,
   /** Hash of the newest web request. */
   request: 11,
-  /** The same word of SSH: the responder's shortest answer of several segments under its keys; 0 = none yet. */
+  /** SSH reuses the word for the server's shortest encrypted response of several segments; 0 = none yet. */
   shortestAnswer: 11,
-  /** The same word of datagrams, in `weights`: the least that one of them has weighed; 0 = none yet. */
+  /** UDP reuses the word, through `weights`, for the lowest weight of any datagram so far; 0 = none yet. */
   lightest: 11,
   firstSecond: 12,
-  /** What its datagrams weigh that have no answer yet (datagrams.ts): a fraction, so it is in `weights`. */
+  /** The total weight of the unanswered datagrams (datagrams.ts). It is a fraction, so it is accessed through `weights`. */
   unheard: 13,
-  /** The same word of TCP: the sequence number with which the responder will go on; 0 = not known. */
+  /** TCP reuses the word for the responder's next sequence number; 0 = unknown. */
   answerNext: 13,
-  /** Hash of the name and the password that the newest web request brought; 0 = none. */
+  /** Hash of the user name and password in the newest request; 0 = none. */
   login: 14,
   /** Over TLS, the length of the initiator's first segment. */
   hello: 15,
@@ -89,10 +87,10 @@ export const REFUSALS_MAX = 255;
 
 export type Connections = {
   readonly sets: number;
-  /** Of each conversation, by which it is found: side by side, so that a search touches none but the right one. */
+  /** The fingerprints of the conversations. They are stored separately, so that a lookup touches only the matching entry. */
   readonly prints: Int32Array;
   readonly words: Uint32Array;
-  /** The same memory. */
+  /** A floating-point view of `words`. */
   readonly weights: Float32Array;
   readonly turn: Turn;
 };

@@ -50,29 +50,29 @@ const STAMP = 0;
 const FIRST_US = 1;
 const LAST_US = 2;
 const FIRST_COUNTER = 3;
-/** Numbers of a bucket: whole lines of the cache. */
+/** The length of a bucket, rounded up to whole cache lines. */
 export const BUCKET = 8 * Math.ceil((FIRST_COUNTER + COUNTERS.length) / 8);
 
-/** Place of each counter in its bucket. */
+/** The offset of each counter in its bucket. */
 export const C = Object.fromEntries(COUNTERS.map((name, i) => [name, FIRST_COUNTER + i])) as {
   readonly [K in Counter]: number;
 };
 
 /**
- * Numbers in a line of the cache, and of a bucket that each host has. Further lines are in use from the first packet on that adds
- * to them: until then nobody waits for their memory, in which anything may stand.
+ * The numbers in a cache line, and the width of a bucket that every host uses. Further lines come into use when a packet first adds to
+ * them. Until then they are never loaded, and may hold stale values.
  */
 const LINE = 8;
 const WIDTH_MIN = 2 * LINE;
 
-/** One bucket a second for the spans up to 10 s, one a 10 s for the span of 60 s. */
+/** Spans of up to 10 s use one bucket per second. The span of 60 s uses one bucket per 10 s. */
 export const FINE_BUCKETS = 10;
 export const COARSE_BUCKETS = 6;
 export const COARSE_SECONDS = 10;
 
 /**
- * Counters of `buckets` consecutive spans. The rings of a host begin with the spans that their buckets belong to: whoever looks
- * for some of them need not touch the others.
+ * The counters of `buckets` consecutive spans. A host's rings begin with the stamps of all their buckets, so that a search for some
+ * spans does not touch the other buckets.
  */
 export type Ring = { readonly stamps: number; readonly at: number; readonly buckets: number };
 const STAMPS = FINE_BUCKETS + COARSE_BUCKETS;
@@ -82,20 +82,20 @@ export const COARSE: Ring = {
   at: STAMPS + FINE_BUCKETS * BUCKET,
   buckets: COARSE_BUCKETS,
 };
-/** Which bucket a span has. Of whole numbers a processor finds the rest in a tenth of the time that it takes of others. */
+/** The bucket of a span. `>>> 0` makes this an integer remainder, which is ten times as fast as a floating-point one. */
 const bucketOf = ({ buckets }: Ring, stamp: number): number => (stamp >>> 0) % buckets;
 export const RING_NUMBERS = COARSE.at + COARSE_BUCKETS * BUCKET;
 
-/** The newest packets are counted in a bucket of `numbers` that begins `at`; the rings hear of them once a second. */
+/** The newest packets are counted in the bucket at offset `at` of `numbers`, which is added to the rings once a second. */
 export type Counted = {
   readonly numbers: Float64Array;
   readonly at: number;
-  /** Those of several hosts; its own begin at `ringsAt`. */
+  /** The rings of several hosts. This host's begin at `ringsAt`. */
   readonly rings: Float64Array;
   readonly ringsAt: number;
-  /** Numbers of its buckets that are in use. */
+  /** How many numbers of each bucket are in use. */
   width: number;
-  /** When anything happened that tells more than many packets do; see SLOW. */
+  /** The last second in which one of the SLOW counters changed. */
   slowSecond: number;
 };
 
@@ -107,11 +107,11 @@ export const clearCounters = (counted: Counted): void => {
   rings.fill(-1, ringsAt, ringsAt + STAMPS);
 };
 
-/** Takes the lines up to that of `counter` into use. */
+/** Zeroes the unused cache lines up to that of `counter`, and starts to use them. */
 const widen = (counted: Counted, counter: number): void => {
   const { numbers, at, rings, ringsAt, width } = counted;
   const wider = LINE * (Math.floor(counter / LINE) + 1);
-  // `fill` leaves compiled code, which takes longer than to clear so few.
+  // For so few elements a loop is faster than `fill`, which calls out of compiled code.
   for (let i = at + width; i < at + wider; i += 1) numbers[i] = 0;
   for (let bucket = ringsAt + STAMPS; bucket < ringsAt + RING_NUMBERS; bucket += BUCKET) {
     for (let i = bucket + width; i < bucket + wider; i += 1) rings[i] = 0;
@@ -119,13 +119,13 @@ const widen = (counted: Counted, counter: number): void => {
   counted.width = wider;
 };
 
-/** Adds the newest packets to the bucket of span `stamp`, which is emptied first if it still was of an older one. */
+/** Adds the newest packets to the bucket of span `stamp`, or overwrites the bucket if it holds an older span. */
 const pour = (counted: Counted, ring: Ring, stamp: number): void => {
   const { numbers, at, rings, ringsAt, width } = counted;
   const bucket = bucketOf(ring, stamp);
   const to = ringsAt + ring.at + bucket * BUCKET;
   const held = rings[ringsAt + ring.stamps + bucket]!;
-  // That span is over.
+  // The bucket already belongs to a later span.
   if (held > stamp) return;
   if (held < stamp) {
     for (let i = 1; i < width; i += 1) rings[to + i] = numbers[at + i]!;
@@ -139,13 +139,13 @@ const pour = (counted: Counted, ring: Ring, stamp: number): void => {
   }
 };
 
-/** Counters of which a few tell more than many packets. */
+/** The counters of low-rate attacks, for which a few events mean more than many packets. */
 export const SLOW = [
   ...[C.authSessions, C.probes, C.stalls, C.refusedRequests, C.swollenEchoes],
   ...[C.oddFlags, C.fatalPackets],
 ];
 
-/** Tells the rings of the newest packets: before they are read, and before packets of another second come. */
+/** Moves the current bucket into the rings. This must happen before they are read, and before another second is counted. */
 export const settle = (counted: Counted): void => {
   const { numbers, at, width } = counted;
   const second = numbers[at + STAMP]!;
@@ -192,7 +192,7 @@ export const lastUsOf = (sums: Sums): number => sums[LAST_US]!;
 export const isHeld = ({ rings, ringsAt }: Counted, ring: Ring, stamp: number): boolean =>
   rings[ringsAt + ring.stamps + bucketOf(ring, stamp)] === stamp;
 
-/** One of the first counters in the bucket of span `stamp`, which the ring holds. */
+/** Reads a counter below WIDTH_MIN from the bucket of span `stamp`. The ring must hold that span. */
 export const countIn = (
   { rings, ringsAt }: Counted,
   ring: Ring,
@@ -200,7 +200,7 @@ export const countIn = (
   counter: number,
 ): number => rings[ringsAt + ring.at + bucketOf(ring, stamp) * BUCKET + counter]!;
 
-/** One counter in the buckets stamped `from`..`to`. */
+/** The sum of one counter over the buckets stamped `from`..`to`. */
 export const sumOf = (
   { rings, ringsAt, width }: Counted,
   ring: Ring,
@@ -218,7 +218,7 @@ export const sumOf = (
   return sum;
 };
 
-/** Whether the host has had so many packets or new flows in the seconds `from`..`to`. */
+/** Whether the host has reached `packetsMin` packets or `flowsMin` new flows in the seconds `from`..`to`. */
 export const hasEither = (
   { rings, ringsAt }: Counted,
   from: number,

@@ -6,7 +6,7 @@ import type { Segment } from './segment.ts';
 
 const { syn, ack, rst, fin, urg } = TCP_FLAG;
 
-/** Each segment begins a connection, acknowledges something or resets (RFC 9293, 3.10), and none begins one and ends it. */
+/** Every valid segment has SYN, ACK or RST (RFC 9293, 3.10), and none combines SYN with FIN or RST. */
 const hasOddFlags = ({ tcpFlags, isCut }: Segment): boolean => {
   if ((tcpFlags & syn) !== 0) return (tcpFlags & (rst | fin)) !== 0;
   return (tcpFlags & (ack | rst)) === 0 && !isCut;
@@ -14,13 +14,13 @@ const hasOddFlags = ({ tcpFlags, isCut }: Segment): boolean => {
 
 const NETBIOS = 139;
 
-/** A connection that its receiver is to have with itself (land), and urgent words for NetBIOS, which knows none (WinNuke). */
+/** Detects LAND, a SYN from the receiver's own address and port, and WinNuke, urgent data for NetBIOS, which uses none. */
 const isFatal = (p: Segment): boolean =>
   (p.tcpFlags & syn) === 0
     ? (p.tcpFlags & urg) !== 0 && p.destinationPort === NETBIOS && p.payloadBytes > 0
     : p.sourcePort === p.destinationPort && p.sourceHash === p.destinationHash;
 
-/** Counts the TCP segment in hand, where it is one of them. */
+/** Counts the current TCP segment if it is crafted. */
 export const countCrafted = (
   p: Segment,
   sender: Host | undefined,

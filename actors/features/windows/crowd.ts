@@ -1,21 +1,25 @@
 /**
- * Counts the peers of a server that has more than its sketch can tell apart. Rules divide by that number, so visitors who each ask once
- * would seem to ask many times. A second sketch counts one peer in 64 (multiresolution bitmap: Estan, Varghese and Fisk, IMC 2003).
+ * Counts the peers of a server that has more than its sketch can tell apart. Rules divide by that number, so visitors who each ask
+ * once would seem to ask many times. A second sketch counts one peer in 64 (multiresolution bitmap: Estan, Varghese and Fisk, IMC
+ * 2003).
  */
 import { type Distinct, distinct, distinctWords, HEAD_WORDS, hitLately, mark } from './sketch.ts';
 
-/** Few hosts have a crowd, so the words of its sketch are allocated when one comes. */
+/** Few hosts have this many peers, so the second sketch is allocated on demand. */
 export type Crowded = { crowd: Uint32Array | undefined };
 
 const SAMPLE_BITS = 6;
 const SAMPLE: Distinct = { head: 0, at: HEAD_WORDS, slots: 512 };
 
-/** The sample begins with so many peers in a minute. It lacks them for that minute, which matters little among thousands. */
+/** Sampling starts at this many peers a minute. The sample misses those first peers, which matters little among thousands. */
 const CROWD_BEGINS = 128;
 /** Up to here the sketch of all peers is the more accurate one. */
 const COUNTED_MAX = 2_000;
 
-/** Adds a peer that the host's sketch `peers` has just counted. The low bits of a hash choose its slot, so the high ones choose the sample. */
+/**
+ * Adds a peer that the host's sketch `peers` has just counted. The low bits of a hash choose its slot, so the high ones choose the
+ * sample.
+ */
 export const samplePeer = (
   host: Crowded & { readonly words: Uint32Array; readonly wordsAt: number },
   peers: Distinct,

@@ -18,14 +18,14 @@ import { silenceWeight } from './one-way.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
-/** What runs when the sensor begins is heard within so long. */
+/** A stream that is running when the sensor starts is seen within this time. */
 const UNDER_WAY_S = 1;
-/** Between two datagrams of a stream, no more are lost. */
+/** The largest step in sequence numbers that packet loss in a stream explains. */
 const LOST_MAX = 64;
 
 /**
- * The datagram in hand continues sound, pictures or a tunnel that flowed before the sensor began, so nobody here has heard who asked for them.
- * Floods neither count their packets nor frame them as video.
+ * Whether the current datagram continues an audio, video or tunnel stream that began before the sensor started, so that its setup was
+ * not seen. Floods neither number their packets nor frame them as video.
  */
 const isStreamUnderWay = (
   { connections, segment, firstSecond }: Windows,
@@ -35,12 +35,12 @@ const isStreamUnderWay = (
   if (words[at + E.firstSecond]! - firstSecond > UNDER_WAY_S) return false;
   const ahead = segment.sequence - words[at + E.expected]!;
   words[at + E.expected] = segment.sequence;
-  // Random bytes may look like it once, and hardly twice in a row.
+  // Random bytes may look like video framing once, but hardly twice in a row.
   if (segment.sequence === UNNUMBERED_STREAM) return ahead === 0;
   return ahead > 0 && ahead <= LOST_MAX;
 };
 
-/** Who sends unanswered to a collector, an acquaintance or a service that has answered before, is hardly ever an attacker. */
+/** Unanswered datagrams to a collector, a known peer or a service that has answered before are rarely attacks, and weigh less. */
 export const weightOfEnds = (windows: Windows, view: DataView, turn: Turn): number => {
   const { sourceHash, destinationHash, destinationPort, second } = windows.segment;
   const { sourceAt, destinationAt } = windows.segment;
@@ -56,7 +56,7 @@ export const weightOfEnds = (windows: Windows, view: DataView, turn: Turn): numb
   return known ? ACQUAINTED_WEIGHT : silenceWeight(windows.border, windows.segment, view);
 };
 
-/** What the datagram in hand adds to those without an answer, at both of its ends. */
+/** The amount that the current datagram adds to the count of unanswered datagrams at both endpoints. */
 export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): number => {
   const { weights } = windows.connections;
   const at = turn.at + E.unheard;
@@ -66,7 +66,7 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
     return -before;
   }
   if (!turn.unanswered) return 0;
-  // A stream goes on for days, and what excused it is forgotten after an hour.
+  // A stream keeps its lowest weight, because it may last for days and the reason for that weight expires after an hour.
   const lightest = isStreamUnderWay(windows, turn)
     ? CALLED_WEIGHT
     : weights[turn.at + E.lightest] || 1;
@@ -77,22 +77,22 @@ export const weighDatagram = (windows: Windows, view: DataView, turn: Turn): num
 };
 
 /**
- * Services that nobody asks over the Internet, or that answer there with no more than they were asked: quotes, letters, port
- * mapper, time, directories, devices of a house, remote desktops, caches. Others, such as DNS and SNMP, have large answers for
- * honest clients, too.
+ * Services that are not used over the Internet, or whose legitimate responses there are no larger than the requests: QOTD, chargen,
+ * portmapper, NTP, CLDAP, device discovery, remote desktop and memcached. Others, such as DNS and SNMP, send large responses to
+ * legitimate clients too.
  */
 const AMPLIFIERS: ReadonlySet<number> = new Set([
   17, 19, 111, 123, 389, 1900, 3283, 3702, 10001, 11211,
 ]);
 const GROWN_TIMES = 2;
-/** Of names, only what clients seldom ask for, and what is cut into pieces (RFC 8482). */
+/** A DNS response counts only if it has a rarely used type and is large enough to be fragmented (RFC 8482). */
 const DNS = 53;
 const PACKED_BYTES_MIN = 1_400;
 const PACKED_TIMES = 10;
 
 /**
- * The datagram in hand is at least twice as large as the question that it answers, and goes to an address of the Internet: that
- * host did not ask, but somebody in its name.
+ * Whether the current datagram is at least twice as large as its request and goes to a public address. Such a request is presumed to
+ * have had a spoofed source.
  */
 export const isAmplified = (
   windows: Windows,

@@ -28,24 +28,24 @@ export const countPorts = (
   add(numbers, at + TOP_SOURCE_PORTS, sourcePort);
 };
 
-/** Counts the sender of a packet that belongs to no conversation, so that nobody else is taken for him. */
+/** Counts the sender of a packet that belongs to no conversation, so that no other peer is blamed for the packet. */
 export const countSender = (host: Host, p: Segment, view: DataView): void => {
   const place = countDealing(host, p.sourceHash, p.second);
   if (place >= 0) notePeer(host, place, view, p.sourceAt);
 };
 
-/** A flood between two ports is one flow. It weighs as its packets do, or else the client and the port with most flows would be blamed. */
+/** Weighs a flood between two ports, which is one flow, by its packets. Otherwise the peer and port with most flows are blamed. */
 export const weighFlood = ({ numbers, at }: Host, p: Segment, perSecond: number): void => {
   if (!(perSecond > 1)) return;
   addMore(numbers, at + TOP_PEERS, p.sourceHash, perSecond - 1);
   addMore(numbers, at + TOP_PORTS, p.destinationPort, perSecond - 1);
 };
 
-/** Returns the place of the peer among the heaviest ones, or a negative number. */
+/** Returns the peer's index among the heavy hitters, or a negative number. */
 export const countDealing = (host: Host, peerHash: number, second: number): number => {
   const { numbers, at, words, wordsAt } = host;
   mark(words, PEERS, peerHash, second, wordsAt);
-  // The peers of a source are compared with those that failed, whose count ends even earlier.
+  // A source needs no sample: its peers are compared with its failed peers, whose sketch saturates even earlier.
   if (host.side === 'destination') samplePeer(host, PEERS, peerHash, second);
   weigh(numbers, at, PEER_CLASSES, peerHash & (HISTOGRAM_BINS - 1));
   return add(numbers, at + TOP_PEERS, peerHash);

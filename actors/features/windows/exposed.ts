@@ -1,6 +1,6 @@
 /** Servers that have just received an exploit, and whose next connection may be its effect. */
 import { renew } from '#proto/bounded-map.ts';
-/** Servers that were asked to do something, and by which address. */
+/** Maps the hash of each such server to the address that sent the exploit. */
 export type Exposed = Map<number, { readonly by: DataView; readonly second: number }>;
 
 const EXPOSED_MAX = 1_024;

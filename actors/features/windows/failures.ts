@@ -15,28 +15,28 @@ import type { Windows } from './windows.ts';
 const TCP = 6;
 const UDP = 17;
 
-/** An answer of a service that amplifies, which nobody asked for. */
+/** Whether the current datagram, if unsolicited, looks like the response of an amplifying service. */
 export const isReflection = (windows: Windows): boolean => {
   const { protocol, sourcePort, payloadBytes } = windows.segment;
   const large = payloadBytes >= windows.settings.reflectedPayloadBytesMin;
   return protocol === UDP && large && windows.reflectorPorts.has(sourcePort);
 };
 
-/** What a reflector is made to send is no attempt of its own; but from the port of a service to the same one, equals ask equals. */
+/** A reflected response is not an attempt by the reflector. With equal ports, however, it is a request between peers. */
 const isAnswerToAnother = (windows: Windows): boolean =>
   windows.segment.sourcePort !== windows.segment.destinationPort && isReflection(windows);
 
 const DHCP_SERVER = 67;
 const DHCP_CLIENT = 68;
-/** Who hands out addresses writes to hosts that have none yet, and many of them never answer him (RFC 2131, 4.1). */
+/** A DHCP server sends to hosts that have no address yet, and many of them never answer (RFC 2131, 4.1). */
 const isLease = ({ segment }: Windows): boolean =>
   segment.sourcePort === DHCP_SERVER && segment.destinationPort === DHCP_CLIENT;
 
-/** A server of files (TFTP) answers from a port of its own (RFC 1350, 4), so that it seems to begin. */
+/** A TFTP server answers from a new port (RFC 1350, 4), so it appears to be the initiator. */
 export const TFTP = 69;
 const ASKED_FOR_FILE = mix(2 ** 19);
 
-/** Remembers that the datagram in hand may ask for a file. */
+/** Remembers the current datagram if it may be a TFTP request. */
 export const noteFileWish = ({ services, segment }: Windows): void => {
   const { sourceHash, destinationHash, destinationPort, second } = segment;
   if (destinationPort !== TFTP) return;
@@ -49,7 +49,7 @@ const isWished = ({ services, segment }: Windows): boolean => {
   return areAcquainted(services, pair(sourceHash, destinationHash), ASKED_FOR_FILE, second);
 };
 
-/** The datagram in hand comes from a service that has answered its receiver before: the sensor has lost the question. */
+/** Whether the current datagram comes from a service that has answered its receiver before, so the sensor missed the request. */
 const isAnswerAgain = ({ services, segment }: Windows): boolean => {
   const { sourceHash, destinationHash, sourcePort, second, protocol } = segment;
   if (protocol !== UDP) return false;
@@ -59,13 +59,12 @@ const isAnswerAgain = ({ services, segment }: Windows): boolean => {
 const HOPS_MAX = 31;
 const HOP_FIRST_MAX = 3;
 const PROBES_PER_HOP_MAX = 8;
-/** The sensor may have lost the steps between. */
+/** The TTL may rise by more than one, because the sensor may have missed probes. */
 const HOP_STEP_MAX = 3;
 
 /**
- * traceroute asks for nothing: its packets are meant to die on their way, one hop further each time. Only such a ladder is
- * excused, from the step at which it is first heard, and the next one when it has climbed: a scanner who lets all his packets end at
- * his victim climbs nowhere.
+ * Traceroute probes are meant to expire in transit, one hop further each time. Only a rising TTL is exempt, from the first value seen,
+ * and a new trace is exempt only after the previous one has risen. A scanner whose packets all expire at its victim has no rising TTL.
  */
 const isHopProbe = (host: Host, ttl: number): boolean => {
   const isNext = ttl > host.hopTtl && ttl <= host.hopTtl + HOP_STEP_MAX;
@@ -87,7 +86,7 @@ const isExcused = (windows: Windows, host: Host): boolean =>
 const endsOf = ({ segment }: Windows, turn: Turn, peerHash: number): number =>
   pair(turn.fromInitiator ? segment.sourceHash : segment.destinationHash, peerHash);
 
-/** The service has answered this client within the hour. */
+/** Whether the service has answered this client within the last hour. */
 export const isServed = (windows: Windows, turn: Turn, peerHash: number, port: number): boolean =>
   areAcquainted(
     windows.services,
@@ -96,7 +95,7 @@ export const isServed = (windows: Windows, turn: Turn, peerHash: number, port: n
     windows.segment.second,
   );
 
-/** Instead of the hash of a port: any. */
+/** Replaces the hash of a port to mean any port. */
 const ANY_PORT = mix(2 ** 16);
 
 /** Remembers that a client has completed a connection to this server. */
@@ -104,8 +103,8 @@ export const noteCall = ({ services, segment }: Windows, client: number, server:
   acquaint(services, pair(client, server), ANY_PORT, segment.second);
 
 /**
- * Remembers a connection whose client has sent the packet in hand. Where nobody has seen who began it (`isBegun`), only a port
- * that systems give to clients shows that it was a call.
+ * Remembers a connection whose client sent the current packet. If its start was not seen (`isBegun` is false), the sender counts as
+ * the initiator only if it uses an ephemeral port.
  */
 export const noteConnection = (windows: Windows, isBegun: boolean): void => {
   const { sourceHash, destinationHash, sourcePort, second } = windows.segment;
@@ -114,8 +113,8 @@ export const noteConnection = (windows: Windows, isBegun: boolean): void => {
 };
 
 /**
- * Where the sensor has lost a part of a handshake, a SYN and the first words of either side show a call. They are no proof of the
- * client's address, but whoever could forge its SYN here could forge a whole connection.
+ * If the sensor missed part of a handshake, a SYN and the first payload of either side show that the client connected. They do not
+ * prove the client's address, but an attacker who can spoof its SYN here could spoof a whole connection.
  */
 export const noteUnprovenCall = (windows: Windows, turn: Turn): void => {
   const { sourceHash, destinationHash, payloadBytes, protocol } = windows.segment;
@@ -127,40 +126,40 @@ export const noteUnprovenCall = (windows: Windows, turn: Turn): void => {
   else noteCall(windows, destinationHash, sourceHash);
 };
 
-/** The client has called the server within the hour. */
+/** Whether the client has connected to the server within the last hour. */
 export const hasCalled = (
   { services, segment }: Windows,
   client: number,
   server: number,
 ): boolean => areAcquainted(services, pair(client, server), ANY_PORT, segment.second);
 
-/** Instead of the hash of a server: any. */
+/** Replaces the hash of a server to mean any server. */
 const ANY_SERVER = mix(2 ** 17);
-/** More than an error or a greeting. */
+/** A page is larger than an error response or a banner. */
 const PAGE_BYTES_MIN = 1_024;
-/** Of a client that lives by a service, one of so many failed attempts at its port counts. */
+/** If a client makes real use of a port, only one in this many of its failed attempts at that port counts. */
 const OF_USE_KEPT = 4;
 
 const isPage = (turn: Turn): boolean =>
   turn.closed && turn.answerBytes >= PAGE_BYTES_MIN && isWeb(turn);
 
 /**
- * Whether the client got pages at this port within the hour, from whomever. Where a firewall blocks those who count visitors, a
- * tenth or half of the servers of each page are silent; of those that a scanner asks nearly all are, or have nothing for it.
+ * Whether the client has received pages from any server on this port within the last hour. Behind a firewall that blocks trackers, a
+ * tenth to a half of a page's servers are silent. Nearly all of a scanner's targets are silent or return no page.
  */
 const isOfUse = ({ services, segment }: Windows, client: number, port: number): boolean =>
   areAcquainted(services, pair(client, ANY_SERVER), mix(port), segment.second);
 
-/** Instead of the hash of a server: any that shares files or updates, of a private network or outside. */
+/** These replace the hash of a server to mean any private, or any public, peer that shares files or updates. */
 const SHARER_INSIDE = mix(2 ** 17 + 2);
 const SHARER_OUTSIDE = mix(2 ** 17 + 3);
-/** Below, ports belong to services, and nothing is shared. */
+/** Lower ports belong to well-known services, and are not used for peer-to-peer sharing. */
 const SHARED_PORT_MIN = 1_024;
 
 const sharerAt = (view: DataView, addressAt: number): number =>
   isPrivateAt(view, addressAt) ? SHARER_INSIDE : SHARER_OUTSIDE;
 
-/** Remembers that somebody has answered a client in the language of a net in which files or updates are shared. */
+/** Remembers that a client got a response in a peer-to-peer protocol for files or updates. */
 export const noteSharer = ({ services, segment }: Windows, view: DataView, turn: Turn): void => {
   const { isShared, sourceAt, sourcePort, destinationHash, second } = segment;
   if (!isShared || turn.fromInitiator || sourcePort < SHARED_PORT_MIN) return;
@@ -168,8 +167,8 @@ export const noteSharer = ({ services, segment }: Windows, view: DataView, turn:
 };
 
 /**
- * Whether the client takes part in such a net at this port. It gets lists of addresses, of which half are gone. A stranger who
- * speaks like that opens no way to the own network.
+ * Whether the client uses a peer-to-peer network on this port. It gets lists of peers, half of which are offline. A response from a
+ * public peer does not exempt attempts on private addresses.
  */
 const isAmongSharers = (
   { services, segment }: Windows,
@@ -188,7 +187,7 @@ const isSuccess = (turn: Turn, protocol: number): boolean =>
 /** A health check needs no more than the server's SYN-ACK. */
 export const isPassedCheck = (turn: Turn): boolean => turn.withdrawn && turn.isRoutine;
 
-/** Somebody from outside, who has no reason to know all servers of a network. */
+/** Whether an external client contacts an internal server. Such a client has no reason to know all servers of the network. */
 const isVisitor = ({ segment }: Windows, view: DataView, turn: Turn): boolean => {
   const { sourceAt, destinationAt } = segment;
   const [client, server] = turn.fromInitiator
@@ -197,7 +196,7 @@ const isVisitor = ({ segment }: Windows, view: DataView, turn: Turn): boolean =>
   return isPrivateAt(view, server) && !isPrivateAt(view, client);
 };
 
-/** Remembers the service for this client, where it has just been of use. */
+/** Remembers the service for this client if it has just answered. */
 export const noteService = (
   windows: Windows,
   view: DataView,
@@ -215,45 +214,45 @@ export const noteService = (
 };
 
 /**
- * The same of a connection that goes on after a pause. It may have begun before the sensor did, or hours ago: when its server is
- * started anew, all such clients come back at once. And for as long as it lasts, both know each other as if it had just been made.
+ * Like `noteService`, for a connection that continues after a pause. It may be hours old, or older than the sensor, and when its
+ * server restarts, all such clients reconnect at once. While it lasts, its hosts stay known peers as if it had just been opened.
  */
 export const noteLongService = (windows: Windows, turn: Turn): void => {
   const state = windows.connections.words[turn.at + E.state];
-  // Once a second is enough; but where the sensor has lost a handshake, a short connection has no next second.
+  // Once a second is enough, except that a short connection whose handshake was missed never reaches its next second.
   const isDue = turn.idleSeconds > 0 || (state === STATE.midstream && turn.seconds === 0);
   const goesOn = turn.settled ? !turn.again : isDue && turn.answerBytes > 0;
   if (!goesOn) return;
   const { services, segment } = windows;
   const { sourceHash, destinationHash, sourcePort, destinationPort, second } = segment;
-  // Of one that is first seen in its middle, the service has the lower port.
+  // In a connection that is first seen in midstream, the lower port is the service's.
   const isOfClient = turn.settled ? sourcePort > destinationPort : turn.fromInitiator;
   const ends = isOfClient ? pair(sourceHash, destinationHash) : pair(destinationHash, sourceHash);
   acquaint(services, ends, mix(isOfClient ? destinationPort : sourcePort), second);
-  // Anybody can play the server of a connection that nobody has seen beginning; only its client's own words count.
+  // An attacker can pose as the server of a connection whose start was not seen, so only the client's packets count.
   if (isOfClient) noteConnection(windows, state === STATE.complete);
   else if (turn.settled) {
     acquaint(windows.acquaintances, sourceHash, destinationHash, second);
-    // The server goes along with the one segment that was heard before, which is its client's.
+    // The server is responding to the only segment seen so far, which came from its client.
     const isCalled = !turn.fromInitiator && destinationPort >= CLIENT_PORT_FROM;
     if (isCalled && state === STATE.midstream) noteCall(windows, destinationHash, sourceHash);
   }
 };
 
-/** Collectors and the ends of tunnels never answer: a host with containers sends like that to all others of its house. */
+/** Collectors and tunnel endpoints never answer. A container host sends such datagrams to all other hosts of its site. */
 const expectsNoAnswer = ({ collectorPorts, segment: p }: Windows, view: DataView): boolean =>
   p.protocol === UDP &&
   collectorPorts.has(p.destinationPort) &&
   isOneHouse(view, p.sourceAt, p.destinationAt);
 
-/** Where no answer can be heard, a client that goes on has had one. */
+/** If responses are not captured, a client that continues must have received one. */
 const goesOnUnheard = ({ border, segment }: Windows, view: DataView, turn: Turn): boolean =>
   turn.engaged && isUnheard(border, segment, view);
 
 /**
- * An attempt counts as failed until it is answered for good. Where the same has worked within the hour, it is an outage:
- * whoever looks after many hosts goes on asking all of them when a switch fails. It is one, too, while the way to the Internet
- * is cut (`isCut`); but a traceroute goes on meanwhile, and is followed.
+ * An attempt counts as failed until it succeeds. If the same attempt has succeeded within the last hour, the failure is an outage: a
+ * monitor keeps polling all its hosts when a switch fails. The same applies while the Internet uplink is down (`isCut`), but
+ * traceroutes are still tracked during that time.
  */
 export const countFailure = (
   windows: Windows,
@@ -275,7 +274,7 @@ export const countFailure = (
       if (isAmongSharers(windows, view, turn, host.hash, port)) return;
     }
     markFailure(host, peerHash, hashOfPort(protocol, port), protocol === TCP, second);
-    // A flow is told when it is over.
+    // A flow is reported after it has ended, so no answer is still pending.
     if (!windows.isOfFlows) addFresh(host, windows.moment.timeUs, turn.refused ? -1 : 1);
   } else if (
     isSuccess(turn, protocol) ||

@@ -16,45 +16,45 @@ const TCP = 6;
 const UDP = 17;
 
 export type Facts = {
-  /** Of the initiator. Exporters tell a long connection once a minute: of theirs it is the share of one second. */
+  /** The initiator's volume. For an exported flow it is one second's share, because long flows are exported once a minute. */
   readonly packets: number;
   readonly bytes: number;
   readonly payloadBytes: number;
-  /** Packets of the initiator within its busiest second, as far as a mean tells. */
+  /** The initiator's packets in its busiest second, estimated by the mean. */
   readonly perSecond: number;
   readonly seconds: number;
   readonly isExported: boolean;
   readonly isLogged: boolean;
-  /** A log tells it, or an exporter with long timeouts: they say nothing of connections that are still open. */
+  /** The flow comes from a log or an exporter with long timeouts, which do not report connections that are still open. */
   readonly isOpenUntold: boolean;
-  /** Its log says that nothing came back, but nobody speaks before he was answered: the sensor hears one direction. */
+  /** The log shows no response, yet the client sent data, which requires one. So the sensor sees only one direction. */
   readonly isHalf: boolean;
   /**
-   * How much it counts as a conversation that has just begun, 0..1. A server that stops ends thousands at once, which began
-   * one after the other.
+   * The weight of the flow as a new conversation, 0..1. A server that stops ends thousands of connections at once, although they began
+   * at different times.
    */
   readonly novelty: number;
-  /** How often a connection was asked for, within a second. */
+  /** The number of connection attempts within one second. */
   readonly syn: number;
-  /** Its server said yes. */
+  /** The server sent a SYN-ACK. */
   readonly synAck: boolean;
   readonly rst: number;
-  /** Both sides had something to say. */
+  /** Both sides sent payload. */
   readonly talked: boolean;
-  /** Of TCP: its server has sent data or a FIN, which it does only in a connection that it has accepted. */
+  /** The TCP server has sent data or a FIN, which it does only in a connection that it has accepted. */
   readonly isAccepted: boolean;
-  /** Of TCP: both sides took part in it, as far as its exporter tells, with or without a beginning. */
+  /** Both sides took part in the TCP connection according to the exporter, whether or not the flow includes its start. */
   readonly isConnection: boolean;
-  /** Of TCP: its exporter has cut it off a connection whose beginning it told before, or has never seen that. */
+  /** The flow continues a TCP connection whose start the exporter reported earlier or never saw. */
   readonly isRest: boolean;
-  /** Segments that belong to no connection, unless their ends know each other. */
+  /** Segments that belong to no connection. They are ignored if their hosts are known peers. */
   readonly strays: number;
   readonly failed: boolean;
-  /** Nothing came back, and the exporter would have told it. */
+  /** There was no response, and the exporter would have reported one. */
   readonly isUnanswered: boolean;
 };
 
-/** Counters are lower bounds: what an exporter could not say (NaN) adds nothing. */
+/** Counters are lower bounds, so a value that the exporter lacks (NaN) adds nothing. */
 const known = (value: number): number => (Number.isNaN(value) ? 0 : value);
 
 /** `at` gives a feature of the flow. Flags count once for each direction that had them. */
@@ -65,17 +65,17 @@ const straysOf = (at: (feature: number) => number, perSecond: number): number =>
     const isReset = at(F.rst_flag_cnt) > 0 && at(F.totlen_bwd_pkts) === 0;
     return syn === 0 && isReset && forward <= SEGMENT_REPEATS_MAX ? forward : 0;
   }
-  // Whatever may have come back: in a connection, all segments but its SYN and a reset acknowledge something.
+  // This holds even if the responses are unknown: in a connection, every segment but the SYN and a reset has an ACK.
   const isOdd =
     at(F.fin_flag_cnt) > 0 || (at(F.rst_flag_cnt) === 0 && forward <= SEGMENT_REPEATS_MAX);
   if (backward !== 0) return syn === 0 && ack === 0 && isOdd ? perSecond : 0;
-  // Servers refuse what the exporter has not told, and reset clients that are idle. Floods of resets go to services.
+  // Servers reset idle clients, and attempts that the exporter has not reported. RST floods go to service ports instead.
   if (at(F.rst_flag_cnt) > 0 && at(F.dst_port) >= CLIENT_PORT_FROM) return 0;
   if (ack === 0) return syn === 0 ? perSecond : 0;
   return ack > 0 && forward <= SEGMENT_REPEATS_MAX ? perSecond : 0;
 };
 
-/** Floods are counted over so long at most. */
+/** The longest span over which floods are counted. */
 const RECENT_S = 10;
 
 /** Row `row` of `columns` (FLOW records), with its vector. */
@@ -90,27 +90,27 @@ export const factsOf = (columns: DataView, row: number, vectors: Float32Array): 
   const seconds = Math.max(1, at(F.flow_duration) / 1e6);
   const perSecond = Math.ceil(forward / seconds);
   const share = isExported ? 1 / seconds : 1;
-  // The programs that write tables cut connections into pieces, of which many would look like strays.
+  // Tools that write flow tables split connections into pieces, many of which would look like strays.
   const strays = isTcp && isExported ? straysOf(at, perSecond) : 0;
   const complete = flowHandshake(columns, row) === 'complete';
   const begun = at(F.syn_flag_cnt) > 0 && strays === 0;
-  // Who never acknowledged anything got nowhere; who did has a connection, though the answers were not told.
+  // In a one-way flow, a client that sent no ACK has failed, and a client that sent one has a connection.
   const isOneWay = (marks & FLOW_MARK.oneWay) !== 0;
   const gaveUp = isOneWay && begun && at(F.ack_flag_cnt) === 0;
   const isLogged = isOfLog(columns, row);
-  // Of a connection whose client it does not hear, Suricata tells no beginning.
+  // Suricata reports no SYN for a connection whose client it does not see.
   const goesOn = at(F.ack_flag_cnt) > 0 && (begun || forward > SEGMENT_REPEATS_MAX);
   const isHalf = isLogged && backward === 0 && goesOn && foreBytes > 0;
   const wentOn = isHalf || (isOneWay && begun && at(F.ack_flag_cnt) > 0);
   const isReset = at(F.rst_flag_cnt) > 0;
   const synAck = at(F.syn_flag_cnt) > 1;
-  // Whoever looks whether a service is up resets the connection that he has made.
+  // A health check resets the connection that it has just established.
   const isMade = complete || (synAck && at(F.ack_flag_cnt) > 1 && isExported);
   const refused = isTcp && isReset && backBytes === 0 && foreBytes === 0;
-  // A reset asks for nothing, nor does an answer to a SYN, or a segment with data that its receiver has forgotten.
+  // A reset, a SYN-ACK, and data for a connection that the receiver has forgotten are not probes.
   const isProbe =
     strays > 0 && foreBytes === 0 && at(F.syn_flag_cnt) === 0 && (backward > 0 || !isReset);
-  // A flood from one port is one flow, in which more is asked than any stack would.
+  // A SYN flood from one port is a single flow, with more SYNs than any stack retransmits.
   const syns =
     isExported && !isMade && forward > SEGMENT_REPEATS_MAX && foreBytes === 0 ? perSecond : 1;
   const talked = foreBytes > 0 && backBytes > 0;
@@ -152,7 +152,7 @@ export const readEnds = (p: Segment, columns: DataView, row: number): void => {
   p.protocol = get.protocol(columns, row);
 };
 
-/** Writes the flow as a packet of its initiator into `p`, and how far it came into `turn`. */
+/** Writes the flow into `p` as a packet from its initiator, and the flow's outcome into `turn`. */
 export const readFlow = (
   p: Segment,
   turn: Turn,
@@ -167,7 +167,7 @@ export const readFlow = (
   const initiatorBytes = known(vectors[from + F.totlen_fwd_pkts]!);
   p.payloadBytes = Math.floor(initiatorBytes / Math.max(1, vectors[from + F.tot_fwd_pkts]!));
   p.ttl = 0;
-  // Tables do not say the type, and theirs are taken for pings.
+  // Flow tables lack the ICMP type, so their ICMP flows are treated as echo requests.
   readControl(p, facts.isExported ? get.icmpType(columns, row) : p.protocol === ICMP ? 8 : 128);
   clearTurn(turn);
   turn.fromInitiator = true;
@@ -180,10 +180,10 @@ export const readFlow = (
   turn.initiatorBytes = initiatorBytes;
   turn.answerBytes = known(vectors[from + F.totlen_bwd_pkts]!);
   turn.seconds = Math.floor(vectors[from + F.flow_duration]! / 1e6);
-  // No words are known of a flow; at the ports of the web they are taken for its own.
+  // A flow has no payload to inspect, so traffic to a web port is presumed to be web traffic.
   turn.speech = WEB_PORTS.has(p.destinationPort) ? SPEECH.secret : SPEECH.unseen;
   if ((get.doubts(columns, row) & DOUBT.shell) !== 0) turn.speech = SPEECH.ssh;
-  // Where its answers are not told, a web server is taken to have said as much as its client.
+  // If the responses are not reported, a web server is presumed to have sent as much as its client.
   const isUntold = facts.isHalf || Number.isNaN(vectors[from + F.tot_bwd_pkts]);
   if (turn.settled && isWeb(turn) && isUntold) {
     turn.closed = true;

@@ -14,24 +14,24 @@ import type { Turn } from './turn.ts';
 const TCP = 6;
 const UDP = 17;
 
-/** Pairs of hosts that send fragments at the same time. One that shares its place with another counts in full for a moment. */
+/** Slots for the host pairs that send fragments at the same time. After a collision, a pair's fragments briefly count in full. */
 const PLACES = 1 << 12;
-/** The largest datagram has so many later fragments on Ethernet. */
+/** The number of later fragments of the largest datagram on Ethernet. */
 const PARTS_MAX = 44;
-/** Only the last fragment of a datagram is smaller. It uses up as much as all the others, so a flood of tiny ones is not excused. */
+/** Only a datagram's last fragment is smaller. It uses as much allowance as all others, so floods of tiny fragments count. */
 const FULL_BYTES_MIN = 512;
 const OF_DATAGRAM = 2 * PARTS_MAX;
-/** Fragments overtake each other, so those of a few datagrams are expected at once. */
+/** Fragments may be reordered, so the allowance covers a few datagrams at once. */
 const EXPECTED_MAX = 4 * OF_DATAGRAM;
-/** Parts of datagrams that overlap or are too long are made to bring their receiver down, and few are enough. */
+/** Overlapping or oversized fragments are crafted to crash their receiver, so a few are enough for an alarm. */
 const ABSURD_WEIGHT = 20;
 
-/** Everybody answers pings, whoever floods him with them. People try the largest one once a second, and three a second are an alarm. */
+/** Answered pings count, because hosts answer floods too. One maximum-size ping a second is a test, and three are an alarm. */
 const PING_WEIGHT = 1 / 4;
 
 export type Fragments = {
   readonly prints: Int32Array;
-  /** How many more are expected, and what each of them weighs. */
+  /** How many more fragments are expected, and the weight of each. */
   readonly expected: Uint16Array;
   readonly weights: Float32Array;
 };
@@ -64,12 +64,12 @@ const weightOfFirst = (known: Known, view: DataView, turn: Turn): number => {
   }
   if (turn.unanswered) return protocol === UDP ? turn.unheard : 1;
   if (isIcmp(protocol)) return turn.fromInitiator ? PING_WEIGHT : 0;
-  // Somebody may have asked for this in the name of its receiver.
+  // The request for this response may have had a spoofed source.
   const isReflected = !turn.fromInitiator && known.reflectorPorts.has(sourcePort);
   return isReflected && !isPrivateAt(view, destinationAt) ? 1 : 0;
 };
 
-/** The packet in hand is a first fragment, and has had this turn in its conversation. */
+/** Allows for the later fragments of the current packet, which is a first fragment. */
 export const expectFragments = (known: Known, view: DataView, turn: Turn): void => {
   const { prints, expected, weights } = known.fragments;
   const print = printOf(known.segment);
@@ -90,7 +90,7 @@ const weightOfLater = ({ prints, expected, weights }: Fragments, p: Segment): nu
   return weights[at]!;
 };
 
-/** Adds the later fragment in hand to both of its ends. */
+/** Counts the current packet, a later fragment, for its sender and its receiver. */
 export const countFragment = (
   known: Known,
   sender: Host | undefined,

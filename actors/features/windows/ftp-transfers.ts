@@ -12,7 +12,7 @@ import type { Windows } from './windows.ts';
 const TCP = 6;
 export const FTP = 21;
 const DATA_PORT_MIN = 1_024;
-/** A client has no more transfers under way, and a scanner that has logged in gets no more probes for free. */
+/** The most transfers that a client has at once. This also limits the exempt probes of a scanner that has logged in. */
 const DUE_MAX = 8;
 
 const isControl = (p: Segment, turn: Turn): boolean =>
@@ -28,7 +28,7 @@ const haveSession = ({ services, segment: p }: Windows): boolean => {
   );
 };
 
-/** Heeds a packet of `sender`. The port of a transfer becomes a service that it knows, so a failure there counts as an outage. */
+/** Follows a packet of `sender`. A transfer's port is recorded as a known service, so a failure there counts as an outage. */
 export const followTransfers = (windows: Windows, sender: Host, turn: Turn): void => {
   const { services, segment: p } = windows;
   if (isControl(p, turn)) sender.transfersDue = Math.min(DUE_MAX, sender.transfersDue + 1);
@@ -39,11 +39,11 @@ export const followTransfers = (windows: Windows, sender: Host, turn: Turn): voi
   acquaint(services, ends, hashOfPort(TCP, p.destinationPort), p.second);
 };
 
-/** Instead of the hash of a port: files have passed between two hosts. */
+/** Replaces the hash of a port to mean that two hosts have transferred files. */
 const TRANSFERRED = mix(2 ** 19 + 1);
 const FTP_DATA = 20;
 
-/** Remembers the flow in hand if it may be a transfer of FTP, which is told before the session that asked for it. */
+/** Remembers the current flow if it may be an FTP transfer, which is reported before its control session. */
 export const noteTransfer = ({ services, segment: p }: Windows, turn: Turn): void => {
   const lower = Math.min(p.sourcePort, p.destinationPort);
   if (!turn.completed || (lower !== FTP_DATA && lower < DATA_PORT_MIN)) return;

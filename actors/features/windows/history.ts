@@ -10,10 +10,10 @@ import type { HostTable } from './host-table.ts';
 
 export const STEP_MS = COARSE_SECONDS * 1000;
 const STEPS_MAX = 360;
-/** On each side. */
+/** The limit applies to sources and to destinations separately. */
 const HOSTS_MAX = 512;
 
-/** Address k stands at 16 * k, its counts at k; the busiest first. */
+/** The hosts of one step, busiest first. Host k has its address at offset 16 * k and its counts at index k. */
 type Busiest = {
   readonly addresses: Uint8Array;
   readonly packets: Float64Array;
@@ -26,12 +26,12 @@ type Step = { readonly number: number } & { readonly [S in WindowSide]: Busiest 
 /** Oldest first, as they were seen. */
 export type History = Step[];
 
-/** More than there are places for hosts on a side. */
+/** Greater than any index in a host table. */
 const PLACES = 2 ** 16;
 
 const busiestOf = ({ places, taken }: HostTable, number: number): Busiest => {
   const inStep = (host: Host, counter: number): number => countIn(host, COARSE, number, counter);
-  // Packets and place as one number each, which are sorted without a word from us; of equals the first place is the greatest.
+  // Each rank packs the packet count and the index into one number, so sorting needs no comparator. The lower index wins ties.
   const ranks = new Float64Array(taken.size);
   let found = 0;
   for (const place of taken) {
@@ -54,7 +54,7 @@ const busiestOf = ({ places, taken }: HostTable, number: number): Busiest => {
   return { addresses, packets, flows, isCut: count < found };
 };
 
-/** Keeps what the tables hold of the step with this second, which is over. */
+/** Stores the busiest hosts of the finished step that contains `second`. */
 export const remember = (
   history: History,
   sources: HostTable,
@@ -62,7 +62,7 @@ export const remember = (
   second: number,
 ): void => {
   const number = Math.floor(second / COARSE_SECONDS);
-  // The end of a file may have told of it already.
+  // The flush at the end of a file may have stored this step already.
   if (history.at(-1)?.number === number) history.pop();
   history.push({
     ...{ number, source: busiestOf(sources, number) },
@@ -80,7 +80,7 @@ const placeOf = ({ addresses, packets }: Busiest, address: Uint8Array): number =
   return -1;
 };
 
-/** A second; null where nothing is known of that step, or not of this address. */
+/** Rates per second; null if the step is unknown, or the address was not kept in it. */
 type Rates = readonly (number | null)[];
 export type Trail = { readonly packets: Rates; readonly flows: Rates };
 
@@ -106,13 +106,13 @@ export type Traffic = {
   readonly stepMs: number;
   /** When the first step began, capture time, Unix ms. */
   readonly fromMs: number;
-  /** What it sent; null where no address was asked for. */
+  /** The traffic that the source sent; null if no address was given. */
   readonly source: Trail | null;
-  /** What it got. */
+  /** The traffic that the target received. */
   readonly target: Trail | null;
 };
 
-/** At most an hour: of a longer time its end. '' asks for nobody. */
+/** Returns at most the last hour of the requested span. An address of '' is skipped. */
 export const trafficIn = (
   history: History,
   asked: {

@@ -23,16 +23,16 @@ export type HostTable = {
   readonly side: WindowSide;
   readonly places: Host[];
   readonly memory: HostMemory;
-  /** By the hash of the address: 1 + the place of the host, or of another one that was there before; 0 ends the search. */
+  /** A hash index with linear probing. Each slot holds 1 + a host's index in `places`, and 0 ends the search. */
   readonly index: Int32Array;
-  /** The places of hosts that are remembered: a few of all that there have been. */
+  /** The indexes in `places` that are in use, which may be only a few of them. */
   readonly taken: Set<number>;
   readonly candidates: Map<Key, number>;
   readonly hostsMax: number;
   hand: number;
 };
 
-/** Packets before an address is remembered in full. */
+/** An address gets a full entry after this many packets. */
 const PROMOTED_AT = 3;
 const CANDIDATES_PER_HOST = 4;
 const NEIGHBOURS = 8;
@@ -41,7 +41,7 @@ export const newHostTable = (side: WindowSide, hostsMax: number): HostTable => (
   side,
   places: [],
   memory: newHostMemory(hostsMax),
-  // At most half full, so a search is short.
+  // The index is at most half full, so searches are short.
   index: new Int32Array(2 ** Math.ceil(Math.log2(2 * hostsMax))),
   taken: new Set(),
   candidates: new Map(),
@@ -90,7 +90,7 @@ const enter = ({ index, places, taken }: HostTable, place: number): void => {
   taken.add(place);
 };
 
-/** Whoever stands behind the gap and could not be found any more moves into it (Knuth 6.4, algorithm R). */
+/** Removes a host. Later entries that the gap would make unreachable move into it (Knuth 6.4, algorithm R). */
 const leave = ({ index, places, taken }: HostTable, place: number): void => {
   const mask = index.length - 1;
   let gap = places[place]!.hash & mask;
@@ -112,7 +112,7 @@ const freePlace = (table: HostTable): number => {
     places.push(newHost(side, table.memory, places.length));
     return places.length - 1;
   }
-  // Who still waits for its records keeps its place unless all neighbours do.
+  // A host whose records are still due is evicted only if those of all its neighbours are due too.
   const weight = (place: number): number =>
     weightOf(places[place]!) + (places[place]!.dirty ? 1e9 : 0);
   let lightest = -1;
@@ -125,7 +125,7 @@ const freePlace = (table: HostTable): number => {
   return lightest;
 };
 
-/** True with the packet that makes an address worth its memory. */
+/** Counts a packet of a candidate. Returns true when the address has enough packets for a full entry. */
 const isPromoted = ({ candidates, hostsMax }: HostTable, key: Key): boolean => {
   const seen = (candidates.get(key) ?? 0) + 1;
   if (seen >= PROMOTED_AT) {

@@ -1,9 +1,9 @@
 /**
- * What is remembered of one address on one side: counters in rings of seconds, sketches, histograms. Recycled when the address
- * gives way to a heavier one.
+ * The state of one address as a source or as a destination: rings of counters, sketches and histograms. It is reused when a busier
+ * address evicts this one.
  *
- * Every packet touches two hosts out of thousands, and most of its time would be spent on waiting for memory. So whatever a
- * packet adds to lies side by side, for all hosts of a side in one array. The rings hear of it once a second.
+ * Every packet touches two hosts out of thousands, and would spend most of its time on cache misses. So the values that a packet
+ * updates are adjacent, in one array for all hosts of a side. They are added to the rings once a second.
  */
 import type { WindowSide } from '#proto/flow-batch.ts';
 import { type AnswerSizes, forgetAnswerSizes } from './answer-sizes.ts';
@@ -33,12 +33,12 @@ import {
 } from './sketch.ts';
 
 /**
- * The numbers of a host begin with a bucket of what its newest packets add. Then there are, in one line of the cache, the four
- * words of its address, by which it is found, its weight, and what is filled of its histograms; the heaviest keys; and the
- * histograms of peers, destination ports and lengths.
+ * A host's numbers begin with the bucket for its newest packets. The next cache line holds the four words of its address, which is the
+ * lookup key, its weight, and the masks of its filled histogram bins. The heavy hitters follow, and then the histograms of peers,
+ * destination ports and lengths.
  */
 const ADDRESS = BUCKET;
-/** Packets of the last spans: who weighs least gives way. */
+/** A decaying count of recent packets. The host with the lowest weight is evicted. */
 const WEIGHT = ADDRESS + 4;
 const FILLED = WEIGHT + 1;
 export const TOP_PEERS = FILLED + 3;
@@ -55,7 +55,7 @@ export const PEER_CLASSES = histogram(0);
 export const PORT_CLASSES = histogram(1);
 export const LENGTH_CLASSES = histogram(2);
 
-/** In the words of a host: the heads of its sketches, its address, those of its heaviest peers, and the sketches. */
+/** A host's words hold the heads of its sketches, its address, the addresses of its heaviest peers, and the sketches. */
 const ADDRESS_WORDS = 4;
 const OWN_ADDRESS = 16;
 const PEER_ADDRESSES = OWN_ADDRESS + ADDRESS_WORDS;
@@ -73,7 +73,7 @@ const sketch = (slots: number): Distinct => {
 export const PEERS = sketch(512);
 export const PORTS = sketch(512);
 const DESTINATION_WORDS = 16 * Math.ceil(wordsEnd / 16);
-/** Only of sources. */
+/** Only sources have the following sketches. */
 export const FAILED_PAIRS = sketch(1024);
 export const FAILED_PEERS = sketch(256);
 export const FAILED_PORTS = sketch(256);
@@ -89,15 +89,15 @@ const SOURCE_SKETCHES = [
 
 const REFUSED_KEPT = 16;
 
-/** Rings and words of `BLOCK_HOSTS` neighbours: an array for each host would be one more thing to wait for. */
+/** The rings and words of `BLOCK_HOSTS` adjacent hosts. A separate array for each host would cost another cache miss. */
 type Block = { readonly rings: Float64Array; readonly words: Uint32Array };
 const BLOCK_HOSTS = 64;
 
 /** What is remembered of all hosts of a side. */
 export type HostMemory = {
-  /** What packets add to. The system gives memory to those hosts that there are. */
+  /** The values that packets update. The operating system allocates pages only for the hosts in use. */
   readonly numbers: Float64Array;
-  /** Made as hosts come. */
+  /** Blocks are allocated on demand. */
   readonly blocks: Block[];
 };
 
@@ -114,7 +114,7 @@ const newBlock = (side: WindowSide): Block => ({
   words: new Uint32Array(BLOCK_HOSTS * wordsOf(side)),
 });
 
-/** Its numbers are a part of those of all hosts of its side. */
+/** A host's `numbers` array is shared by all hosts of its side. */
 export type Host = Counted &
   Clients &
   AnswerSizes &
@@ -122,37 +122,37 @@ export type Host = Counted &
   Visited &
   FreshAttempts & {
     readonly side: WindowSide;
-    /** Those of its block; its own begin at `wordsAt`. */
+    /** The words of the host's block. Its own begin at `wordsAt`. */
     readonly words: Uint32Array;
     readonly wordsAt: number;
     readonly address: Uint8Array;
-    /** Of the address; see `hashAddress`. */
+    /** The `hashAddress` of the address. */
     hash: number;
-    /** It has an address: others wait for the next one. */
+    /** Whether the entry belongs to an address. Otherwise it is free for reuse. */
     isTaken: boolean;
     /** Second up to which histograms and heavy hitters are aged. */
     agedSecond: number;
     lastSecond: number;
-    /** Packets of the current second, and at how many the next early record is due. */
+    /** The packets in the current second, and the count at which the next early record is due. */
     burst: number;
     burstSecond: number;
     burstNext: number;
     dirty: boolean;
     authPort: number;
-    /** When a login was last refused over UDP, which anybody can send in the name of others. */
+    /** When a login was last refused over UDP, where the source can be spoofed. */
     datagramLoginSecond: number;
     /** When a login was last refused by a service that has not let its client in before. */
     strangerSecond: number;
-    /** Refused logins that its successful ones account for (logins.ts). */
+    /** How many refused logins are still excused as typos by the host's successful logins (logins.ts). */
     typosDue: number;
-    /** Of the newest traceroute: its hop, and the packets to it. */
+    /** The TTL of the newest traceroute probe, and the number of probes with that TTL. */
     hopTtl: number;
     hopProbes: number;
-    /** Packets that it has sent in vain, for which it may be told so (reports.ts). */
+    /** The host's unanswered packets, each of which may cause an ICMP error (reports.ts). */
     reportsDue: number;
     /** Connections for FTP transfers that it may still open (ftp-transfers.ts). */
     transfersDue: number;
-    /** Hashes of its newest requests that were refused, and the place of the next one. */
+    /** A ring with the hashes of the newest refused requests, and the index of its next slot. */
     readonly refused: Uint32Array;
     refusedNext: number;
     readonly repeats: Repeats;
@@ -161,26 +161,26 @@ export type Host = Counted &
     botPagesLeft: number;
     botConnectionsLeft: number;
     isRepeater: boolean;
-    /** Of a server: the requests a second that such clients usually send it, as of `usualSecond`. */
+    /** A server's baseline of requests per second from repeating clients, as of `usualSecond`. */
     usualRepeats: number;
     usualSecond: number;
-    /** What it did to break into others, if it did (signs.ts). */
+    /** The host's signs of intrusion, if it has any (signs.ts). */
     signs: Signs | undefined;
   };
 
 /**
- * Stands in the fields that will hold more than small integers, until `recycle` clears them. Otherwise V8 changes the layout of all
- * hosts when the first such value comes, often with an attack, and compiles everything again that touches one.
+ * The initial value of fields that will hold more than small integers, until `recycle` clears them. Otherwise V8 changes the layout of
+ * all hosts at the first such value, often during an attack, and recompiles all code that touches a host.
  */
 const FRACTION = 0.5;
 
-/** It is of use once it was made new for an address. */
+/** The host can be used only after `recycle` has given it an address. */
 export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place: number): Host => {
   const block = Math.floor(place / BLOCK_HOSTS);
   blocks[block] ??= newBlock(side);
   const { rings, words } = blocks[block];
   const wordsAt = (place % BLOCK_HOSTS) * wordsOf(side);
-  // First there is what every packet asks for.
+  // The fields that every packet reads come first.
   return {
     numbers,
     at: place * HOST_NUMBERS,
@@ -242,7 +242,7 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
   };
 };
 
-/** Makes a used host new for another address. */
+/** Resets a host and assigns it to the address at `offset` of `view`. */
 export const recycle = (host: Host, hash: number, view: DataView, offset: number): void => {
   const { words, wordsAt } = host;
   host.hash = hash;
@@ -287,7 +287,7 @@ export const writeAddress = ({ numbers, at }: Host, view: DataView, offset: numb
   }
 };
 
-/** Remembers the address at `offset` of `view` for a place among the heaviest peers. */
+/** Stores the address at `offset` of `view` for index `place` of the heaviest peers. */
 export const notePeer = (host: Host, place: number, view: DataView, offset: number): void => {
   const at = host.wordsAt + PEER_ADDRESSES + place * ADDRESS_WORDS;
   for (let i = 0; i < ADDRESS_WORDS; i += 1) {
@@ -303,7 +303,7 @@ export const writePeer = (host: Host, place: number, view: DataView, offset: num
   }
 };
 
-/** An attempt of the host at (peer, port) has failed as far as anybody knows; hashes, second of capture time. */
+/** Records that the host's attempt on a peer and port has failed so far. `second` is capture time. */
 export const markFailure = (
   host: Host,
   peerHash: number,
@@ -321,7 +321,7 @@ export const markFailure = (
   mark(words, FAILED_TCP_PORTS, portHash, second, wordsAt);
 };
 
-/** It was answered after all. */
+/** Withdraws a failure, because the attempt was answered after all. */
 export const unmarkFailure = (
   host: Host,
   peerHash: number,
@@ -338,7 +338,7 @@ export const unmarkFailure = (
   unmark(words, FAILED_TCP_PORTS, portHash, wordsAt);
 };
 
-/** False where it was refused the same lately: a program that asks again and again looks for nothing. */
+/** Returns false if the same request was refused recently, because a program that only retries is not probing. */
 export const isNewRefusal = (host: Host, request: number): boolean => {
   if (host.refused.includes(request)) return false;
   host.refused[host.refusedNext] = request;

@@ -17,7 +17,7 @@ type Known = {
   readonly second: number;
 };
 
-/** Adds it to the context of the first `count` flows of `view`. */
+/** Adds the `shared` and `proxy` bits to the context of the first `count` flows of `view`. */
 export const describeInitiators = (
   { sources, second }: Known,
   view: DataView,
@@ -44,10 +44,10 @@ const showsHealthChecks = (view: DataView, row: number): boolean => {
 
 const OPEN_PORTS_MIN = 10;
 const FAILED_PER_OPEN_MAX = 4;
-/** The counts of more ports are too rough to be subtracted. */
+/** Above this, the estimated port counts are too imprecise to be subtracted. */
 const FAILED_PORTS_MAX = 300;
 
-/** The first round of an internal checker, before that is known: it finds many more open ports than a scanner does. */
+/** Whether this may be the first round of an internal health checker, which finds many more open ports than a scanner does. */
 const mayBeFirstChecks = ({ address }: Host, view: DataView, row: number): boolean => {
   const { probes, distinctPorts, failedPorts, failedPairs } = WINDOW.get;
   const failed = failedPairs(view, row);
@@ -56,7 +56,7 @@ const mayBeFirstChecks = ({ address }: Host, view: DataView, row: number): boole
   return FAILED_PER_OPEN_MAX * open >= failed && isPrivate(address);
 };
 
-/** Such connections prove a scanner's address. Those of a host that makes them all day say nothing about who sent the failed attempts. */
+/** Completed probes prove a scanner's address. A health checker makes them all day, so its failed attempts may be spoofed. */
 const hasUnprovenFailures = (
   source: Host,
   second: number,
@@ -81,7 +81,7 @@ export const describeWindow = (known: Known, host: Host, view: DataView, row: nu
     if (isServedByMany(view, row)) host.busySecond = second;
     if (showsHealthChecks(view, row)) host.checkerSecond = second;
     if (hasUnprovenFailures(host, second, view, row)) WINDOW.set.forgeableSource(view, row, 1);
-    // A short window has too few of the hosts that a long one has shown.
+    // This uses what long windows have shown, because a short window has too few peers to reveal a shared address.
     describeSource(host, second, view, row);
     if (isSpared(destinations, second, view, row)) WINDOW.address.topPeer(view, row).fill(0);
     return;

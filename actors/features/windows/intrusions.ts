@@ -9,14 +9,14 @@ import { addSign, newSigns } from './signs.ts';
 import type { Turn } from './turn.ts';
 import { open, touchAgain, type Windows } from './windows.ts';
 
-/** Of who got a request, it says what was tried there. */
+/** Adds a sign to a host. For the receiver of a request, the sign records what was tried against it. */
 const blame = (host: Host | undefined, code: number, print: number, second: number): void => {
   if (host === undefined) return;
   host.signs ??= newSigns();
   addSign(host.signs, code, print, second);
 };
 
-/** So soon does a server obey. */
+/** An exploited server makes its outbound connection within this time. */
 const OBEYS_WITHIN_S = 5;
 
 const UDP = 17;
@@ -26,7 +26,7 @@ const SHELLS = intrusionCode('shells');
 const ODDITIES = intrusionCode('oddities');
 const CALLOUTS = intrusionCode('callouts');
 
-/** A server answers with what a command has said, so its client had it run. Anybody outside may answer a visitor so, however. */
+/** A response with command output shows that the client ran a command. External servers can fake that to internal clients. */
 const blameClient = (windows: Windows, view: DataView): void => {
   const { sourceHash, sourceAt, destinationHash, destinationAt, second } = windows.segment;
   if (isPrivateAt(view, destinationAt) && !isPrivateAt(view, sourceAt)) return;
@@ -35,7 +35,7 @@ const blameClient = (windows: Windows, view: DataView): void => {
   blame(open(windows, 'destination', sourceHash, view, sourceAt), COMMANDS, sourceHash, second);
 };
 
-/** The packet in hand shows an intrusion of the kind `code`; its ends are there as far as they are remembered. */
+/** Records the intrusion of kind `code` in the current packet. `sender` and `receiver` are undefined if they are not tracked. */
 export const heedIntrusion = (
   windows: Windows,
   view: DataView,
@@ -54,13 +54,13 @@ export const heedIntrusion = (
     if (code === COMMANDS && !turn.stray) blameClient(windows, view);
     return;
   }
-  // Outside of a connection anybody can send it in the name of others.
+  // A segment outside a connection may be spoofed.
   const kind = turn.stray ? ODDITIES : code;
-  // It takes no more than a forged SYN to seem within one. Logs have no handshakes, and are judged by their answers.
+  // A spoofed SYN is enough to appear inside a connection. Logs have no handshakes, and are judged by their responses.
   const isUnproven = !windows.isOfFlows && !turn.isProven && !turn.completed;
   if (isUnproven && sender !== undefined) sender.unprovenSecond = second;
   blame(sender, kind, code === SHELLS ? destinationHash : nameHash, second);
-  // Whoever claims a name by a datagram does nothing to the one who asked.
+  // A datagram that claims a name does not exploit the host that sent the query.
   if (code === SHELLS || protocol === UDP) return;
   blame(receiver, kind, nameHash, second);
   const from = view.byteOffset + windows.segment.sourceAt;
@@ -68,7 +68,7 @@ export const heedIntrusion = (
   expose(windows.exposed, destinationHash, by, second);
 };
 
-/** A server begins to talk with a stranger, right after somebody has tried to make it. */
+/** Blames the sender of an exploit if the server connects to an unknown peer right afterwards. */
 export const heedCallout = (windows: Windows, turn: Turn): void => {
   const { sourceHash, destinationHash, second, tcpFlags } = windows.segment;
   const asked = windows.exposed.get(sourceHash);

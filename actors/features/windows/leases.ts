@@ -21,13 +21,13 @@ const BROADCAST_HASH = hashAddress(BROADCAST, 0);
 export const openPool = (windows: Windows): Host | undefined =>
   open(windows, 'destination', BROADCAST_HASH, BROADCAST, 0);
 
-/** The packet in hand is one of the first of its sender, who may have got his address just now. */
+/** Counts one of the first packets of a sender, which may have just leased its address. */
 export const noteArrival = (windows: Windows, view: DataView): void => {
   const { protocol, sourcePort, destinationPort, sourceAt } = windows.segment;
   const isDhcp =
     protocol === UDP && (destinationPort === DHCP_SERVER || sourcePort === DHCP_CLIENT);
   if (isDhcp || !isPrivateAt(view, sourceAt)) return;
-  // Where nobody asks for addresses, nothing is counted.
+  // Nothing is counted unless there have been DHCP requests.
   if (find(windows.destinations, BROADCAST_HASH, BROADCAST, 0) === undefined) return;
   const pool = openPool(windows);
   if (pool !== undefined) plus(pool, C.engaged);

@@ -12,28 +12,28 @@ import type { Windows } from './windows.ts';
 
 const UDP = 17;
 
-/** A session of SSH in which nobody got in: keys were exchanged, and the server said little after it (as in Zeek). */
+/** In a failed SSH session, keys are exchanged and the server sends little afterwards (the heuristic of Zeek). */
 const SSH_KEYS_BYTES_MIN = 400;
 const SSH_ANSWER_BYTES_MAX = 3_600;
 
 /** A certificate, a challenge and a refusal of RDP (MS-CSSP). */
 const DESKTOP_ANSWER_BYTES_MAX = 8_192;
-/** The greeting of VNC, and its challenge. A check of a balancer hangs up before, and at RDP after 19 bytes. */
+/** The size of VNC's banner and challenge. A load balancer's health check disconnects earlier, and with RDP after 19 bytes. */
 const DESKTOP_ANSWER_BYTES_MIN = 30;
 
-/** What a server says under its keys before the first password: the service is there, and it takes no login without one. */
+/** A server sends two encrypted messages before the first password: it accepts the service, and rejects a login without one. */
 const SSH_PREFACES = 2;
-/** Of one session: a client offers all the keys that it has before it asks for a password, and is refused as often. */
+/** The most failures that one session counts for. A client offers all its keys before a password, and each is rejected. */
 const SSH_TRIES_MAX = 3;
 
-/** Logins that failed in a finished session, as far as it looks like that. */
+/** Estimates the number of failed logins in a finished session. */
 export const failedLogins = (windows: Windows, turn: Turn, servicePort: number): number => {
   if (!isFailedLogin(windows, turn, servicePort)) return 0;
   if (turn.speech !== SPEECH.ssh) return 1;
   return Math.max(1, Math.min(SSH_TRIES_MAX, turn.refusals - SSH_PREFACES));
 };
 
-/** A finished session that looks as if its login had failed. Where one hears the refusal, it needs no guess. */
+/** Whether a finished session looks like a failed login. Protocols with readable rejections do not need this heuristic. */
 const isFailedLogin = (windows: Windows, turn: Turn, servicePort: number): boolean => {
   const { authSessionBytesMax, authSessionSecondsMax } = windows.settings;
   const { closed, initiatorBytes, answerBytes, seconds, speech, gotIn } = turn;
@@ -42,30 +42,30 @@ const isFailedLogin = (windows: Windows, turn: Turn, servicePort: number): boole
   if (speech === SPEECH.ssh) {
     return initiatorBytes >= SSH_KEYS_BYTES_MIN && answerBytes <= SSH_ANSWER_BYTES_MAX;
   }
-  // Whoever gets in sees a screen, which is far more than a refusal.
+  // A successful login transfers a screen, which is far larger than a rejection.
   if (speech === SPEECH.desktop) {
     return answerBytes >= DESKTOP_ANSWER_BYTES_MIN && answerBytes <= DESKTOP_ANSWER_BYTES_MAX;
   }
-  // Over TLS nobody can tell: a program that asks its database is as short.
+  // TLS sessions cannot be judged, because a database query is just as short.
   return speech === SPEECH.unseen && windows.authPorts.has(servicePort);
 };
 
-/** A client of RDP that goes on to TLS. It begins twice, since it asks its user first whether he trusts the server. */
+/** An RDP client that proceeds to TLS sends this much. It connects twice, because it first asks its user to trust the server. */
 const TWICE_BYTES_MIN = 100;
 
 const SSH = 22;
 const DESKTOP = 3_389;
-/** Programs of the own network log in for one short command, and most servers let whoever has the wrong password wait for longer. */
+/** A very short internal SSH session is usually a program running one command. Most servers delay a wrong password for longer. */
 const PROGRAM_WEIGHT = 1 / 8;
 
-/** Who tries a password says so much at least. A monitor reads the greeting, and takes its leave. */
+/** The least that a client sends when it tries a password. A monitor only reads the banner and disconnects. */
 const SAID_BYTES_MIN: ReadonlyMap<number, number> = new Map([
   [SSH, SSH_KEYS_BYTES_MIN],
   [DESKTOP, TWICE_BYTES_MIN],
   [FTP, 'USER a\r\nPASS b\r\n'.length],
 ]);
 
-/** Whether the flow in hand looks like a login that failed, by its sizes and times alone: how much it tells, 0..1. */
+/** The weight of the current flow as a failed login, 0..1, judged only by its sizes and duration. */
 export const failedSessions = (windows: Windows, view: DataView, turn: Turn): number => {
   const p = windows.segment;
   const port = p.destinationPort;
@@ -79,14 +79,14 @@ export const failedSessions = (windows: Windows, view: DataView, turn: Turn): nu
   return isQuick && isOneHouse(view, p.sourceAt, p.destinationAt) ? PROGRAM_WEIGHT : 1;
 };
 
-/** Each try takes a session, and people need a while for the next one: how much a session that failed tells. */
+/** The weight of a failed session as a password guess. Each try takes a session, and people need a while between tries. */
 const sessionWeight = ({ speech, initiatorBytes }: Turn): number => {
   if (speech === SPEECH.ssh) return 1;
   if (speech !== SPEECH.desktop) return 0;
   return initiatorBytes >= TWICE_BYTES_MIN ? 0.5 : 1;
 };
 
-/** Mail, web and queues, which programs go on to ask with an old password. */
+/** The ports of mail and message queues. There, as on the web, programs keep retrying an outdated password. */
 const FORGETFUL: ReadonlySet<number> = new Set([25, 110, 143, 587, 5672]);
 const isForgetful = ({ speech }: Turn, servicePort: number): boolean =>
   speech === SPEECH.webRequest || FORGETFUL.has(servicePort);
@@ -94,10 +94,10 @@ const isForgetful = ({ speech }: Turn, servicePort: number): boolean =>
 /** MySQL, PostgreSQL and Redis. A login that is refused takes far fewer bytes. */
 const DATABASES: ReadonlySet<number> = new Set([3306, 5432, 6379]);
 const LOGGED_IN_BYTES_MIN = 1_024;
-/** Instead of the hash of a port: the client has worked with a database there. */
+/** Replaces the hash of a port to mean that the client has used a database on that port. */
 const workedAt = (port: number): number => mix(2 ** 20 + port);
 
-/** The same of any service that has let the client in, however little it did there. */
+/** Replaces the hash of a port to mean that the client has logged in to any service there, however briefly. */
 const admittedAt = (port: number): number => mix(2 ** 21 + port);
 
 /** An application that passes its users' logins on to a directory or a mail server may fail once for every two that succeed. */
@@ -128,7 +128,7 @@ export const noteWork = (
   const isIn = isAdmitted(windows, turn) && !isFailedLogin(windows, turn, port);
   if (!works && !isIn) return;
   const { sourceAt, destinationAt, sourceHash, destinationHash, second } = windows.segment;
-  // Of a stranger, a session without a refusal may have been anonymous. That of SSH was not.
+  // An external client's session without a rejection may have been anonymous, unless it was SSH.
   if (turn.speech !== SPEECH.ssh && !isOneHouse(view, sourceAt, destinationAt)) return;
   const ends = pairOfEquals(sourceHash, destinationHash);
   if (works) acquaint(windows.services, ends, workedAt(port), second);
@@ -141,17 +141,17 @@ export const noteWork = (
 const isRemembered = ({ services, segment: p }: Windows, what: number): boolean =>
   areAcquainted(services, pairOfEquals(p.sourceHash, p.destinationHash), what, p.second);
 
-/** Of a login that a proxy has passed on: its visitors together mistype as often as one machine guesses. */
+/** The weight of a login that a proxy has forwarded. Its users together mistype as often as one machine guesses. */
 const PASSED_ON_WEIGHT = 0.1;
 
-/** Adds what the packet in hand tells of logins that were refused, for the side that began its conversation or the other one. */
+/** Counts the refused logins that the current packet shows. `host` is the initiator or the responder. */
 export const countLogins = (
   windows: Windows,
   host: Host,
   turn: Turn,
   servicePort: number,
 ): void => {
-  // A program that has the right password brings the same one each time.
+  // A program that has the right password sends the same one each time.
   const isNewForm = turn.refusedForm !== 0 && isNewRefusal(host, turn.refusedForm);
   const isNewGuess = turn.guess !== 0 && isNewRefusal(host, turn.guess);
   const failed = failedLogins(windows, turn, servicePort);

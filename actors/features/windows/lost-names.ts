@@ -9,7 +9,7 @@ import type { Windows } from './windows.ts';
 
 const NO_SUCH_NAME = QUESTION.answer | QUESTION.noSuchName;
 
-/** Packet `row` says that there is no such name, and its sender has not said that of this name within the hour. */
+/** Whether packet `row` is its sender's first NXDOMAIN response for this name within an hour. */
 export const isNewlyLost = (
   { lostNames, segment }: Windows,
   view: DataView,

@@ -10,14 +10,14 @@ import type { Windows } from './windows.ts';
 
 const TCP = 6;
 /**
- * Where one goes by names: the web, and servers that pass on mail and messages to each other. Whoever tries the other ports of a host
- * that he knows by its name looks for something.
+ * The ports that clients reach by name: the web, and servers that relay mail and messages. Attempts on other ports count as probing,
+ * even if the host was resolved by name.
  */
 const PORTS: ReadonlySet<number> = new Set([25, 80, 443, 5269, 8448]);
-/** Instead of the hash of a port: a name has led to this network. */
+/** Replaces the hash of a port to mean that a name has resolved to this network. */
 const BY_NAME = mix(2 ** 17 + 1);
 
-/** The packet in hand answers a question for a name: its record has the networks in place of the numbers of TCP. */
+/** Remembers the networks in the current DNS answer. Its record holds them in the TCP sequence and acknowledgement fields. */
 export const noteNames = ({ services, segment }: Windows): void => {
   const { sequence, acknowledgement, destinationHash, second } = segment;
   for (const network of [sequence, acknowledgement]) {
@@ -26,7 +26,7 @@ export const noteNames = ({ services, segment }: Windows): void => {
   }
 };
 
-/** Whoever began the conversation calls a site to which a name has led him within the hour. */
+/** Whether the initiator connects to a network that it has resolved by name within the last hour. */
 export const isCalledByName = (
   { services, segment }: Windows,
   view: DataView,

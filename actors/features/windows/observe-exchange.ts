@@ -39,7 +39,7 @@ const readTurn = (turn: Turn, columns: DataView, row: number): void => {
   }
 };
 
-/** The request counts as a packet, since its connection may be told minutes later. The peer's address is at `peerAt`. */
+/** The request counts as a packet, because its connection may be logged minutes later. The peer's address is at `peerAt`. */
 const count = (
   windows: Windows,
   host: Host,

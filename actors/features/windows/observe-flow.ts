@@ -41,13 +41,13 @@ const DNS = 53;
 
 const MINUTE_US = 60e6;
 
-/** What the flow in hand is, after all that its ends had to do with each other. */
+/** The assessment of the current flow, given the earlier traffic between its hosts. */
 type Verdict = {
-  /** Packets a second that its receiver has no use for. */
+  /** Unsolicited packets per second. */
   readonly unasked: number;
-  /** How much it counts as answers that a reflector was made to send, 0..1. */
+  /** The weight of the flow as reflected traffic, 0..1. */
   readonly reflected: number;
-  /** Its client waits for a service that it knows. */
+  /** The client is retrying a service that has answered it before. */
   readonly isRetry: boolean;
   readonly failedLogins: number;
   readonly requests: number;
@@ -86,7 +86,7 @@ const count = (windows: Windows, host: Host, facts: Facts, verdict: Verdict): vo
     host.authPort = destinationPort;
   }
   if (verdict.requests > 0) countPresumedRequests(windows, host, verdict.requests, facts);
-  // Shares are no whole numbers, so their sum depends on the order.
+  // Shares are fractions, so their floating-point sum depends on the order of addition.
   if (facts.isExported) settle(host);
   const length = packets > 0 ? (facts.bytes / packets) >>> 6 : 0;
   weigh(host.numbers, host.at, LENGTH_CLASSES, Math.min(HISTOGRAM_BINS - 1, length));
@@ -105,11 +105,11 @@ export const countPeer = (
   if (place >= 0) notePeer(host, place, columns, peerAt);
 };
 
-/** Flows do not say how far a packet may go, so traceroute is known by the ports that it asks: 33434, and one more each time. */
+/** Flows have no TTL, so traceroute is recognised by its ports, which count up from 33434. */
 const isTraced = ({ protocol, destinationPort }: Segment): boolean =>
   protocol === UDP && destinationPort >= 33_434 && destinationPort < 33_434 + 256;
 
-/** Remembers who has had to do with whom. */
+/** Records the relations between the flow's hosts. */
 const noteEnds = (windows: Windows, columns: DataView, turn: Turn, facts: Facts): void => {
   const { destinationHash, destinationPort, protocol } = windows.segment;
   noteService(windows, columns, turn, destinationHash, destinationPort);
@@ -119,14 +119,14 @@ const noteEnds = (windows: Windows, columns: DataView, turn: Turn, facts: Facts)
   noteConnection(windows, turn.completed);
 };
 
-/** Packets a second that its receiver has no use for. What proves to be part of something else is no attempt any more. */
+/** Returns the unsolicited packets per second. Clears `turn.attempt` if the flow belongs to another conversation. */
 const unaskedIn = (windows: Windows, columns: DataView, turn: Turn, facts: Facts): number => {
   const { sourceHash, destinationHash, protocol, isReport, second } = windows.segment;
   if (isReport) return unexpectedOf(windows, columns, facts.perSecond);
   if (isIcmp(protocol)) return facts.perSecond;
   if (protocol !== TCP) return weighFlow(windows, columns, turn, facts);
   if (facts.strays === 0) return 0;
-  // The last words of a connection often come when its exporter has told the rest.
+  // The last segments of a connection often arrive after the exporter has reported the rest.
   if (!areAcquainted(windows.acquaintances, sourceHash, destinationHash, second))
     return facts.strays;
   turn.attempt = false;
@@ -153,7 +153,7 @@ const verdictOf = (
   };
 };
 
-/** An address is remembered once it has come up a few times, or at once for a row that is enough for a window by itself. */
+/** An address is tracked after it has appeared a few times, or at once if the row alone is enough for a window. */
 export const hostOf = (
   windows: Windows,
   side: WindowSide,
@@ -168,7 +168,7 @@ export const hostOf = (
   return host;
 };
 
-/** A flow of which two routers have told ends a little later than its place in the order says. Those behind it are not late. */
+/** A flow that two routers report ends a little later than its position suggests. The flows after it must not count as late. */
 const DISORDER_S = 5;
 
 /** When a row of an exporter or a log counts, Unix us. */
@@ -216,7 +216,7 @@ export const observeFlow = (
     }
     burst(windows, beginner);
   }
-  // A stream for many is no flood; more control messages than anybody needs are.
+  // A multicast stream is not a flood, but an excess of multicast ICMP is.
   if (group && !isIcmp(p.protocol)) return;
   creditSender(windows, columns, row);
   const target = hostOf(windows, 'destination', columns, isHeavy);

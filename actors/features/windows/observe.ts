@@ -59,14 +59,14 @@ const isQuestion = (view: DataView, row: number): boolean =>
 
 const V4_MAPPED = 0xffff;
 
-/** 224.0.0.0/3 and ff00::/8 are nobody's victims. */
+/** Whether the address is multicast or broadcast (224.0.0.0/3, ff00::/8), and so is not a victim. */
 export const isGroup = (view: DataView, offset: number): boolean => {
   if (view.getUint8(offset) === 0xff) return true;
   const isV4 = view.getUint8(offset) === 0 && view.getUint16(offset + 10) === V4_MAPPED;
   return isV4 && view.getUint8(offset + 12) >= 224;
 };
 
-/** `isQuestion`: the packet asks for a name. */
+/** `isQuestion` is true for a DNS query. */
 const countVolume = (host: Host, p: Segment, isQuestion: boolean): void => {
   const { protocol, ipBytes } = p;
   plus(host, C.packets);
@@ -97,7 +97,7 @@ const countUnasked = (windows: Windows, host: Host, view: DataView, turn: Turn):
   else if (turn.stray || turn.unanswered) plus(host, C.strays);
 };
 
-/** Who talks to whom, and where: only of packets of the initiator. The peer's address is at `peerAt`. */
+/** Counts the peer and the ports of an initiator's packet. The peer's address is at `peerAt`. */
 const countPeer = (
   windows: Windows,
   host: Host,
@@ -108,21 +108,21 @@ const countPeer = (
   const { second, protocol, sourcePort, destinationPort } = windows.segment;
   countPorts(host, sourcePort, destinationPort, protocol, second);
   const place = countDealing(host, peerHash, second);
-  // A weight of exactly 1 has just come.
+  // A weight of exactly 1 means that the peer has just entered the heavy hitters.
   if (place >= 0 && weightAt(host.numbers, host.at + TOP_PEERS, place) === 1)
     notePeer(host, place, view, peerAt);
 };
 
-/** A few more bytes of a request that does not end; who watches a film reads slowly, too, but has nothing to say. */
+/** Whether the packet adds a few bytes to an endless request. A video player reads slowly too, but sends no payload. */
 const isSlowRequest = ({ segment }: Windows, turn: Turn): boolean =>
   turn.stalled &&
   segment.payloadBytes > 0 &&
   (isWeb(turn) || (segment.webMarks & PACKET_MARK.parts) !== 0);
 
-/** A page whose reader is logged out has a dozen requests that end at the login. */
+/** When a user is logged out, a single page causes a dozen requests that are redirected to the login. */
 const TO_LOGIN_WEIGHT = 0.25;
 
-/** What the packet did to its conversation, for the side that began it or that it was begun towards. */
+/** Counts the packet's effect on its conversation. `host` is the initiator or the responder. */
 export const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort: number): void => {
   const rst = !turn.fromInitiator && (windows.segment.tcpFlags & TCP_FLAG.rst) !== 0;
   if (turn.began) plus(host, C.flows);
@@ -153,7 +153,7 @@ export const countTurn = (windows: Windows, host: Host, turn: Turn, servicePort:
 const countParties = (
   windows: Windows,
   view: DataView,
-  /** The host that began the conversation, and the one that it was begun towards. */
+  /** The initiator and the responder of the conversation. */
   beginner: Host | undefined,
   target: Host | undefined,
   turn: Turn,
@@ -164,7 +164,7 @@ const countParties = (
   const peerHash = ahead ? p.destinationHash : p.sourceHash;
   const responderAt = ahead ? p.destinationAt : p.sourceAt;
   const group = isGroup(view, responderAt);
-  // Most packets are of a conversation that goes on, and have no part in either.
+  // Most packets continue a conversation, and skip both of the next two checks.
   const cutOff = (turn.attempt || turn.answered) && isCutOff(windows.uplink, p, turn, view);
   if ((p.tcpFlags & TCP_FLAG.syn) !== 0 || turn.withdrawn) {
     countSyn(windows, beginner, target, turn, peerHash, port);
@@ -221,20 +221,20 @@ const isEventful = (turn: Turn): boolean =>
   turn.abandoned !== 0 ||
   turn.isSwollen;
 
-/** An answer to nothing is held against nobody's conversation, but its receiver got it. */
+/** An unsolicited response belongs to no conversation, but counts as a stray for its receiver. */
 const countUnaskedAnswer = (windows: Windows, host: Host, view: DataView): void => {
   const { sourceAt, sourceHash } = windows.segment;
   plus(host, C.strays);
   countPeer(windows, host, view, sourceAt, sourceHash);
 };
 
-/** The one who sends the packet in hand, as somebody who gets packets. */
+/** Opens the current packet's sender in the table of destinations. */
 const senderAsTarget = (windows: Windows, view: DataView): Host | undefined => {
   const { sourceAt, sourceHash } = windows.segment;
   return open(windows, 'destination', sourceHash, view, sourceAt);
 };
 
-/** What was taken for a stray was none: its receiver is the sender of this packet, or its receiver. */
+/** Withdraws a stray that proved to be part of a conversation. Either endpoint of the current packet may have received it. */
 const takeBack = (
   windows: Windows,
   view: DataView,
@@ -245,7 +245,7 @@ const takeBack = (
   if (host !== undefined) plus(host, C.strays, -1);
 };
 
-/** A packet of the responder speaks of a conversation that counts for the other side. */
+/** Counts a responder's packet, with its receiver as the conversation's source and its sender as the destination. */
 const onAnswer = (windows: Windows, view: DataView, turn: Turn): void => {
   if (!isEventful(turn)) return;
   const { sourceAt, destinationAt, destinationHash } = windows.segment;
@@ -260,20 +260,20 @@ const onDhcp = (windows: Windows, view: DataView, row: number, turn: Turn): void
   if (pool === undefined) return;
   countVolume(pool, p, isQuestion(view, row));
   countTurn(windows, pool, turn, DHCP_SERVER);
-  // Whoever has no address yet has the same as all others; each of their questions is one.
+  // All clients without a lease share one source address, so each of their requests counts as a flow.
   if (!turn.began) plus(pool, C.flows);
-  // Some ask in the name of other machines, others from other addresses.
+  // Some attackers vary the client identifier, and others the source address.
   const client = pair(PACKET.get.clientHash(view, row), p.sourceHash);
   countPeer(windows, pool, view, p.sourceAt, client);
   burst(windows, pool);
 };
 
-/** Below, ports belong to services, and nobody asks from there. */
+/** Lower ports belong to well-known services, and clients do not send from them. */
 const CLIENT_PORT_MIN = 1_024;
 
 /**
- * A recording may have nothing but the answers to a scan. Who refuses a SYN or a stray segment does so from the port that was asked
- * for, and with a window of 0; who floods somebody with resets writes to a service, and mostly leaves the window as it is.
+ * A recording may contain only the responses to a scan. A host refuses a SYN or a stray segment from the probed port, with a window of
+ * 0. A RST flood goes to a service port instead, and usually has a nonzero window.
  */
 const isRefusalUnasked = ({ tcpFlags, windowBytes, destinationPort }: Segment, turn: Turn) =>
   turn.stray &&
@@ -282,8 +282,8 @@ const isRefusalUnasked = ({ tcpFlags, windowBytes, destinationPort }: Segment, t
   destinationPort >= CLIENT_PORT_MIN;
 
 /**
- * Held against the one who must have asked. Servers that are tired of idle clients reset them, too: so it counts for many ports of
- * one host (as datagrams do), and not for one port of many hosts.
+ * Counts a failure for the receiver of the reset, which must have sent the probe. Servers also reset idle clients, so this counts
+ * towards a scan of many ports on one host (as datagrams do), and not of one port on many hosts.
  */
 const countRefusalUnasked = (windows: Windows, view: DataView): void => {
   const { protocol, sourceHash, sourcePort, destinationAt, destinationHash, second } =
@@ -295,7 +295,7 @@ const countRefusalUnasked = (windows: Windows, view: DataView): void => {
   markFailure(asker, sourceHash, hashOfPort(protocol, sourcePort), false, second);
 };
 
-/** What the packet in hand does in its conversation. */
+/** Follows the current packet in its conversation, and counts its effects. */
 const converse = (
   windows: Windows,
   view: DataView,
@@ -320,7 +320,7 @@ const converse = (
     }
     const isUnusual = (PACKET.get.question(view, row) & QUESTION.unusual) !== 0;
     if (receiver !== undefined && isAmplified(windows, view, turn, isUnusual)) {
-      // Of a datagram in pieces the others count as fragments.
+      // The later parts of a fragmented datagram are counted as fragments.
       plus(receiver, C.reflectedPackets, isUnusual ? 2 : 1);
       plus(receiver, C.reflectedBytes, p.ipBytes);
     }
@@ -349,7 +349,7 @@ export const observePacket = (windows: Windows, view: DataView, row: number): vo
   const p = windows.segment;
   readSegment(p, view, row, windows.moment.second);
   const sender = open(windows, 'source', p.sourceHash, view, p.sourceAt);
-  // A stream for many is no flood; more control messages than anybody needs are, of routers that do not exist, for instance.
+  // A multicast stream is not a flood, but an excess of control messages is, such as forged router advertisements.
   const isControl = isIcmp(p.protocol) || p.protocol === ARP_PROTOCOL;
   const isStream = isGroup(view, p.destinationAt) && !isControl;
   const receiver = isStream

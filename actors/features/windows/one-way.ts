@@ -9,12 +9,12 @@ import { pairOfEquals } from './sketch.ts';
 import type { Turn } from './turn.ts';
 
 export type Border = {
-  /** When a whole handshake was heard across it last, s. */
+  /** The last second in which a complete handshake with another network was seen. */
   bothS: number;
-  /** Hashes of pairs of hosts of which one half was heard since then, up to PAIRS_MIN. */
+  /** Hashes of the host pairs that were seen in only one direction since then, up to PAIRS_MIN. */
   readonly halves: Set<number>;
   isOneWay: boolean;
-  /** Until this second no half may have been told yet: a log tells a connection that it has not seen closed after minutes. */
+  /** Until this second, one-sided connections may be unreported: a log takes minutes to report one that it never saw close. */
   unsureUntilS: number;
 };
 
@@ -27,7 +27,7 @@ export const newBorder = (): Border => ({
 
 const TCP = 6;
 const PAIRS_MIN = 32;
-/** Halves can be forged; but nobody can keep a sensor from hearing the handshakes of others. */
+/** One-sided connections can be forged, but an attacker cannot hide the handshakes of other hosts from the sensor. */
 const SILENT_MIN_S = 60;
 
 const crosses = ({ sourceAt, destinationAt }: Segment, view: DataView): boolean =>
@@ -46,34 +46,34 @@ export const watchBorder = (border: Border, p: Segment, turn: Turn, view: DataVi
   border.isOneWay = halves.size >= PAIRS_MIN && p.second - border.bothS >= SILENT_MIN_S;
 };
 
-/** The timeout of Suricata, which is the longer one, and the minute by which late flows are put off. */
+/** Suricata's timeout, which is longer than Zeek's, plus the minute by which late flows are shifted. */
 const TOLD_WITHIN_S = 660;
 
-/** The same of a flow in a log. */
+/** Like `watchBorder`, for a flow from a log. */
 export const watchLoggedBorder = (border: Border, p: Segment, turn: Turn, view: DataView): void => {
   border.unsureUntilS ||= p.second + TOLD_WITHIN_S;
   if (p.protocol === TCP) watchBorder(border, p, turn, view);
 };
 
-/** An answer to the packet in hand would not be heard. */
+/** Whether the sensor would miss a response to the current packet. */
 export const isUnheard = (border: Border, p: Segment, view: DataView): boolean =>
   border.isOneWay && crosses(p, view);
 
-/** How much it tells that the datagram in hand has no answer or no question. It is not nothing: floods are still to be found. */
+/** The weight of a datagram whose request or response was not seen. It is never 0, so that floods are still detected. */
 export const silenceWeight = (border: Border, p: Segment, view: DataView): number =>
   isUnheard(border, p, view) ? ACQUAINTED_WEIGHT : 1;
 
 const UDP = 17;
-/** Names, time and HTTP/3: everybody asks many servers for them. */
+/** DNS, NTP and HTTP/3, for which ordinary clients contact many servers. */
 export const ASKED_BY_ALL: ReadonlySet<number> = new Set([53, 123, 443]);
 
-/** A resolver asks dozens of servers before so many connections have shown what the sensor hears. */
+/** A lower limit applies at first, because a resolver queries dozens of servers before PAIRS_MIN pairs have been seen. */
 const FIRST_PAIRS_MIN = 2;
 
 const mayBeOneWay = ({ isOneWay, bothS, halves, unsureUntilS }: Border, second: number): boolean =>
   isOneWay || (bothS === 0 && (halves.size >= FIRST_PAIRS_MIN || second < unsureUntilS));
 
-/** The datagram in hand is what ordinary clients ask or are answered, and nobody here can know whether it was in vain. */
+/** Whether the current datagram is an ordinary request or response whose counterpart the sensor may be unable to see. */
 export const isHalfOfOrdinary = (border: Border, p: Segment, view: DataView): boolean => {
   if (p.protocol !== UDP || p.payloadBytes === 0) return false;
   if (!mayBeOneWay(border, p.second) || !crosses(p, view)) return false;

@@ -1,12 +1,12 @@
 /**
- * When a public service goes down, its visitors keep coming, and their SYNs stay unanswered like those of a flood. Most of them were never
- * there before, so only their number tells: it is what the service used to have, times the retransmissions.
+ * When a public service goes down, its visitors keep coming, and their SYNs stay unanswered like those of a flood. Most are new
+ * clients, so only their rate sets them apart: it is the service's earlier rate times the number of retransmissions.
  */
 
-/** Of the busiest TCP service of a destination. */
+/** The state of a destination's busiest TCP service. */
 export type Visited = {
   visitedPort: number;
-  /** Completed connections a second, as of `visitedSecond`. Time passes for it only with them, so it lasts through an outage. */
+  /** Completed connections per second, as of `visitedSecond`. It decays only when one completes, so it survives an outage. */
   visits: number;
   visitedSecond: number;
   /** When it sent its last SYN-ACK. */
@@ -21,14 +21,14 @@ export const forgetVisits = (host: Visited): void => {
   host.answeredUs = host.excusedLeft = host.excusedSecond = 0;
 };
 
-/** What a visit adds to the rate, and a second takes from it: the rate is that of about ten seconds. */
+/** The smoothing factor of the rate, which makes it an average over about ten seconds. */
 const VISIT_SHARE = 0.1;
-/** A service is down when it has answered nobody in the time of so many visits. */
+/** A service is down if it has not answered for as long as this many visits usually take. */
 const DOWN_AFTER_VISITS = 5;
 /** Linux sends a SYN ten times in 35 seconds. */
 const SYNS_PER_VISIT_MAX = 16;
 
-/** A connection to `port` was completed. Another port takes the place of the busiest one by majority. */
+/** Counts a completed connection to `port`. The busiest port is chosen by majority vote. */
 export const noteVisit = (host: Visited, port: number, second: number): void => {
   if (port !== host.visitedPort) {
     host.visits -= VISIT_SHARE;

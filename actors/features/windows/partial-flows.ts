@@ -15,14 +15,14 @@ const TCP = 6;
 const UDP = 17;
 const HTTP3 = 443;
 
-/** For each SYN, a client sends three more packets at least; a flood beside busy clients is still to be found. */
+/** A client sends at least three more packets per SYN. They offset only half each, so that busy clients do not hide a flood. */
 const GOES_ON_WEIGHT = -1 / 2;
-/** More than is needed, since chance decides which packets are looked at. */
+/** A sent datagram offsets more than one received datagram, because sampling is random. */
 const SENT_WEIGHT = -2;
-/** Ordinary answers of names and time are shorter than those that are worth reflecting. */
+/** Ordinary DNS and NTP responses are shorter than those that are worth reflecting. */
 const AMPLIFIED_BYTES_MIN = 400;
 
-/** Routers may look at one direction alone. What everybody asks for, and the usual answers to it, says nothing then. */
+/** A router may observe only one direction, so common requests and their usual responses have no weight. */
 const weightOfDatagram = ({ segment, collectorPorts }: Windows): number => {
   const { sourcePort, destinationPort, payloadBytes } = segment;
   if (collectorPorts.has(destinationPort)) return ACQUAINTED_WEIGHT;
@@ -31,13 +31,13 @@ const weightOfDatagram = ({ segment, collectorPorts }: Windows): number => {
   return ASKED_BY_ALL.has(sourcePort) || ASKED_BY_ALL.has(destinationPort) ? 0 : 1;
 };
 
-/** What one flow of datagrams tells. Of a sample it stands for many; where both directions are told, its answer is known. */
+/** The weight of one UDP flow. A sampled flow stands for many. If both directions are reported, its response is already known. */
 const shareOf = (marks: number): number => {
   if ((marks & FLOW_MARK.sampled) !== 0) return 1;
   return (marks & FLOW_MARK.oneWay) === 0 ? 0 : ACQUAINTED_WEIGHT;
 };
 
-/** Adds the flow in hand, row `row` of `view`, for its receiver. */
+/** Counts the current flow, row `row` of `view`, for its receiver. */
 export const countPartial = (
   windows: Windows,
   view: DataView,
@@ -50,12 +50,12 @@ export const countPartial = (
     plus(receiver, C.unansweredUdp, shareOf(marks) * weightOfDatagram(windows));
   }
   if (protocol !== TCP || (marks & FLOW_MARK.sampled) === 0) return;
-  // A sample does not show who was a client before, and those of the own network wait for a service that restarts.
+  // A sample does not show which hosts were clients before, and internal clients keep retrying a service that restarts.
   const weight = isOneHouse(view, sourceAt, destinationAt) ? ACQUAINTED_WEIGHT : 1;
   plus(receiver, C.synOnly, flowHandshake(view, row) === 'syn' ? weight : GOES_ON_WEIGHT);
 };
 
-/** Whoever sends datagrams has answered some of those that he got. */
+/** A host that sends datagrams is presumed to have answered some of those that it received. */
 export const creditSender = (windows: Windows, view: DataView, row: number): void => {
   const { protocol, sourceHash, sourceAt } = windows.segment;
   const share = shareOf(FLOW.get.marks(view, row));

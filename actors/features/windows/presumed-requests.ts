@@ -12,15 +12,15 @@ import { isWeb, type Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
 const SEGMENT_BYTES = 1_400;
-/** Those that open and close a connection, and exchange its keys. */
+/** The packets that open and close a connection and exchange its keys. */
 const OWN_PACKETS = 6;
 /** A client may acknowledge each answer by a packet of its own. Where it does not, half of its requests are missed. */
 const PACKETS_PER_REQUEST = 2;
-/** No request or answer is shorter, and those that fill their packets are uploads. */
+/** No request or response is shorter than the minimum. Requests that fill their packets are uploads. */
 const MESSAGE_BYTES_MIN = 40;
 const REQUEST_BYTES_MAX = SEGMENT_BYTES;
 
-/** How many web requests the flow in hand, row `row` of `vectors`, has had at least. */
+/** A lower bound on the web requests in the current flow, which is row `row` of `vectors`. */
 export const presumedRequestsOf = (
   windows: Windows,
   turn: Turn,
@@ -37,11 +37,11 @@ export const presumedRequestsOf = (
   const byPackets = Math.min(asking / PACKETS_PER_REQUEST, answering);
   const requests = Math.min(byPackets, Math.min(initiatorBytes, answerBytes) / MESSAGE_BYTES_MIN);
   if (requests > 1) return initiatorBytes > requests * REQUEST_BYTES_MAX ? 0 : requests;
-  // In captures the keys of TLS count as requests, too, so that its short connections never look like one request each.
+  // In captures the TLS handshake counts as requests too, so short TLS connections never look like one request each.
   return turn.completed && !TLS_WEB_PORTS.has(windows.segment.destinationPort) ? 1 : 0;
 };
 
-/** Spreads them evenly over the seconds that the flow has lasted, as far back as floods are counted. */
+/** Spreads the requests evenly over the flow's duration, as far back as floods are counted. */
 export const countPresumedRequests = (
   { moment }: Windows,
   host: Host,

@@ -71,13 +71,16 @@ const SUMMED_BYTES = [
 
 const U16_MAX = 65_535;
 
-/** Where each sum is, and where it belongs. */
+/** The offsets of each sum in a bucket and in a WINDOW record. */
 const FROM = Uint8Array.from(SUMMED, (name) => C[name]);
 const TO = Uint16Array.from(SUMMED, (name) => WINDOW.offset[name]);
 const BYTES_FROM = Uint8Array.from(SUMMED_BYTES, (name) => C[name]);
 const BYTES_TO = Uint16Array.from(SUMMED_BYTES, (name) => WINDOW.offset[name]);
 
-/** What was taken back may have been counted in an earlier span. Weights and shares leave fractions, which no detection may have. */
+/**
+ * Writes non-negative integers. A withdrawn count may belong to an earlier span, and weights leave fractions, which detections must
+ * not contain.
+ */
 const writeSums = (view: DataView, row: number, sums: Sums): void => {
   const at = row * WINDOW.size;
   for (let i = 0; i < FROM.length; i += 1) {
@@ -114,14 +117,17 @@ const writeHeavy = (view: DataView, row: number, host: Host): void => {
 
 const ONE_OF_SEVERAL_SHARE_MAX = 0.5;
 
-/** Not where one peer stands out, which may be named: the ensemble of a node that is not upgraded yet takes `repeats` as a proof of that address. */
+/**
+ * Writes nothing if one peer dominates and may be named, because the ensemble of a node with an older version takes `repeats` as proof
+ * of that address.
+ */
 const writeRepeats = (view: DataView, row: number, host: Host, count: number): void => {
   if (count < REPEATS_UNIT || !isSurge(host, count, WINDOW.get.spanMs(view, row) / 1000)) return;
   if (WINDOW.get.topPeerShare(view, row) > ONE_OF_SEVERAL_SHARE_MAX) return;
   WINDOW.set.repeats(view, row, Math.min(REPEATS_MAX, Math.floor(count / REPEATS_UNIT)));
 };
 
-/** Of the host whose records are being made, once the first of them needs them. */
+/** The entropies of the host whose records are being written. They are computed when the first record needs them. */
 export type Entropies = { isKnown: boolean; peer: number; port: number; length: number };
 export const newEntropies = (): Entropies => ({ isKnown: false, peer: 0, port: 0, length: 0 });
 

@@ -40,8 +40,8 @@ export const relationsOf = (windows: Windows, firstSecond: number): Relations =>
 };
 
 /**
- * Takes them over for traffic that begins at `second`, as if the sensor had not been away. Traffic of another time, or the same traffic
- * once more, begins without them.
+ * Restores the relations for traffic that begins at `second`, as if the sensor had not been down. They are not restored for traffic
+ * from another time, or for a replay of the same traffic.
  */
 export const resumeRelations = (windows: Windows, relations: Relations, second: number): void => {
   const { firstSecond, lastSecond, words } = relations;

@@ -6,7 +6,7 @@ import { REPEATS_MAX, REPEATS_UNIT } from '#proto/flow-batch.ts';
 import type { Segment } from './segment.ts';
 import { isWeb, type Turn } from './turn.ts';
 
-/** What comes again: the size of a request, or a hash of it, and the size of its answer; and how often, less what others take away. */
+/** A repeated exchange: the request's size or hash, the response's size, and a count that other exchanges reduce. */
 type Run = { asked: number; answerBytes: number; length: number };
 
 /** One run of requests with their answers, and one of whole connections, as they were in `second`. */
@@ -22,7 +22,7 @@ export const forgetRepeats = (repeats: Repeats): void => {
   repeats.requests.length = repeats.connections.length = repeats.second = 0;
 };
 
-/** So much of a run is left after a second: it is as long as what came in ten, and the checks of a monitor never add up. */
+/** The share of a run that is left after a second. A run thus covers about ten seconds, and a monitor's checks never add up. */
 const KEPT_SHARE = 0.9;
 
 const age = (repeats: Repeats, second: number): void => {
@@ -34,14 +34,14 @@ const age = (repeats: Repeats, second: number): void => {
   repeats.second = second;
 };
 
-/** So much does another pair of sizes take away: nine of ten have to be the same. */
+/** A different pair of sizes shortens the run by this much, so nine out of ten exchanges must be equal. */
 const OTHER_WEIGHT = 9;
 const LENGTH_MAX = REPEATS_MAX * REPEATS_UNIT;
-/** Signatures by elliptic curves differ in length by so much. */
+/** Elliptic-curve signatures vary in length by this much. */
 const SIGNATURE_SLACK_BYTES = 4;
 
 const extend = (run: Run, asked: number, answerBytes: number, slackBytes = 0): void => {
-  // The sound of a call has the same size in both directions.
+  // Equal sizes are ignored, because a voice call has them in both directions.
   if (asked === 0 || answerBytes === 0 || asked === answerBytes) return;
   const isSame = asked === run.asked && Math.abs(answerBytes - run.answerBytes) <= slackBytes;
   if (isSame) run.length = Math.min(LENGTH_MAX, run.length + 1);
@@ -53,9 +53,9 @@ const extend = (run: Run, asked: number, answerBytes: number, slackBytes = 0): v
   }
 };
 
-/** Heeds a packet of a conversation that the client has begun. */
+/** Follows a packet of a conversation that the client has begun. */
 export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
-  // Whoever forges an address can pretend that he was answered, by what he acknowledges.
+  // A spoofing sender can fake responses through its acknowledgement numbers.
   if (!turn.isProven || !isWeb(turn)) return;
   age(repeats, p.second);
   if (turn.asked) extend(repeats.requests, p.payloadBytes, turn.readBytes);
@@ -64,7 +64,7 @@ export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   extend(repeats.connections, turn.initiatorBytes, turn.answerBytes, slackBytes);
 };
 
-/** Heeds a request that a log tells, by the hash of its address. One whose hash is 0 is like no other. */
+/** Follows a logged request by the hash of its URL. A hash of 0 matches no other request. */
 export const noteLoggedRepeat = (repeats: Repeats, p: Segment, turn: Turn, hash: number): void => {
   const { requests } = repeats;
   age(repeats, p.second);

@@ -10,18 +10,18 @@ import { ICMP6, type Segment } from './segment.ts';
 import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
-/** So many are expected at most: whoever floods a host that has sent much in vain is found soon after. */
+/** The limit on expected errors, so that a flood is soon detected even at a host with many unanswered packets. */
 const EXPECTED_MAX = 256;
-/** All reports of one sender are one flow, which is told after the last of them. */
+/** Flows need a higher limit, because all errors from one sender form one flow, which is reported after the last error. */
 const EXPECTED_OF_FLOWS_MAX = 4_096;
 
-/** The host has sent a packet that nobody has answered so far. */
+/** Allows for one ICMP error if the host's packet is unanswered so far. */
 export const expectReport = (host: Host, turn: Turn): void => {
   if (!turn.attempt && !turn.unanswered) return;
   if (host.reportsDue < EXPECTED_MAX) host.reportsDue += 1;
 };
 
-/** The same of a flow. */
+/** Like `expectReport`, for the packets of a flow. */
 export const expectReports = (host: Host, packets: number): void => {
   host.reportsDue = Math.min(EXPECTED_OF_FLOWS_MAX, host.reportsDue + packets);
 };
@@ -35,14 +35,14 @@ const ON_LINK = 255;
 /** Each IPv6 host sends a few when it comes up, and more every minute: a large network has hundreds a second. */
 const UPKEEP_WEIGHT = 1 / 16;
 
-/** Whether the message is one by which an IPv6 host keeps its place on the link. */
+/** Whether the message is routine IPv6 neighbour discovery or a multicast listener report. */
 const isUpkeep = ({ protocol, icmpType, destinationAt, ttl }: Segment, view: DataView): boolean => {
   if (protocol !== ICMP6) return false;
   if (view.getUint8(destinationAt) === 0xff) return TO_GROUPS.has(icmpType);
   return ttl === ON_LINK && TO_NEIGHBOURS.has(icmpType);
 };
 
-/** What so many reports like the one in hand add to a flood: those for which their receiver has given no reason. */
+/** How much `count` ICMP messages like the current one add to a flood. Those that their receiver has caused do not count. */
 export const unexpectedOf = (
   { sources, segment }: Windows,
   view: DataView,
@@ -56,7 +56,7 @@ export const unexpectedOf = (
   return count - expected;
 };
 
-/** Adds the report in hand to the window of its receiver, as far as it is unexpected. */
+/** Adds the current ICMP message to its receiver's window, unless it was expected. */
 export const countReport = (windows: Windows, receiver: Host, view: DataView): void => {
   const weight = unexpectedOf(windows, view, 1);
   if (weight === 0) return;

@@ -1,7 +1,7 @@
 /**
  * Monitors and load balancers try the same services round after round, including those that have been down since before the sensor
- * started. Their later rounds are no scan, because they find out nothing new. Their first ones can be told from a scan only where they
- * work with more hosts on that port than they miss.
+ * started. Their later rounds are not a scan, because they discover nothing new. Their first rounds differ from a scan only if they
+ * succeed with more hosts on that port than they fail with.
  */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
@@ -10,10 +10,10 @@ import { hashOfPort, type Segment } from './segment.ts';
 import { mix, pair, pairOfEquals } from './sketch.ts';
 import type { Turn } from './turn.ts';
 
-/** A set of four entries is one line of the cache. The entry that was tried longest ago gives way. */
+/** A set of four entries fills one cache line. The least recently tried entry is evicted. */
 const WAYS = 4;
 const SETS = 1 << 14;
-/** The words of an entry: a client, a server and a port; the second of the newest round; the rounds; the attempts in that second. */
+/** An entry holds a hash of client, server and port, the second of the newest round, the rounds, and that second's attempts. */
 const E = { print: 0, second: 1, rounds: 2, attempts: 3 } as const;
 const ENTRY_WORDS = 4;
 const SET_WORDS = WAYS * ENTRY_WORDS;
@@ -24,7 +24,7 @@ const UDP = 17;
 const ROUNDS_MIN = 4;
 /** SNMP pollers and Nagios check every five minutes. */
 const PAUSE_MAX_S = 400;
-/** More in one second are a flood, and no check. */
+/** More attempts in one second are a flood and not a health check. */
 const ATTEMPTS_MAX = 4;
 
 export type Routines = { readonly words: Uint32Array };
@@ -42,8 +42,8 @@ export const forgetRoutines = ({ words }: Routines): void => {
 };
 
 /**
- * The sensor was away from `lastSecond` to `second`, and may have missed a round of each routine. Attempts that were no routine yet are
- * forgotten, or restarts would add up scans that are hours apart.
+ * The sensor was down from `lastSecond` to `second`, and may have missed a round of each routine. Attempts that were not yet a routine
+ * are forgotten, because restarts would otherwise add up scans that are hours apart.
  */
 export const resumeRoutines = ({ words }: Routines, lastSecond: number, second: number): void => {
   for (let at = 0; at < words.length; at += ENTRY_WORDS) {
@@ -53,7 +53,7 @@ export const resumeRoutines = ({ words }: Routines, lastSecond: number, second: 
   }
 };
 
-/** Where the entry is, or else the one that would give way to it. */
+/** The offset of the entry, or else of the entry that it would evict. */
 const placeOf = (words: Uint32Array, print: number): number => {
   const from = (print & (SETS - 1)) * SET_WORDS;
   let oldest = from;
@@ -81,7 +81,7 @@ const countAttempt = (words: Uint32Array, at: number, print: number, second: num
   if (words[at + E.attempts]! > ATTEMPTS_MAX) words[at + E.rounds] = 0;
 };
 
-/** An entry for a client and a port, whatever the server, has in place of rounds how many new attempts there are excused. */
+/** The key of the entry for a client and a port on any server. Its `rounds` word holds the number of exempt new attempts. */
 const fleetOf = (client: number, portHash: number): number => pair(client, mix(portHash));
 /** One for the attempt that has succeeded, and one for a host that is down. */
 const EXCUSED_PER_SERVER = 2;
@@ -118,7 +118,7 @@ export const noteFleet = (
   words[at + E.rounds] = Math.min(EXCUSED_MAX, excused + EXCUSED_PER_SERVER);
 };
 
-/** Takes one of the excused attempts for the packet in hand, if any is left. */
+/** Uses up one exempt attempt for the current packet, if any is left. */
 const isOfFleet = (words: Uint32Array, p: Segment, view: DataView): boolean => {
   const print = fleetOf(p.sourceHash, hashOfPort(p.protocol, p.destinationPort));
   const at = placeOf(words, print);
@@ -129,8 +129,8 @@ const isOfFleet = (words: Uint32Array, p: Segment, view: DataView): boolean => {
 };
 
 /**
- * Counts an attempt, and says whether the packet or flow in hand opens or fails one that its client makes as a routine. Only private
- * addresses have routines: a stranger who keeps scanning must stay blocked.
+ * Counts an attempt, and returns whether the current packet or flow opens or fails a routine attempt of its client. Only private
+ * addresses have routines, because an external host that keeps scanning must stay blocked.
  */
 export const followRoutine = (
   { routines: { words }, services, segment: p }: Known,
@@ -145,7 +145,7 @@ export const followRoutine = (
     ? pair(p.sourceHash, p.destinationHash)
     : pair(p.destinationHash, p.sourceHash);
   const portHash = hashOfPort(p.protocol, ahead ? p.destinationPort : p.sourcePort);
-  // Most attempts are at a service that has answered before, whose failures are excused anyway. Only its half-open checks matter here.
+  // Most attempts go to a service that has answered before, where failures are exempt anyway. Only half-open checks matter there.
   const isServed = areAcquainted(services, ends, portHash, p.second);
   if (isServed && !turn.withdrawn) return false;
   const print = pair(ends, portHash);

@@ -5,7 +5,7 @@ import { isEchoRequest } from '#proto/ip.ts';
 import { hashAddress, mix } from './sketch.ts';
 
 export type Segment = {
-  /** Where its record has the addresses. */
+  /** The offsets of the addresses in the batch of records. */
   sourceAt: number;
   destinationAt: number;
   sourceHash: number;
@@ -19,7 +19,7 @@ export type Segment = {
   ipBytes: number;
   payloadBytes: number;
   speech: number;
-  /** Its sender belongs to a net in which files or updates are shared. */
+  /** The sender is in a peer-to-peer network for files or updates. */
   isShared: boolean;
   nameHash: number;
   clientHash: number;
@@ -33,10 +33,10 @@ export type Segment = {
   /** Any part of a datagram, the first one included. */
   isFragment: boolean;
   isLaterFragment: boolean;
-  /** Of the header of TCP or UDP there is only a part. */
+  /** The TCP or UDP header is truncated. */
   isCut: boolean;
   asksHome: boolean;
-  /** Of PACKET_MARK: `page`, `parts`, `passedOn`. */
+  /** The PACKET_MARK bits `page`, `parts` and `passedOn`. */
   webMarks: number;
   second: number;
 };
@@ -84,13 +84,13 @@ const UDP = 17;
 const SCTP = 132;
 const PROTOCOLS = 2 ** 18;
 
-/** Whoever looks for protocols instead of ports gets as many failures: each counts as a port of its own. */
+/** Each protocol without ports counts as a separate port, so that a protocol scan has as many failures as a port scan. */
 export const hashOfPort = (protocol: number, port: number): number => {
   const hasPort = protocol === TCP || protocol === UDP || protocol === SCTP || isIcmp(protocol);
   return mix(hasPort ? port : PROTOCOLS + protocol);
 };
 
-/** `type`: of ICMP, where the protocol is that. */
+/** `type` is the ICMP type. It has no meaning for other protocols. */
 export const readControl = (p: Segment, type: number): void => {
   p.icmpType = type;
   p.echoRequest = isEchoRequest(p.protocol, type);
@@ -124,7 +124,7 @@ export const readSegment = (p: Segment, view: DataView, row: number, second: num
   p.isLaterFragment = (marks & PACKET_MARK.laterFragment) !== 0;
   p.asksHome = (marks & PACKET_MARK.homePage) !== 0;
   p.webMarks = marks & WEB_MARKS;
-  // A window that the capture left out is not closed.
+  // A window field that the capture cut off must not look like a zero window.
   p.isCut = (marks & PACKET_MARK.headerCut) !== 0;
   p.windowBytes = p.isCut ? 1 : view.getUint16(at + P.windowBytes, true);
   readControl(p, view.getUint8(at + P.icmpType));

@@ -15,13 +15,13 @@ export type WindowSettings = {
   readonly collectorPorts: readonly number[];
   /** A smaller datagram amplifies nothing. */
   readonly reflectedPayloadBytesMin: number;
-  /** A session that failed to log in is short: payload of its initiator up to this many bytes. */
+  /** The largest payload that the initiator sends in a session that counts as a failed login. */
   readonly authSessionBytesMax: number;
   readonly authSessionSecondsMax: number;
-  /** A record is made from so many packets (1 s and 10 s) or new flows (60 s) on. */
+  /** A window gets a record once it has this many packets (1 s and 10 s) or new flows (any span). */
   readonly floorPackets: number;
   readonly floorFlows: number;
-  /** Packets further back than this belong to another time; so many of them in a row move the clock back. */
+  /** A packet more than `lateMaxS` behind the clock is late. `lateRunMax` late packets in a row set the clock back. */
   readonly lateMaxS: number;
   readonly lateRunMax: number;
 };

@@ -9,15 +9,15 @@ import { isAnsweredFlood, type Repeats } from './repeats.ts';
 import type { Segment } from './segment.ts';
 import { isWeb, type Turn } from './turn.ts';
 
-/** Signs are gathered for so long, and count for as long again: so there is no moment at which all is forgotten. */
+/** Evidence is gathered for one period and stays valid during the next, so that it never expires all at once. */
 const PERIOD_S = 600;
 
-/** Sets of bits, each of this period and of the one before. */
+/** The evidence of several clients behind an address. Each bit set is kept for the current and the previous period. */
 export type Clients = {
   /** Classes of the hop limits with which connections were completed. */
   systems: number;
   systemsBefore: number;
-  /** Classes of the sizes of what web servers have answered. */
+  /** The size classes of web responses. */
   sizes: number;
   sizesBefore: number;
   periodSecond: number;
@@ -49,21 +49,21 @@ const turnPeriod = (clients: Clients, second: number): void => {
 
 const UNPROVEN_SYSTEM = 8;
 
-/** Heeds a packet of somebody who has begun its conversation. */
+/** Follows a packet from the initiator of a conversation. */
 export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataView): void => {
   if (turn.completed && p.ttl > 0) {
     turnPeriod(clients, p.second);
-    // Systems begin at 64, 128 or 255, and no path is long enough to take one for the other.
+    // Operating systems start with a TTL of 64, 128 or 255, and no path is long enough to confuse them.
     clients.systems |= p.ttl <= 64 ? 1 : p.ttl <= 128 ? 2 : 4;
   }
-  // Anybody can keep a server waiting in the name of an address whose owner completes other connections.
+  // An attacker can stall a server from a spoofed address whose real owner completes other connections.
   if (turn.stalled && !turn.isProven) {
     turnPeriod(clients, p.second);
     clients.systems |= UNPROVEN_SYSTEM;
   }
   const isPassedOn = (p.webMarks & PACKET_MARK.passedOn) !== 0;
   if (isPassedOn && isPrivateAt(view, p.sourceAt)) clients.proxySecond = p.second;
-  // Of the own network all machines browse, and a router there shows by the many servers that it asks.
+  // Private addresses are skipped: all internal machines browse, and an internal router is recognised by its many servers.
   if (turn.readBytes === 0 || !isWeb(turn) || isPrivateAt(view, p.sourceAt)) return;
   const size = sizeClassOf(turn.readBytes);
   if (size === 0) return;
@@ -72,8 +72,8 @@ export const noteClient = (clients: Clients, p: Segment, turn: Turn, view: DataV
 };
 
 /**
- * Heeds a packet of either side of a TCP conversation. Requests and logins count where only one direction is captured, so one machine
- * can make them up in the name of another: by what it acknowledges, or by rejecting logins that nobody has tried.
+ * Follows a packet from either side of a TCP conversation. Requests and logins count even if only one direction is captured, so one
+ * machine can forge them for another, through its acknowledgement numbers or by rejecting logins that were never tried.
  */
 export const noteUnproven = (clients: Clients, p: Segment, turn: Turn): void => {
   if (turn.isProven || turn.completed) return;
@@ -85,20 +85,21 @@ export const noteUnproven = (clients: Clients, p: Segment, turn: Turn): void => 
 };
 
 /**
- * Heeds a connection or a request of which a flow record or a log shows no answer. They have no sequence numbers, so a forged ACK looks like
- * the right one. A server that is flooded fails to answer some requests, and that must not shield a source whose other requests prove it.
+ * Notes a connection or a request that has no response in a flow record or a log. These have no sequence numbers, so a forged ACK
+ * looks valid. A flooded server leaves some requests unanswered, which must not protect a source whose other requests prove its
+ * address.
  */
 export const noteUnanswered = (host: Clients & { repeats: Repeats }, second: number): void => {
   if (!isAnsweredFlood(host.repeats, second)) host.unprovenSecond = second;
 };
 
-/** It is a proxy or a balancer of the own network. A stranger who says that he passes requests on is not believed. */
+/** Whether the host is an internal proxy or load balancer. An external host's claim to forward requests is not trusted. */
 export const isProxy = ({ proxySecond }: Clients, second: number): boolean =>
   proxySecond > 0 && second - proxySecond <= PERIOD_S;
 
 /**
- * How many parties are behind the address at least. Where all machines are of one system, those who read pages are taken for
- * others than the one who attacks.
+ * A lower bound on the clients behind the address. Even if they all run the same operating system, ordinary browsing is presumed to
+ * come from a client other than the attacker.
  */
 export const clientKindsOf = (clients: Clients, second: number): number => {
   const isRead = areVaried(clients.sizes | clients.sizesBefore);
@@ -109,7 +110,7 @@ export const clientKindsOf = (clients: Clients, second: number): number => {
 /** As long as the longest window. */
 const BUSY_FOR_S = 60;
 
-/** Whether others would be blocked with whoever attacks from the address. */
+/** Whether blocking an attacker at this address would block other clients too. */
 export const isShared = (clients: Clients, second: number): boolean =>
   (clients.busySecond > 0 && second - clients.busySecond <= BUSY_FOR_S) ||
   clientKindsOf(clients, second) > 1;

@@ -3,7 +3,7 @@ import { withIntrusion } from '#proto/intrusions.ts';
 
 const SIGNS_KEPT = 32;
 
-/** The newest signs that speak against a host, in a ring; hardly any host has one. */
+/** A ring of a host's newest signs of intrusion. Very few hosts have one. */
 export type Signs = {
   readonly codes: Uint8Array;
   readonly prints: Uint32Array;
@@ -18,7 +18,7 @@ export const newSigns = (): Signs => ({
   next: 0,
 });
 
-/** A request that is repeated is still one. */
+/** A repeated request counts only once. */
 export const addSign = (signs: Signs, code: number, print: number, second: number): void => {
   const { codes, prints, seconds, next } = signs;
   for (let i = 0; i < SIGNS_KEPT; i += 1) {
@@ -32,7 +32,7 @@ export const addSign = (signs: Signs, code: number, print: number, second: numbe
   signs.next = (next + 1) % SIGNS_KEPT;
 };
 
-/** Counts by kind since `fromSecond`, as a window has them. */
+/** The counts by kind since `fromSecond`, packed as in a WINDOW record. */
 export const signsSince = (signs: Signs | undefined, fromSecond: number): number => {
   if (signs === undefined) return 0;
   let counts = 0;

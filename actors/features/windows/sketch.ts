@@ -5,8 +5,8 @@
  */
 
 /**
- * Mixes 32 bits (finaliser of MurmurHash3, public domain). Hashes have a sign: V8 hands such numbers on as they are, and allocates
- * memory for each larger one.
+ * Mixes 32 bits (finaliser of MurmurHash3, public domain). Hashes are signed, because V8 passes signed 32-bit integers unboxed and
+ * allocates memory for each larger number.
  */
 export const mix = (value: number): number => {
   let h = value | 0;
@@ -19,10 +19,10 @@ export const mix = (value: number): number => {
 export const pair = (a: number, b: number): number =>
   mix(Math.imul(a, 0x9e3779b1) ^ (mix(b) + 0x7f4a7c15));
 
-/** Order of hashes, as of numbers without a sign. */
+/** Compares two hashes as unsigned numbers. */
 export const isBelow = (a: number, b: number): boolean => a >>> 0 < b >>> 0;
 
-/** The same whichever comes first. */
+/** Like `pair`, but independent of the order of its arguments. */
 export const pairOfEquals = (a: number, b: number): number =>
   isBelow(a, b) ? pair(a, b) : pair(b, a);
 
@@ -35,20 +35,20 @@ export const hashAddress = (view: DataView, offset: number): number => {
 };
 
 /**
- * Distinct items by linear counting over slots that remember the second in which they were last hit
- * (timestamp vector: Kim and O'Hallaron, "Counting network flows in real time", GLOBECOM 2003). One sketch answers
- * for every span; error about 5 % up to `slots` items; saturates at slots x ln(slots).
+ * Estimates distinct items by linear counting over slots that store the second of their last hit (timestamp vector: Kim and
+ * O'Hallaron, "Counting network flows in real time", GLOBECOM 2003). One sketch serves every span. The error is about 5 % up to
+ * `slots` items, and the estimate saturates at slots x ln(slots).
  *
- * Its head has the newest second in which anything was hit, and how many slots were hit last in the COUNTED_S seconds up to it.
- * From `at` on there are the same number for each of these seconds, and the slots. Spans are seldom longer than that, so hardly
- * ever are the slots read. All places count from where the words of a host begin, the last argument of each function.
+ * The head holds the second of the newest hit, and the number of slots last hit in the COUNTED_S seconds up to it. At `at` follow that
+ * number for each of these seconds, and then the slots. Spans are seldom longer, so the slots are rarely scanned. All offsets are
+ * relative to the start of a host's words, which is the last argument of each function.
  */
 export type Distinct = { readonly head: number; readonly at: number; readonly slots: number };
 
 export const HEAD_WORDS = 2;
 const COUNTED_S = 64;
 
-/** Words that a sketch of so many slots takes besides its head; `slots` is a power of two. */
+/** The words that a sketch needs besides its head. `slots` is a power of two. */
 export const distinctWords = (slots: number): number => COUNTED_S + slots;
 
 export const clearDistinct = (words: Uint32Array, items: Distinct, from = 0): void => {
@@ -58,7 +58,7 @@ export const clearDistinct = (words: Uint32Array, items: Distinct, from = 0): vo
   words.fill(0, from + items.at, from + items.at + distinctWords(items.slots));
 };
 
-/** Counts one more or less of the slots hit last in `second`, where that is still counted. */
+/** Adds `by` to the number of slots last hit in `second`, if that second is still counted. */
 const recount = (
   words: Uint32Array,
   head: number,
@@ -102,7 +102,7 @@ export const mark = (
   words[place] = stamp;
 };
 
-/** Takes an item back (its attempt was answered). Whoever shares its slot goes with it. */
+/** Removes an item whose attempt was answered. Other items in the same slot are removed too. */
 export const unmark = (words: Uint32Array, items: Distinct, hash: number, from = 0): void => {
   const counts = from + items.at;
   const place = counts + COUNTED_S + (hash & (items.slots - 1));
@@ -143,7 +143,7 @@ export const distinct = (
   fromSecond: number,
   from = 0,
 ): number => {
-  // Captures whose clock stood near 1970 exist.
+  // 0 means never, and some captures have timestamps near 1970.
   const hit = hitSince(words, items, Math.max(fromSecond, 1), from);
   if (hit === 0) return 0;
   return Math.round(items.slots * Math.log(items.slots / Math.max(items.slots - hit, 1)));
@@ -163,20 +163,17 @@ export const keptAfter = (seconds: number): number => KEPT[seconds] ?? 0;
 
 const FORGOTTEN = 1e-6;
 
-/** An aged weight. It has the precision of 32 bits, in which a weight of many packets stops to grow. */
+/** Decays a weight. Weights have 32-bit precision, so a very large one stops growing. */
 const aged = (weight: number, kept: number): number => {
   const left = weight * kept;
-  // Denormal numbers are slow, and nothing hangs on them.
+  // Denormal numbers are slow, and such small weights do not matter.
   return left < FORGOTTEN ? 0 : Math.fround(left);
 };
 
-/**
- * Where a histogram has its `HISTOGRAM_BINS` weights, and the number whose bits say which of them are not 0: hardly any host has
- * many.
- */
+/** The offsets of a histogram's `HISTOGRAM_BINS` weights, and of the bit mask of its nonzero bins. Most hosts fill only a few bins. */
 export type Histogram = { readonly bins: number; readonly filled: number };
 
-/** One more of the class `bin`. The numbers of the histogram's host begin at `from`. */
+/** Adds one to `bin`. The numbers of the histogram's host begin at `from`. */
 export const weigh = (
   numbers: Float64Array,
   from: number,
@@ -225,18 +222,18 @@ export const entropyBits = (
 };
 
 /**
- * The few heaviest keys of a stream with their weights (space-saving: Metwally, Agrawal, El Abbadi, ICDT 2005,
- * but a newcomer does not inherit, so a weight is a lower bound), aged like the histograms. From its place on there are the total
- * weight, the keys and their weights.
+ * The heavy hitters of a stream (space-saving: Metwally, Agrawal, El Abbadi, ICDT 2005). A new key does not inherit the evicted
+ * weight, so weights are lower bounds. They decay like the histograms. The layout is the total weight, the keys, and then their
+ * weights.
  */
 export const HEAVY_KEYS = 4;
 const KEYS = 1;
 const WEIGHTS = KEYS + HEAVY_KEYS;
 export const HEAVY_NUMBERS = WEIGHTS + HEAVY_KEYS;
 
-/** Adds one and returns the place of the key among the keys; -1 where it got none. */
+/** Adds one to a key's weight. Returns the key's slot, or -1 if it got none. */
 export const add = (numbers: Float64Array, at: number, bits: number): number => {
-  // A place without a key has a negative one.
+  // Keys are stored unsigned, because a negative key marks an empty slot.
   const key = bits >>> 0;
   numbers[at] = numbers[at]! + 1;
   let least = 0;
@@ -252,7 +249,7 @@ export const add = (numbers: Float64Array, at: number, bits: number): number => 
       leastWeight = weight;
     }
   }
-  // A heavy resident loses one for each stranger (Misra and Gries, 1982) and only then its place.
+  // The lightest key loses one for each unknown key (Misra and Gries, 1982), and is replaced only when its weight is used up.
   if (leastWeight >= 1) {
     numbers[at + WEIGHTS + least] = Math.fround(leastWeight - 1);
     return -1;
@@ -262,7 +259,7 @@ export const add = (numbers: Float64Array, at: number, bits: number): number => 
   return least;
 };
 
-/** Adds more weight for a key that `add` has just been given. Where it got no place, the shares of the others shrink all the same. */
+/** Adds more weight to the key that was just passed to `add`. If it got no slot, the shares of the others still shrink. */
 export const addMore = (numbers: Float64Array, at: number, bits: number, weight: number): void => {
   numbers[at] = numbers[at]! + weight;
   for (let i = 0; i < HEAVY_KEYS; i += 1) {
@@ -279,7 +276,7 @@ export const ageHeavy = (numbers: Float64Array, at: number, kept: number): void 
   numbers[at] = numbers[at]! * kept;
 };
 
-/** The heaviest place, -1 when there is none. */
+/** The slot of the heaviest key, or -1 if there is none. */
 export const heaviest = (numbers: Float64Array, at: number): number => {
   let best = -1;
   for (let i = 0; i < HEAVY_KEYS; i += 1) {
@@ -293,7 +290,7 @@ export const keyAt = (numbers: Float64Array, at: number, place: number): number 
   numbers[at + KEYS + place]!;
 export const weightAt = (numbers: Float64Array, at: number, place: number): number =>
   numbers[at + WEIGHTS + place]!;
-/** Share of a place in all that was added lately, 0..1. */
+/** A slot's share of the recent total weight, 0..1. */
 export const shareAt = (numbers: Float64Array, at: number, place: number): number =>
   numbers[at]! > 0 ? weightAt(numbers, at, place) / numbers[at]! : 0;
 

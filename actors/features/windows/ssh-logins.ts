@@ -8,38 +8,38 @@ import { type Connections, E, REFUSALS_MAX } from './conversation.ts';
 import type { Segment } from './segment.ts';
 
 export const SMALL_BYTES = 255;
-/** The word with which a server changes its keys is not encrypted yet, and shorter than anything that is. */
+/** The server's NEWKEYS message is not encrypted, and is shorter than any encrypted message. */
 const NEW_KEYS_BYTES = 16;
-/** Messages are filled up to blocks of so many bytes at least. */
+/** Messages are padded to blocks of at least this size. */
 const BLOCK_BYTES = 8;
-/** What a server says of a login is shorter than its shortest proof, that by Ed25519. */
+/** A response to a login is shorter than the shortest key exchange reply, which is that with Ed25519. */
 const LOGIN_BYTES_MAX = 128;
-/** A greeting for those who log in goes on in another segment from so many bytes on. */
+/** A login banner of this size or more may continue in another segment. */
 const FULL_BYTES_MIN = 1_200;
 
-/** In place of the smallest segment: somebody got in, or may have in words that the sensor has lost. */
+/** Special values of `E.smallest`: a login succeeded, or may have succeeded in segments that the sensor missed. */
 export const LOGIN = { seen: 0, possible: 1 } as const;
 
 const noteSuccess = ({ words }: Connections, at: number): void => {
   if (words[at + E.smallest] !== LOGIN.possible) words[at + E.smallest] = LOGIN.seen;
 };
 
-/** Some servers put an empty message before each other one, so answers of several segments are compared with each other as well. */
+/** Some servers send an empty message before every real one, so responses of several segments are also compared. */
 const heedLongAnswer = (table: Connections, at: number, bytes: number): void => {
   const shortest = table.words[at + E.shortestAnswer] || bytes;
   if (bytes <= shortest - 2 * BLOCK_BYTES) noteSuccess(table, at);
   table.words[at + E.shortestAnswer] = Math.min(shortest, bytes);
 };
 
-/** A segment of the responder, of which `answered` and `answerBytes` do not know yet. */
+/** Follows a server's segment before it is added to `answered` and `answerBytes`. */
 export const heedAnswer = (table: Connections, at: number, bytes: number): void => {
   const { words } = table;
   const [answered, refusals] = [words[at + E.answered]!, words[at + E.refusals]!];
   if (words[at + E.answerBytes] === 0 || bytes <= NEW_KEYS_BYTES) return;
-  // Before its first short answer, a segment behind another one is the end of its proof.
+  // Before the first short response, a continuation segment is the rest of the key exchange.
   if (answered > 0 && refusals === 0) return;
   if (bytes > LOGIN_BYTES_MAX) {
-    // Behind a success a server tells of its other keys. Behind its first answer comes its banner, where a client asks ahead.
+    // After a success, a server announces its other host keys. After its first response, a pipelining client gets the banner.
     if (refusals > 1 && answered > 0 && answered < FULL_BYTES_MIN) noteSuccess(table, at);
     return;
   }
@@ -50,18 +50,18 @@ export const heedAnswer = (table: Connections, at: number, bytes: number): void 
   else words[at + E.smallest] = Math.min(smallest, bytes);
 };
 
-/** Its responder was heard, and has not come further than to show its keys. */
+/** Whether the SSH server's packets were captured, and it did not get past the key exchange. */
 export const isBeforeLogin = ({ words }: Connections, at: number): boolean =>
   words[at + E.speech] === SPEECH.ssh &&
   words[at + E.answerNext] !== 0 &&
   words[at + E.refusals] === 0;
 
-/** A larger leap is no part of a login. */
+/** A larger sequence gap cannot be part of a login. */
 const GAP_BYTES_MAX = 65_535;
 
 /**
- * Where the sensor has lost some of the responder's words, they may have let the client in. The responder's own numbers show it,
- * since a guesser could acknowledge what he likes.
+ * If the sensor missed some of the server's payload, that payload may have accepted a login. The gap is taken from the server's own
+ * sequence numbers, because an attacker could acknowledge anything.
  */
 export const heedGap = (table: Connections, at: number, p: Segment): void => {
   const { words } = table;

@@ -4,7 +4,7 @@ import { TLS_WEB_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
 import { type Connections, E, STATE, WAIT } from './conversation.ts';
 import type { Segment } from './segment.ts';
 
-/** So long a server waits for the rest of a request, whose beginning is no longer than this. */
+/** A request is stalled if it pauses for this long within its first BEGINNING_BYTES_MAX bytes. */
 const SILENCE_MIN_S = 3;
 const BEGINNING_BYTES_MAX = 4_096;
 
@@ -17,7 +17,7 @@ const setWait = (words: Uint32Array, at: number, wait: number): void => {
   words[at + E.wait] = (words[at + E.wait]! & ~WAIT_MASK) | wait;
 };
 
-/** The conversation begins with the SYN `p`. */
+/** Initialises the initiator's next sequence number from its SYN `p`. */
 export const expectPayload = ({ words }: Connections, at: number, p: Segment): void => {
   words[at + E.wait] = (p.sequence + 1) << WAIT_BITS;
 };
@@ -25,8 +25,8 @@ export const expectPayload = ({ words }: Connections, at: number, p: Segment): v
 const RESENT_BYTES_MAX = 65_535;
 
 /**
- * Follows the payload of the initiator, and says whether `p` only repeats some of it. A client whose server has stopped to acknowledge
- * does that after ever longer pauses. Only contiguous data counts, so that a segment from far ahead cannot make the next ones look old.
+ * Follows the initiator's payload, and returns whether `p` only repeats some of it. A client retransmits after growing pauses when its
+ * server stops acknowledging. Only contiguous data counts, so that a segment from far ahead cannot make the next ones look old.
  */
 const isRetransmission = ({ words }: Connections, at: number, p: Segment): boolean => {
   const end = (p.sequence + p.payloadBytes) << WAIT_BITS;
@@ -38,7 +38,7 @@ const isRetransmission = ({ words }: Connections, at: number, p: Segment): boole
 const isWordAfterPause = ({ turn }: Connections, p: Segment): boolean =>
   turn.idleSeconds >= SILENCE_MIN_S && p.payloadBytes > 0 && p.payloadBytes <= WORD_BYTES_MAX;
 
-/** Over TLS as well: after a pause somebody adds a word to what has had no answer yet. */
+/** Whether a TLS client adds a few bytes to an unanswered request after a pause. */
 const isDrip = (table: Connections, at: number, p: Segment): boolean =>
   isWordAfterPause(table, p) &&
   TLS_WEB_PORTS.has(p.destinationPort) &&
@@ -47,7 +47,7 @@ const isDrip = (table: Connections, at: number, p: Segment): boolean =>
   table.words[at + E.answered] === 0 &&
   table.words[at + E.bytes]! <= BEGINNING_BYTES_MAX;
 
-/** A capture that began in the middle of it has one header after the other, and no request. */
+/** A capture that begins in the middle of a slow request shows one header after another, and no request line. */
 const isEndlessHeader = (table: Connections, at: number, p: Segment): boolean =>
   table.words[at + E.state] === STATE.midstream &&
   waitOf(table.words, at) === WAIT.none &&
@@ -56,7 +56,7 @@ const isEndlessHeader = (table: Connections, at: number, p: Segment): boolean =>
   p.speech === SPEECH.other &&
   (p.webMarks & PACKET_MARK.parts) !== 0;
 
-/** nginx refuses a form before it has all of it, and waits for the rest all the same. Honest clients stop, or ask anew. */
+/** nginx rejects a form before it is complete, but still waits for the rest. Legitimate clients stop or send a new request. */
 const goesOnRefused = (table: Connections, at: number, p: Segment): boolean =>
   waitOf(table.words, at) === WAIT.refused &&
   isWordAfterPause(table, p) &&
@@ -65,7 +65,7 @@ const goesOnRefused = (table: Connections, at: number, p: Segment): boolean =>
 /** Times are whole seconds. */
 const AT_ONCE_S = 1;
 
-/** What the words of `p` change of a wait, where they do not begin one. The rest of a page that tells of an error changes nothing. */
+/** Updates the wait state for payload that does not begin a stall. The rest of an error page changes nothing. */
 const heedWords = (table: Connections, at: number, p: Segment): void => {
   const { words, turn } = table;
   const wait = waitOf(words, at);
@@ -82,7 +82,7 @@ const heedWords = (table: Connections, at: number, p: Segment): void => {
   }
 };
 
-/** A request goes on after a pause, before anybody could answer it. Collectors of figures and logs never answer, and are no web servers. */
+/** Whether an unanswered request continues after a pause. Metric and log collectors never answer, so they are left out. */
 const isEndless = ({ words, turn }: Connections, at: number, p: Segment): boolean =>
   p.payloadBytes > 0 &&
   turn.idleSeconds >= SILENCE_MIN_S &&
@@ -91,39 +91,39 @@ const isEndless = ({ words, turn }: Connections, at: number, p: Segment): boolea
   words[at + E.answerBytes] === 0 &&
   (words[at + E.speech] !== SPEECH.other || WEB_PORTS.has(p.destinationPort));
 
-/** No system has so small a buffer unless it is told to. */
+/** No operating system has a receive buffer this small by default. */
 const TINY_BYTES_MAX = 32_768;
-/** Twice the usual one, and the time after which whoever reads at all has got more than that. */
+/** Twice the usual receive buffer, and the time within which a client that reads at all receives more than that. */
 const USUAL_BYTES_MAX = 262_144;
 const UNREAD_MIN_S = 6;
 
-/** The window of the client is full, and not because it reads a film at its own pace. */
+/** Whether the client's window is zero because it does not read, rather than because it plays a video at its own pace. */
 const readsNothing = ({ words }: Connections, at: number, p: Segment): boolean => {
   const bytes = words[at + E.answerBytes]!;
   if (p.windowBytes !== 0 || bytes === 0 || bytes > USUAL_BYTES_MAX) return false;
   return bytes <= TINY_BYTES_MAX || p.second - words[at + E.firstSecond]! >= UNREAD_MIN_S;
 };
 
-/** With the segment `p`, the client makes its server wait for the first time in this conversation. */
+/** Whether segment `p` is the first with which the client stalls its server in this conversation. */
 const isStalling = (table: Connections, at: number, p: Segment): boolean => {
   const wait = waitOf(table.words, at);
   if ((wait === WAIT.added && isDrip(table, at, p)) || isEndlessHeader(table, at, p)) return true;
   if (wait === WAIT.stalled || wait === WAIT.suspected || wait === WAIT.full) return false;
   const state = table.words[at + E.state];
-  // Where its server is not heard, what a client acknowledges shows whether there was an answer.
+  // If the server's packets are not captured, the client's acknowledgements show whether there was a response.
   if (state === STATE.unheard && table.words[at + E.speech] === SPEECH.webRequest)
     return isEndless(table, at, p);
   if (state !== STATE.complete) return false;
   return isEndless(table, at, p) || goesOnRefused(table, at, p) || readsNothing(table, at, p);
 };
 
-/** The client opens a window that was full: at once, or because it reads slowly. */
+/** The client reopens a zero window. Unless it does so at once, it is reading slowly. */
 const heedWindow = ({ words, turn }: Connections, at: number): void => {
   turn.resumed = turn.idleSeconds <= AT_ONCE_S && words[at + E.answerBytes]! > TINY_BYTES_MAX;
   setWait(words, at, turn.resumed ? WAIT.none : WAIT.stalled);
 };
 
-/** Follows a segment of either side, before its words are counted. */
+/** Follows a segment from either side, before its payload is counted. */
 export const heedWait = (table: Connections, at: number, p: Segment): void => {
   const { fromInitiator } = table.turn;
   if (fromInitiator && p.payloadBytes > 0 && isRetransmission(table, at, p)) return;

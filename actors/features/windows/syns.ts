@@ -15,7 +15,7 @@ import type { Windows } from './windows.ts';
 const TCP = 6;
 const { syn, ack } = TCP_FLAG;
 
-/** The packet in hand has the flag SYN, or withdraws one. `port` is that of the service. */
+/** Counts the current packet, which has the SYN flag or resets a half-open connection. `port` is the service's port. */
 export const countSyn = (
   windows: Windows,
   beginner: Host | undefined,

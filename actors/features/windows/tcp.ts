@@ -11,7 +11,7 @@ const { syn, ack, rst, fin } = TCP_FLAG;
 /** Conversations that were followed from their beginning, by one side at least. */
 const ENDS: ReadonlySet<number> = new Set([STATE.complete, STATE.unheard, STATE.unasked]);
 
-/** Between two segments of a stream, what is acknowledged moves by less than a window. */
+/** Between two segments of a stream, the acknowledgement number moves by less than a window. */
 const WINDOW_BYTES_MAX = 2 ** 24;
 
 const isNear = (a: number, b: number): boolean => {
@@ -26,7 +26,7 @@ const onReset = (table: Connections, at: number, p: Segment): void => {
   if (state === STATE.closed || state === STATE.refused || state === STATE.reset) return;
   if (turn.fromInitiator) {
     if (state === STATE.left) turn.abandoned = -1;
-    // Before its handshake is complete, a reset proves nothing: whoever owns a forged address sends it, too.
+    // A reset before the end of the handshake proves nothing, because the real owner of a spoofed address sends one too.
     turn.probed = state === STATE.complete && isSilent;
     turn.withdrawn = state === STATE.answered && isSilent;
     turn.closed = state === STATE.complete;
@@ -47,8 +47,8 @@ const UNHEEDED_AFTER_S = 3;
 const UNHEEDED_IDLE_MAX_S = 1;
 
 /**
- * The initiator pushes on for seconds, although the responder has never said a word, and does not even acknowledge anything, or has
- * reset the connection. No stack does that: it waits for acknowledgements, and longer each time.
+ * Whether the initiator keeps sending for seconds, although the responder has never sent payload and has either stopped acknowledging
+ * or reset the connection. A real stack waits for acknowledgements and backs off.
  */
 const isUnheeded = (table: Connections, at: number, p: Segment): boolean => {
   const { turn, words } = table;
@@ -67,8 +67,8 @@ const isUnheeded = (table: Connections, at: number, p: Segment): boolean => {
 };
 
 /**
- * The second segment of what began out of nowhere: where it fits the first, or the other side goes along, both are the
- * middle of a stream. There the service has the lower port.
+ * Handles the second segment of a conversation without a handshake. If it matches the first or comes from the other side, both are
+ * from the middle of a stream, and the lower port is taken as the service's.
  */
 const onLone = (
   table: Connections,
@@ -91,7 +91,7 @@ const onLone = (
   table.words[at + E.initiator] = p.sourcePort < p.destinationPort ? destination : source;
 };
 
-/** After an answer that nobody was seen to ask for: more of the same, or a conversation seen from one side. */
+/** Handles a segment after an unsolicited SYN-ACK. It is either another stray, or shows a partly captured conversation. */
 const onUnaskedAnswer = (table: Connections, at: number, p: Segment): void => {
   const { turn } = table;
   if (!turn.fromInitiator && (p.tcpFlags & syn) !== 0) {
@@ -123,14 +123,14 @@ const onInitiator = (table: Connections, at: number, p: Segment): void => {
     table.words[at + E.expected] = p.acknowledgement;
     turn.engaged = true;
   }
-  // The answers take another way: no proof of the address, but no failed attempt either.
+  // The responses take another route. The address is not proven, but the attempt has not failed either.
   if (table.words[at + E.state] === STATE.unheard && p.payloadBytes > 0 && isFirst)
     turn.answered = true;
 };
 
 /**
- * The responder goes on, so the sensor has lost a part of the handshake. What the responder says now serves as well: only who reads
- * it can acknowledge exactly that.
+ * If the responder continues, the sensor has missed part of the handshake. This segment can prove the initiator's address instead,
+ * because only its receiver can acknowledge it exactly.
  */
 const onResponder = (table: Connections, at: number, p: Segment): void => {
   const state = table.words[at + E.state]!;
@@ -140,7 +140,7 @@ const onResponder = (table: Connections, at: number, p: Segment): void => {
   table.words[at + E.expected] = p.sequence + p.payloadBytes + (p.tcpFlags & fin);
 };
 
-/** Where one side alone was captured, it acknowledges what the other one has said. */
+/** If only one side is captured, its acknowledgements show how many bytes the other side has sent. */
 const overhear = (table: Connections, at: number, p: Segment): void => {
   const state = table.words[at + E.state];
   const isOfInitiator = table.turn.fromInitiator;
@@ -157,10 +157,10 @@ const overhear = (table: Connections, at: number, p: Segment): void => {
 
 const LETS_IN: ReadonlySet<number> = new Set([SPEECH.webAnswer, SPEECH.webError, SPEECH.welcome]);
 
-/** A proxy (SOCKS) chooses how to log in by two bytes, and refuses by two more (RFC 1928, 3): elsewhere so few mean nothing. */
+/** A SOCKS proxy selects a login method in two bytes and refuses in two more (RFC 1928, 3). Elsewhere two bytes mean nothing. */
 const PROXY_BYTES = 2;
 
-/** Who has been told more than this reads, and what he reads may tell of logins; a refusal is all that the answer says. */
+/** A client that has received more is reading content, which may mention failed logins. A real rejection is the whole response. */
 const DENIED_BYTES_MAX = 8_192;
 
 const isRefusal = (
@@ -173,7 +173,7 @@ const isRefusal = (
     ? isTurn && answerBytes <= DENIED_BYTES_MAX
     : p.speech === SPEECH.refusal && (p.payloadBytes > PROXY_BYTES || isOfProxy);
 
-/** Who says what: requests, and logins that are refused. */
+/** Follows the payload of both sides, to find requests and refused logins. */
 const listen = (table: Connections, at: number, p: Segment): void => {
   if (p.payloadBytes === 0) return;
   const { turn } = table;
@@ -193,9 +193,9 @@ const listen = (table: Connections, at: number, p: Segment): void => {
       table.words[at + E.request] = p.nameHash;
       table.words[at + E.login] = 0;
     }
-    // Some programs send the form behind the headers.
+    // Some programs send the form in a separate segment after the headers.
     if (p.clientHash !== 0) table.words[at + E.login] = p.clientHash;
-    // Where nobody hears the server, what shows a guess is that the next one follows.
+    // If the server's packets are not captured, a guess is recognised only by the next one that follows it.
     if (table.words[at + E.state] === STATE.unheard && p.clientHash !== UNKNOWN_LOGIN)
       turn.refusedForm = p.clientHash;
     table.words[at + E.bytes] = table.words[at + E.bytes]! + p.payloadBytes;
@@ -210,22 +210,22 @@ const listen = (table: Connections, at: number, p: Segment): void => {
   turn.isSentToLogin = p.nameHash === SENT_TO_LOGIN && table.words[at + E.login]! <= UNKNOWN_LOGIN;
   if (p.speech === SPEECH.webError || turn.isSentToLogin)
     turn.refusedRequest = table.words[at + E.request]!;
-  // ... or the browser is sent back to where its form was.
+  // A redirect back to the form's own page is a rejection too.
   const isBack = p.nameHash !== 0 && p.nameHash === table.words[at + E.request];
   const login = table.words[at + E.login]!;
-  // Whoever has the right password in a header gets a page for it.
+  // A login in a header is left out, because the right password gets a page in response too.
   if ((p.clientHash !== 0 || isBack) && (login & LOGIN_IN_HEADER) === 0) turn.refusedForm = login;
   table.words[at + E.login] = 0;
   const refusals = table.words[at + E.refusals]!;
   const isTurnedDown = p.speech === SPEECH.error && login !== 0;
   if (isTurnedDown || isRefusal(p, table.words[at + E.answerBytes]!, isTurn, isOfProxy)) {
-    // Whoever brings no password to a web server is only told that he needs one, or a new ticket.
+    // A web request without a password only gets a challenge for a password or a new ticket.
     if (login === 0 && known === SPEECH.webRequest) return;
     turn.refusedLogins = 1;
     turn.guess = login === UNKNOWN_LOGIN ? 0 : login;
     table.words[at + E.refusals] = Math.min(REFUSALS_MAX, refusals + 1);
   } else if (refusals > 0 && LETS_IN.has(p.speech)) {
-    // A browser asks without a password first, and again with one; and whoever gets in has mistyped it.
+    // A success cancels earlier rejections: they were typos, or a browser's first request without a password.
     turn.refusedLogins = -refusals;
     table.words[at + E.refusals] = 0;
   }

@@ -3,10 +3,10 @@ import { acquaint, areAcquainted } from './acquaintances.ts';
 import { mix } from './sketch.ts';
 import type { Windows } from './windows.ts';
 
-/** Added to a port, so that its hash is none of those that `services` has for other reasons. */
+/** Added to a port, so that its hash differs from the other keys in `services`. */
 const TOLD = 2 ** 21;
 
-/** The service is that to which the row in hand went. */
+/** Records that the log covers the destination service of the current row. */
 export const noteTold = ({ services, segment: p }: Windows): void =>
   acquaint(services, p.destinationHash, mix(TOLD + p.destinationPort), p.second);
 

@@ -2,19 +2,19 @@
 import { SPEECH } from '#proto/flow-batch.ts';
 
 export type Turn = {
-  /** The sender of this packet is the one who began. */
+  /** The packet's sender began the conversation. */
   fromInitiator: boolean;
   began: boolean;
-  /** Something was asked that can fail: a TCP segment out of nowhere, a datagram or an echo request. */
+  /** The packet is an attempt that can fail: a first TCP segment, a first datagram or an echo request. */
   attempt: boolean;
-  /** The first answer (SYN-ACK, datagram back, echo reply), or data on what was one-way. */
+  /** The first response (SYN-ACK, datagram or echo reply), or the first data in a connection that is seen in one direction. */
   answered: boolean;
   completed: boolean;
   /** Its handshake was completed before this packet: the initiator has not forged its address. */
   isProven: boolean;
   /** The responder refused by RST. */
   refused: boolean;
-  /** A completed session was closed: with the payload of both and its length in seconds. */
+  /** An established session was closed. `initiatorBytes`, `answerBytes` and `seconds` hold its totals. */
   closed: boolean;
   /** The initiator completed the handshake, and reset without having sent payload. */
   probed: boolean;
@@ -22,59 +22,59 @@ export type Turn = {
   withdrawn: boolean;
   /** It opens or fails an attempt that the initiator makes round after round (routines.ts). */
   isRoutine: boolean;
-  /** Nobody has answered so far. */
+  /** The conversation has had no response so far. */
   unanswered: boolean;
-  /** A TCP segment that belongs to nothing that its receiver takes part in, as far as anybody saw. */
+  /** The TCP segment belongs to no known connection of its receiver. */
   stray: boolean;
-  /** What looked like that is part of a conversation after all. */
+  /** An earlier stray has turned out to be part of this conversation. */
   settled: boolean;
-  /** Of what settled: its first segment came from the same side. */
+  /** Qualifies `settled`: the earlier stray came from the same side as this packet. */
   again: boolean;
   /** The initiator went on although no answer was seen. */
   engaged: boolean;
-  /** The initiator spoke after it had been answered, or for the first time: one request. */
+  /** The packet begins a request: it is the initiator's first payload, or its first after a response. */
   asked: boolean;
-  /** Of such a request: the size of the answer before it. */
+  /** The size of the response that preceded this request. */
   readBytes: number;
   /** The initiator makes the responder wait, for the first time in this conversation. */
   stalled: boolean;
-  /** What looked like that has been answered at once: it was a ping, or the end of a request. */
+  /** A suspected stall has ended at once: it was a ping, the end of a request, or a briefly full window. */
   resumed: boolean;
-  /** 1 where the responder hangs up, and -1 where the initiator has taken notice of it. */
+  /** 1 when the responder closes the connection, and -1 when the initiator reacts to that. */
   abandoned: number;
-  /** Pages for people that it brings; -1 where the one to come is somebody else's. */
+  /** 1 for a response with a web page; -1 for a proxied request, whose page is for another client. */
   pages: number;
-  /** Since the packet before, s. */
+  /** The time since the conversation's previous packet. */
   idleSeconds: number;
   /** Logins refused by this packet; negative where a refusal was part of a login that succeeded. */
   refusedLogins: number;
-  /** Hash of a name and a password that a web page did not let in; 0 = none. */
+  /** Hash of a user name and password that a login form has rejected; 0 = none. */
   refusedForm: number;
   /** Hash of a name and a password that the responder has refused; 0 = none. */
   guess: number;
-  /** The place of the conversation in the table. */
+  /** The offset of the conversation in the table. */
   at: number;
-  /** What it adds to the datagrams without an answer; negative where they have one after all. */
+  /** The amount to add to the unanswered datagrams. It is negative when they are answered after all. */
   unheard: number;
-  /** The answer to a ping is larger than the ping, though RFC 792 has it return what came. */
+  /** The echo reply is larger than its request, although RFC 792 requires the same data. */
   isSwollen: boolean;
-  /** Hash of a web request that the responder did not have an answer for; 0 = none. */
+  /** Hash of a web request that the server could not serve; 0 = none. */
   refusedRequest: number;
-  /** ... but sent its initiator to a login: everybody is, whose session has run out. */
+  /** The request was redirected to a login, which happens to every user whose session has expired. */
   isSentToLogin: boolean;
   initiatorBytes: number;
   answerBytes: number;
-  /** Of initiatorBytes, the first segment of a conversation over TLS. */
+  /** The size of a TLS client's first segment, which is included in `initiatorBytes`. */
   helloBytes: number;
-  /** Of SSH: its login succeeded. Of any: it may have, in words that the sensor has lost. */
+  /** An SSH login succeeded, or a login of any protocol may have succeeded in segments that the sensor missed. */
   gotIn: boolean;
-  /** The first of these for sure. */
+  /** An SSH login was actually seen to succeed. */
   isLoginSeen: boolean;
-  /** Of SSH that was closed: nobody can have tried a password, since it has ended while keys were exchanged. */
+  /** The SSH session was closed during the key exchange, so no password can have been tried. */
   isBeforeLogin: boolean;
-  /** Logins that the conversation has had refused so far; of SSH, small answers under its keys. */
+  /** The refused logins in the conversation so far. For SSH, the number of small encrypted responses. */
   refusals: number;
-  /** What the conversation speaks, of SPEECH. */
+  /** The application protocol, as a value of SPEECH. */
   speech: number;
   seconds: number;
 };
@@ -133,14 +133,14 @@ export const clearTurn = (turn: Turn): void => {
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };
 
-/** The conversation is one of the web, or over TLS. */
+/** Whether the conversation uses HTTP or TLS. */
 export const isWeb = ({ speech }: Turn): boolean =>
   speech === SPEECH.webRequest ||
   speech === SPEECH.webAnswer ||
   speech === SPEECH.webError ||
   speech === SPEECH.secret;
 
-/** Over TLS, so few bytes close a connection or ping a WebSocket. The shortest request of HTTP/2 has 34. */
+/** A TLS record this short closes a connection or pings a WebSocket. The shortest HTTP/2 request has 34 bytes. */
 const CONTROL_BYTES_MAX = 31;
 
 export const isRequest = (turn: Turn, payloadBytes: number): boolean =>

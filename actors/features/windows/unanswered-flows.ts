@@ -15,38 +15,38 @@ import type { Turn } from './turn.ts';
 import type { Windows } from './windows.ts';
 
 const UDP = 17;
-/** Floods of short flows would wash everything else out of the memory. */
+/** Shorter flows are not remembered, because a flood of them would evict everything else. */
 const REMEMBERED_MIN_S = 2;
-/** Such a flow is a piece of a longer one. */
+/** A flow of at least this duration is presumed to be a piece of a longer one. */
 const PIECE_MIN_S = 30;
-/** Routers tell a flow sooner. What Zeek and Suricata tell after so long is over, and they tell the call for it afterwards. */
+/** Routers export sooner. A flow this long is a finished one from Zeek or Suricata, which log its control connection later. */
 const WHOLE_MIN_S = 300;
 
-/** One direction of a conversation, or without its ports of all between two hosts. */
+/** The hash of one direction of a conversation or, without ports, of all traffic between two hosts. */
 const wayOf = (p: Segment, isBack: boolean, hasPorts: boolean): number => {
   const source = pair(p.sourceHash, hasPorts ? p.sourcePort : 0);
   const destination = pair(p.destinationHash, hasPorts ? p.destinationPort : 0);
   return isBack ? pair(destination, source) : pair(source, destination);
 };
 
-/** Instead of the hash of a port: this direction has been told. */
+/** Replaces the hash of a port to mean that this direction has been reported. */
 const toldIn = ({ protocol }: Segment): number => mix(2 ** 20 + protocol);
 
-/** Later fragments of its datagrams have no ports, and are told as a flow of their own. */
+/** Also records the hosts without ports, because later fragments have none and are reported as a separate flow. */
 const noteBothWays = ({ services, segment: p }: Windows, hasPorts: boolean): void => {
   acquaint(services, wayOf(p, true, hasPorts), toldIn(p), p.second);
   acquaint(services, wayOf(p, true, false), toldIn(p), p.second);
   acquaint(services, wayOf(p, false, false), toldIn(p), p.second);
 };
 
-/** Below it are the ports of services; sound and pictures go to ports that were agreed for them. */
+/** Lower ports belong to well-known services. Audio and video go to negotiated ports. */
 const STREAM_PORT_MIN = 1_024;
-/** More than a burst, in which a flood from many ports comes. */
+/** A stream lasts longer than the bursts of a flood from many ports. */
 const STREAM_MIN_S = 2;
 /** Telephones send a datagram every 20 to 40 ms. */
 const STREAM_PER_SECOND_MIN = 24;
 
-/** The connection that has asked for a stream stays open at least as long, so it may not have been told yet. Its ends may know each other. */
+/** A stream's control connection stays open at least as long, so it may be unreported and the hosts may really be known peers. */
 const weightOfStream = ({ segment: p }: Windows, view: DataView, facts: Facts): number => {
   const isAgreed = Math.min(p.sourcePort, p.destinationPort) >= STREAM_PORT_MIN;
   const isSteady = facts.seconds >= STREAM_MIN_S && facts.perSecond >= STREAM_PER_SECOND_MIN;
@@ -54,10 +54,10 @@ const weightOfStream = ({ segment: p }: Windows, view: DataView, facts: Facts): 
   return isOneHouse(view, p.sourceAt, p.destinationAt) ? CALLED_WEIGHT : ACQUAINTED_WEIGHT;
 };
 
-/** Packets a second of the flow in hand that count as unanswered. */
+/** The packets per second of the current flow that count as unanswered. */
 export const weighFlow = (windows: Windows, view: DataView, turn: Turn, facts: Facts): number => {
   const { services, segment: p, firstSecond } = windows;
-  // Some exporters write the keys of IPsec for its ports, which differ between directions.
+  // Some exporters put the IPsec SPI in the port fields, and it differs between the directions.
   const hasPorts = p.protocol === UDP;
   if (facts.seconds >= REMEMBERED_MIN_S) {
     acquaint(services, wayOf(p, false, hasPorts), toldIn(p), p.second);
@@ -71,9 +71,9 @@ export const weighFlow = (windows: Windows, view: DataView, turn: Turn, facts: F
   const weight = weightOfEnds(windows, view, turn);
   const lightest = Math.min(weight, weightOfStream(windows, view, facts));
   if (!facts.isExported || facts.seconds < PIECE_MIN_S) return lightest * facts.perSecond;
-  // A stream goes on for days, and the call for it would be forgotten after an hour.
+  // A stream may last for days, so the record of its control connection is renewed before it expires after an hour.
   if (weight === CALLED_WEIGHT) noteCall(windows, p.destinationHash, p.sourceHash);
-  // Of what began before the first flow that was told, the answer or the call is still to come.
+  // If the flow began before the first reported flow, its response or control connection is yet to be reported.
   const isUnderWay = p.second - facts.seconds <= firstSecond || facts.seconds >= WHOLE_MIN_S;
   return Math.min(lightest, isUnderWay ? CALLED_WEIGHT : 1) * facts.perSecond;
 };

@@ -7,7 +7,7 @@ import type { Segment } from './segment.ts';
 import type { Turn } from './turn.ts';
 
 export type Uplink = {
-  /** When somebody outside answered somebody inside last, s. */
+  /** The last second in which an external host answered an internal one. */
   answeredS: number;
   /** Hashes of hosts that have tried since then, up to TRIED_BY_MIN. */
   readonly waiting: Set<number>;
@@ -19,7 +19,7 @@ const SILENT_MIN_S = 2;
 /** One host alone may be the scanner. */
 const TRIED_BY_MIN = 3;
 
-/** Follows attempts and first answers; true for an attempt that goes out while nothing comes back to anybody. */
+/** Follows attempts and first responses. Returns true for an outbound attempt while no internal host gets any response. */
 export const isCutOff = (
   uplink: Uplink,
   { second, sourceHash, sourceAt, destinationAt }: Segment,

@@ -40,7 +40,7 @@ import { hashAddress } from './sketch.ts';
 import { newUplink, type Uplink } from './uplink.ts';
 
 const BURST_FIRST = 32;
-/** Fewer attempts make no scan, so their fate is not worth more records. */
+/** Fewer attempts cannot be a scan, so their outcome is not worth further records. */
 const WITHHELD_MIN = 3;
 const FORGET_AFTER_S = 60;
 const FORGET_EVERY_S = 10;
@@ -54,9 +54,9 @@ export type Windows = {
   readonly destinations: HostTable;
   readonly connections: Connections;
   readonly acquaintances: Acquaintances;
-  /** The same of a client and a service that has answered it: the hash of both addresses, and that of the port. */
+  /** Clients and the services that have answered them, keyed by the hash of both addresses and the hash of the port. */
   readonly services: Acquaintances;
-  /** The same of a name server and a name of which it has said that there is none. */
+  /** DNS servers and the names for which they have returned NXDOMAIN. */
   readonly lostNames: Acquaintances;
   readonly routines: Routines;
   readonly fragments: Fragments;
@@ -64,7 +64,7 @@ export type Windows = {
   readonly border: Border;
   readonly exposed: Exposed;
   readonly segment: Segment;
-  /** The capture time of what is counted now. */
+  /** The capture time of the current packet or flow. */
   readonly moment: { timeUs: number; second: number };
   readonly sums: Sums;
   readonly history: History;
@@ -72,21 +72,21 @@ export type Windows = {
   readonly dirty: Host[];
   /** The host whose records are being made has attempts that are too fresh to count as failed. */
   isWithheld: boolean;
-  /** Records not yet taken, and zeros behind them. */
+  /** The records that have not been taken yet, followed by zeros. */
   readonly pending: Uint8Array<ArrayBuffer>;
   readonly pendingView: DataView;
   pendingCount: number;
-  /** Records that did not fit, packets from another time: for the metrics. */
+  /** The numbers of records that did not fit and of late packets, for the metrics. */
   dropped: number;
   late: number;
-  /** All flows so far began at a full minute: the clock of the table shows no seconds, so neither do its windows. */
+  /** All flows so far began at a full minute. Such a table has no seconds in its times, so it gets only windows of 60 s. */
   isInMinutes: boolean;
-  /** Finished flows are all that the source tells. */
+  /** The source provides finished flows instead of packets. */
   isOfFlows: boolean;
   /** The second of the newest flow whose handshake was only presumed; 0 = none. */
   presumedSecond: number;
   second: number;
-  /** The second in which the first packet was heard; 0 before it. */
+  /** The second of the first packet; 0 = none yet. */
   firstSecond: number;
   forgotSecond: number;
   lateRun: number;
@@ -151,7 +151,7 @@ const forgetAll = (windows: Windows): void => {
   windows.lateRun = 0;
 };
 
-/** Forgets everything, records not yet taken included: a new epoch. */
+/** Clears the state for a new epoch, including the records that have not been taken. */
 export const resetWindows = (windows: Windows): void => {
   forgetAll(windows);
   windows.isInMinutes = true;
@@ -200,7 +200,7 @@ const isWorthIt = ({ settings, second }: Windows, host: Host, fromSecond: number
 const isSlowlyAtWork = (host: Host, coarseFrom: number, coarse: number): boolean =>
   SLOW.some((counter) => sumOf(host, COARSE, coarseFrom, coarse, counter) >= 2);
 
-/** Most hosts have too little to tell, so little is read before that is known. */
+/** Writes a host's records. Most hosts have too little traffic for one, so that is checked first with few memory reads. */
 const emit = (windows: Windows, host: Host, early: boolean, nowUs: number): void => {
   const { settings, second } = windows;
   settle(host);
@@ -247,8 +247,8 @@ export const flushWindows = (windows: Windows): void => {
 };
 
 /**
- * Moves the clock to capture time `timeUs`. Ordinary disorder is counted where it belongs; a lone packet from another
- * time is dropped; a run of them is a new timeline (the next file, a merged capture), which begins empty.
+ * Moves the clock to capture time `timeUs`. A slightly reordered packet counts in its own second. A single late packet is dropped
+ * (false). A run of late packets starts a new, empty timeline, as with the next file or a merged capture.
  */
 export const advance = (windows: Windows, timeUs: number): boolean => {
   const second = Math.floor(timeUs / 1e6);
@@ -283,7 +283,8 @@ export const advance = (windows: Windows, timeUs: number): boolean => {
 };
 
 /**
- * The host of the address at `offset` of `view` (`hash`: its hashAddress), ready for `plus`; undefined for a stranger.
+ * The host of the address at `offset` of `view`, ready for `plus`, or undefined while the address is only a candidate. `hash` is its
+ * `hashAddress`.
  */
 export const open = (
   windows: Windows,
@@ -306,7 +307,7 @@ export const open = (
   return host;
 };
 
-/** The remembered host of a source that is held to account for what another one does now. */
+/** Finds a tracked source that is to be blamed for another host's packet, and schedules its records. */
 export const touchAgain = (windows: Windows, address: DataView): Host | undefined => {
   const host = find(windows.sources, hashAddress(address, 0), address, 0);
   if (host !== undefined && !host.dirty) {

@@ -21,7 +21,7 @@ const SHOWN = 5;
 
 type Found = { readonly store: Store; readonly ids: readonly string[] };
 
-/** The stores of the topology that know anomalies of this id, or else of this beginning. */
+/** Finds the topology's stores that have an anomaly with this id, or else with this id prefix. */
 const search = (topology: TopologyView, start: string, opened: Store[]): Found[] => {
   const found: Found[] = [];
   for (const { path } of actorsOf(topology, 'feedback')) {
@@ -41,7 +41,7 @@ const search = (topology: TopologyView, start: string, opened: Store[]): Found[]
   return found;
 };
 
-/** The one anomaly that is meant, and the stores that have it. */
+/** The id of the only matching anomaly, or an error if there is none or more than one. */
 const meant = (found: readonly Found[], start: string): Result<string, string> => {
   const ids = [...new Set(found.flatMap((one) => one.ids))];
   const [only, ...others] = ids;
@@ -53,7 +53,7 @@ const meant = (found: readonly Found[], start: string): Result<string, string> =
   return err(`several ids begin with ${start}: ${shown}`);
 };
 
-/** What lets a known scanner, backup or server through; undefined where no single address is known. */
+/** The command that allows a known scanner, backup or server; undefined if the anomaly has no single address. */
 const allowing = (
   store: Store,
   id: string,
@@ -76,7 +76,7 @@ const tell = (io: CliIo, id: string, judgement: Judgement, allow: Allowance | un
   if (allow !== undefined) io.out(`${allow.purpose} (repeat it in time):\n  ${allow.command}`);
 };
 
-/** Resolves to the exit code; `command` is what a mistake in the arguments is explained with. */
+/** Resolves to the exit code. `command` provides the usage text for invalid arguments. */
 export const run = async (
   args: readonly string[],
   io: CliIo,

@@ -12,7 +12,7 @@ export const JUDGEMENTS_TABLE = `
 type Row = Omit<Judgement, 'atMs'> & { readonly at: number };
 
 export type Judgements = {
-  /** Replaces what was said of it before; false (and nothing is written) where there is no such anomaly. */
+  /** Replaces any earlier verdict. Returns false and writes nothing if there is no such anomaly. */
   judge(anomaly: string, judgement: Judgement): boolean;
   of(anomaly: string): Judgement | undefined;
 };

@@ -5,7 +5,7 @@ import { evidenceIn } from './evidence.ts';
 
 export type Calibrator = {
   bandOf(threat: string, confidence: number): Band | undefined;
-  /** Call it after writing a verdict through the same store. Those of the command `judge`, another process, are noticed without it. */
+  /** Call this after writing a verdict through the same store. Writes by `judge`, another process, are detected automatically. */
   forget(): void;
 };
 

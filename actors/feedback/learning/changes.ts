@@ -1,4 +1,4 @@
-/** The changes of thresholds in the store of feedback: each an event with its cause, which can be taken back. */
+/** The threshold changes in the store of feedback. Each is stored as an event with its cause, and can be reverted. */
 import type { Store } from '#native/store.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { THREATS, type Threat } from '#proto/threats.ts';
@@ -10,11 +10,11 @@ export const CHANGES_TABLE = `
     threat TEXT NOT NULL, before INTEGER NOT NULL, after INTEGER NOT NULL, cause TEXT NOT NULL,
     reverts INTEGER UNIQUE);`;
 
-/** Anomalies of whose policies an agent said that they stopped ordinary clients. */
+/** The anomalies whose policies blocked legitimate clients, according to an agent. */
 export const HARMS_TABLE = `
   CREATE TABLE harms (anomaly TEXT PRIMARY KEY, at_ms INTEGER NOT NULL) WITHOUT ROWID;`;
 
-/** Of a threshold, above what is configured, in hundredths. */
+/** A change of a threshold. `before` and `after` are in hundredths above the configured value. */
 export type Change = {
   readonly id: number;
   readonly atMs: number;
@@ -22,26 +22,26 @@ export type Change = {
   readonly before: number;
   readonly after: number;
   readonly cause: string;
-  /** The change that this one has taken back. */
+  /** The id of the change that this one reverts. */
   readonly reverts: number | null;
 };
 export type Thresholds = { readonly [T in Threat]: number };
 
-/** A step that agents' figures speak for, and that only a person can take; in hundredths, as in a change. */
+/** A change that the agents' figures suggest, and that only an operator can accept. It is in hundredths, like a Change. */
 export type Proposal = Pick<Change, 'threat' | 'before' | 'after' | 'cause'>;
 
 export type Changes = {
   /** Oldest first. */
   list(): readonly Change[];
-  /** Takes the steps that are due. What was made of it, and the thresholds that are in force then. */
+  /** Applies the changes that are due. Returns them and the resulting thresholds. */
   learn(
     configured: Thresholds,
     atMs: number,
   ): { readonly made: readonly Change[]; readonly inForce: Thresholds };
-  /** What a person may accept now. */
+  /** The changes that an operator can accept now. */
   proposals(configured: Thresholds, atMs: number): readonly Proposal[];
   accept(threat: Threat, configured: Thresholds, by: string, atMs: number): Result<Change, string>;
-  /** Takes a change back; what people had said until then moves this threshold no more. */
+  /** Reverts a change. Earlier verdicts then no longer affect this threshold. */
   revert(id: number, by: string, atMs: number): Result<Change, string>;
 };
 
@@ -64,11 +64,11 @@ export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Ch
   );
   const evidence = evidenceIn(store);
 
-  /** Where the threshold stands, and what people have said since somebody took a change of it back. */
+  /** The current raise of a threshold, and the verdicts since one of its changes was last reverted. */
   const standing = (threat: Threat, atMs: number) => {
     const own = all.all().filter((one) => one.threat === threat);
     const last = own.at(-1);
-    // A clock that was set back must not stop it for ever.
+    // A clock that was set back must not pause learning indefinitely.
     const isPaused = last !== undefined && Math.abs(atMs - last.atMs) < PAUSE_MS;
     const sinceMs = own.findLast(({ reverts }) => reverts !== null)?.atMs ?? 0;
     const said = evidence.said(threat, sinceMs);
@@ -83,7 +83,7 @@ export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Ch
 
   const propose = (threat: Threat, configured: number, atMs: number): Proposal | undefined => {
     const { before, isPaused, sinceMs, said } = standing(threat, atMs);
-    // Each address counts once, and a person's word on it goes before the figures of an agent.
+    // Each address counts once, and an operator's verdict takes precedence over an agent's figures.
     const judged = new Set(said.map(({ address }) => address));
     const hurt = evidence.hurt(threat, sinceMs).filter(({ address }) => !judged.has(address));
     if (isPaused || hurt.length === 0) return undefined;

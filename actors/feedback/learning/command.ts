@@ -25,7 +25,7 @@ import { raisedBy } from './raise.ts';
 
 const OPTIONS = { set: { type: 'string', multiple: true } } as const;
 export const ACTIONS = ['thresholds', 'calibration', 'accept', 'revert'] as const;
-/** What an action takes behind the topology file. */
+/** The argument that an action takes after the topology file. */
 const OBJECTS = new Map([
   ['accept', 'the threat'],
   ['revert', 'the change'],
@@ -35,7 +35,7 @@ type Site = {
   readonly changes: Changes;
   readonly evidence: Evidence;
   readonly configured: Thresholds;
-  /** What an engine needs at least where all others abstain. */
+  /** The minimum score that an engine needs if all others abstain. */
   readonly loneThreshold: number;
 };
 
@@ -131,7 +131,7 @@ const withSite = (io: CliIo, topology: TopologyView, act: (site: Site) => number
   }
 };
 
-/** Resolves to the exit code; `command` is what a mistake in the arguments is explained with. */
+/** Resolves to the exit code. `command` provides the usage text for invalid arguments. */
 export const run = async (
   args: readonly string[],
   io: CliIo,

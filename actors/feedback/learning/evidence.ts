@@ -2,7 +2,7 @@
 import type { Store } from '#native/store.ts';
 import type { Judged } from './raise.ts';
 
-/** For each threat, this many of the addresses that were judged last count. */
+/** For each threat, only this many of the most recently judged addresses count. */
 const ADDRESSES_MAX = 500;
 
 const INCIDENT = `json_extract(a.body, '$.confidence') AS confidence,
@@ -15,7 +15,7 @@ const JUDGED = `
   WHERE json_extract(a.body, '$.type') = ? AND j.word IS NOT ? AND j.at_ms > ?
   GROUP BY address ORDER BY atMs DESC LIMIT ${ADDRESSES_MAX}`;
 
-/** The newest harm of each address, where no person has judged the incident. */
+/** The newest report of harm for each address, among the incidents without a verdict. */
 const HARMED = `
   SELECT ${INCIDENT}, 'wrong' AS word, max(h.at_ms) AS atMs
   FROM harms h CROSS JOIN anomalies a ON a.id = h.anomaly
@@ -31,7 +31,7 @@ export type Evidence = {
   said(threat: string, sinceMs: number): readonly Outcome[];
   /** All verdicts. An incident that was `expected` was identified correctly, so it is right. */
   verdicts(threat: string): readonly Outcome[];
-  /** Incidents whose policies hurt ordinary clients, as if people had called them wrong. */
+  /** The incidents whose policies hurt legitimate clients, treated as if they had been judged wrong. */
   hurt(threat: string, sinceMs: number): readonly Outcome[];
 };
 

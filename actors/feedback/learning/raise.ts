@@ -3,14 +3,14 @@
  * incident in the evidence has a different address, so a storm of reports counts once.
  */
 
-/** Hundredths of confidence, as all raises here. */
+/** All raises are in hundredths of confidence. */
 export const STEP = 2;
 export const RAISE_MAX = 10;
-/** A threshold moves one step, and not again within this time. */
+/** After a threshold has moved one step, it does not move again within this time. */
 export const PAUSE_MS = 86_400_000;
-/** A change has to be better by so many incidents, in either direction: that keeps it from swinging. */
+/** A change in either direction must gain this many incidents, which keeps the threshold from oscillating. */
 export const GAIN_MIN = 5;
-/** A right report that would be lost weighs as much as so many wrong ones that are spared. */
+/** Losing one correct report costs as much as this many false ones. */
 export const RIGHT_WEIGHT = 3;
 /** A raise alone never silences a threat. */
 const THRESHOLD_MAX = 0.98;
@@ -40,7 +40,7 @@ const gainOf = ({ wrong, right }: Silenced): number => wrong - RIGHT_WEIGHT * ri
 
 export type Move = { readonly to: number; readonly cause: string };
 
-/** The next step towards the raise that would have served people best; undefined where it stays as it is. */
+/** The next step towards the raise that best fits the verdicts; undefined if the threshold should not change. */
 export const nextRaise = (
   judged: readonly Judged[],
   configured: number,
