@@ -15,7 +15,7 @@ export type AttackVector = {
   readonly port: number | undefined;
 };
 
-/** Of an attack with completed connections, which the counters of a window cannot tell from its visitors. */
+/** The vector of an attack with completed connections, which a window's counters cannot distinguish from legitimate traffic. */
 export const plainVector = ({ protocol, ports }: Subject): AttackVector => ({
   protocol,
   port: protocol === 'icmp' ? ALL_PORTS : ports[0],
@@ -58,12 +58,12 @@ const PARTS: ReadonlyMap<string, readonly Part[]> = new Map([
 
 /** At this multiple of its limit a rule scores 0.9, and reports by itself. */
 const CERTAIN_MULTIPLE = Math.log2(10);
-/** The shares of ports fade by a fifth each second, so they weigh about this much traffic. */
+/** Port shares decay by a fifth each second, so they reflect about this much recent traffic. */
 const PORT_MEMORY_MS = 5_000;
 /** A port is named if at most this share of the flood can have gone elsewhere. */
 const ELSEWHERE_SHARE_MAX = 0.1;
 
-/** The busiest port may be that of the visitors. It is the flood's only if all other ports together have too few packets to hide it. */
+/** The busiest port may be the visitors'. It is the flood's only if all other ports together have too few packets to hide it. */
 const portOf = (view: DataView, row: number, { protocol, packets }: Part): number => {
   if (protocol !== 'tcp' && protocol !== 'udp') return ALL_PORTS;
   const windows = PORT_MEMORY_MS / Math.max(1, get.lastMs(view, row) - get.firstMs(view, row));
@@ -84,8 +84,8 @@ const fragmentVector = (view: DataView, row: number): AttackVector => {
 };
 
 /**
- * `reasons` are those of the rules for this window, the strongest first. The others name a vector only if they would have been
- * reported by themselves, so that a flood does not bring a limit on the monitoring beside it.
+ * `reasons` are the rules' reasons for this window, strongest first. A weaker reason adds a vector only if it would have been reported
+ * by itself, so that a flood does not cause a limit on unrelated monitoring traffic.
  */
 export const vectorsIn = (
   view: DataView,

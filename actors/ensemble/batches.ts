@@ -27,9 +27,9 @@ export type Pending = {
   readonly aggregates: DataView;
   readonly end: boolean;
   readonly isRecorded: boolean;
-  /** Of a recording: nothing more comes of this epoch. */
+  /** This is the last batch of a recorded file, and so of its epoch. */
   readonly isFileEnd: boolean;
-  /** undefined = it abstained. */
+  /** The verdict is undefined if the engine abstained. */
   readonly verdicts: Map<Engine, Verdict | undefined>;
   expired: boolean;
 };
@@ -53,7 +53,7 @@ export const pendingOf = (message: BatchMessage): Pending => ({
   expired: false,
 });
 
-/** undefined where it abstained, or said something of another shape. */
+/** Returns undefined if the engine abstained or its matrices have the wrong size. */
 export const verdictOf = (
   message: VerdictMessage,
   { flows, windows, vectors }: Pending,

@@ -14,7 +14,7 @@ commands can be copied unchanged.
   --set path=value   as at the start of the node; is included in the suggested commands
 
 ${NODE_USAGE}`,
-  // Every start of a node loads this file, and explains nothing.
+  // The command is imported on demand, because every node loads this file when it starts.
   run: async (args, io) => (await import('./explain/command.ts')).run(args, io, explain),
 };
 

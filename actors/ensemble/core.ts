@@ -51,51 +51,51 @@ export type Self =
 type Fx = Effects<Self>;
 
 export type State = {
-  /** With the thresholds in force. */
+  /** The configuration, with the thresholds that are in force. */
   config: EnsembleConfig;
   readonly configured: EnsembleConfig['thresholds'];
   teachers: Listing<typeof learning>;
   deciding: Deciding;
   epoch: number;
-  /** In order of seq; decided from the front. */
+  /** Sorted by `seq`. The oldest batch is decided first. */
   pending: Pending[];
   /** Verdicts that came before their batch did. */
   early: VerdictMessage[];
   readonly outbox: Outbox;
-  /** Newest batch that was decided, and up to which telemetry may go on. */
+  /** The newest decided batch, and the newest batch that was confirmed to telemetry as processed. */
   decidedSeq: number;
   processedSeq: number;
-  /** In the middle of a recording: it is read again from its beginning after a crash. */
+  /** A recording is partly read. After a crash it is read again from its beginning. */
   isAmid: boolean;
-  /** When something was told last, and now. */
+  /** When a detection was last sent, and the current time. */
   toldMs: number;
   nowMs: number;
-  /** Deadlines missed and deaths since the last verdict, by engine. */
+  /** By engine, the number of missed deadlines and crashes since its last verdict. */
   readonly misses: { [E in Engine]: number };
   ended: boolean;
   endTold: boolean;
 };
 
-/** Addresses whose last words are remembered. */
+/** The number of recent scores that are remembered, one per engine, threat family and address. */
 const RECALL_ENTRIES_MAX = 8_192;
 
 /**
- * A recording can wait: what comes out must not depend on how busy the machine is. This is for an engine that hangs. One that
- * has crashed is known by `engineDown`.
+ * The results for a recording must not depend on how busy the machine is, so this deadline only catches an engine that hangs. A crash
+ * is reported by `engineDown`.
  */
 const RECORDED_DEADLINE_MS = 600_000;
 
-/** After so many misses nobody waits for an engine until it is heard again. */
+/** After this many misses, batches stop waiting for an engine until it sends a verdict again. */
 const MISSES_MAX = 3;
 
-/** A recording is read on while fewer detections wait for the signer, until its end. */
+/** Within a recording, reading continues while fewer than this many detections wait for the signer. */
 const UNANSWERED_MAX = 32;
-/** Until then nobody waits for them either: they are told together, and cost the validators less. */
+/** While reading continues, detections are collected for this long and sent together, which costs the validators less. */
 const TOGETHER_MS = 3_000;
 
 const WATCH_AGAIN_MS = 1_000;
 
-/** From these, every flow is known. */
+/** These sources see every flow, not a sample. */
 const PACKET_SOURCES: ReadonlySet<string> = new Set(['pcap', 'live']);
 
 const ENGINE_ADDRESSES: { readonly [E in Engine]: Address } = { rules, math, ml };
@@ -112,7 +112,7 @@ const freshDeciding = (config: EnsembleConfig, crypto: Pick<Crypto, 'sha256'>): 
   crypto,
 });
 
-/** `pcap:scan.pcap.gz` or `synthetic`, as telemetry names what an epoch reads. */
+/** Parses telemetry's name for the input of an epoch, such as `pcap:scan.pcap.gz` or `synthetic`. */
 const citationOf = (capture: string): EnsembleConfig['capture'] => {
   const colon = capture.indexOf(':');
   if (colon === -1) return { source: capture, path: '' };
@@ -155,7 +155,7 @@ const onSendDue = (state: State, fx: Fx): void => {
   send(state, fx);
 };
 
-/** Everything before the oldest batch that still waits for the signer is processed. */
+/** Confirms decided batches to telemetry. Unless `isReadOn` holds, it stops before the oldest batch that waits for the signer. */
 const settle = (state: State, fx: Fx): void => {
   const { outbox, decidedSeq } = state;
   const mark = isReadOn(state) ? decidedSeq : answeredUpTo(outbox, decidedSeq);
@@ -205,7 +205,7 @@ const hear = (batch: Pending, engine: Engine, message: VerdictMessage): void => 
   batch.verdicts.set(engine, verdictOf(message, batch));
 };
 
-/** What has not been said by then is not waited for any more. */
+/** Sets the deadline after which the batch is decided without the missing verdicts. */
 const waitFor = ({ epoch }: State, seq: number, withinMs: number, fx: Fx): void =>
   fx.after(withinMs, { kind: 'deadline', epoch, seq }, deadlineKey(seq));
 
@@ -222,7 +222,7 @@ const onBatch = (state: State, message: BatchMessage, fx: Fx): void => {
   const { isRecorded } = batch;
   waitFor(state, batch.seq, isRecorded ? RECORDED_DEADLINE_MS : deadlineMs, fx);
   const oldest = state.pending[0];
-  // Of a recording, telemetry hands out no more than may wait.
+  // For a recording, telemetry itself limits the number of pending batches.
   if (!isRecorded && state.pending.length > pendingMax && oldest !== undefined) {
     oldest.expired = true;
     fx.emit('batches_hurried', 1);
@@ -262,8 +262,8 @@ const onDeadline = (state: State, epoch: number, seq: number, fx: Fx): void => {
 };
 
 /**
- * What it had in its hands is lost; the batches behind it are in its mailbox still. It may have had several, so from now on
- * those of a recording have no more time than others.
+ * The batch that the engine was scoring is lost, while later ones are still in its mailbox. It may have been scoring several, so the
+ * pending batches of a recording now get the normal deadline.
  */
 const onEngineDown = (state: State, engine: Engine, fx: Fx): void => {
   fx.after(WATCH_AGAIN_MS, { kind: 'watchAgain', who: engine }, `watch-${engine}`);
@@ -296,10 +296,10 @@ const watchOver = (who: Engine | 'signer', fx: Fx): void => {
   else fx.watch(ENGINE_ADDRESSES[who], { kind: 'engineDown', engine: who });
 };
 
-/** Only after a while: one that is gone for good would be reported at once, for ever. */
+/** The watch is renewed after a delay. Otherwise an actor that has stopped for good would be reported in a busy loop. */
 const onWatchAgain = (state: State, who: Engine | 'signer', fx: Fx): void => {
   watchOver(who, fx);
-  // It may have died again unseen meanwhile. What is told twice is answered with the same id.
+  // The signer may have crashed again while it was not watched. A detection that is sent twice gets the same id.
   if (who === 'signer') tellAgain(state, fx);
 };
 

@@ -8,7 +8,7 @@ type Stretch = { endsMs: number; flows: number; packets: number; bytes: number }
 
 export type Counted = {
   readonly ofFlows: Counts;
-  /** Of windows: within one stretch the largest, over stretches the sum. */
+  /** Totals of the finished stretches. Each stretch adds the largest counts among its windows. */
   readonly finished: Counts;
   stretch: Stretch | undefined;
 };
@@ -44,7 +44,7 @@ export const addWindow = (
   counted.stretch = { endsMs: lastMs, flows, packets, bytes };
 };
 
-/** Of flows and windows the larger count. */
+/** Each count is the larger of the totals from flows and from windows. */
 export const countsOf = ({ finished, stretch, ofFlows }: Counted): Counts => ({
   flows: Math.max(ofFlows.flows, finished.flows + (stretch?.flows ?? 0)),
   packets: Math.max(ofFlows.packets, finished.packets + (stretch?.packets ?? 0)),

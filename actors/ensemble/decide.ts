@@ -36,8 +36,8 @@ import {
 import { type Opinion, type Reason, type Vote, voteOn } from './vote.ts';
 
 /**
- * Threats that are one attack by two names are voted on together: a rule that calls a flood `dos` contradicts
- * nobody who calls it `ddos`. `about`: whose address the family is about.
+ * Threats that are two names for one attack are voted on together, so a score for `dos` supports a score for `ddos`. `about` says
+ * under which end's address the scores are remembered.
  */
 type Family = {
   readonly name: string;
@@ -63,16 +63,16 @@ export type Deciding = {
   readonly networks: readonly Cidr[];
   readonly incidents: Incidents;
   readonly recall: Recall;
-  /** Undefined where flows may be a sample, as those of a table are: their number says nothing then. */
+  /** Undefined if the flows may be a sample, as in a flow table, because their number then says nothing about the load. */
   readonly loads: ServerLoads | undefined;
-  /** Of a recording. */
+  /** The postponed incident updates of a recording. */
   readonly growth: Growth;
   readonly crypto: Pick<Crypto, 'sha256'>;
 };
 
 /**
- * By subject, the threats of which an engine accuses it, as bits in the order of THREATS. Of the others nothing comes: a mean
- * cannot exceed its largest part.
+ * By subject, the threats that any engine has flagged, as bits in the order of THREATS. The other threats need no vote, because a mean
+ * cannot exceed its largest term.
  */
 const accusationsIn = (verdicts: readonly Verdict[], subjects: number): Uint8Array => {
   const accusations = new Uint8Array(subjects);
@@ -86,10 +86,10 @@ const accusationsIn = (verdicts: readonly Verdict[], subjects: number): Uint8Arr
   return accusations;
 };
 
-/** An own opinion of an engine on a subject, without its reasons, and the threat of the family that it named. */
+/** An engine's opinion on the subject itself, without reasons, and the threat of the family that it scored highest. */
 type Heard = { readonly opinion: Opinion; readonly threat: Threat; readonly verdict: Verdict };
 
-/** Its reasons are looked up where something is told. */
+/** A placeholder. Reasons are looked up only when a report is made. */
 const UNREAD: readonly Reason[] = [];
 
 const ownOpinion = (
@@ -122,7 +122,7 @@ const heardOn = (batch: Pending, row: number, family: Family): readonly Heard[] 
   return heard;
 };
 
-/** Leaves out what `ml` holds against a flow, while such flows are too few to deny anybody anything and no rule has found a flood. */
+/** Omits the score of `ml` for a flagged flow while such flows are too few to burden the server and no rule has found a flood. */
 const withoutSlight = (
   { config, incidents, loads }: Deciding,
   batch: Pending,
@@ -140,7 +140,7 @@ const withoutSlight = (
   return counts ? heard : heard.filter((one) => one !== model);
 };
 
-/** The threat's name: of a denial, as the rules call it, which count its sources. */
+/** Chooses the threat within a family. The rules decide between `dos` and `ddos`, because they count the sources. */
 const nameOf = (family: Family, heard: readonly Heard[], subject: Subject): Threat => {
   const rules = heard.find(({ opinion }) => opinion.engine === 'rules');
   if (rules !== undefined) return rules.threat;
@@ -148,16 +148,16 @@ const nameOf = (family: Family, heard: readonly Heard[], subject: Subject): Thre
   return family.threats[0] ?? 'anomaly';
 };
 
-/** Whom a drop would hit: for C2 the server. What a host does among several peers says nothing about the one that it polls. */
+/** The address that a drop would hit, which for C2 is the server. A window with several peers is no evidence against any one. */
 const suspectOf = (family: Family, { source, target, hasOtherPeers }: Subject): string => {
   if (family.name !== 'malware_c2') return source;
   return hasOtherPeers === true ? '' : target;
 };
 
-/** Flows that ml must have called an attack, before their window hears of it. */
+/** `ml` must flag this many flows before its score counts for their window. */
 const RECALLED_FLOWS_MIN = 3;
 
-/** The opinions that were heard, and behind them those that are recalled. */
+/** Returns the opinions on the subject itself, followed by the recalled ones, and remembers the former. */
 const withRecalled = (
   recall: Recall,
   keys: Keys | undefined,
@@ -170,7 +170,7 @@ const withRecalled = (
   if (keys === undefined) return opinions;
   const isFlow = subject.kind === 'flow';
   for (const engine of ENGINES) {
-    // Windows hear of flows, which ml judges; flows hear of windows, which the others judge.
+    // A window recalls the scores of `ml` for flows, and a flow recalls the scores of the other engines for windows.
     if ((engine === 'ml') === isFlow) continue;
     if (heard.some(({ opinion }) => opinion.engine === engine)) continue;
     if (engine === 'ml' && suspect !== '' && !isRecalledOf(recall, engine, keys, suspect)) continue;
@@ -187,7 +187,7 @@ const withRecalled = (
   return opinions;
 };
 
-/** Of the opinions that were recalled, the engines that have said it of others only: they vote, but accuse nobody here. */
+/** The engines whose recalled opinions concern only other suspects. They vote, but do not count as accusers of this one. */
 const recalledOfOthers = (
   recall: Recall,
   keys: Keys | undefined,
@@ -223,7 +223,7 @@ const withReasons = (
 /** What the rules have found in the subject. */
 const ruledOn = (batch: Pending, row: number, threat: Threat): Finding | undefined => {
   const rules = batch.verdicts.get('rules');
-  // Below that they have no finding, and most flows of a flood are below.
+  // The rules have no finding below this score, which saves the lookup for most flows of a flood.
   const isFound = rules !== undefined && scoreAt(rules.scores, row, threat) >= RECALLED_FROM;
   return isFound ? findingAt(rules.findings, row, threat) : undefined;
 };
@@ -243,7 +243,7 @@ const vectorsOf = (
 
 const MODEL_PREFIX = 'ml.';
 
-/** What judged, as far as it says: the rules by the hash of their table, ml by the name of its model. */
+/** The versions of the engines that voted: the hash of the rule table and the name of the `ml` model, if they are known. */
 const modelsOf = (batch: Pending, row: number, { threat, voices }: Vote): Models => {
   const models: Record<string, string> = {};
   for (const { engine, reasons } of voices) {
@@ -259,7 +259,7 @@ const modelsOf = (batch: Pending, row: number, { threat, voices }: Vote): Models
   return models;
 };
 
-/** What no engine counted for the decision, and nearly had. */
+/** The rule limit that the subject came closest to without reaching it. */
 const unreachedBy = (batch: Pending, row: number, { threat }: Vote): Decision['unreached'] => {
   const rules = batch.verdicts.get('rules');
   const unreached =
@@ -275,7 +275,7 @@ const isOfSource = (batch: Pending, row: number, threat: Threat): boolean => {
   return false;
 };
 
-/** In a flood that has lasted for minutes, `math` may have grown used to it: then the others vote without it. */
+/** `math` may have learned a flood that has lasted for minutes as normal. The other engines then vote without it. */
 const voteOf = (
   { config, incidents }: Deciding,
   threat: Threat,
@@ -336,18 +336,18 @@ const decideSubject = (
 
 const SCAN = 1 << THREAT_INDEX.port_scan;
 
-/** A window of a scan waits until its second is over: the sender may be one of a flood that the same second shows. */
+/** A scan window is decided at the end of its second, because its sender may turn out to be part of a flood in that second. */
 const turnOfWindow = (aggregates: DataView, row: number, accusations: number): number => {
   const lastMs = WINDOW.get.lastMs(aggregates, row);
   if (accusations !== SCAN) return lastMs;
-  // Among themselves they keep their order.
+  // The postponed windows keep their relative order.
   const intoSecondMs = lastMs % 1000;
   return lastMs - intoSecondMs + 1000 + intoSecondMs / 1000;
 };
 
 /**
- * In the order of capture time: a flow when it began, a window when it ended. So incidents of a batch that spans
- * minutes do not get ahead of themselves.
+ * Decides subjects in order of capture time: flows by their start, and windows by their end. The incidents of a batch that spans
+ * minutes therefore develop in chronological order.
  */
 export const decide = (deciding: Deciding, batch: Pending): Telling[] => {
   const { flows, windows, columns, aggregates } = batch;
@@ -372,13 +372,13 @@ export const decide = (deciding: Deciding, batch: Pending): Telling[] => {
   return tellings;
 };
 
-/** How incidents of a recording have grown, as far as that is due after this batch. */
+/** The postponed incident updates of a recording that are due after this batch. */
 export const growthDue = (deciding: Deciding, { seq, isFileEnd }: Pending): Telling[] =>
   grown(deciding.growth, seq, isFileEnd).map((decision) =>
     tellingOf(deciding.config, deciding.networks, decision, deciding.crypto),
   );
 
-/** Subjects on which an engine said nothing at all. */
+/** Counts the subjects for which the engine gave no score at all. */
 export const abstentions = (batch: Pending, engine: Engine): number => {
   const subjects = batch.flows + batch.windows;
   const verdict = batch.verdicts.get(engine);

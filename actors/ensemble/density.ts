@@ -5,7 +5,7 @@
  */
 const SPAN_MS = 60_000;
 
-/** Adds the beginning of one more flow to those that began within a minute of it; the others are forgotten. */
+/** Adds the start time of a flow, and discards the start times that are more than a minute away from it. */
 export const beganWithin = (begins: readonly number[], beganMs: number): readonly number[] => [
   ...begins.filter((before) => Math.abs(before - beganMs) <= SPAN_MS),
   beganMs,

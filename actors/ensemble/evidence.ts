@@ -15,18 +15,18 @@ import type { RateLimit } from './rate-limits.ts';
 import type { Subject } from './subjects.ts';
 import type { Reason, Vote } from './vote.ts';
 
-/** Ready to be told but for the id of the first telling. */
+/** A report that is complete except for the id of its incident's first report. */
 export type Telling = {
   /** Number of its incident. */
   readonly incident: number;
   readonly evidence: Uint8Array;
   readonly payload: Omit<AnomalyPayload, 'previous'>;
   readonly entity: string;
-  /** 1 = the first of its incident. */
+  /** The number of this report within its incident, from 1. */
   readonly telling: number;
 };
 
-/** What judged: hashes and versions by engine. */
+/** By engine, the hash or version of its rules or model. */
 export type Models = { readonly [engine: string]: string };
 
 const REASONS_MAX = 16;
@@ -74,7 +74,7 @@ export const modelVersionOf = (models: Models): string =>
     .join('+')
     .slice(0, MODEL_VERSION_MAX) || 'none';
 
-/** All addresses of one end; none where some sighting had many, or more came than are kept. */
+/** All addresses at one end. The list is empty if a sighting had no single address, or if not all addresses could be kept. */
 const everyName = (names: ReadonlyMap<string, number>): string[] =>
   names.has('') || names.size >= NAMES_MAX ? [] : [...names.keys()].sort();
 
@@ -90,9 +90,9 @@ export type Decision = {
   readonly subject: Subject;
   readonly vote: Vote;
   readonly models: Models;
-  /** The window or the vector that tipped the scales. */
+  /** The window or feature vector that triggered the report. */
   readonly facts: JsonObject;
-  /** Limits that were nearly reached, with the engine that knows them. */
+  /** Limits that were nearly reached, each with its engine. */
   readonly unreached: readonly ({ readonly engine: Engine } & Reason)[];
 };
 

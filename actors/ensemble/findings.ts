@@ -11,30 +11,30 @@ import type { Reason } from './vote.ts';
 export type Finding = {
   readonly threat: Threat;
   readonly reasons: readonly Reason[];
-  /** Of the rules: hash of their table, severity 1..10. */
+  /** Only from `rules`: the hash of the rule table, and the severity, 1..10. */
   readonly ruleSet: string;
   readonly severity: number;
-  /** Of the rules: the limit that came nearest without being reached. */
+  /** Only from `rules`: the limit that came closest to being reached. */
   readonly unreached?: Reason;
-  /** It is held against the source alone: the target is one of many, or a bystander. */
+  /** The finding concerns only the source. The target is one of many, or a bystander. */
   readonly isOfSource?: boolean;
 };
 
 export type Findings = {
   /** A JSON list of findings, each with its subject first. */
   readonly text: string;
-  /** By subject, where its findings begin; made when the first one is asked for. */
+  /** By subject, the offsets of its findings in `text`. The index is built on first use. */
   places: ReadonlyMap<number, readonly number[]> | undefined;
-  /** Whether any of them is held against the source alone. */
+  /** Whether any finding concerns only the source. */
   readonly hasSources: boolean;
-  /** Of a model, which lists none. */
+  /** Set for a model, whose findings are computed on demand instead of being listed. */
   readonly judged: Judged | undefined;
 };
 
-/** What a model has judged, and what it measures flows by. */
+/** A model's inputs and scores, and the reference values from which its reasons are computed. */
 export type Judged = {
   readonly measure: Uint8Array;
-  /** Of the batch, as `floatsOf` gives them. */
+  /** The feature vectors of the batch, as `floatsOf` returns them. */
   readonly vectors: Float32Array;
   readonly scores: Float32Array;
 };
@@ -58,7 +58,7 @@ const findingOf = (text: string): Finding | undefined => {
   try {
     entry = JSON.parse(text);
   } catch {
-    // An engine that garbles its reasons still has its scores.
+    // An engine's scores still count if its reasons are malformed.
     return undefined;
   }
   if (!isRecord(entry) || !Array.isArray(entry.reasons)) return undefined;
@@ -75,7 +75,7 @@ const findingOf = (text: string): Finding | undefined => {
   };
 };
 
-/** How each finding begins; within a text of JSON the quotes would be escaped. */
+/** The start of each finding. It cannot occur inside a JSON string, where the quotes would be escaped. */
 const HEAD = '{"subject":';
 
 const placesIn = (text: string): Map<number, number[]> => {
@@ -116,7 +116,7 @@ export const findingAt = (
   findings.places ??= placesIn(text);
   const found = (findings.places.get(subject) ?? []).flatMap((from) => {
     const next = text.indexOf(HEAD, from + HEAD.length);
-    // Between two of them stands a comma, and behind the last one the end of the list.
+    // The last character is cut off: it is the comma before the next finding, or the closing bracket of the list.
     return findingOf(text.slice(from, (next === -1 ? text.length : next) - 1)) ?? [];
   });
   const listed = found.findLast((one) => one.threat === threat);

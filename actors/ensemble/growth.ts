@@ -10,12 +10,12 @@ type Grown = { decision: Decision; readonly sinceSeq: number };
 /** By incident and rate limit, oldest first. Reports that ask for different limits are not merged. */
 export type Growth = Map<string, Grown>;
 
-/** Batches of at most 1,000 flows or packets: some seconds of reading. */
+/** An update waits for this many batches of at most 1,000 flows or packets, which take a few seconds to read. */
 const BATCHES = 64;
-/** Each holds the evidence of its decision. Beyond it the oldest is told early. */
+/** Each postponed update holds its evidence in memory. Above this number, the oldest is reported early. */
 const INCIDENTS_MAX = 256;
 
-/** The incident has been told, and is due again. What is most certain of all that is told together is told. */
+/** Postpones an update of a reported incident. When updates are merged, the one with the highest confidence is kept. */
 export const postpone = (growth: Growth, decision: Decision, seq: number): void => {
   const { incident, limit, vote } = decision;
   const key = `${incident.number}|${limit?.protocol}|${limit?.port}`;
@@ -28,7 +28,7 @@ export const postpone = (growth: Growth, decision: Decision, seq: number): void 
   if (vote.confidence >= known.decision.vote.confidence) known.decision = decision;
 };
 
-/** What is due after the batch `seq`; all of it where the file ends there. */
+/** Removes and returns the updates that are due after batch `seq`. At the end of a file, all are due. */
 export const grown = (growth: Growth, seq: number, isFileEnd: boolean): readonly Decision[] => {
   const due: Decision[] = [];
   for (const [key, { decision, sinceSeq }] of growth) {

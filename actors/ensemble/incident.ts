@@ -13,48 +13,48 @@ export type Sighting = {
   readonly subject: Subject;
   readonly vote: Vote;
   readonly severity: number;
-  /** Engines whose voice was recalled from what others did to the same target. */
+  /** Engines whose opinion was recalled from other sources' traffic to the same target. */
   readonly ofOthers?: readonly Engine[];
-  /** Of a flood, as far as the sighting shows them. */
+  /** The vectors of a flood, as far as the sighting shows them. */
   readonly vectors?: readonly AttackVector[];
 };
 
 export type Incident = {
-  /** From 1, in the order of their beginning. */
+  /** Incidents are numbered from 1 in the order in which they begin. */
   readonly number: number;
   threat: Threat;
   firstMs: number;
   lastMs: number;
   readonly counted: Counted;
   flowSightings: number;
-  /** When the newest flows of a flood that has not been told began. */
+  /** The start times of a flood's newest flows, until the flood is first reported. */
   begins: readonly number[];
   windowSightings: number;
-  /** Sources that what was sighted could not have come from unless they sent it: nobody forged them. */
+  /** Sources whose sighted traffic cannot have been spoofed. */
   readonly proven: Set<string>;
-  /** Of its sources, those behind which several clients were seen. */
+  /** Source addresses that several clients were seen to share. */
   readonly shared: Set<string>;
-  /** Passwords are only presumed to be guessed, by the sizes of flows. */
+  /** Password guessing is only presumed, for example from flow sizes. */
   isPresumed?: boolean;
   /** By source, the engines that have accused it. */
   readonly accusers: Map<string, Set<Engine>>;
   readonly sources: Map<string, number>;
   readonly targets: Map<string, number>;
-  /** The targets again, with those of what is held against the source alone. */
+  /** Like `targets`, but including the targets of findings that concern only the source. */
   readonly peers: Map<string, number>;
   readonly ports: Set<number>;
   confidence: number;
   severity: number;
-  /** Packets when it was told last; 0 = not told yet. */
+  /** The packet count at the last report; 0 before the first. */
   toldPackets: number;
-  /** `lastMs` when it was told last, other than for a rate limit alone. */
+  /** `lastMs` at the last report, not counting reports that only ask for a rate limit. */
   toldMs: number;
   /** `lastMs` of the newest report from which a policy may have come. */
   policyMs: number;
   toldSeverity: number;
   /** The rate limit on its target that the newest report asks for. */
   limit: RateLimit | undefined;
-  /** It has been told that its source may be dropped. */
+  /** A report has already said that the source may be dropped. */
   toldDroppable: boolean;
   tellings: number;
 };
@@ -68,7 +68,7 @@ const FLOOD_RULE_FROM = 0.9;
 
 export const isDenial = (threat: Threat): boolean => threat === 'dos' || threat === 'ddos';
 
-/** The engines that have accused this source; without one, those that have spoken for the incident at all. */
+/** The engines that flagged this source. If `source` is '', the engines that flagged any part of the incident. */
 export const accusersOf = ({ accusers }: Incident, source: string): Engine[] =>
   ENGINES.filter((engine) =>
     source === ''
@@ -77,8 +77,8 @@ export const accusersOf = ({ accusers }: Incident, source: string): Engine[] =>
   );
 
 /**
- * Whether everything of this source may be dropped: nobody forged its address, nobody else is behind it, and two engines
- * that know nothing of each other accuse it. Any of them can be wrong; who is blocked by mistake pays for it.
+ * Whether all traffic from this source may be dropped. Its address must be neither spoofed nor shared, and two independent engines
+ * must have flagged it, because any one engine can be wrong and a wrong block harms a legitimate user.
  */
 export const isDroppable = (incident: Incident, source: string): boolean => {
   const { proven, shared, isPresumed } = incident;
@@ -145,7 +145,7 @@ export const add = (incident: Incident, sighting: Sighting): void => {
     addWindow(incident.counted, subject);
   }
   addName(incident.sources, subject.source);
-  // Only the sources that are kept can be named, and no others may take their places.
+  // A report can name only the sources that are kept, so no state is stored for the others.
   if (incident.sources.has(subject.source)) addStanding(incident, sighting);
   if (vote.threat === 'brute_force' && subject.isPresumed === true) incident.isPresumed = true;
   addName(incident.targets, subject.target);
@@ -158,7 +158,7 @@ export const add = (incident: Incident, sighting: Sighting): void => {
   incident.severity = Math.max(incident.severity, severity);
 };
 
-/** Where several flood a target, its windows name none of them. They must not hide a source that its own windows convict. */
+/** A target's windows name no source if several flood it. That must not hide a source that its own windows prove droppable. */
 export const sourceOf = (incident: Incident): string => {
   const only = onlyName(incident.sources);
   return isDroppable(incident, only) ? only : soleName(incident.sources);

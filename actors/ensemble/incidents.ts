@@ -11,7 +11,7 @@ import { isProven, type Subject } from './subjects.ts';
 
 type Newest = {
   key: string;
-  /** Both ends, as they were named. */
+  /** The addresses that were last entered in `named`. */
   source: string;
   target: string;
   about: Subject | undefined;
@@ -21,13 +21,13 @@ type Newest = {
 
 export type Incidents = {
   readonly open: Map<string, Incident>;
-  /** When an address was last part of an incident with a name, capture time, ms. */
+  /** When an address was last part of an incident with a specific threat, in ms of capture time. */
   readonly named: Map<string, number>;
-  /** Key of the newest flood of one source, by target. */
+  /** By target, the key of the newest single-source flood. */
   readonly lone: Map<string, string>;
   readonly limits: RateLimits;
   begun: number;
-  /** What was sighted last: in a flood it is the same each time, and already behind all others in the maps. */
+  /** A cache of the last sighting. During a flood it repeats, and its entries are already the most recent in the maps. */
   readonly newest: Newest;
 };
 export const newIncidents = (): Incidents => ({
@@ -42,13 +42,13 @@ export const newIncidents = (): Incidents => ({
   },
 });
 
-/** `own`: the incident that a sighting begins; `others`: those that it joins first, where they are open. */
+/** `own` is the key of the sighting's own incident. If that is not open, the sighting joins one of `others` if it can. */
 type Keys = { readonly own: string; readonly others: readonly string[] };
 
 /**
- * Scans and guessing have a source in common, floods of many sources a target, those of one source both. A single flow
- * cannot tell whether its source is the only one: it joins what windows found, or the flows of its target; and
- * a window joins those flows where they have its source, or are of many as it is.
+ * Scans and password guessing are keyed by source, distributed floods by target, and single-source floods by both. A flow does not
+ * show whether its source is the only one, so it joins the other flows to its target, or an incident found by windows. A window joins
+ * those flows if they have its source, or if both have many sources.
  */
 export const incidentKeys = (threat: Threat, subject: Subject): Keys => {
   const { kind, source, target } = subject;
@@ -80,7 +80,7 @@ const coolDownMs = (config: EnsembleConfig, threat: Threat): number => {
 const gapMs = (incident: Incident, subject: Subject): number =>
   Math.max(0, subject.firstMs - incident.lastMs, incident.firstMs - subject.lastMs);
 
-/** Whether the rules have reported that this source floods this target, and it has begun this flow since: a burst is over by then. */
+/** Whether the rules reported this source for flooding this target before this flow began. A mere burst is over by then. */
 export const isFlooding = (
   config: EnsembleConfig,
   { open }: Incidents,
@@ -91,7 +91,7 @@ export const isFlooding = (
   return subject.firstMs > flood.toldMs && gapMs(flood, subject) <= config.coolDownS * 1000;
 };
 
-/** What has a name already is not reported as a nameless anomaly, too. */
+/** A host in an incident with a specific threat is not also reported as a generic anomaly. */
 const isNamed = (config: EnsembleConfig, incidents: Incidents, subject: Subject): boolean =>
   [subject.source, subject.target].some((address) => {
     const atMs = incidents.named.get(address);
@@ -99,8 +99,8 @@ const isNamed = (config: EnsembleConfig, incidents: Incidents, subject: Subject)
   });
 
 /**
- * Each of many hosts that flood a target at any port looks like somebody who scans it. It is one attack, which has its name
- * already. Who completes connections meanwhile scans: a flood must not hide that.
+ * Each host in a flood on random ports looks like a scanner, but belongs to the known flood. A host that completes connections
+ * meanwhile really is scanning, and the flood must not hide that.
  */
 const isPartOfFlood = (
   config: EnsembleConfig,
@@ -113,7 +113,7 @@ const isPartOfFlood = (
   return gapMs(flood, subject) <= config.coolDownS * 1000;
 };
 
-/** Guessing, scanning and flooding are regular calls, too: what they hit is no master of theirs. */
+/** Password guessing, scans and floods also look like beaconing, but their target is not a C2 server. */
 const isKnownAttack = (
   config: EnsembleConfig,
   { open }: Incidents,
@@ -147,7 +147,7 @@ const find = (
   });
 };
 
-/** Those of the sighting before, where it was about the same. */
+/** Reuses the keys of the previous sighting if it had the same kind, addresses and threat. */
 const keysLike = (newest: Incidents['newest'], threat: Threat, subject: Subject): Keys => {
   const { kind, source, target } = subject;
   const { about, keys } = newest;
@@ -159,7 +159,7 @@ const keysLike = (newest: Incidents['newest'], threat: Threat, subject: Subject)
   return newest.keys;
 };
 
-/** A flood whose source is not plain for once belongs to the one whose source was. */
+/** A `dos` window without a clear source joins the single-source flood on the same target. */
 const keysOf = (
   config: EnsembleConfig,
   incidents: Incidents,
@@ -179,7 +179,7 @@ const keysOf = (
   return lone === undefined || hasOthers ? keys : { own: lone, others: keys.others };
 };
 
-/** Notes that both ends are part of an incident with a name. */
+/** Records that both addresses are part of an incident with a specific threat. */
 const name = (config: EnsembleConfig, incidents: Incidents, subject: Subject): void => {
   const { named, newest } = incidents;
   const { source, target, lastMs } = subject;
@@ -193,7 +193,7 @@ const name = (config: EnsembleConfig, incidents: Incidents, subject: Subject): v
   newest.target = target;
 };
 
-/** Adds a sighting; returns the incident when it is to be told (again). */
+/** Adds a sighting, and returns the incident if a report is due. */
 export const sight = (
   config: EnsembleConfig,
   incidents: Incidents,

@@ -5,11 +5,11 @@
 import type { Incidents } from './incidents.ts';
 import type { Subject } from './subjects.ts';
 
-/** What a node finds when it starts is learned within a minute, so an incident of this age has risen above an earlier level. */
+/** Traffic that is present at startup is learned within a minute, so an incident of this age has exceeded an earlier baseline. */
 const AGE_MIN_MS = 5 * 60_000;
 /** After a day, the level counts as normal after all. */
 const AGE_MAX_MS = 24 * 3_600_000;
-/** The flood has not paused if it was sighted so recently. */
+/** A flood counts as continuous if its last sighting is at most this old. */
 const PAUSE_MAX_MS = 15_000;
 
 /** Whether this window continues a flood on its target that has been reported for minutes. */

@@ -14,7 +14,7 @@ type Fx = Effects<LearnedSelf>;
 const ANSWER_MS = 5_000;
 const AGAIN_MS = 60_000;
 
-/** Asks now, and again in a minute; nobody there, or no answer: the thresholds stay as they are. */
+/** Requests the thresholds now and again in a minute. Without a feedback actor or an answer, they stay unchanged. */
 export const askThresholds = (
   teachers: Listing<typeof learning>,
   configured: Thresholds,
@@ -30,7 +30,7 @@ export const askThresholds = (
   fx.after(AGAIN_MS, { kind: 'learn' }, 'learn');
 };
 
-/** undefined where there is no answer. */
+/** Returns undefined if the request failed. */
 export const thresholdsIn = (
   result: Answered<typeof feedback, 'thresholds'>,
 ): Thresholds | undefined =>

@@ -25,7 +25,7 @@ export const soleName = (names: ReadonlyMap<string, number>): string => {
   return most >= SOLE_SHARE * total ? best : '';
 };
 
-/** The one address that any sighting names, however many name none; '' where there are several. */
+/** The only address that is named, ignoring sightings without one; '' if there are several. */
 export const onlyName = (names: ReadonlyMap<string, number>): string => {
   if (names.size - Number(names.has('')) !== 1) return '';
   return names.keys().find((name) => name !== '') ?? '';

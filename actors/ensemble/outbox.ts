@@ -9,7 +9,7 @@ import type { MessagesTo } from '#runtime/actor.ts';
 import { payloadBytes, type Telling } from './evidence.ts';
 
 type Batch = {
-  /** The batch that is processed when all of them are answered. */
+  /** The batch that these detections came from. It is processed when all of them are answered. */
   readonly ofSeq: number;
   readonly waiting: Telling[];
   readonly answeredIds: Set<string>;
@@ -17,21 +17,21 @@ type Batch = {
 
 export type Outbox = {
   /**
-   * By batch, in the order of the decisions; the first of a batch may be on its way. What is told of a recording has numbers of
-   * its own, so that all of it can be on its way at once.
+   * By batch, in decision order. Only the first detection of an entry may be in flight. Each detection from a recording gets its own
+   * sequence number, so that all of them can be in flight at once.
    */
   readonly bySeq: Map<number, Batch>;
   ownSeq: number;
-  /** Batches whose first one was told and not answered. */
+  /** Batches whose first detection is in flight. */
   readonly sent: Set<number>;
-  /** Id of the first telling by incident; '' = it was dropped. */
+  /** By incident, the id of its first report; '' if that report was dropped. */
   readonly ids: Map<number, string>;
-  /** Incidents whose first telling waits here. */
+  /** Incidents whose first report is still in the outbox. */
   readonly awaited: Set<number>;
   readonly idsMax: number;
 };
 
-/** No epoch has as many batches. */
+/** The outbox's own sequence numbers start here, above those of any batch. */
 const OWN_FROM = 2 ** 31;
 
 export const newOutbox = (idsMax: number): Outbox => ({
@@ -50,7 +50,7 @@ export const clearOutbox = (outbox: Outbox): void => {
   outbox.awaited.clear();
 };
 
-/** What the signer is told, but for the epoch. */
+/** The message to the signer, without the epoch. */
 export type Detection = Omit<
   Extract<MessagesTo<typeof signer>, { readonly kind: 'detection' }>,
   'kind' | 'epoch'
@@ -67,7 +67,7 @@ export const enqueue = (
   outbox.bySeq.set(seq, { ofSeq, waiting: [...tellings], answeredIds: new Set() });
 };
 
-/** The same of a recording. */
+/** Enqueues each detection from a recording under its own sequence number. */
 export const enqueueApart = (outbox: Outbox, ofSeq: number, tellings: readonly Telling[]): void => {
   for (const telling of tellings) {
     enqueue(outbox, outbox.ownSeq, [telling], ofSeq);
@@ -86,7 +86,7 @@ const detectionOf = (seq: number, telling: Telling, previous: string): Detection
   modelVersion: telling.payload.model_version,
 });
 
-/** What can be told now and was not yet; it counts as told. */
+/** Returns the detections that can be sent now, and marks them as sent. */
 export const due = (outbox: Outbox): Detection[] => {
   const detections: Detection[] = [];
   for (const [seq, { waiting }] of outbox.bySeq) {
@@ -101,12 +101,12 @@ export const due = (outbox: Outbox): Detection[] => {
   return detections;
 };
 
-/** The signer has terminated: what was told and not answered is due again. */
+/** Makes all unanswered detections due again after the signer has terminated. */
 export const unsend = (outbox: Outbox): void => outbox.sent.clear();
 
 /**
- * The signer's answer: the detection of that batch that was on its way has the id `id`. `kept`: it is cited as that.
- * False when nothing was on its way, or that answer was had before.
+ * Records the signer's answer that the in-flight detection of batch `seq` has the id `id`. If `kept`, later reports cite that id.
+ * Returns false if nothing was in flight, or the answer is a duplicate.
  */
 export const answered = (outbox: Outbox, seq: number, id: string, kept: boolean): boolean => {
   const batch = outbox.bySeq.get(seq);
@@ -123,7 +123,7 @@ export const answered = (outbox: Outbox, seq: number, id: string, kept: boolean)
   return true;
 };
 
-/** Newest batch before which everything has been answered, of those up to `decidedSeq`. */
+/** The newest batch, at most `decidedSeq`, up to which every detection has been answered. */
 export const answeredUpTo = ({ bySeq }: Outbox, decidedSeq: number): number => {
   let mark = decidedSeq;
   for (const { ofSeq } of bySeq.values()) mark = Math.min(mark, ofSeq - 1);

@@ -1,11 +1,11 @@
 import { RECORD_FORM } from '#proto/record-form.ts';
 import { address, blob, bool, oneOf, optional, shared, str, u32 } from '#runtime/actor.ts';
 
-/** The words of the engines; a batch is decided when all three have answered or the deadline is over. */
+/** The names of the engines. A batch is decided when all three have answered or its deadline has passed. */
 export const ENGINES = ['rules', 'math', 'ml'] as const;
 export type Engine = (typeof ENGINES)[number];
 
-/** Of a message with records. Nobody sends it: to declare it is enough (record-form.ts). */
+/** A field of every message with records. It only needs to be declared, and is never sent (record-form.ts). */
 export const form = optional(oneOf(RECORD_FORM));
 
 /** A batch as engines score it: `vectors` Float32 flows x 79, `columns` flows x FLOW, `aggregates` windows x WINDOW. */
@@ -19,20 +19,20 @@ export const scoredBatch = {
   aggregates: shared,
   form,
   end: bool,
-  /** Of a recording: it is waited for rather than judged without an engine. */
+  /** The batch comes from a recording, so the ensemble waits for a slow engine instead of deciding without it. */
   isRecorded: optional(bool),
 } as const;
 
-/** The module that explains an incident in words; whoever is asked for that loads it then. */
+/** The module that explains an incident in words. Other actors load it on demand. */
 export const EXPLAIN_MODULE = new URL('./explain/explain-task.ts', import.meta.url).href;
 
-/** Puts the engines' verdicts together, aggregates them into incidents, hands these to the signer. */
+/** Combines the engines' verdicts, aggregates them into incidents, and passes these to the signer. */
 export const ensemble = address('ensemble', {
   /** From features. `capture` is what this epoch reads, `kind:base name` or the kind alone: `pcap:scan.pcap.gz`. */
   batch: {
     ...scoredBatch,
     capture: str,
-    /** Of a recording: its file ends here, and another epoch begins. */
+    /** This is the last batch of a recorded file. The next file begins a new epoch. */
     fileEnd: optional(bool),
   },
   /**
@@ -52,7 +52,7 @@ export const ensemble = address('ensemble', {
     reasons: blob,
     measure: optional(blob),
   },
-  /** From the signer: the fate of one detection, by its anomaly id. */
+  /** From the signer: the outcome for one detection, with its anomaly id. */
   published: {
     id: str,
     outcome: oneOf('published', 'duplicate', 'dropped'),

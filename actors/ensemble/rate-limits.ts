@@ -37,7 +37,7 @@ const appliesTo = (limit: RateLimit, { protocol, port }: AttackVector, of: Subje
 
 const isBrief = ({ spanMs }: Subject): boolean => spanMs === BRIEF_MS;
 
-/** The pace does not drift with the sightings, so that the first report after a policy's end comes soon. */
+/** Due times follow a fixed schedule that does not drift with the sightings, so that an expired policy is soon replaced. */
 const putOff = (config: EnsembleConfig, limit: RateLimit, nowMs: number): void => {
   const { floodRepeatS, repeatS } = config;
   const isEager = nowMs - limit.firstMs < EAGER_MS;
@@ -57,7 +57,7 @@ const newLimit = (
   };
 };
 
-/** `isDue`: a report has to ask for it with this sighting, and is taken to have done so. */
+/** If `isDue`, the caller must request the limit in a report now, because its next due time has already been set. */
 export type Wanted = { readonly limit: RateLimit; readonly isDue: boolean };
 
 /**

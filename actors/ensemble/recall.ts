@@ -9,7 +9,7 @@ import { type Findings, findingAt } from './findings.ts';
 import type { Engine } from './protocol.ts';
 import type { Opinion, Reason } from './vote.ts';
 
-/** Where the reasons of an opinion stand. */
+/** A reference to the finding that holds an opinion's reasons. */
 export type FindingRef = {
   readonly findings: Findings;
   readonly subject: number;
@@ -19,23 +19,23 @@ export type FindingRef = {
 type Remembered = {
   score: number;
   confidence: number;
-  /** Until somebody wants to know, or the batch is over, only where they stand. */
+  /** Only a reference is kept until the end of the batch. */
   reasons: readonly Reason[] | FindingRef;
   count: number;
   atMs: number;
-  /** The newest addresses that it was said of, the oldest first. */
+  /** The addresses that were most recently flagged, oldest first. */
   readonly suspects: Map<string, true>;
 };
 
-/** Of a family of threats and an address, the keys under which the engines are remembered. */
+/** The key of each engine's entry for one threat family and address. */
 export type Keys = { readonly [E in Engine]: string };
 
 export type Recall = {
   readonly said: Map<string, Remembered>;
   readonly entriesMax: number;
-  /** Those whose reasons have not been read. */
+  /** Entries whose reasons have not been parsed yet. */
   unread: Remembered[];
-  /** Whom they asked about last: in a flood it is the same one each time. */
+  /** A cache of the last lookup, which repeats during a flood. */
   newest: { readonly family: string; readonly address: string; readonly keys: Keys } | undefined;
 };
 
@@ -60,22 +60,22 @@ const listOf = (reasons: Remembered['reasons']): readonly Reason[] =>
     ? (findingAt(reasons.findings, reasons.subject, reasons.threat)?.reasons ?? [])
     : reasons;
 
-/** Above this an opinion is worth remembering. */
+/** Opinions with at least this score are remembered. */
 export const RECALLED_FROM = 0.5;
-/** Flows are known when they end, up to 120 s after what their windows showed. */
+/** A flow is reported when it ends, up to 120 s after its windows. */
 const RECALL_MAX_MS = 120_000;
 /** Weight of the newest score in the mean over the flows of an address. */
 const NEWEST_WEIGHT = 0.1;
-/** Who floods comes again soon, and so is never among those that are forgotten for long. */
+/** A small bound is enough, because an evicted source of a flood is soon seen and added again. */
 const SUSPECTS_MAX = 32;
 
-/** What a batch said is known by then: its text may go. */
+/** Parses the remembered reasons at the end of a batch, so that the batch's JSON text can be freed. */
 export const readReasons = (recall: Recall): void => {
   for (const known of recall.unread) known.reasons = listOf(known.reasons);
   recall.unread = [];
 };
 
-/** Scores of one engine are averaged, newer ones weigh more. */
+/** Adds the score to the engine's exponentially weighted mean. */
 export const remember = (
   recall: Recall,
   keys: Keys,
@@ -111,7 +111,7 @@ export const remember = (
   recall.said.set(place, known);
 };
 
-/** What the engine said of it, at least `countMin` times, around `atMs` of capture time; its reasons are `recalledReasons`. */
+/** The remembered opinion, if it has `countMin` scores and is near `atMs` in capture time. `recalledReasons` has its reasons. */
 export const recalled = (
   recall: Recall,
   engine: Engine,
@@ -125,7 +125,7 @@ export const recalled = (
   return { engine, score: known.score, confidence: known.confidence, reasons: [] };
 };
 
-/** Whether the engine has said it of this address. What others did to a target is not held against its visitors. */
+/** Whether the engine flagged this suspect itself. An attack on a target must not count against its other clients. */
 export const isRecalledOf = (
   { said }: Recall,
   engine: Engine,

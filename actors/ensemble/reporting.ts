@@ -7,7 +7,7 @@ import { countsOf } from './counts.ts';
 import { hasDroppable, type Incident, isDenial, type Sighting } from './incident.ts';
 import { limitFor, type RateLimits } from './rate-limits.ts';
 
-/** One step is only ten times as much of the same, which growth reports. Two are something else, such as an exploit that has worked. */
+/** One step only means ten times the volume, which is reported as growth. Two mean a change, such as a successful exploit. */
 const SEVERITY_RISE_MIN = 2;
 
 const isEstablished = (

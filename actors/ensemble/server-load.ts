@@ -11,7 +11,7 @@ import type { Subject } from './subjects.ts';
 type Scale = {
   /** Weights fade with this time constant. */
   readonly fadeMs: number;
-  /** A connection that is open for so long weighs 1, and no flow less than `brief`. */
+  /** A connection that is open for this long weighs 1, and no flow weighs less than `brief`. */
   readonly heldMs: number;
   readonly brief: number;
   readonly loadMin: number;
@@ -22,9 +22,9 @@ const OF_REQUESTS: Scale = { fadeMs: 10_000, heldMs: 5_000, brief: 1 / 3, loadMi
 /** Where the client keeps the server waiting, five connections that last a minute are enough. */
 const OF_STALLS: Scale = { fadeMs: 60_000, heldMs: 60_000, brief: 1 / 50, loadMin: 4 };
 
-/** What is left of the weight where the answer has another size than the one before. */
+/** The weight is multiplied by this if the response differs in size from the previous one. */
 const VARIED_SHARE = 1 / 10;
-/** Pages that are made for each request differ a little. */
+/** Dynamic pages vary slightly in size. */
 const SAME_SIZE_SHARE = 0.05;
 const PAIRS_MAX = 8_192;
 const ANEW_AFTER_MS = 300_000;
@@ -41,7 +41,7 @@ const weightOf = (scale: Scale, flow: Flow, answerBytes: number, bytesBefore: nu
   return isSame ? held : held * VARIED_SHARE;
 };
 
-/** Adds an accused flow with these bits of CONTEXT to the load of its two ends. A request that got no answer is a burden by itself. */
+/** Adds a flagged flow to the load between its two ends. `context` has CONTEXT bits. An unanswered request is a burden by itself. */
 export const burdens = (
   loads: ServerLoads,
   flow: Flow,
@@ -56,7 +56,7 @@ export const burdens = (
   const scale = isStalled ? OF_STALLS : OF_REQUESTS;
   const ends = `${flow.source}${isStalled ? '|' : '>'}${flow.target}`;
   let load = loads.get(ends);
-  // Flows come a little out of order, but where time begins anew, so does the load.
+  // Flows arrive slightly out of order, so only a large jump in time resets the load.
   if (load === undefined || Math.abs(lastMs - load.atMs) > ANEW_AFTER_MS) {
     load = { weight: 0, atMs: lastMs, answerBytes };
   }

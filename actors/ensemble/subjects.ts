@@ -20,42 +20,42 @@ import { nameAt } from '#proto/known-addresses.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Threat } from '#proto/threats.ts';
 
-/** Of TCP; all 0 for what an attacker can send in anybody's name. */
+/** Evidence from TCP that a source address is real. All fields are 0 for traffic that can be spoofed. */
 export type Proof = {
   /** Share 0..1 of the conversations whose handshake was completed. */
   readonly handshakeShare: number;
-  /** Connections completed and reset in silence. */
+  /** Connections that were completed and then reset without data. */
   readonly probes: number;
-  /** Finished sessions where one logs in. */
+  /** Finished login sessions. */
   readonly authSessions: number;
 };
 
 export type Subject = {
   readonly kind: 'flow' | 'window';
-  /** Of a window. */
+  /** Set only for a window. */
   readonly spanMs?: number;
   /** '' where there are many. */
   readonly source: string;
   readonly target: string;
-  /** The target of what is held against the source alone: people may know it, policies must not. */
+  /** The target of a finding that concerns only the source. It is shown to operators, but policies must not use it. */
   readonly peer?: string;
   readonly ports: readonly number[];
-  /** Of a window: the port where sessions logged in; 0 or absent where none did. */
+  /** The port of a window's login sessions; 0 or absent if it has none. */
   readonly loginPort?: number;
   readonly isByDatagram?: boolean;
-  /** Of a window: its address has had more than one peer. */
+  /** The window's address had more than one peer. */
   readonly hasOtherPeers?: boolean;
-  /** Of a window: it has echo replies that are larger than their requests, as an ICMP tunnel does. */
+  /** The window has echo replies that are larger than their requests, as an ICMP tunnel does. */
   readonly hasSwollenEchoes?: boolean;
-  /** Its logins only look as if they had failed, as the short ones of programs do, or may have failed by an outdated password. */
+  /** The failed logins are uncertain: they may be short sessions of a program, or be caused by an outdated password. */
   readonly isPresumed?: boolean;
   /** Several clients use the source's address: a NAT, a proxy, a resolver. */
   readonly isShared?: boolean;
-  /** Another machine may have made up what is held against the source: it is reported, but does not count towards a drop. */
+  /** Another machine may have forged the evidence against the source. It is reported, but does not count towards a drop. */
   readonly isForgeable?: boolean;
   /** tcp, udp, icmp or ''. */
   readonly protocol: string;
-  /** What only a source that hears its target can have done. */
+  /** Activity that is possible only if the source receives the target's responses. */
   readonly proof: Proof;
   readonly firstMs: number;
   readonly lastMs: number;
@@ -66,12 +66,12 @@ export type Subject = {
 
 const UNPROVEN: Proof = { handshakeShare: 0, probes: 0, authSessions: 0 };
 const PROVEN: Proof = { handshakeShare: 1, probes: 1, authSessions: 1 };
-/** A flood is of completed connections when all but so few are. */
+/** A flood counts as one of completed connections if at least this share has a handshake. */
 const HANDSHAKE_SHARE_MIN = 0.9;
 
 /**
- * Whether what is held against the source shows that nobody forged it. Its other business does not count: who talks
- * normally with half the net can still be the victim of a scan in its name.
+ * Whether the attack traffic itself proves that the source address is not spoofed. The source's other traffic does not count, because
+ * a scan can be spoofed with the address of a host that has many real connections.
  */
 export const isProven = (threat: Threat, { proof }: Subject): boolean => {
   switch (threat) {
@@ -121,11 +121,11 @@ export const flowSubject = (view: DataView, row: number): Subject => {
   };
 };
 
-/** A group is nobody, nor is the unspecified address. */
+/** Multicast, broadcast and unspecified addresses identify no host. */
 const isNobody = (address: Uint8Array): boolean =>
   isGroup(address) || address.every((byte) => byte === 0);
 
-/** An attack that makes up less of a window is not told from the traffic beside it. */
+/** An attack with a smaller share of a window's packets cannot be distinguished from the other traffic. */
 const ATTACK_SHARE_MIN = 0.1;
 
 /** The protocol of most packets. */
@@ -142,9 +142,9 @@ const busiestProtocol = (view: DataView, row: number): string => {
 };
 
 /**
- * The protocol of the attack, which a busy download beside it may outnumber. Ordinary traffic is answered: connections are
- * completed, and datagrams have replies. So the protocol is the one with most packets that are not; where there are
- * hardly any, as in a flood of completed connections, it is that of most packets.
+ * The protocol of the attack, which may have fewer packets than a concurrent download. Ordinary traffic is answered, so this is the
+ * protocol with the most unanswered packets. If there are hardly any, as in a flood of completed connections, it is the protocol with
+ * the most packets.
  */
 const protocolOf = (view: DataView, row: number): string => {
   const { get } = WINDOW;
@@ -172,7 +172,7 @@ const proofOf = (view: DataView, row: number, protocol: string): Proof => {
   };
 };
 
-/** The busiest port says nothing of an attack over another protocol than most packets have. */
+/** The busiest port is irrelevant if the attack does not use the busiest protocol. */
 const portsOf = (view: DataView, row: number, protocol: string): number[] => {
   const { get } = WINDOW;
   if (protocol !== busiestProtocol(view, row)) return [];
@@ -180,15 +180,15 @@ const portsOf = (view: DataView, row: number, protocol: string): number[] => {
   return top > 0 && get.topPortShare(view, row) >= SOLE_SHARE ? [top] : [];
 };
 
-/** Where somebody logged in, if anybody did. */
+/** The port of the window's login sessions; 0 if there are none. */
 const loginPortOf = (view: DataView, row: number): number => {
   const { get } = WINDOW;
   return get.authSessions(view, row) > 0 ? get.authPort(view, row) : 0;
 };
 
 /**
- * Guessing passwords is about the port where one logs in, and an ICMP tunnel about ICMP, whatever else the source does. What is
- * held against the source alone (`isOfSource`) names no target, so that no policy is made against one.
+ * Narrows the subject to the threat: password guessing to the login port, and an ICMP tunnel to ICMP. A finding that concerns only the
+ * source (`isOfSource`) names no target, so that no policy is made against one.
  */
 export const subjectOf = (threat: Threat, subject: Subject, isOfSource = false): Subject => {
   if (isOfSource) return { ...subject, target: '', peer: subject.target, ports: [] };
@@ -200,12 +200,12 @@ export const subjectOf = (threat: Threat, subject: Subject, isOfSource = false):
   return { ...subject, protocol: subject.isByDatagram ? 'udp' : 'tcp', ports: [loginPort] };
 };
 
-/** Fewer are no flood for any rule. */
+/** No rule treats fewer unsolicited packets as a flood. */
 const UNASKED_MIN = 30;
 
 /**
- * Whether one peer has sent what a host is flooded with. The busiest one may be an honest client: of the time before the window,
- * with an upload beside a flood of few packets, or with the handshakes that would prove the flood's source.
+ * Whether a single peer sent the flood. The busiest peer may be a legitimate client: it may have been busy before the window, be
+ * uploading during a flood of few packets, or have made the handshakes that would count as proof of the flood's source.
  */
 const hasSoleSender = (view: DataView, row: number): boolean => {
   const { get } = WINDOW;
@@ -221,7 +221,7 @@ const hasSoleSender = (view: DataView, row: number): boolean => {
   return handshakes === 0 && unasked >= get.packets(view, row) / 2;
 };
 
-/** Whether one peer got what a source is accused of. An ICMP tunnel may have far fewer packets than a download beside it. */
+/** Whether a single peer received the flagged traffic. An ICMP tunnel may have far fewer packets than a concurrent download. */
 const hasSoleReceiver = (view: DataView, row: number): boolean => {
   const { get } = WINDOW;
   if (get.distinctPeers(view, row) === 1) return true;
@@ -264,7 +264,7 @@ export const windowSubject = (view: DataView, row: number): Subject => {
 
 const figure = (value: number): number => (Number.isFinite(value) ? value : 0);
 
-/** The record as it stood, for evidence. */
+/** All fields of the window record, for the evidence. */
 export const windowFacts = (view: DataView, row: number): { readonly [name: string]: Json } => ({
   ...Object.fromEntries(
     Object.entries(WINDOW.get).map(([name, of]) => [name, figure(of(view, row))]),
@@ -292,7 +292,7 @@ export const flowFacts = (
       file: FLOW.get.fileIndex(view, row),
       number: FLOW.get.originNumber(view, row),
     },
-    // What an exporter could not say is missing, and no 0.
+    // A feature that an exporter could not measure is omitted, not recorded as 0.
     vector: Object.fromEntries(
       FEATURE_NAMES.flatMap((name) => {
         const value = vector[F[name]] ?? 0;

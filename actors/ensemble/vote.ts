@@ -21,7 +21,7 @@ export const statisticOf = ({ feature }: Pick<Reason, 'feature'>): string =>
 export type Opinion = {
   readonly engine: Engine;
   readonly score: number;
-  /** How far it trusts that. */
+  /** The engine's confidence in its score. */
   readonly confidence: number;
   readonly reasons: readonly Reason[];
 };
@@ -32,14 +32,14 @@ export type Vote = {
   readonly threat: Threat;
   /** sum(weight x score) / sum(weight), 0..1. */
   readonly confidence: number;
-  /** What it had to exceed (or reach, for a lone engine). */
+  /** The value that the confidence must exceed, or reach if only one engine voted. */
   readonly threshold: number;
   readonly publish: boolean;
-  /** Those that did not abstain, heaviest first; weights are renormalised. */
+  /** The engines that did not abstain, by descending weight. The weights are renormalised. */
   readonly voices: readonly Voice[];
 };
 
-/** Six digits, so that a payload reads the same wherever it is made. */
+/** Rounds to six decimals, so that a payload is the same on every machine. */
 export const figure = (value: number): number => Math.round(value * 1e6) / 1e6;
 
 const ALMOST = 1e-6;
@@ -60,7 +60,7 @@ type Settings = Pick<
   'weights' | 'calibration' | 'thresholds' | 'loneThreshold' | 'supportMin'
 >;
 
-/** `opinions`: at most one an engine; a score that is NaN, or hardly supported, abstains. */
+/** `opinions` has at most one entry per engine. An engine abstains if its score is NaN or its confidence is below `supportMin`. */
 export const vote = (
   settings: Settings,
   threat: Threat,
@@ -76,7 +76,7 @@ export const vote = (
   for (const { engine } of heard) total += weights[engine];
   if (total <= 0) return undefined;
   const voices: Voice[] = [];
-  // From the scores as the evidence has them: `replay` gets the same to the last digit.
+  // The sum uses the rounded scores that the evidence records, so that `replay` gets exactly the same result.
   let exact = 0;
   for (const { engine, score: said, confidence, reasons } of heard) {
     const score = figure(calibrate(said, settings.calibration[engine]));
@@ -93,12 +93,12 @@ export const vote = (
   return { threat, confidence, threshold, publish: confidence >= threshold, voices };
 };
 
-/** An engine whose score is lower has said no, or nothing. */
+/** An engine flags a subject if it gives at least this score. */
 export const ACCUSES_FROM = 0.5;
 
 /**
- * The vote of all, or that of the surest engine alone where the others only agree with less certainty. They may pull the mean below
- * the threshold, and agreement must not hide what silence would have let through. An engine that says no still counts.
+ * Returns the joint vote, or the vote of the highest-scoring engine alone if the others agree but pull the mean below the threshold.
+ * Weak agreement must not suppress a report that abstention would have allowed. An engine that disagrees still counts.
  */
 export const voteOn = (
   settings: Settings,

@@ -21,14 +21,14 @@ export const D = DIMENSIONS.length;
 export type Baseline = {
   samples: number;
   readonly mean: Float64Array;
-  /** D x D, row-major; what is above the diagonal would be the same again, and is left out. */
+  /** D x D, row-major. The matrix is symmetric, so only the lower triangle is filled. */
   readonly covariance: Float64Array;
-  /** Page's cumulative sums, one a dimension, in deviations. */
+  /** Page's cumulative sums (CUSUM), one per dimension, in standard deviations. */
   readonly sums: Float64Array;
   /** Capture time of the first window that was judged; -1 = none yet. */
   firstMs: number;
   lastMs: number;
-  /** Capture time since which nothing is learnt; -1 = learning. */
+  /** The capture time at which learning was suspended; -1 while the baseline is learning. */
   frozenSinceMs: number;
 };
 
@@ -42,11 +42,11 @@ export const newBaseline = (): Baseline => ({
   frozenSinceMs: -1,
 });
 
-/** Least standard deviation, in logarithms a factor of 1.35, in entropy 0.3 bits: nothing is steadier. */
+/** The minimum standard deviation: a factor of 1.35 for counts, and 0.3 bits for entropies. */
 const DEVIATION_MIN = 0.3;
-/** Samples after which the past fades: an hour of a busy host is a minute of windows. */
+/** The length of the exponential memory, in samples. A busy host yields samples faster, so its past fades sooner. */
 const MEMORY_SAMPLES = 128;
-/** Values further out than this are learnt as if they were here. */
+/** Values are clipped to this many standard deviations before they are learned. */
 const WINSOR_DEVIATIONS = 3;
 /** Slack of the cumulative sums and the largest step of one sample (Page 1954; k = 0.5). */
 const SLACK_DEVIATIONS = 0.5;
@@ -69,7 +69,7 @@ export const deviations = (
   return z;
 };
 
-/** Lets the cumulative sums follow: they grow under a lasting rise, however small, and fall otherwise. */
+/** Updates the cumulative sums. They grow during a sustained rise, even a small one, and fall otherwise. */
 export const accumulate = (baseline: Baseline, z: Float64Array, sumMax: number): void => {
   for (let i = 0; i < D; i += 1) {
     const step = Math.min(STEP_DEVIATIONS_MAX, z[i] ?? 0) - SLACK_DEVIATIONS;
@@ -77,7 +77,7 @@ export const accumulate = (baseline: Baseline, z: Float64Array, sumMax: number):
   }
 };
 
-/** Arrays of more than eight doubles have memory of their own, which takes longer to get than to fill. */
+/** This array is reused. One of more than eight doubles is allocated off the heap, which takes longer than filling it. */
 const delta = new Float64Array(D);
 
 export const learn = (baseline: Baseline, values: Float64Array, warmUpSamples: number): void => {
@@ -103,8 +103,8 @@ export const learn = (baseline: Baseline, values: Float64Array, warmUpSamples: n
 };
 
 /**
- * Whom a host talks to. How much it sends or gets is no strangeness: the first backup, download or call of a day
- * is far from everything before it. Floods, scans and exfiltration, which are much of something, have names of their own.
+ * The dimensions that describe whom a host talks to. Volume is left out, because the first backup, download or call of a day would be
+ * an outlier. Floods, scans and exfiltration are detected as separate threats.
  */
 const CONDUCT = (
   ['flows', 'distinctPeers', 'distinctPorts', 'refusedLogins', 'entropyPeer'] as const
@@ -114,8 +114,8 @@ const lower = new Float64Array(C * C);
 const solved = new Float64Array(C);
 
 /**
- * Mahalanobis distance of the conduct in `values`, on the shrunk covariance, by Cholesky: in deviations, independent normal
- * values come out near the square root of their number.
+ * The Mahalanobis distance of the CONDUCT dimensions, by Cholesky decomposition of the shrunk covariance. For n independent normal
+ * values, it is about the square root of n.
  */
 export const mahalanobis = (baseline: Baseline, values: Float64Array): number => {
   let squared = 0;

@@ -23,7 +23,7 @@ import { judgeTries, newTries, type Tries } from './tries/tries.ts';
 type Batch = MessagesTo<typeof math>;
 export type Self =
   | Batch
-  /** What the life before this one knew of its hosts. */
+  /** The habits that the previous run saved. */
   | { readonly kind: 'recalled'; readonly habits: Habits | undefined }
   | { readonly kind: 'saveDue' }
   | { readonly kind: 'saved' };
@@ -37,16 +37,16 @@ export type State = {
   epoch: number;
   memory: Memory;
   habits: Habits;
-  /** This epoch has had no flow yet, which would show whether the habits go on. */
+  /** This epoch has had no flow yet. The first one shows whether the existing habits still apply. */
   isResuming: boolean;
-  /** The saved habits are those of the running network, and these must not replace them. */
+  /** The saved habits come from the live network, and those from this recording must not replace them. */
   isReplay: boolean;
   tries: Tries;
   forest: Forest;
   ending: boolean;
 };
 
-/** A crash costs the habits of this long. */
+/** A crash loses at most this much learning. */
 const SAVE_EVERY_MS = 600_000;
 
 const followSource = (state: State, batch: Batch): void => {
@@ -59,7 +59,7 @@ const followSource = (state: State, batch: Batch): void => {
   if (batch.end && state.habits.reading !== undefined) state.habits.reading.isFinished = true;
 };
 
-/** As many as a verdict has room for. Hosts and threats take turns, so that a noisy one hides no other. */
+/** Selects as many accusations as fit in a verdict, round-robin by host and threat, so that a noisy host hides no other. */
 const inTurns = (batch: Batch, accusations: readonly Accusation[]): readonly Accusation[] => {
   if (accusations.length <= FINDINGS_MAX) return accusations;
   const windows = recordsOf(batch.aggregates);
@@ -96,11 +96,11 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
     return;
   }
   const judgement = judge(state.config, state.memory, batch);
-  // Only its finding says that the other end is a bystander: whoever has none is not accused.
+  // Only a finding can mark the other end as a bystander, so an accusation whose finding does not fit gets no score either.
   accuseHabits(judgement, inTurns(batch, accusations));
   const { scores, confidences, findings, charged } = judgement;
   const strange = judgeConduct(state.config, state.habits, state.forest, batch, charged);
-  // What has no name takes only the room that the rest has left.
+  // Generic anomalies get only the room that the other findings have left.
   accuseHabits(judgement, strange.slice(0, Math.max(0, FINDINGS_MAX - findings.length)));
   fx.emit('findings', findings.length);
   fx.gauge('baselines', state.memory.hosts.size);

@@ -9,7 +9,7 @@ import type { MathConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
 import type { Habits } from './habits/habits.ts';
 
-/** Raised when the shape of the habits changes: those of another version are left out. */
+/** Increase this when the format of the habits changes. Files of another version are ignored. */
 const VERSION = 1;
 
 type Saved = { readonly version: number; readonly settings: string; readonly habits: Habits };
@@ -32,7 +32,7 @@ const isDamaged = (bytes: Buffer): boolean => {
   return !bytes.subarray(-SUM_BYTES).equals(crypto.sha256(bytes.subarray(0, end)));
 };
 
-/** Undefined where there are none yet, or they are of another version or of other settings. */
+/** Returns undefined if there is no file, or it was saved with another version or other settings. */
 const read = (file: string, settings: string): Habits | undefined => {
   let bytes: Buffer;
   try {
@@ -49,7 +49,7 @@ const read = (file: string, settings: string): Habits | undefined => {
 
 export const io: Io<MathConfig, Self, Commands> = (config, port) => {
   const file = join(port.dataDir, 'habits');
-  // What the forest has learnt holds under any of its settings, and files of versions without it stay valid.
+  // The forest's settings are omitted, because its sample is valid under any of them, and files without them must stay valid.
   const settings = JSON.stringify({ ...config, forest: undefined });
   return {
     commands: {

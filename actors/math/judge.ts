@@ -23,7 +23,7 @@ export type Finding = {
   readonly subject: number;
   readonly threat: Threat;
   readonly reasons: readonly Reason[];
-  /** `source`: whom the flow went to has nothing to do with it, or is one of many. */
+  /** `source` means that the flow's destination is a bystander, or one of many. */
   readonly about?: Accusation['about'];
 };
 
@@ -39,23 +39,23 @@ export type Judgement = {
   readonly scores: Float32Array<ArrayBuffer>;
   readonly confidences: Float32Array<ArrayBuffer>;
   readonly findings: Finding[];
-  /** Subjects whose source is accused by what was counted; a distance from a baseline is only an opinion. */
+  /** Subjects whose source is flagged by a count. A deviation from a baseline is weaker evidence, and is not listed. */
   readonly charged: number[];
 };
 
-/** Samples at which a baseline is trusted by half. */
+/** With this many samples, a baseline has a confidence of 0.5. */
 const HALF_SUPPORT_SAMPLES = 30;
 /** Spans that have a baseline; the 60 s windows move too slowly for one. */
 const SPANS_MAX_MS = 10_000;
-/** Cumulative sums stop here, in limits, so that they fall again soon after the cause has gone. */
+/** Cumulative sums are capped at this multiple of their limit, so that they fall soon after the cause has gone. */
 const SUM_LIMITS_MAX = 5;
-/** A window this lopsided teaches nothing: most of what it holds was never answered. */
+/** A window in which most packets are unanswered is not learned. */
 const UNANSWERED_SHARE_MAX = 0.5;
 const UNANSWERED_MIN = 16;
 
 /**
- * The dimensions whose rise speaks for a threat: of each group at least one must rise, and the weakest group counts. A
- * scan is many targets and no answers; more traffic alone is none.
+ * The dimensions whose rise indicates a threat. At least one in each group must rise, and the weakest group sets the score. A scan,
+ * for example, needs both many targets and unanswered attempts.
  */
 type Speech<D = Dimension> = {
   readonly spanMs: readonly number[];
@@ -79,7 +79,7 @@ const SPEAKS: {
   },
 };
 
-/** A dimension by its place, and what its reasons are called. */
+/** A dimension's index and the names of its reasons. */
 const named = (name: Dimension) => ({
   at: DIMENSIONS.indexOf(name),
   ewma: `ewma.${name}`,
@@ -125,7 +125,7 @@ export const valuesOf = (
   values[8] = get.entropyLength(view, row);
   return values;
 };
-/** Of the window in hand: nobody keeps them. */
+/** Buffers that are reused for each window. */
 const scratch = {
   values: new Float64Array(DIMENSIONS.length),
   z: new Float64Array(DIMENSIONS.length),
@@ -146,7 +146,7 @@ const keyAt = (place: string): ReturnType<typeof remembering<string>> => {
   return known;
 };
 
-/** The baseline of a host, which becomes the most recently used; the least recent gives way. */
+/** Returns the host's baseline and marks it as the most recently used. The least recently used one is evicted. */
 const baselineOf = (memory: Memory, key: string, hostsMax: number): Baseline => {
   const known = memory.hosts.get(key);
   if (known !== undefined) {
@@ -177,7 +177,7 @@ const weigh = (strength: Strength, feature: string, value: number, limit: number
   if (multiple > strength.multiple) strength.multiple = multiple;
 };
 
-/** How far a window is from its baseline in the dimensions that speak for a threat. */
+/** How far a window is from its baseline in the dimensions that indicate a threat. */
 const strengthOf = (
   config: MathConfig,
   baseline: Baseline,
@@ -194,7 +194,7 @@ const strengthOf = (
     strength.multiple = Math.min(strength.multiple, part.multiple);
   }
   for (const { at, shift } of ENTROPIES) {
-    // A shift of entropy alone accuses nobody: it counts where a volume has moved as well.
+    // A shift in entropy counts only if a volume has also reached its limit.
     if (strength.multiple >= 1) {
       weigh(strength, shift, Math.abs(z[at] ?? 0), config.deviationsLimit);
     }
@@ -216,10 +216,10 @@ const put = (
   judgement.findings.push({ subject, threat, reasons: reasons.slice(0, 8) });
 };
 
-/** Counts are whole: as many as these are no accident of the sample. */
+/** The confidence of a score from a count. It is high, because a count that reaches its limit is not sampling noise. */
 const COUNTED_SUPPORT = 0.9;
 
-/** Where the baseline has said more already, that stands. */
+/** Scores an outcome, unless the subject already has a higher score for the threat. */
 const accuse = (judgement: Judgement, subject: number, outcome: Outcome): void => {
   const { threat, feature, value, limit } = outcome;
   judgement.charged.push(subject);
@@ -233,7 +233,7 @@ const accuse = (judgement: Judgement, subject: number, outcome: Outcome): void =
   put(judgement, subject, threat, strength, COUNTED_SUPPORT);
 };
 
-/** Learning stops while a window is far out, and begins anew when it has stayed there too long. */
+/** Learning is suspended while windows deviate. If they do so for `frozenMaxS`, the baseline is reset. */
 const settle = (
   config: MathConfig,
   baseline: Baseline,
@@ -294,7 +294,7 @@ const judgeWindow = (
       if (!speech.spanMs.includes(spanMs)) continue;
       const strength = strengthOf(config, baseline, z, speech.groups);
       if (strength.multiple >= 1) far = true;
-      // Compared with strangers, only what stands out is an opinion.
+      // With the shared baseline, the engine abstains unless the window reaches a limit.
       if (ripe || strength.multiple >= 1) {
         put(judgement, subject, threat, strength, support);
         if (threat === 'ddos') put(judgement, subject, 'dos', strength, support);
@@ -314,10 +314,10 @@ const judgeWindow = (
   if (teaching && !far) learn(shared, values, config.sharedWarmUpSamples);
 };
 
-/** What a habit leaves to doubt when it has just passed its limits; the rest shrinks as the first reason grows. */
+/** A habit at its limit scores 1 minus this. The score approaches 1 as the value of the first reason grows. */
 const HABIT_DOUBT = 0.08;
 
-/** A habit stands by itself: all its limits were passed. */
+/** A habit has reached all its limits, so it scores high enough to be reported without another engine. */
 export const accuseHabits = (judgement: Judgement, accusations: readonly Accusation[]): void => {
   for (const { subject, threat, reasons, about } of accusations) {
     const [{ value, limit }] = reasons;
@@ -328,7 +328,7 @@ export const accuseHabits = (judgement: Judgement, accusations: readonly Accusat
   }
 };
 
-/** Flows are left to `accuseHabits`: subjects from `flows` on are the windows. */
+/** Scores the windows, which are the subjects from index `flows` on. `accuseHabits` scores the flows. */
 export const judge = (
   config: MathConfig,
   memory: Memory,

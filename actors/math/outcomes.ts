@@ -10,29 +10,29 @@ import type { Threat } from '#proto/threats.ts';
 export type Outcome = {
   readonly threat: Threat;
   readonly feature: string;
-  /** Failures that no success outweighs. */
+  /** The number of failures that are not offset by successes. */
   readonly value: number;
   readonly limit: number;
 };
 
 const { get } = WINDOW;
 
-/** Each score of 0.5 here; in a window of 10 s. */
+/** The counts that score 0.5 in a window of 10 s. */
 const FAILURES_LIMIT = 20;
 const REFUSALS_LIMIT = 8;
 const EMPTY_LIMIT = 100;
 const REPEATED_LIMIT = 2_000;
-/** In a window of 60 s: a few less than the 150 places that Apache has in Debian. */
+/** The limit for a window of 60 s. It is slightly below the 150 workers that Apache has on Debian. */
 const WAITING_LIMIT = 140;
 const ONE_PEER_SHARE = 0.8;
 
-/** One machine outside, busy with one server. Proxies and tests of the own network may ask like a flood, and so may many behind one address. */
+/** Whether one external machine talks mostly to one server. Internal proxies, load tests and NATs can look like a flood. */
 const isLoneStranger = (view: DataView, row: number): boolean =>
   get.clientKinds(view, row) <= 1 &&
   get.topPeerShare(view, row) >= ONE_PEER_SHARE &&
   !isPrivate(WINDOW.address.address(view, row));
 
-/** Of a window of 10 s of what a source did. Only what speaks against it is returned. */
+/** Returns the outcomes that reach their limits in a source window of 10 s. */
 export const outcomesOf = (view: DataView, row: number): readonly Outcome[] => {
   const failed = get.failedPairs(view, row);
   const answered = Math.max(0, get.flows(view, row) - failed);
@@ -59,7 +59,7 @@ export const outcomesOf = (view: DataView, row: number): readonly Outcome[] => {
   return outcomes.filter(({ value, limit }) => value >= limit);
 };
 
-/** The same of a window of 60 s. */
+/** Like `outcomesOf`, for a window of 60 s. */
 export const slowOutcomesOf = (view: DataView, row: number): readonly Outcome[] => {
   const value = get.stalls(view, row);
   if (value < WAITING_LIMIT || !isLoneStranger(view, row)) return [];

@@ -1,7 +1,7 @@
 import { address } from '#runtime/actor.ts';
 import { scoredBatch } from '../ensemble/protocol.ts';
 
-/** The math engine: statistics of the windows against a baseline learnt online. Answers each batch to the ensemble. */
+/** The math engine compares windows with baselines that it learns online, and sends the ensemble a verdict on each batch. */
 export const math = address('math', {
   batch: scoredBatch,
 });

@@ -21,7 +21,7 @@ export const config = z.strictObject({
     .describe(
       'The engine abstains on a batch that it has not scored within this time; recordings wait for it',
     ),
-  // The end of a capture hands out the whole flow table at once: 66 batches of 1,000 flows.
+  // The end of a capture flushes the whole flow table at once, in 66 batches of 1,000 flows.
   inFlightMax: z
     .int()
     .min(1)

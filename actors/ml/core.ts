@@ -20,7 +20,7 @@ export type Self =
   | MessagesTo<typeof ml>
   /** The model is open and has answered a probe. */
   | { readonly kind: 'opened'; readonly manifest: Manifest; readonly model: ModelEntry }
-  /** One score a row of the selection. */
+  /** One score for each selected row. */
   | {
       readonly kind: 'scored';
       readonly ticket: number;
@@ -53,18 +53,15 @@ type Pending = {
 export type State = {
   readonly config: MlConfig;
   model: ModelEntry | undefined;
-  /** What the ensemble works out reasons by. */
+  /** The reference values from which the ensemble computes the model's reasons. */
   measure: Uint8Array | undefined;
   epoch: number;
-  /** Of this epoch, why it abstains on flows that are unlike its training data: each reason is said once. */
+  /** The reasons for abstaining that were logged in this epoch. Each is logged only once. */
   readonly said: Set<string>;
   tickets: number;
-  /**
-   * Runs handed to io that have not come back, late ones included: what bounds the shared memory
-   * held.
-   */
+  /** The number of unfinished runs, including late ones. Limiting it bounds the shared memory that is held. */
   running: number;
-  /** Oldest first; told to the ensemble from the front, so that batches keep their order. */
+  /** Oldest first. Verdicts are sent from the front, so that batches keep their order. */
   pending: Pending[];
 };
 
@@ -81,7 +78,7 @@ const init = (config: MlConfig): State => ({
 
 const timerOf = (ticket: number): string => `run-${ticket}`;
 
-/** Tells every verdict that nothing older waits for. */
+/** Sends the finished verdicts, up to the first batch that is still being scored. */
 const answer = (state: State, fx: Fx): void => {
   while (state.pending[0]?.verdict !== undefined) {
     const { epoch, seq, verdict, ticket } = state.pending.shift()!;
@@ -142,7 +139,7 @@ const onBatch = (state: State, batch: Extract<Self, { readonly kind: 'batch' }>,
   put(selection.rows);
   state.running += 1;
   fx.io('score', { ticket, vectors: batch.vectors, rows: selection.rows });
-  // For a recording the ensemble waits, until it gives up a run that hangs.
+  // A recording needs no timeout here. The ensemble has its own deadline for a run that hangs.
   if (batch.isRecorded === true) return;
   fx.after(state.config.runTimeoutMs, { kind: 'late', ticket }, timerOf(ticket));
 };
@@ -159,7 +156,7 @@ const verdictOf = (
   for (let k = 0; k < rows.length; k += 1) {
     const score = scores[k]!;
     setScore(matrix, rows[k]!, threat, score);
-    // A calibrated score is the probability of attack: sureness is that of the likelier side.
+    // A calibrated score is the probability of an attack, so the confidence is the probability of the likelier class.
     setScore(confidences, rows[k]!, threat, Math.max(score, 1 - score));
   }
   return { ...encodeVerdict(matrix, confidences, []), measure };

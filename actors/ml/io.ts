@@ -1,4 +1,4 @@
-/** The ONNX session. It does one run at a time, in native custody, so that the thread is not terminated in the middle of one. */
+/** The ONNX session. It does one run at a time, inside `port.native`, so that the thread is not terminated during a run. */
 import { floatsOf } from '#proto/flow-batch.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
 import type { MlConfig } from './config.ts';
@@ -7,7 +7,7 @@ import { gather } from './selection.ts';
 import { OWN_MODELS, openModel } from './session.ts';
 
 const deliver = (port: IoPort<Self>, message: Self): void => {
-  // In flight is bounded far below the mailbox: this cannot happen in a sound system.
+  // Far fewer runs are in flight than the mailbox holds, so a full mailbox indicates a bug.
   if (!port.deliver(message))
     throw new Error('the mailbox of the engine is full of its own results');
 };

@@ -18,7 +18,7 @@ const modelEntry = z.object({
   file: z.string().regex(/^[\w-]+(\/[\w-]+)*\.onnx$/, 'is not a relative path of an .onnx file'),
   sha256: z.string().regex(/^[0-9a-f]{64}$/),
   threat: z.enum(THREATS),
-  /** The score that the model card speaks of, 0..1. */
+  /** The score threshold that the model card uses, 0..1. */
   threshold: z.number().min(0).max(1),
   input: z.object({
     name: z.string(),
@@ -41,7 +41,7 @@ const manifest = z.object({
   format: z.literal(FORMAT),
   features: z.array(z.string()),
   models: z.array(modelEntry).min(1),
-  /** Of benign training flows, in the logarithm: what a reason is measured against. */
+  /** Statistics of the benign training flows on a logarithmic scale. Reasons compare a flow with these. */
   benign: z.object({
     transform: z.literal('log1p(abs(x))'),
     median: perFeature,
@@ -52,7 +52,7 @@ const manifest = z.object({
 export type ModelEntry = z.output<typeof modelEntry>;
 export type Manifest = z.output<typeof manifest>;
 
-/** The error is a sentence for people. */
+/** The error is a message for the user. */
 export const parseManifest = (text: string): Result<Manifest, string> => {
   let data: unknown;
   try {

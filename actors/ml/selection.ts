@@ -6,10 +6,10 @@ import { WEB_PORTS } from '#proto/service-ports.ts';
 import type { ModelEntry } from './manifest.ts';
 
 /**
- * Why the model knows nothing of a flow that looks like those it was trained on. Every row of the training data is free
- * of the first three, or all but one in a hundred; what has one was measured by another program, or seen in part.
- * Exporters say little more of a flow than its packets and bytes. No attack there is the middle of a conversation,
- * and none has the pace and the sizes of a proxy, which are the same whoever its clients are.
+ * Reasons why a flow is outside the training distribution although it is of a known kind. The first three apply to at most 1 % of the
+ * training rows, and mean that another program measured the flow or that it was only partly captured. Exporters provide little more
+ * than packet and byte counts. No attack in the training data starts in the middle of a connection, or has the timing and sizes of a
+ * proxy, which do not depend on its clients.
  */
 export const UNLIKE = [
   'measured otherwise',
@@ -30,7 +30,7 @@ export type Selection = {
   readonly unknown: number;
   /** Vectors that are not 79 finite numbers. */
   readonly broken: number;
-  /** Of `unknown`: flows that are unlike the training data, by reason. */
+  /** The part of `unknown` that is unlike the training data, by reason. */
   readonly unlike: { readonly [U in Unlike]: number };
 };
 
@@ -38,12 +38,12 @@ export type Selection = {
 const ROUNDING_SHARE = 0.002;
 const ROUNDING_BYTES = 0.01;
 
-/** Where so many of a batch were measured otherwise, all were, also those that are too long for it to show. */
+/** If more than this share of a batch was measured differently, all of it was, including flows that are too long to show it. */
 const FOREIGN_SHARE_MAX = 0.05;
 
 /**
- * CICFlowMeter counts the length of the first packet twice (Engelen et al. 2021), others count headers as payload: then the
- * mean is not the sum by the number, or no packet is empty.
+ * CICFlowMeter counts the length of the first packet twice (Engelen et al. 2021), and other tools count headers as payload. The mean
+ * then differs from bytes divided by packets, or no packet is empty.
  */
 const isForeign = (vector: Float32Array, packets: number): boolean => {
   const bytes = (vector[F.totlen_fwd_pkts] ?? 0) + (vector[F.totlen_bwd_pkts] ?? 0);
@@ -52,15 +52,15 @@ const isForeign = (vector: Float32Array, packets: number): boolean => {
   return off > ROUNDING_SHARE * mean + ROUNDING_BYTES;
 };
 
-/** The longest segment in the training data has 11,632 bytes; where cards merge them (offloading) they have up to 64 KiB. */
+/** The longest segment in the training data has 11,632 bytes. Segments merged by NIC offloading have up to 64 KiB. */
 const SEGMENT_BYTES_MAX = 16_384;
 
-/** Of a web server: a status line and its headers. */
+/** The minimum size of an HTTP error response: a status line and its headers. */
 const REFUSAL_BYTES_MIN = 100;
 
 /**
- * A later part of a long connection, in which the server answers and goes on. The model takes its pauses for those of a request that
- * never ends; but such a request gets one answer at most, a refusal with which the server hangs up.
+ * Whether the flow is a later part of a long connection in which the server keeps responding. The model mistakes its pauses for a slow
+ * request, but a slow request gets at most one response, an error after which the server closes the connection.
  */
 const isConversing = (vector: Float32Array): boolean => {
   if (vector[F.syn_flag_cnt] !== 0 || vector[F.totlen_bwd_pkts] === 0) return false;
@@ -83,7 +83,7 @@ const unlikeOf = (vector: Float32Array): Unlike | undefined => {
   return bare <= 0 || at(F.pkt_len_min) > 0 ? 'without acknowledgements' : undefined;
 };
 
-/** What only packets tell. The model takes a device that sends a few bytes to its broker now and then for Slowloris. */
+/** Reasons that only payloads reveal. The model mistakes a device that occasionally sends a few bytes to its broker for Slowloris. */
 const unlikeByWords = (columns: DataView, row: number): Unlike | undefined => {
   const { get } = FLOW;
   if ((get.context(columns, row) & CONTEXT.proxy) !== 0) return 'passed on by a proxy';
@@ -134,7 +134,7 @@ export const select = (
   return { rows: rows.subarray(0, count), unknown: flows - count - broken, broken, unlike };
 };
 
-/** The vectors of `rows`, one behind the other: a copy. */
+/** Copies the vectors of `rows` into one contiguous array. */
 export const gather = (vectors: Float32Array, rows: ArrayLike<number>): Float32Array => {
   const gathered = new Float32Array(rows.length * FEATURE_COUNT);
   for (let k = 0; k < rows.length; k += 1) {

@@ -23,7 +23,7 @@ export type OpenModel = {
   readonly close: () => Promise<void>;
 };
 
-/** A model that was refused: the message says which and why, for whoever starts the system. */
+/** A model was rejected. The message tells the operator which one and why. */
 export class ModelRefused extends Error {
   override readonly name = 'ModelRefused';
 }
@@ -48,7 +48,7 @@ const sessionOf = async (folder: string, bytes: Buffer, model: ModelEntry) => {
       intraOpNumThreads: 1,
       interOpNumThreads: 1,
       graphOptimizationLevel: 'all',
-      // Severity 3 = errors: warnings of the runtime are no news for a user.
+      // Level 3 logs only errors. The runtime's warnings are of no use to an operator.
       logSeverityLevel: 3,
     });
   } catch (cause) {

@@ -29,9 +29,9 @@ export type Finding = {
   /** Base of the threat + floor(log10(value / limit)) of its strongest rule, 1..10. */
   readonly severity: number;
   readonly reasons: Reason[];
-  /** It speaks of the source alone, and of no target. */
+  /** The finding concerns only the source, and names no target. */
   readonly about?: 'source';
-  /** Of a window: the limit for this threat that came nearest without being reached. */
+  /** For a window, the limit for this threat that came closest to being reached. */
   readonly unreached?: Reason;
 };
 
@@ -47,7 +47,7 @@ export const newMemory = (): Memory => ({ tallies: new Map() });
 
 /** Pairs of addresses that a flow rule counts at once. */
 const TALLY_KEYS_MAX = 4_096;
-/** Packets (or flows) at which the support of a verdict is one half. */
+/** With this many packets (or flows), a score has a confidence of 0.5. */
 const HALF_SUPPORT_PACKETS = 8;
 const HALF_SUPPORT_FLOWS = 2;
 /** From this score on a verdict carries its reasons. */
@@ -61,13 +61,13 @@ export type Batch = {
   readonly aggregates: Uint8Array;
 };
 
-/** 0.5 at the limit; each further multiple of the limit halves the doubt. */
+/** The score is 0.5 at the limit, and each further multiple of the limit halves its distance from 1. */
 export const scoreOf = (value: number, limit: number): number => 1 - 2 ** -(value / limit);
 
 export const severityOf = (base: number, value: number, limit: number): number =>
   Math.min(10, Math.max(1, base + Math.floor(Math.log10(Math.max(value / limit, 1e-9)))));
 
-/** Six digits: a figure for people that reads the same wherever it is printed. */
+/** Rounds to six significant digits, so that the number is readable and prints the same everywhere. */
 const figure = (value: number): number => Number(value.toPrecision(6));
 
 const reasonOf = (rule: WindowRule | FlowRule, feature: string, value: number): Reason => ({
@@ -101,7 +101,7 @@ const note = (
   const reason = reasonOf(rule, feature, value);
   const base = ('severity' in rule ? rule.severity : undefined) ?? set.severity[threat] ?? 1;
   const severity = severityOf(base, value, rule.limit);
-  // Subject is judged after subject, so those on this one stand at the end.
+  // Subjects are scored in order, so this subject's findings are at the end of the list.
   const { findings } = judgement;
   let at = findings.length - 1;
   while (findings[at]?.subject === subject && findings[at]?.threat !== threat) at -= 1;
@@ -111,7 +111,7 @@ const note = (
     findings.push({ ...found, ...(isOfSource(rule) && { about: 'source' }) });
     return;
   }
-  // The strongest reason stands first.
+  // The strongest reason comes first.
   if (best) known.reasons.unshift(reason);
   else known.reasons.push(reason);
   findings[at] = {
@@ -126,14 +126,14 @@ type Window = {
   readonly row: number;
   readonly side: WindowRule['side'];
   readonly spanMs: number;
-  /** Of so few sources that a flood is `dos`. */
+  /** The window has so few sources that a flood counts as `dos`. */
   readonly isOfFew: boolean;
 };
 
 const threatOf = ({ threat }: WindowRule, { isOfFew }: Window): Threat =>
   threat === 'ddos' && isOfFew ? 'dos' : threat;
 
-/** Those of its side and span are the only ones that a window is held against. */
+/** Only the rules for a window's side and span apply to it. */
 const rulesOf = ({ windowsBy }: RuleSet, { side, spanMs }: Window): readonly WindowRule[] =>
   windowsBy[side].get(spanMs) ?? [];
 
@@ -170,7 +170,7 @@ const judgeWindow = (
   const isOfFew = WINDOW.get.distinctPeers(view, row) < set.ddosSourcesMin;
   const side = windowSide(view, row);
   const window = { view, row, side, spanMs: WINDOW.get.spanMs(view, row), isOfFew };
-  // Where a recording has one direction alone, a host may be known by what it was answered.
+  // Logins count too, because a capture of one direction may show only the responses to a host.
   const packets = WINDOW.get.packets(view, row) + WINDOW.get.authSessions(view, row);
   const support = packets / (packets + HALF_SUPPORT_PACKETS);
   const from = findings.length;
@@ -217,7 +217,7 @@ const judgeFlow = (
   row: number,
   vectors: Float32Array,
 ): void => {
-  // Without addresses all flows would be those of one host, and what was said in one is no flow.
+  // Flows without addresses would all count as one host's, and an excerpt of a flow's content is not a flow itself.
   const unusable = FLOW_MARK.addressUnknown | FLOW_MARK.excerpt;
   if ((FLOW.get.marks(columns, row) & unusable) !== 0) return;
   for (const rule of set.flows) {

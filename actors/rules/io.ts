@@ -16,8 +16,8 @@ export const pathOf = (file: string): string =>
 const said = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
 
 /**
- * Returns a function that looks at the file once. A change is delivered when two looks in a row have read the same text: a file
- * that ends within the conditions of its last rule is valid, and that rule would accuse ordinary traffic.
+ * Returns a function that polls the file once. A change is delivered only after two consecutive polls have read the same text. A
+ * half-written file that ends within a rule's conditions is valid, and that rule would flag ordinary traffic.
  */
 export const lookerAt = (
   path: string,

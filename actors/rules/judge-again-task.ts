@@ -33,7 +33,7 @@ const UNRECORDED = {
   botConnections: 0,
 };
 
-/** Undefined where the record lacks something that rules may judge by: it was made by an earlier version. */
+/** Rebuilds the window. Returns undefined if the record, made by an earlier version, lacks a field that rules may use. */
 const windowOf = (recorded: JsonObject): Uint8Array | undefined => {
   const facts: JsonObject = { ...UNRECORDED, ...recorded };
   const bytes = new Uint8Array(WINDOW.size);
@@ -51,7 +51,7 @@ const windowOf = (recorded: JsonObject): Uint8Array | undefined => {
   return bytes;
 };
 
-/** `sha256`: of the table by which it was judged then. The error says why that cannot be done again. */
+/** `sha256` is the hash of the rule table that was originally used. An error says why the window cannot be scored again. */
 export const judgeAgain = (
   file: string,
   sha256: string,

@@ -15,7 +15,7 @@ import { isPrivate } from '#proto/private-networks.ts';
 import { GREETING_PORTS, LINE_PORTS, WEB_PORTS } from '#proto/service-ports.ts';
 
 export type WindowStatistic = (view: DataView, row: number) => number;
-/** `vectors`: of the whole batch. */
+/** `vectors` holds the feature vectors of the whole batch. */
 export type FlowStatistic = (view: DataView, row: number, vectors: Float32Array) => number;
 
 const get = WINDOW.get;
@@ -23,23 +23,23 @@ const get = WINDOW.get;
 const atLeastOne = (value: number): number => Math.max(1, value);
 
 /**
- * SYN, but for those of clients that wait for a service they know. Where connections are held open that lead nowhere, it is
- * no restart: slow requests have taken all places of the server.
+ * SYNs from known clients that are waiting for a service to come back. They are not excused if connections are stalled, because then
+ * the service is not restarting: slow requests have exhausted its connection slots.
  */
 const retries: WindowStatistic = (view, row) =>
   get.stalls(view, row) > 0 ? 0 : get.retries(view, row);
 const asked: WindowStatistic = (view, row) => get.synOnly(view, row) - retries(view, row);
 
-/** Connections that were completed. Where the answers take another way, those that go on after their SYN. */
+/** Completed connections. With asymmetric routing, connections that continue after their SYN count as completed. */
 const completed: WindowStatistic = (view, row) =>
   Math.max(get.handshakes(view, row), get.synAck(view, row) === 0 ? get.engaged(view, row) : 0);
 
-/** For each handshake that is completed, so many may be on their way. A flood completes none. */
+/** For each completed handshake, this many may still be in progress. A flood completes none. */
 const UNDER_WAY_PER_HANDSHAKE_MAX = 10;
 /** Real clients lose packets, and give up one of two attempts when the other is faster (RFC 8305). */
 const LOST_PER_HANDSHAKE = 0.05;
 
-/** SYN without a handshake that the visitors of a busy server account for. */
+/** The number of SYNs without a handshake that a busy server's legitimate clients account for. */
 const ofVisitors = (view: DataView, row: number, made: number): number => {
   const fresh = (get.freshSynPercent(view, row) / 100) * get.synOnly(view, row);
   const underWay = Math.min(fresh, UNDER_WAY_PER_HANDSHAKE_MAX * made);
@@ -47,8 +47,8 @@ const ofVisitors = (view: DataView, row: number, made: number): number => {
 };
 
 /**
- * Connections that were begun and not completed; SYN sent again count again, as they do in a backlog. While a service starts, it refuses clients who get in a second
- * later: as many as it lets in are none that flood it.
+ * Connections that were begun but not completed. Retransmitted SYNs count again, as in a backlog. A starting service refuses clients
+ * that succeed a second later, so one refusal is excused for each completed connection.
  */
 const halfOpen: WindowStatistic = (view, row) => {
   const made = completed(view, row);
@@ -56,7 +56,7 @@ const halfOpen: WindowStatistic = (view, row) => {
   return Math.max(0, asked(view, row) - refused - made - ofVisitors(view, row, made));
 };
 
-/** Packets that the address has no use for, whatever their protocol. */
+/** Unsolicited packets of any protocol. */
 const unasked: WindowStatistic = (view, row) =>
   halfOpen(view, row) +
   get.strays(view, row) +
@@ -65,10 +65,10 @@ const unasked: WindowStatistic = (view, row) =>
   get.fragments(view, row);
 
 const SOURCES_MANY = 10;
-/** A scanner asks each port once, and now and then again; whoever floods a port does not stop. */
+/** A scanner probes each port once, with an occasional retry, while a flood keeps hitting the same port. */
 const ASKED_PER_PORT_MAX = 4;
 
-/** A window counts ports up to about 3,200, and roughly from here on. A scan of so many may be one of all ports. */
+/** A window counts up to about 3,200 ports, and imprecisely above this value. A scan of this many may cover all ports. */
 const PORTS_COUNTED_MAX = 2_000;
 const PORTS_ALL = 65_535;
 /** Forged senders are different in nearly every packet. */
@@ -80,7 +80,7 @@ const TOP_PORT_SHARE_MAX = 0.05;
 /** `nmap -D RND:10` sends each probe from eleven addresses. */
 const DECOYS_MAX = 16;
 const DECOY_PORTS_MIN = 4;
-/** Each of them asks each port, and once more where no answer comes. Counts of ports and peers are estimates. */
+/** Each decoy probes each port, and retries once if there is no response. The counts of ports and peers are estimates. */
 const DECOY_ROUNDS = { min: 0.7, max: 2.5 } as const;
 
 type Judged = (view: DataView, row: number, probes: number) => boolean;
@@ -95,7 +95,7 @@ const isOfOneScanner: Judged = (view, row, probes) => {
   );
 };
 
-/** Decoys all ask the same ports. Hosts that flood ports at random do not, but that shows only while ports can be counted. */
+/** Decoys all probe the same ports. Hosts that flood random ports do not, but that shows only while ports can be counted. */
 const isOfDecoys: Judged = (view, row, probes) => {
   const peers = get.distinctPeers(view, row);
   const ports = get.distinctPorts(view, row);
@@ -119,7 +119,7 @@ const sweeps: Judged = (view, row, probes) => {
 
 const isSweep: WindowStatistic = (view, row) => Number(sweeps(view, row, unasked(view, row)));
 
-/** 1 where what was not asked for is more than a scan: it comes from many, or again and again to the same ports. */
+/** 1 if the unsolicited packets are more than a scan: they come from many sources, or hit the same ports repeatedly. */
 const isFlood: WindowStatistic = (view, row) => {
   const probes = unasked(view, row);
   if (sweeps(view, row, probes)) return 0;
@@ -130,16 +130,16 @@ const isFlood: WindowStatistic = (view, row) => {
 };
 
 /**
- * SYN, ACK, FIN and the last ACK. Flow records do not always say how much of a connection was payload, but how many packets. Where the
- * server greets first, its client acknowledges that; and its packets are as short as they can be.
+ * An empty connection has a SYN, an ACK, a FIN and a last ACK. Packets are counted because flow records do not always give the payload
+ * size. If the server sends a greeting, the client also acknowledges that, in packets of minimal size.
  */
 const SILENT_PACKETS_MAX = 4;
 const GREETED_PACKETS_MAX = 6;
 const EMPTY_BYTES_MAX = 64;
-/** A client that loads files by FTP says more than this for each connection. */
+/** An FTP client that downloads files sends more than this per connection. */
 const SILENT_BYTES_MAX = 4;
 
-/** Completed connections, where hardly any client says a word: they take the places of others. */
+/** The number of completed connections, if the clients send almost no data. Such connections only occupy slots. */
 const silentConnections: WindowStatistic = (view, row) => {
   const made = get.handshakes(view, row);
   const packets = get.tcpPackets(view, row);
@@ -159,13 +159,13 @@ const isLoop: WindowStatistic = (view, row) =>
       isPrivate(WINDOW.address.topPeer(view, row)),
   );
 
-/** SYN, the last ACK of the handshake, and that of a greeting. */
+/** A SYN, the last ACK of the handshake, and the ACK of a greeting. */
 const HELD_PACKETS_MAX = 3.2;
 
-/** Of four connections, one at least has acknowledged a greeting. */
+/** If the server works, at least this share of the connections acknowledges a greeting. */
 const GREETED_SHARE_MIN = 0.25;
 
-/** Whether the clients wait for a server that speaks first, and hangs. */
+/** Whether the clients are waiting for the greeting of a server that hangs. */
 const awaitGreeting = (view: DataView, row: number): boolean => {
   if (!GREETING_PORTS.has(get.topPort(view, row))) return false;
   const made = get.handshakes(view, row);
@@ -173,7 +173,7 @@ const awaitGreeting = (view: DataView, row: number): boolean => {
   return others < GREETED_SHARE_MIN * made;
 };
 
-/** Connections that are opened in silence, and kept: whoever looks whether a service is up hangs up again, or resets them. */
+/** Connections that are held open without data. A health check would close or reset them. */
 const heldConnections: WindowStatistic = (view, row) => {
   if (get.tcpPackets(view, row) > HELD_PACKETS_MAX * get.handshakes(view, row)) return 0;
   if (awaitGreeting(view, row)) return 0;
@@ -185,7 +185,7 @@ const heldConnections: WindowStatistic = (view, row) => {
 const failedShare: WindowStatistic = (view, row) =>
   Math.min(1, get.failedPairs(view, row) / atLeastOne(get.flows(view, row)));
 
-/** The same of ports, where that is more: a scanner asks again from another port, and each time that is a conversation. */
+/** The larger of `failedShare` and the share of failed ports. A scanner's retries from new source ports inflate the flow count. */
 const vainShare: WindowStatistic = (view, row) =>
   Math.max(
     failedShare(view, row),
@@ -196,8 +196,8 @@ const OPEN_SHARE_MANY = 0.8;
 const TRIES_MANY = 8;
 
 /**
- * Hosts asked in vain for each port. Who looks after many servers finds most of them open, or asks those that are closed again and
- * again; a scanner does neither.
+ * Hosts probed without success, per port. A monitor of many servers finds most of them open, or keeps retrying the closed ones. A
+ * scanner does neither.
  */
 const soughtPeersPerPort: WindowStatistic = (view, row) => {
   const open = get.synAck(view, row) / atLeastOne(get.synOnly(view, row));
@@ -219,11 +219,11 @@ const arpMessages: WindowStatistic = (view, row) => {
   return isBroadcast(view, row) === 1 ? get.packets(view, row) - ofIp : 0;
 };
 
-/** 1 for a private address: of a colleague, of a proxy, or of many behind a NAT. */
+/** 1 for a private address, which belongs to an internal user, a proxy or a NAT. */
 const isInside: WindowStatistic = (view, row) =>
   isPrivate(WINDOW.address.address(view, row)) ? 1 : 0;
 
-/** Requests that can be nothing else than an attempt to break in. */
+/** Requests that can only be exploit attempts. */
 const EXPLOITS = ['lookups', 'commands', 'traversals', 'queries', 'scripts', 'programs'] as const;
 
 const count =
@@ -233,7 +233,7 @@ const count =
     return counts === 0 ? 0 : kinds.reduce((sum, kind) => sum + intrusionsOf(counts, kind), 0);
   };
 
-/** What was said, not how often something happened: one packet of it is as good as a thousand. */
+/** Statistics of payload matches. One matching packet is as conclusive as a thousand. */
 const intruded: { readonly [name: string]: WindowStatistic } = {
   ...Object.fromEntries(INTRUSIONS.map((kind) => [kind, count(kind)])),
   exploits: count(...EXPLOITS),
@@ -242,13 +242,13 @@ const intruded: { readonly [name: string]: WindowStatistic } = {
 
 const PROBES_MIN = 7;
 
-/** 1 for whom many requests are no flood yet: a private address, one that machines share, and whoever is known by exploits. */
+/** 1 if the source needs more requests to count as a flood: its address is private or shared, or it is probing for exploits. */
 const mayAskMore: WindowStatistic = (view, row) => {
   const isOfMany = isInside(view, row) === 1 || get.clientKinds(view, row) > 1;
   return isOfMany || intruded.exploitSigns!(view, row) >= PROBES_MIN ? 1 : 0;
 };
 
-/** Packets that are no accident: a few of them say as much. */
+/** Crafted packets do not occur by accident, so a few of them are conclusive too. */
 const CRAFTED: ReadonlySet<string> = new Set(['oddFlags', 'fatalPackets']);
 
 export const isSaid = (statistic: string): boolean =>
@@ -262,19 +262,19 @@ const derived: { readonly [name: string]: WindowStatistic } = {
   arpMessages,
   isInside,
   mayAskMore,
-  /** SYN for each port asked: high at a flood, about 1 at a scan. */
+  /** SYNs per port: high in a flood, and about 1 in a scan. */
   synPerPort: (view, row) =>
     isSweep(view, row) === 1 ? 1 : asked(view, row) / atLeastOne(get.distinctPorts(view, row)),
   packetsPerPort: (view, row) => get.packets(view, row) / atLeastOne(get.distinctPorts(view, row)),
-  /** Of the SYN, those that were refused. */
+  /** The share of SYNs that were refused. */
   closedShare: (view, row) => get.rst(view, row) / atLeastOne(get.synOnly(view, row)),
-  /** Systems ask for the same connection again, until they give up; of a server whose places are taken it says nothing. */
+  /** Real clients retransmit a SYN until they give up. That is ignored if stalled connections have exhausted the server. */
   synPerFlow: (view, row) =>
     get.stalls(view, row) > 0 ? 1 : get.synOnly(view, row) / atLeastOne(get.flows(view, row)),
-  /** Of the SYN, those of clients that wait for a service they know. */
+  /** The share of SYNs from known clients that are waiting for a service to come back. */
   retryShare: (view, row) => retries(view, row) / atLeastOne(get.synOnly(view, row)),
   synPerHandshake: (view, row) => asked(view, row) / atLeastOne(completed(view, row)),
-  /** Of the connections that were not completed, those that their server accepted. */
+  /** The share of incomplete connections that got a SYN-ACK. */
   openShare: (view, row) => {
     const made = get.handshakes(view, row);
     return Math.max(0, get.synAck(view, row) - made) / atLeastOne(get.synOnly(view, row) - made);
@@ -293,15 +293,15 @@ const derived: { readonly [name: string]: WindowStatistic } = {
   packetsPerSlowRequest: (view, row) =>
     get.packets(view, row) / atLeastOne(get.slowRequests(view, row)),
   abandonedShare: (view, row) => get.abandoned(view, row) / atLeastOne(get.handshakes(view, row)),
-  /** Of the web requests, those for the home page. */
+  /** The share of web requests that are for the home page. */
   homeShare: (view, row) => get.homeRequests(view, row) / atLeastOne(get.requests(view, row)),
   homeRequestsPerPeer: (view, row) =>
     get.homeRequests(view, row) / atLeastOne(get.distinctPeers(view, row)),
-  /** Of the web requests, those that led to a page for people: browsers ask for what is on it, too. */
+  /** The share of web requests that returned an HTML page. Browsers also request a page's resources. */
   pageShare: (view, row) => get.pages(view, row) / atLeastOne(get.requests(view, row)),
   pagesPerPeer: (view, row) => get.pages(view, row) / atLeastOne(get.distinctPeers(view, row)),
   repeatedRequests,
-  /** A count that has reached its end is most of them. */
+  /** A saturated counter is taken to cover all requests. */
   repeatedShare: (view, row) =>
     get.repeats(view, row) === REPEATS_MAX
       ? 1
@@ -313,29 +313,29 @@ const derived: { readonly [name: string]: WindowStatistic } = {
   silentConnections,
   isLoop,
   heldConnections,
-  /** Hosts that begin to talk, for each that asks for an address (DHCP). */
+  /** New hosts that begin to send traffic, per host that requests an address (DHCP). */
   settledShare: (view, row) => get.engaged(view, row) / atLeastOne(get.distinctPeers(view, row)),
-  /** Of the names that the address was asked for, those that do not exist. */
+  /** The share of DNS queries to this address that are for nonexistent names. */
   lostNameShare: (view, row) => get.lostNames(view, row) / atLeastOne(get.questions(view, row)),
-  /** Of the connections and requests, those in which a login was refused. */
+  /** The share of connections or requests with a failed login. */
   refusedLoginShare: (view, row) =>
     get.authSessions(view, row) /
     atLeastOne(Math.max(get.handshakes(view, row), get.requests(view, row))),
-  /** Of the web requests, those that led nowhere; a question that is repeated counts once. */
+  /** The share of web requests that got an error response. A repeated request counts once. */
   refusedRequestShare: (view, row) =>
     Math.min(1, get.refusedRequests(view, row) / atLeastOne(get.requests(view, row))),
-  /** Hosts asked in vain for each port asked: a node of a P2P net asks each peer at a port of its own. */
+  /** Hosts probed without success, per port. This is low for a P2P node, whose peers each use a different port. */
   failedPeersPerPort: (view, row) =>
     get.failedPairs(view, row) / atLeastOne(get.failedPorts(view, row)),
   failedTcpPeersPerPort: (view, row) =>
     get.failedTcpPairs(view, row) / atLeastOne(get.failedTcpPorts(view, row)),
   soughtPeersPerPort,
-  /** Of the hosts that were asked, those that did not answer. */
+  /** The share of contacted hosts that did not respond. */
   failedPeerShare: (view, row) =>
     Math.min(1, get.failedPeers(view, row) / atLeastOne(get.distinctPeers(view, row))),
-  /** Failed attempts at the port asked most of late. */
+  /** Failed attempts on the port that has recently been the busiest. */
   failedPeersOfTopPort: (view, row) => get.failedPairs(view, row) * get.topPortShare(view, row),
-  /** The same without those of TCP, of which some nets of peers (P2P) have one port in common. */
+  /** Like `failedPeersOfTopPort`, but without TCP, because the peers of some P2P networks share one TCP port. */
   failedDatagramPeersOfTopPort: (view, row) =>
     Math.max(0, get.failedPairs(view, row) - get.failedTcpPairs(view, row)) *
     get.topPortShare(view, row),
@@ -343,11 +343,11 @@ const derived: { readonly [name: string]: WindowStatistic } = {
   isFlood,
   isSweep,
   ...intruded,
-  /** Another name of `strays`. */
+  /** An alias of `strays`. */
   tcpStrays: get.strays,
 };
 
-/** Every numeric field of a window record, and what is derived of them. */
+/** Every numeric field of a window record, and the statistics derived from them. */
 export const WINDOW_STATISTICS: ReadonlyMap<string, WindowStatistic> = new Map([
   ...Object.entries(get),
   ...Object.entries(derived),
@@ -356,7 +356,7 @@ export const WINDOW_STATISTICS: ReadonlyMap<string, WindowStatistic> = new Map([
 const flowDerived: { readonly [name: string]: FlowStatistic } = {
   /** 1 where the handshake was completed. */
   handshake: (view, row) => (flowHandshake(view, row) === HANDSHAKES[2] ? 1 : 0),
-  /** 1 where it goes to a port at which lines of logs or figures are taken. */
+  /** 1 if the flow goes to the port of a line-based log or metrics collector. */
   isToCollector: (view, row) => Number(LINE_PORTS.has(FLOW.get.destinationPort(view, row))),
   /** 1 where the client sent whole requests, and the server responded late or never. */
   waited: (view, row) => Number(hasWaited(view, row)),

@@ -1,4 +1,4 @@
-/** The rule table: YAML to checked rules. Every mistake is named with its place. */
+/** Parses and validates the YAML rule table. Every error is reported with its location. */
 import { parseDocument, visit } from 'yaml';
 import { z } from 'zod';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -81,12 +81,12 @@ export type FlowRule = Omit<Parsed['flows'][number], 'where'> & {
 };
 
 export type RuleSet = {
-  /** SHA-256 of the file, hex: what evidence cites. */
+  /** The SHA-256 of the file in hex, which the evidence cites. */
   readonly sha256: string;
   readonly severity: Parsed['severity'];
   readonly ddosSourcesMin: number;
   readonly windows: readonly WindowRule[];
-  /** The same by side and span, ms, in their order. */
+  /** The window rules by side and span (ms), in file order. */
   readonly windowsBy: {
     readonly [S in WindowRule['side']]: ReadonlyMap<number, readonly WindowRule[]>;
   };
@@ -129,7 +129,7 @@ const bindWindows = (parsed: Parsed, problems: string[]): WindowRule[] =>
     return [{ ...rest, feature: value, of, where: conditions }];
   });
 
-/** `text` is the file, `sha256` its hash. The error lists every mistake, one a line. */
+/** `text` is the file's content and `sha256` its hash. The error lists every problem, one per line. */
 export const parseRules = (text: string, sha256: string): Result<RuleSet, string> => {
   const document = parseDocument(text, { uniqueKeys: true });
   if (document.errors.length > 0) return err(document.errors.map((e) => e.message).join('\n'));

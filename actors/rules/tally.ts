@@ -6,7 +6,7 @@ export type Tally = {
   readonly events: Map<string, number[]>;
 };
 
-/** More than this within a window says nothing new. */
+/** Counts are capped here, because more events within a window add no information. */
 const EVENTS_MAX = 256;
 
 export const newTally = (windowMs: number, keysMax: number): Tally => ({

@@ -10,24 +10,24 @@ export type Action = { readonly purpose: string; readonly command: string };
 /** What the node was started with. */
 export type Site = { readonly file: string; readonly sets: readonly string[] };
 
-/** More addresses are no line that anybody would type. */
+/** With more addresses than this, the command would be too long to be useful. */
 const TARGETS_MAX = 8;
 
-/** What begins with a dash is no option behind `--`. */
+/** Inserts `--` if an argument begins with a dash, so that it is not parsed as an option. */
 const wordsOf = (words: readonly string[]): string =>
   [...(words.some((word) => word.startsWith('-')) ? ['--'] : []), ...words.map(quoted)].join(' ');
 
 const siteWords = ({ file, sets }: Site): string =>
   [quoted(file), ...sets.map((set) => `--set ${quoted(set)}`)].join(' ');
 
-/** While nobody has said whether it was right. */
+/** Suggests `judge` until an operator has given a verdict. */
 const judging = ({ anomaly }: Known, file: string): readonly Action[] => {
   if (anomaly === undefined || anomaly.judgement !== undefined) return [];
   const command = `node runtime judge ${file} ${wordsOf([anomaly.id, 'right'])}`;
   return [{ purpose: 'judge the incident as right, wrong or expected', command }];
 };
 
-/** Where the evidence is known. */
+/** Suggests `replay` if the evidence is available. */
 const replaying = ({ anomaly }: Known, site: Site | undefined): readonly Action[] => {
   if (anomaly === undefined || (anomaly.chain?.evidence ?? null) === null) return [];
   const place = site === undefined ? '' : `${siteWords(site)} `;
@@ -35,7 +35,7 @@ const replaying = ({ anomaly }: Known, site: Site | undefined): readonly Action[
   return [{ purpose: 'replay the decision from its evidence', command }];
 };
 
-/** `site` is undefined where nobody has said what the node runs. */
+/** `site` is undefined if no topology was given. */
 export const actionsOf = (
   known: Known,
   payload: AnomalyPayload | undefined,

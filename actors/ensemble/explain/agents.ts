@@ -49,7 +49,7 @@ const acknowledgements = ({ acks, enforcement }: KnownPolicy): readonly string[]
   });
 };
 
-/** Counted for all policies together. */
+/** The agent counts stopped packets only for all policies together. */
 const stoppedOf = ({ enforcement }: Known): readonly string[] => {
   if (enforcement === undefined || enforcement.backend === 'noop') return [];
   const { drop = 0, reject = 0, rate_limit = 0 } = enforcement.packets;

@@ -31,7 +31,7 @@ type Alternatives = { readonly texts: readonly string[]; readonly missing: reado
 
 const recordedAccusers = z.object({ accusers: z.array(z.string()).max(ENGINES.length) });
 
-/** The engines that have accused it in any sighting; evidence of earlier versions does not say. */
+/** The engines that flagged the source in any sighting; undefined for evidence of earlier versions. */
 export const accusersIn = (evidence: Json): readonly string[] | undefined =>
   recordedAccusers.safeParse(evidence).data?.accusers;
 
@@ -52,7 +52,7 @@ const otherAccusers = (payload: AnomalyPayload, evidence: Json): Alternatives =>
   return { texts: others.length === 0 ? [] : [text], missing: [] };
 };
 
-/** Each engine left out in turn, as if it had abstained. */
+/** Repeats the vote without each engine in turn, as if it had abstained. */
 const withoutOne = (payload: AnomalyPayload, evidence: Json): Alternatives => {
   const { engines, type } = payload;
   const [only, ...others] = engines;
@@ -95,7 +95,7 @@ const withoutOne = (payload: AnomalyPayload, evidence: Json): Alternatives => {
   return { texts: texts.length === 0 ? [enough] : texts, missing: [] };
 };
 
-/** The rule of the chain, but for its limits on confidence and time, which do not depend on the address. */
+/** Derives the policy as the chain does, but ignores the limits on confidence and time, which do not depend on the address. */
 const answerTo = (payload: AnomalyPayload, spoofable: boolean): string | undefined => {
   const derived = derivePolicy({ id: '', payload: { ...payload, spoofable } }, ANY_TIME, 0, crypto);
   if (!derived.ok) return undefined;
@@ -103,7 +103,7 @@ const answerTo = (payload: AnomalyPayload, spoofable: boolean): string | undefin
   return `${action} ${target.ips?.join(', ') ?? ''}`;
 };
 
-/** What else may have stood against a drop; see `isDroppable`. */
+/** Further reasons that may have prevented a drop; see `isDroppable`. */
 const furtherDoubt = (payload: AnomalyPayload, evidence: Json): string => {
   const accusers = accusersIn(evidence) ?? accusersOfVote(payload);
   if (payload.type === 'dos' && !accusers.includes('rules')) {

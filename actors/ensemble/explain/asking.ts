@@ -12,10 +12,10 @@ import {
 } from './known.ts';
 import { candidatesFor, isOfRule, policyList, repeatedRule } from './standing-policy.ts';
 
-/** One `GET` below /api/v1: its status and its JSON. Rejects where nobody answers. */
+/** Sends one `GET` under /api/v1, and returns the status and the JSON body. Rejects if the node does not respond. */
 export type Get = (path: string) => Promise<{ readonly status: number; readonly body: unknown }>;
 
-/** The newest that are searched for the beginning of an id. */
+/** How many of the newest entries are searched for an id prefix. */
 const LISTS = [
   { name: 'anomalies', limit: 500, pages: 20 },
   { name: 'policies', limit: 200, pages: 10 },
@@ -26,7 +26,7 @@ const problem = z.object({ detail: z.string() });
 const page = z.object({ next: z.string().nullable() });
 const listed = z.array(z.object({ id: z.string() }));
 
-/** undefined: there is none. The error says why the node cannot tell. */
+/** Fetches one resource; undefined if it does not exist. An error says why the node cannot provide it. */
 const one = async <T>(
   get: Get,
   path: string,
@@ -44,7 +44,7 @@ const anomalyOf = (get: Get, id: string) =>
 const policyOf = (get: Get, id: string) =>
   one(get, `/policies/${encodeURIComponent(id)}`, policySchema);
 
-/** Ids that begin so, among the newest of each list. */
+/** The ids with this prefix among the newest entries of each list. */
 const beginningWith = async (get: Get, start: string): Promise<ReadonlySet<string>> => {
   const found = new Set<string>();
   for (const { name, limit, pages } of LISTS) {
@@ -52,7 +52,7 @@ const beginningWith = async (get: Get, start: string): Promise<ReadonlySet<strin
     for (let k = 0; next !== null && k < pages; k++) {
       const { status, body } = await get(next);
       const ids = listed.safeParse((body as { readonly [list: string]: unknown } | null)?.[name]);
-      if (status !== 200 || !ids.success) break; // a node without this list has the other one
+      if (status !== 200 || !ids.success) break; // The node may still have the other list.
       for (const { id } of ids.data) if (id.startsWith(start)) found.add(id);
       next = page.safeParse(body).data?.next?.replace('/api/v1', '') ?? null;
     }
@@ -66,7 +66,7 @@ type Found = {
   readonly missing: readonly string[];
 };
 
-/** Keeps why something is not told, and gives what is. */
+/** Returns the value of an answer, or records its error in `missing`. */
 const told = <T>(
   missing: string[],
   what: string,
@@ -79,7 +79,7 @@ const told = <T>(
 
 const STANDING = 'which policy was already in force';
 
-/** The policy that has the action and the target of `rule`, which therefore came to nothing. */
+/** Finds the existing policy with the action and target of `rule`, because of which no new policy was created. */
 const withStanding = async (get: Get, anomaly: KnownAnomaly, rule: PolicyRule): Promise<Found> => {
   const missing: string[] = [];
   const search = encodeURIComponent([rule.action, ...(rule.target.ips ?? [])].join(' '));
@@ -94,7 +94,7 @@ const withStanding = async (get: Get, anomaly: KnownAnomaly, rule: PolicyRule): 
   return { anomaly, policy: undefined, missing };
 };
 
-/** The policy that came of an anomaly, or that answered it already. */
+/** Finds the policy that was created for an anomaly, or that already covered it. */
 const withPolicy = async (get: Get, anomaly: KnownAnomaly): Promise<Found> => {
   const rule = repeatedRule(anomaly);
   if (rule !== undefined) return withStanding(get, anomaly, rule);
@@ -108,7 +108,7 @@ const withPolicy = async (get: Get, anomaly: KnownAnomaly): Promise<Found> => {
   return { anomaly, policy, missing };
 };
 
-/** The anomaly that a policy answers; an operator's answers none. */
+/** Finds the anomaly behind a policy. An operator's policy has none. */
 const withAnomaly = async (get: Get, policy: KnownPolicy): Promise<Found> => {
   if (policy.anomaly === '') return { anomaly: undefined, policy, missing: [] };
   const missing: string[] = [];
@@ -119,7 +119,7 @@ const withAnomaly = async (get: Get, policy: KnownPolicy): Promise<Found> => {
   return { anomaly, policy, missing };
 };
 
-/** The anomaly or the policy of this very id, and the other one that belongs to it. */
+/** Finds the anomaly or policy with exactly this id, together with its related policy or anomaly. */
 const exactly = async (get: Get, id: string): Promise<Found> => {
   const missing: string[] = [];
   const anomaly = told(missing, 'anomalies', await anomalyOf(get, id));
@@ -131,7 +131,7 @@ const exactly = async (get: Get, id: string): Promise<Found> => {
 const isFound = ({ anomaly, policy }: Found): boolean =>
   anomaly !== undefined || policy !== undefined;
 
-/** `word` is an id, or its beginning if only one fits. */
+/** `word` is an id or a unique prefix of one. */
 export const gather = async (
   get: Get,
   word: string,

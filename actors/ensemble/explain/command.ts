@@ -4,7 +4,7 @@ import { explain } from './explanation.ts';
 import { lookUpIncident } from './incident-lookup.ts';
 import { explanationText } from './text.ts';
 
-/** Resolves to the exit code; `command` is what a mistake in the arguments is explained with. */
+/** Resolves to the exit code. `command` provides the usage text for invalid arguments. */
 export const run = async (
   args: readonly string[],
   io: CliIo,

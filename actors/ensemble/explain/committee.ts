@@ -20,7 +20,7 @@ const OPEN = lookupTable<string>({
 const reportOf = ({ source, detectedAtMs }: KnownAnomaly): string =>
   `Reported by ${source} at ${moment(detectedAtMs)}.`;
 
-/** Feedback believes a block as soon as one honest validator must have told it; the others follow. */
+/** Feedback accepts a block once enough validators have confirmed it to include an honest one. The others confirm later. */
 const causeText = (cause: string): string =>
   cause.replace(/^validators (\d+)\/(\d+)$/, 'first confirmed by $1 of $2 validators');
 
@@ -45,7 +45,7 @@ const policyText = (policy: Decided): string => {
   return `Policy ${id}: ${action} ${targets.join(', ')} ${time}.`;
 };
 
-/** The operator's own words, which the rule carries. */
+/** Describes an operator's order, with the reason that its rule carries. */
 const orderOf = ({ rule, height }: KnownPolicy): string => {
   const parsed = parsePolicyRule(utf8(rule));
   const reason = parsed.ok ? parsed.value.audit?.reason_code : undefined;
@@ -57,7 +57,7 @@ const standingOf = ({ active, status, expiresMs }: KnownPolicy, atMs: number): s
   return status === 'removed' ? 'An operator has removed it.' : 'It has expired.';
 };
 
-/** A payload lacks an address for three reasons, and the chain knows only that it does. */
+/** A payload can lack an address for three reasons, and the chain does not record which one applies. */
 const lackOf = (
   payload: AnomalyPayload | undefined,
   { chain }: KnownAnomaly,

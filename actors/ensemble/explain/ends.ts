@@ -11,7 +11,7 @@ import { lookupTable } from '#proto/lookup-table.ts';
 import { NAMES_MAX } from '../names.ts';
 import { percent } from './figures.ts';
 
-/** Addresses in their own form, so that they can stand in a filter. A list is empty where they are many, or not known. */
+/** Addresses in canonical form, which is safe to use in a filter. A list is empty if the addresses are many or unknown. */
 export type Ends = { readonly sources: readonly string[]; readonly targets: readonly string[] };
 
 const names = z.array(z.string()).max(NAMES_MAX);
@@ -21,7 +21,7 @@ const sender = z.object({
   subject: z.object({ side: z.literal('source'), topPeer: z.string(), topPeerShare: z.number() }),
 });
 
-/** None unless each is an address: a part of them would hide the others. A row without addresses has `::`. */
+/** Returns nothing unless every text is an address, because a partial list would hide the rest. `::` means no address. */
 const addressesIn = (texts: readonly string[]): readonly string[] => {
   const parsed = texts.flatMap((text) => {
     const address = parseIp(text);
@@ -30,7 +30,7 @@ const addressesIn = (texts: readonly string[]): readonly string[] => {
   return parsed.length === texts.length ? parsed : [];
 };
 
-/** Evidence of earlier versions has no `ends`; where it is of one flow alone, that has them. */
+/** Evidence of earlier versions has no `ends`. If the incident has only one flow, that flow's addresses are used. */
 const recordedIn = ({ flows }: AnomalyPayload, evidence: Json): Ends => {
   const ends = recordedEnds.safeParse(evidence).data?.ends;
   if (ends !== undefined) return ends;
@@ -60,7 +60,7 @@ const listed = (addresses: readonly string[]): string => {
   return `${addresses.slice(0, SHOWN).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 };
 
-/** Where the targets are not known one by one, people still want to know where to look. */
+/** Names a likely target as a starting point when the individual targets are unknown. */
 const hintOf = (evidence: Json): readonly string[] => {
   const [newest] = addressesIn([flow.safeParse(evidence).data?.subject.destination ?? '']);
   if (newest !== undefined) return [`The flow that triggered the report went to ${newest}.`];
@@ -75,11 +75,11 @@ const hintOf = (evidence: Json): readonly string[] => {
 export type EndWords = {
   readonly from: string;
   readonly to: string;
-  /** Sentences that say more of them. */
+  /** Additional sentences about the source and the target. */
   readonly notes: readonly string[];
 };
 
-/** The rules call a flood `dos` where it has fewer senders than `ddosSourcesMin`. Nobody counts those of other threats. */
+/** The rules call a flood `dos` if it has fewer senders than `ddosSourcesMin`. Senders of other threats are not counted. */
 const SENDERS = lookupTable<string>({
   dos: 'a few addresses',
   ddos: 'many addresses',

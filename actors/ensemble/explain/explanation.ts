@@ -17,42 +17,42 @@ import { reasonWords, THREAT_WORDS } from './words.ts';
 
 export type Judgement = {
   readonly engine: string;
-  /** 0..1, as is its share of the vote. */
+  /** The engine's score and its share of the vote, both 0..1. */
   readonly score: number;
   readonly weight: number;
-  /** Limits that it found passed: the value and the limit, and both in words. */
+  /** The limits that were exceeded, each with its value and a description. */
   readonly passed: readonly Ground[];
-  /** What it noticed beside them. */
+  /** Further observations that have no limit. */
   readonly noticed: readonly Ground[];
 };
 
-/** A figure that an engine judged by. */
+/** A measurement on which an engine based its score. */
 type Ground = AnomalyPayload['engines'][number]['reasons'][number] & { readonly text: string };
 
 export type Explanation = {
   readonly id: string;
   readonly kind: Known['kind'];
   readonly headline: string;
-  /** Null where there is no detection behind it, or its content is not known. */
+  /** Null if there is no detection, or its payload is unknown. */
   readonly seen:
     | (Pick<AnomalyPayload, 'protocol' | 'flows' | 'packets' | 'bytes'> & {
-        /** '' where there are many, or it is protected. */
+        /** '' if there are many addresses, or the address is protected. */
         readonly source: string;
         readonly target: string;
         readonly ports: readonly number[];
-        /** By the clock of the traffic. */
+        /** Capture time. */
         readonly firstSeenMs: number;
         readonly lastSeenMs: number;
         readonly text: readonly string[];
       })
     | null;
-  /** Which packets show it; null where `seen` is. */
+  /** How to find the incident's packets; null if `seen` is null. */
   readonly packets: Packets | null;
   /** The vote on the window or flow that decided this report. */
   readonly engines: readonly Judgement[];
-  /** The engines that have accused it at any time of the incident; null where the evidence does not say. */
+  /** The engines that flagged the source at any time during the incident; null if the evidence does not record them. */
   readonly accusers: readonly string[] | null;
-  /** How sure it was, and how sure it had to be; null where that is not known. */
+  /** The confidence and the threshold for a report; null if unknown. */
   readonly confidence: number | null;
   readonly threshold: number | null;
   /** How often such incidents were right on this network; null while too few have been judged. */
@@ -62,7 +62,7 @@ export type Explanation = {
   readonly alternatives: readonly string[];
   readonly committee: readonly string[];
   readonly agents: readonly string[];
-  /** What a person has said of it. */
+  /** The operator's verdict. */
   readonly judgement: readonly string[];
   readonly actions: readonly Action[];
   readonly missing: readonly string[];
@@ -158,7 +158,7 @@ const calibrationOf = (anomaly: KnownAnomaly | undefined): Explanation['calibrat
   return { ...anomaly.calibration, text };
 };
 
-/** `site`: what the node was started with, for the commands. */
+/** `site` is the node's topology and overrides, which the suggested commands include. */
 export const explain = (known: Known, site: Site | undefined): Explanation => {
   const { id, kind, anomaly, policy } = known;
   const { payload, missing } = contentOf(anomaly);

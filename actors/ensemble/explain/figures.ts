@@ -1,7 +1,7 @@
 /** Numbers and times as people read them. */
 
 const figures = new Intl.NumberFormat('en-US', { maximumFractionDigits: 2 });
-/** Beyond that nobody counts digits. */
+/** Larger numbers are shown in exponential notation. */
 const DIGITS_TO = 1e15;
 export const figure = (value: number): string =>
   Math.abs(value) < DIGITS_TO ? figures.format(value) : value.toExponential(2);
@@ -14,7 +14,7 @@ export const moment = (ms: number): string => {
   return `${date.toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 };
 
-/** `2026-12-20 03:12:09.250 UTC`, to find a packet by. */
+/** `2026-12-20 03:12:09.250 UTC`, which is precise enough to find a packet. */
 export const instant = (ms: number): string =>
   moment(ms).replace(' UTC', `.${String(Math.floor(ms) % 1000).padStart(3, '0')} UTC`);
 
@@ -24,7 +24,7 @@ const UNITS = [
   ['minute', 60],
 ] as const;
 
-/** The largest unit that leaves no more than a tenth unsaid. */
+/** Formats a duration in the largest unit whose remainder is at most a tenth of the duration. */
 export const lasting = (ms: number): string => {
   const seconds = Math.max(0, Math.round(ms / 1000));
   const [name, size] = UNITS.find(

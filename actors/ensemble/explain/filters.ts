@@ -15,11 +15,11 @@ export type Filter = { readonly bpf: string; readonly display: string };
 export type Selection = Ends & {
   /** '' where it is not known, or there are several. */
   readonly protocol: 'tcp' | 'udp' | 'icmp' | 'arp' | '';
-  /** Of the targets; empty where they would leave out a part of the attack. */
+  /** The targets' ports; empty if filtering by them would exclude part of the attack. */
   readonly ports: readonly number[];
-  /** Of reflected answers; 0 where there is no single one. */
+  /** The source port of reflected responses; 0 if there is no single one. */
   readonly sourcePort: number;
-  /** The attack is nothing but requests for connections. */
+  /** The attack consists only of SYN packets. */
   readonly isSyn: boolean;
   readonly hasFragments: boolean;
 };
@@ -28,7 +28,7 @@ const PORTS_MAX = 8;
 const PORT_MAX = 65_535;
 const SOLE_SHARE = 0.9;
 const OF_SYN = ['halfOpen', 'synPerHandshake'];
-/** More of a window than this is no accident of the traffic beside an attack. */
+/** A larger share of a window's packets is taken to be part of the attack, not background traffic. */
 const NOTABLE_SHARE = 0.1;
 
 const port = z.int().min(0).max(PORT_MAX);
@@ -57,7 +57,7 @@ export const selectionOf = (payload: AnomalyPayload, evidence: Json): Selection 
   const counted = countedIn(payload);
   const isOnly = (names: readonly string[]): boolean =>
     counted.length > 0 && counted.every((name) => names.includes(name));
-  // The ports of a payload are those that stood out at some time; whoever scans one host has tried others.
+  // A payload lists only the ports that stood out at some time. A scan of one host has also tried others.
   const isVertical = payload.type === 'port_scan' && ends.targets.length === 1;
   const ports = payload.dst_ports.filter((one) => port.safeParse(one).success);
   const isReflected = counted.includes('reflectedPackets') && seen !== undefined;
@@ -74,7 +74,7 @@ const joined = (filters: readonly Filter[], bpf: string, display: string): Filte
   display: filters.map((one) => one.display).join(display),
 });
 
-/** No condition where there is none to choose from. */
+/** Joins the filters with `or`. An empty list gives no condition. */
 const anyOf = (filters: readonly Filter[]): readonly Filter[] => {
   if (filters.length < 2) return filters;
   const { bpf, display } = joined(filters, ' or ', ' || ');
@@ -95,7 +95,7 @@ const arpSender = (address: string): Filter => ({
   display: `arp.src.proto_ipv4 == ${address}`,
 });
 
-/** Whoever scans his own network asks for its hosts by ARP, and of dead ones nothing else is seen. */
+/** A scanner looks for hosts on its own network by ARP, and for unused addresses that is the only traffic. */
 const hostOrArp = (address: string): readonly Filter[] => {
   const own = host(address, 'either');
   if (isV6(address)) return [own];
@@ -107,18 +107,18 @@ const NUMBERS = { tcp: 6, udp: 17, icmp: 1, icmp6: 58 } as const;
 const protocolFilter = (name: keyof typeof NUMBERS, v6: boolean, isCut: boolean): Filter => {
   const whole = name === 'icmp6' ? 'icmpv6' : name;
   if (!isCut) return { bpf: name, display: whole };
-  // Wireshark knows no protocol above IP in a fragment that it has not put together.
+  // Wireshark does not dissect the protocol above IP in a fragment that it has not reassembled.
   const fragment = `${v6 ? 'ipv6.fraghdr.nxt' : 'ip.proto'} == ${NUMBERS[name]}`;
   return { bpf: name, display: `(${whole} || ${fragment})` };
 };
 
-/** BPF reads the header of TCP only behind IPv4; behind that of IPv6 its flags are byte 53. */
+/** In BPF, `tcp[]` works only for IPv4. With IPv6, the TCP flags are at byte 53. */
 const syn = (v6: boolean): Filter => ({
   bpf: `${v6 ? 'ip6[53]' : 'tcp[13]'} & 0x12 == 0x02`,
   display: 'tcp.flags.syn == 1 && tcp.flags.ack == 0',
 });
 
-/** Undefined where no address is known: such a filter would select everybody. */
+/** Returns undefined if no address is known, because the filter would then match every host. */
 export const filterOf = (selection: Selection): Filter | undefined => {
   const { sources, targets, protocol, ports, sourcePort, isSyn, hasFragments } = selection;
   if (protocol === 'arp') {
@@ -127,7 +127,7 @@ export const filterOf = (selection: Selection): Filter | undefined => {
   }
   const [first] = [...targets, ...sources];
   if (first === undefined) return undefined;
-  // Without its senders, what the target sends could be an answer to anybody.
+  // If the senders are unknown, the target's responses to them cannot be distinguished from its other traffic.
   const isInbound = sources.length === 0;
   const mayAsk = protocol === '' && targets.length === 0;
   const name = protocol === 'icmp' && isV6(first) ? 'icmp6' : protocol;
@@ -147,7 +147,7 @@ export const filterOf = (selection: Selection): Filter | undefined => {
   return joined(conditions, ' and ', ' && ');
 };
 
-/** `fromMs` to `toMs`, both whole and both included: packets have finer times than incidents. */
+/** Includes the whole milliseconds `fromMs` and `toMs`, because packet timestamps are finer than those of incidents. */
 export const during = (display: string, fromMs: number, toMs: number): string => {
   const seconds = (ms: number): string => (ms / 1000).toFixed(3);
   return `${display} && frame.time_epoch >= ${seconds(fromMs)} && frame.time_epoch < ${seconds(toMs + 1)}`;

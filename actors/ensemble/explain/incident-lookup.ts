@@ -1,4 +1,4 @@
-/** What a node knows of an incident that somebody names on the command line. */
+/** Asks a node about the incident that is named on the command line. */
 import { utf8Bytes } from '#proto/bytes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
@@ -19,7 +19,7 @@ const TOPOLOGY = /\.(?:ya?ml|json)$/;
 
 type Api = { readonly url: string; readonly socket: string };
 
-/** Where the API of the node on this data folder listens; it says so itself. */
+/** Asks the node that uses this data folder where its API listens. */
 const apiOf = async (dataDir: string): Promise<Result<Api, string>> => {
   const connected = await connectNode(dataDir);
   if (!connected.ok) return connected;
@@ -53,7 +53,7 @@ type Options = { readonly data?: string; readonly set?: readonly string[] };
 
 type NodeFolder = { readonly dataDir: string; readonly topology?: TopologyView };
 
-/** The data folder of the node, or an exit code after what was wrong has been said. */
+/** Returns the node's data folder, or prints the problem and returns an exit code. */
 const placeOf = async (
   { data, set }: Options,
   file: string | undefined,
@@ -68,7 +68,7 @@ const placeOf = async (
   return ok({ dataDir: topology.node.dataDir, topology });
 };
 
-/** The topology stands first in other commands: either order is understood. */
+/** Other commands take the topology first, so both orders are accepted. */
 const inOrder = ([first = '', second]: readonly string[]): readonly [string, string?] => {
   if (second === undefined) return [first];
   return TOPOLOGY.test(first) && !TOPOLOGY.test(second) ? [second, first] : [first, second];
@@ -76,12 +76,12 @@ const inOrder = ([first = '', second]: readonly string[]): readonly [string, str
 
 export type FoundIncident = {
   readonly known: Known;
-  /** What the node was started with, where somebody has said so. */
+  /** The node's topology file and overrides, if they were given. */
   readonly site: Site | undefined;
   readonly topology: TopologyView | undefined;
 };
 
-/** `command`: by which a mistake in the arguments is explained. An error is the exit code, and has been said. */
+/** `command` provides the usage text. On failure, the problem is printed and the error is the exit code. */
 export const lookUpIncident = async (
   args: readonly string[],
   io: CliIo,

@@ -46,7 +46,7 @@ export const anomalySchema = z.object({
     .optional(),
 });
 
-/** What an agent of this node has made of a policy. */
+/** The status of a policy at this node's agent. */
 const agentView = z.object({
   status: z.string(),
   reason: z.string(),
@@ -54,7 +54,7 @@ const agentView = z.object({
   knownPackets: count.default(0),
 });
 
-/** The newest word of an agent, of this node or another. */
+/** The latest acknowledgement from an agent on any node. */
 const acknowledgement = z.object({
   agent: z.string(),
   result: z.string(),
@@ -79,7 +79,7 @@ export const policySchema = z.object({
   acks: z.array(acknowledgement).nullable().optional(),
 });
 
-/** Of all policies of the agent together. */
+/** The agent's totals over all policies. */
 export const enforcementSchema = z.object({
   backend: z.string(),
   packets: z.record(z.string(), count),
@@ -91,13 +91,13 @@ export type KnownPolicy = z.output<typeof policySchema>;
 export type KnownEnforcement = z.output<typeof enforcementSchema>;
 
 export type Known = {
-  /** The whole id of what was asked for. */
+  /** The full id of the requested anomaly or policy. */
   readonly id: string;
   readonly kind: 'anomaly' | 'policy';
   readonly atMs: number;
   readonly anomaly: KnownAnomaly | undefined;
   readonly policy: KnownPolicy | undefined;
   readonly enforcement: KnownEnforcement | undefined;
-  /** Sentences about what the node could not tell. */
+  /** Descriptions of what the node could not provide. */
   readonly missing: readonly string[];
 };

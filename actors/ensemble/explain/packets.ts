@@ -7,22 +7,22 @@ import { instant } from './figures.ts';
 import { during, type Filter, filterOf, type Selection, selectionOf } from './filters.ts';
 import { isStorm } from './storms.ts';
 
-/** Where the flow that decided it begins. */
+/** The position in the input of the flow that triggered the report. */
 type Origin = {
   readonly unit: 'packet' | 'row' | 'offset';
   /** Packets and rows count from 1. */
   readonly number: number;
-  /** Place of its file among those of the source, from 0; of Kafka, the partition. */
+  /** The index of the file within the source, from 0. For Kafka, it is the partition. */
   readonly file: number;
 };
 
 export type Packets = {
   /** The kind of the source, and the name of its file, interface, table or topic. */
   readonly capture: AnomalyPayload['capture'];
-  /** By the clock of the traffic; both are included. */
+  /** Capture time; both bounds are inclusive. */
   readonly fromMs: number;
   readonly toMs: number;
-  /** Null where no address is known. BPF knows no times; the display filter has them. */
+  /** Null if no address is known. Only the display filter includes the time range, which BPF cannot express. */
   readonly bpf: string | null;
   readonly displayFilter: string | null;
   readonly origin: Origin | null;
@@ -31,7 +31,7 @@ export type Packets = {
   readonly text: readonly string[];
 };
 
-/** Collectors and logs count since the node has opened them, which finds nothing again. */
+/** Collectors and logs are omitted. Their positions count from when the node opened them, and cannot locate a record. */
 const UNITS = new Map<string, Origin['unit']>([
   ['pcap', 'packet'],
   ['flows', 'row'],
@@ -92,7 +92,7 @@ const UNPACKERS = new Map([
   ['xz', 'xz'],
 ]);
 
-/** The words of a reader around its `-r`. With `./` no name is taken for an option, or for the standard input. */
+/** Builds the command that reads a capture. The `./` keeps a file name from being taken for an option or standard input. */
 const reading = (path: string, program: string, rest: string): string => {
   const file = quoted(`./${path}`);
   const unpacker = UNPACKERS.get(path.slice(path.lastIndexOf('.') + 1));
@@ -124,7 +124,7 @@ const commandsOf = (payload: AnomalyPayload, { bpf, display }: Filter): Packets[
   ];
 };
 
-/** What a filter cannot do. */
+/** Describes the limitations of the filter. */
 const limitsOf = (
   { engines }: AnomalyPayload,
   { sources, targets, protocol }: Selection,

@@ -10,10 +10,10 @@ import { type PolicyRule, parsePolicyRule } from '#proto/policy.ts';
 import { derivePolicy } from '#proto/policy-derivation.ts';
 import { type KnownAnomaly, type KnownPolicy, policySchema } from './known.ts';
 
-/** The limits on confidence and time change nothing of what a rule names. */
+/** The limits on confidence and time do not affect a rule's action or target. */
 export const ANY_TIME = { ttlLadderS: [1], minConfidencePpm: 0 };
 
-/** The rule that would have come of the anomaly; undefined unless a policy in force kept it from the chain. */
+/** The rule that the anomaly would have produced; undefined unless an active policy suppressed it. */
 export const repeatedRule = ({ chain }: KnownAnomaly): PolicyRule | undefined => {
   if (chain?.suppressed !== 'active' || chain.payload === null) return undefined;
   const payload = checkAnomalyPayload(chain.payload);
@@ -28,10 +28,10 @@ export const policyList = z.object({
   ),
 });
 
-/** One address has a policy for each of its ports that is flooded. Each is one more question. */
+/** An address has one policy for each flooded port, and each candidate costs an API request. */
 const CANDIDATES_MAX = 16;
 
-/** Ids of the listed policies that may be the one, those in force first. A search also finds longer addresses. */
+/** The ids of the listed policies that may match, active ones first. The API's search also returns longer addresses. */
 export const candidatesFor = (
   rule: PolicyRule,
   reportedMs: number,
@@ -46,10 +46,10 @@ export const candidatesFor = (
     .slice(0, CANDIDATES_MAX)
     .map(({ id }) => id);
 
-/** The executor, too, takes targets that differ only in their direction for one. */
+/** Like the executor, this treats targets that differ only in direction as equal. */
 const targetOf = ({ target: { direction: _, ...rest } }: PolicyRule): string => canonicalJson(rest);
 
-/** Of a policy that was taken back only the order to do so is kept, which has no ports to compare. */
+/** For a removed policy, only the removal order is kept, which has no ports to compare. */
 export const isOfRule = (rule: PolicyRule, policy: KnownPolicy): boolean => {
   if (policy.status === 'removed') return true;
   const own = parsePolicyRule(utf8(policy.rule));

@@ -4,7 +4,7 @@ import { isGroup } from '#proto/group-address.ts';
 import { parseIp } from '#proto/ip.ts';
 import { statisticOf } from '../vote.ts';
 
-/** What the rules have counted beyond their limits, by the names of the statistics. */
+/** The names of the statistics that exceeded a rule's limit. */
 export const countedIn = ({ engines }: AnomalyPayload): readonly string[] =>
   engines
     .filter(({ engine }) => engine === 'rules')
@@ -13,7 +13,7 @@ export const countedIn = ({ engines }: AnomalyPayload): readonly string[] =>
 export const isArpStorm = (payload: AnomalyPayload): boolean =>
   countedIn(payload).includes('arpMessages');
 
-/** ARP, DHCP and the advertisements of routers go to everybody. */
+/** ARP, DHCP and router advertisements are broadcast or multicast. */
 export const isStorm = (payload: AnomalyPayload): boolean => {
   if (payload.type !== 'dos' && payload.type !== 'ddos') return false;
   const target = parseIp(payload.dst_ip);

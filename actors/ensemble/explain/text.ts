@@ -8,7 +8,7 @@ import type { Explanation, Judgement } from './explanation.ts';
 import { figure, percent } from './figures.ts';
 import type { Packets } from './packets.ts';
 
-/** One line that only prints. */
+/** Replaces control characters and line breaks with spaces. */
 export const plain = (line: string): string => line.replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ');
 
 const TOPOLOGY_HINT = `  ${NO_TOPOLOGY} stands for the file that the node was started with. Pass it after the id to have it filled in.`;
@@ -22,7 +22,7 @@ const judgementLines = ({ engine, score, weight, passed, noticed }: Judgement): 
 
 const actionLines = ({ purpose, command }: Action): string[] => [`${purpose}:`, `  ${command}`];
 
-/** A filter that stands in a command is not said twice. */
+/** A filter that already appears in a command is not repeated. */
 const packetLines = ({ text, commands, bpf, displayFilter }: Packets): string[] => {
   const isUnsaid = (filter: string | null): boolean =>
     filter !== null && !commands.some(({ command }) => command.includes(filter));

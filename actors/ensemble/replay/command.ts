@@ -12,14 +12,14 @@ import { plain } from '../explain/text.ts';
 import type { Difference } from './differences.ts';
 import { type JudgeAgain, type Replayed, replay } from './replay.ts';
 
-/** Where nobody has said what the node runs. */
+/** The rule file that is used if no topology is given. */
 const TABLE = 'rules.yaml';
 
 type Judging = {
   readonly judgeAgain: (file: string, ...rest: Parameters<JudgeAgain>) => ReturnType<JudgeAgain>;
 };
 
-/** By the table of rules that the topology names. */
+/** Returns a function that scores with the topology's rule table. */
 const judgingBy = async (topology: TopologyView | undefined): Promise<JudgeAgain> => {
   const { judgeAgain } = (await import(JUDGE_AGAIN_MODULE)) as Judging;
   const config = topology && actorsOf(topology, 'rules')[0]?.config;
@@ -66,7 +66,7 @@ const textOf = (id: string, replayed: Replayed): string => {
   return lines.map(plain).join('\n');
 };
 
-/** Resolves to the exit code: 0 where the same came out. */
+/** Resolves to the exit code, which is 0 if the result is identical. */
 export const run = async (
   args: readonly string[],
   io: CliIo,

@@ -3,14 +3,14 @@ import { isJsonObject, type Json } from '#proto/json.ts';
 
 export type Difference = {
   readonly at: string;
-  /** Undefined where there is nothing. */
+  /** Undefined if the value has nothing at this path. */
   readonly recorded: Json | undefined;
   readonly again: Json | undefined;
 };
 
 const DIFFERENCES_MAX = 100;
 
-/** An engine goes by its name, whatever its place in the list is. */
+/** An engine is identified by its name, not by its position in the list. */
 const nameOf = (value: Json | undefined, index: number): string =>
   isJsonObject(value) && typeof value.engine === 'string' ? value.engine : `${index}`;
 

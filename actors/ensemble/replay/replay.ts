@@ -23,7 +23,7 @@ const reason = z.object({
 const byEngine = <T extends z.ZodType>(value: T) =>
   z.object({ rules: value, math: value, ml: value });
 
-/** What the evidence has to have for that. */
+/** The fields of the evidence that a replay needs. */
 const recorded = z.object({
   threat: z.enum(THREATS),
   engines: z
@@ -48,7 +48,7 @@ const recorded = z.object({
 });
 type Recorded = z.output<typeof recorded>;
 
-/** What the rules say of a window now; the error says why they cannot be asked. */
+/** Scores a window with the rules again. An error says why that is not possible. */
 export type JudgeAgain = (
   sha256: string,
   window: JsonObject,
@@ -56,13 +56,13 @@ export type JudgeAgain = (
 ) => Result<Omit<Opinion, 'engine'> & { readonly unreached: readonly Reason[] }, string>;
 
 export type Replayed = {
-  /** The same bytes came out as the detector has signed. */
+  /** The recomputed bytes equal those that the detector signed. */
   readonly same: boolean;
   readonly bytes: number;
-  /** Of the evidence, as it was signed and as it came out, hex. */
+  /** The hashes of the signed and the recomputed evidence, in hex. */
   readonly signed: string;
   readonly again: string;
-  /** Engines that have judged once more, and those whose answers were taken as they stand, with the reason. */
+  /** The engines that were run again, and those whose recorded scores were reused, with the reason. */
   readonly judged: readonly string[];
   readonly taken: readonly { readonly engine: string; readonly why: string }[];
   readonly differences: readonly Difference[];
@@ -78,7 +78,7 @@ const TAKEN: { readonly [engine: string]: string } = {
 
 const RULES_REMEMBER = 'they counted flows that came before, of which the evidence has the last';
 
-/** The rules, where the evidence has all that they saw. */
+/** Runs the rules again if the evidence contains their whole input. */
 const rulesAgain = (
   { subject, models, threat }: Recorded,
   judgeAgain: JudgeAgain,

@@ -14,7 +14,7 @@ export const TRAITS = [
   'failures',
   'pings',
   'questions',
-  /** The fewest flows of this minute and the two before it. People work in bursts; a program may keep up their busiest minute. */
+  /** The lowest flow count of the last three minutes. People work in bursts, while a program can sustain their peak rate. */
   'steadyFlows',
 ] as const;
 const T = TRAITS.length;
@@ -23,12 +23,12 @@ export const STEADY = TRAITS.indexOf('steadyFlows');
 /** One logarithm for each of TRAITS, so that equal distances are equal factors. */
 export type Point = Float32Array;
 
-/** Added before the logarithm: one ping against four is chance, a hundred against four hundred is not. */
+/** This is added before the logarithm, because a rise from 1 to 4 pings is noise, while one from 100 to 400 is not. */
 const CHANCE_COUNT = 10;
 
 const { get } = WINDOW;
 
-/** Writes the counts of a window of a source, up to STEADY. */
+/** Fills `counts` from a source window, except for the entry at STEADY. */
 export const readCounts = (view: DataView, row: number, counts: number[]): void => {
   const flows = get.flows(view, row);
   const handshakes = get.handshakes(view, row);
@@ -48,7 +48,7 @@ export const pointOf = (counts: readonly number[]): Point => {
   return point;
 };
 
-/** A point without `steadyFlows` is taken for steady, so that nothing becomes strange that was common before. */
+/** A point without `steadyFlows` is treated as steady, so that behaviour that was normal does not become anomalous. */
 export const completed = (point: Point): Point =>
   point.length === T ? point : Float32Array.of(...point, point[0]!);
 
@@ -56,8 +56,8 @@ export const countOf = (logarithm: number): number =>
   Math.max(0, Math.round(Math.exp(logarithm) - CHANCE_COUNT));
 
 /**
- * The factor by which the most similar of `others` differs, in the trait where it differs most; infinite without any. What others
- * keep up is no stranger for being brief.
+ * The factor by which the nearest of `others` differs in its most different trait; infinite if there are none. Having fewer steady
+ * flows than another point does not count as a difference.
  */
 export const unlikeness = (point: Point, others: readonly Point[]): number => {
   let least = Number.POSITIVE_INFINITY;

@@ -6,7 +6,7 @@ import { newSpells, type Spells } from './spells.ts';
 export type Customs = {
   readonly sample: Sample;
   readonly spells: Spells;
-  /** Since 1970, by the clock of the traffic; 0 before the first window. */
+  /** Minutes since 1970 in capture time; 0 before the first window. */
   minute: number;
   watchedMinutes: number;
 };
@@ -18,7 +18,7 @@ export const newCustoms = (): Customs => ({
   watchedMinutes: 0,
 });
 
-/** Brings the points that an earlier version saved to today's traits. */
+/** Adds the missing traits to points that an earlier version saved. */
 export const upgradeCustoms = ({ sample, spells }: Customs): void => {
   for (const points of [sample.rare, ...sample.hours.map((hour) => hour.points)]) {
     points.splice(0, points.length, ...points.map(completed));

@@ -17,17 +17,17 @@ import { endSpells, prolong } from './spells.ts';
 
 type Before = { readonly flows: number; readonly fewest: number };
 
-/** What is made again within a minute after a restart. */
+/** State that is not saved, because it is rebuilt within a minute after a restart. */
 export type Forest = {
   grown: Grown | undefined;
   grownHour: number;
-  /** By host, the counts of its fullest window in this minute; hosts beyond the bound wait for the next one. */
+  /** By host, the counts of its busiest window in this minute. Hosts beyond `hostsMax` wait for the next minute. */
   readonly fullest: Map<string, number[]>;
-  /** By host that was busy in the minute before this one: its flows then, and the fewer of those and of the minute before. */
+  /** By host that was active in the previous minute: its flows in that minute, and its minimum over the last two minutes. */
   before: Map<string, Before>;
-  /** By host, the minute in which it was last accused of something with a name. */
+  /** By host, the minute in which it was last flagged for a specific threat. */
   readonly named: Map<string, number>;
-  /** Hosts whose windows of this minute are accused, for what they did in the one before. */
+  /** Hosts whose windows are flagged in this minute because of their behaviour in the previous one. */
   readonly accused: Map<string, Reasons>;
 };
 
@@ -42,12 +42,12 @@ export const newForest = (): Forest => ({
 
 const MINUTE_MS = 60_000;
 const HOUR_MINUTES = 60;
-/** Traffic from so much earlier or later is another recording, whose hosts are others. */
+/** Traffic that is this much earlier or later belongs to another recording with other hosts. */
 const EARLIER_MINUTES_MAX = HOUR_MINUTES;
 const LATER_MINUTES_MAX = 30 * 24 * HOUR_MINUTES;
-/** A host is neither judged nor learnt from for so long after it was accused by name. */
+/** A host is neither scored nor learned from for this long after it was flagged for a specific threat. */
 const NAMED_MINUTES = 10;
-/** A spell is accused for so long: the ensemble wants several windows, and tells again what goes on for longer. */
+/** A spell is flagged for this long. The ensemble needs several windows, but would report a longer spell again. */
 const ACCUSED_MINUTES = 8;
 
 /** The forest of this hour; undefined while it learns. */
@@ -93,7 +93,7 @@ const closeMinute = (config: MathConfig, customs: Customs, forest: Forest): void
   forest.fullest.clear();
 };
 
-/** Moves the clock. False for a window that is too late, as those are that a source repeats after a restart. */
+/** Advances the clock. Returns false for a window that is too old, such as one that the source repeats after a restart. */
 const advance = (config: MathConfig, customs: Customs, forest: Forest, minute: number): boolean => {
   const ahead = minute - customs.minute;
   if (ahead < -EARLIER_MINUTES_MAX || ahead > LATER_MINUTES_MAX) {
@@ -103,12 +103,12 @@ const advance = (config: MathConfig, customs: Customs, forest: Forest, minute: n
   }
   if (ahead <= 0) return ahead >= -1;
   closeMinute(config, customs, forest);
-  // What the host does after a pause is not what it was accused for.
+  // An accusation does not carry over a pause in the traffic.
   if (ahead > 1) {
     forest.accused.clear();
     forest.before.clear();
   }
-  // A sensor that was switched off has not watched.
+  // A long gap means that the sensor was off, so it counts as one hour at most.
   customs.watchedMinutes += Math.min(ahead, HOUR_MINUTES);
   customs.minute = minute;
   return true;
@@ -129,7 +129,7 @@ export const sourceOf = ({ flows, columns }: Batch, windows: DataView, subject: 
     ? digitsAt(recordsOf(columns), subject * FLOW.size + FLOW.offset.source)
     : digitsAt(windows, (subject - flows) * size + offset.address);
 
-/** `charged`: the subjects of the batch whose source the engine accuses of something with a name. */
+/** `charged` lists the subjects of the batch whose source this engine has flagged for a specific threat. */
 export const judgeConduct = (
   config: MathConfig,
   { customs, home }: { readonly customs: Customs; readonly home: Home },

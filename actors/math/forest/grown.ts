@@ -5,19 +5,19 @@ import { blameOf, growTrees, isolationOf, SUBSAMPLE, type Trees } from './trees.
 
 export type Grown = {
   readonly trees: Trees;
-  /** The sample as it was then: what is learnt within the hour is no precedent, or a host could creep anywhere. */
+  /** A snapshot of the sample. If points of the current hour counted, a host could drift to any behaviour in small steps. */
   readonly points: readonly Point[];
 };
 
-/** Undefined where there is too little to grow it from. */
+/** Returns undefined if there are too few points. */
 export const grow = (points: readonly Point[], seed: number): Grown | undefined =>
   points.length < SUBSAMPLE ? undefined : { trees: growTrees(points, seed), points };
 
 const ISOLATION_MIN = 0.65;
-/** Points that differ by less than this factor in every trait are the same conduct. */
+/** Points that differ by less than this factor in every trait count as the same behaviour. */
 export const UNLIKE_MIN = 3;
 
-/** A forest isolates the rarest part of any sample, however honest. So nothing in the whole sample may be like the point either. */
+/** A forest isolates the rarest points of any sample, even a benign one. So the point must also differ from every sampled point. */
 export const isStrange = ({ trees, points }: Grown, point: Point): boolean =>
   isolationOf(trees, point) >= ISOLATION_MIN && unlikeness(point, points) >= UNLIKE_MIN;
 
@@ -33,7 +33,7 @@ export const reason = (name: string, value: number, limit: number): Reason => ({
 const medianOf = (points: readonly Point[], trait: number): number =>
   Float32Array.from(points, (point) => point[trait]!).sort()[points.length >> 1]!;
 
-/** The limits that a strange point has passed, and the traits that isolated it most, each with the median of the network. */
+/** The limits that an anomalous point exceeded, and the traits that isolated it most, each with the network's median. */
 export const reasonsOf = ({ trees, points }: Grown, point: Point): readonly Reason[] => [
   reason('isolation', isolationOf(trees, point), ISOLATION_MIN),
   reason('unlike', unlikeness(point, points), UNLIKE_MIN),

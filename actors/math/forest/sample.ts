@@ -8,12 +8,12 @@ import { draw, type Lots } from './lots.ts';
 const HOURS = 24;
 export const HOUR_POINTS_MAX = 128;
 export const RARE_POINTS_MAX = 256;
-/** What the days before still weigh when their hour comes again: after a week, a fifth. */
+/** The weight of earlier days is multiplied by this each day, which leaves a fifth after a week. */
 const KEPT_SHARE = 0.8;
 
 type Reservoir = {
   readonly points: Point[];
-  /** Points that it stands for. */
+  /** The number of points that the reservoir represents. */
   offered: number;
   day: number;
 };
@@ -30,7 +30,7 @@ export const newSample = (): Sample => ({
   lots: { state: 0 },
 });
 
-/** `hour`: since 1970, by the clock of the traffic. */
+/** `hour` counts from 1970 in capture time. */
 export const offer = ({ hours, lots }: Sample, point: Point, hour: number): void => {
   const reservoir = hours[hour % HOURS]!;
   const { points } = reservoir;
@@ -45,7 +45,7 @@ export const offer = ({ hours, lots }: Sample, point: Point, hour: number): void
   if (place < HOUR_POINTS_MAX) points[place] = point;
 };
 
-/** Of something rare there may be no second point, and a reservoir would soon lose it. The oldest gives way. */
+/** Keeps a rare point separately, because it may not recur and a reservoir would soon lose it. The oldest is evicted. */
 export const keep = ({ rare }: Sample, point: Point): void => {
   if (rare.push(point) > RARE_POINTS_MAX) rare.shift();
 };

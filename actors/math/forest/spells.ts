@@ -6,13 +6,13 @@ import { renew } from '#proto/bounded-map.ts';
 import { type Point, unlikeness } from './conduct.ts';
 import { UNLIKE_MIN } from './grown.ts';
 
-/** Strange minutes of one host that follow each other. */
+/** A run of anomalous minutes of one host. */
 export type Spell = {
-  /** Those that were not like anything that the host has been reported for. */
+  /** The number of anomalous minutes. Until the spell is reported, those that resemble an earlier report do not count. */
   minutes: number;
   lastMinute: number;
   newest: Point;
-  /** `shared`: it has lasted, but others do the same. */
+  /** `shared` means that the spell has lasted long enough, but other hosts behave the same way. */
   state: 'young' | 'reported' | 'shared';
 };
 
@@ -25,11 +25,11 @@ export const newSpells = (): Spells => ({ open: new Map(), told: new Map() });
 
 export const SPELL_HOSTS_MAX = 1_024;
 const TOLD_POINTS_MAX = 8;
-/** A spell is over after so many minutes that were not strange. */
+/** A spell ends after this many normal minutes. */
 const PAUSE_MINUTES = 3;
-/** What a host was reported for is forgotten when it has not come again for so long: a monthly job stays known. */
+/** Reported behaviour is forgotten if it does not recur for this long, which is enough to remember a monthly job. */
 const TOLD_MINUTES = 40 * 24 * 60;
-/** What so many other hosts do as well is the way of this network. */
+/** Behaviour that this many other hosts share is normal for the network. */
 const COMPANY_MIN = 2;
 
 const isLike = (point: Point, others: readonly Point[]): boolean =>
@@ -42,7 +42,7 @@ const hasCompany = ({ open, told }: Spells, host: string, point: Point): boolean
   return alike.size > COMPANY_MIN;
 };
 
-/** Adds a strange minute. Returns its spell; undefined where the host only does again what it was reported for. */
+/** Adds an anomalous minute and returns its spell; undefined if the host only repeats behaviour that was already reported. */
 export const prolong = (
   spells: Spells,
   host: string,
@@ -70,7 +70,7 @@ export const prolong = (
   return spell;
 };
 
-/** Ends the spells that are over. Returns a point of each that was not reported: such things happen here. */
+/** Closes the finished spells. Returns one point from each unreported spell, to be learned as normal. */
 export const endSpells = ({ open, told }: Spells, minute: number): readonly Point[] => {
   for (const [host, { lastMinute }] of told) {
     if (minute - lastMinute <= TOLD_MINUTES) break;

@@ -15,11 +15,11 @@ const TREES = 32;
 const T = TRAITS.length;
 
 type Node = {
-  /** The box around its points, and the sum of its sides. */
+  /** The bounding box of the node's points, and the sum of its side lengths. */
   readonly low: readonly number[];
   readonly high: readonly number[];
   readonly extent: number;
-  /** Of a leaf: the cuts that its points would still need. */
+  /** For a leaf, the expected number of further cuts that would isolate one of its points. */
   readonly rest: number;
   readonly cut: Cut | undefined;
 };
@@ -32,11 +32,11 @@ type Cut = {
 
 export type Trees = readonly Node[];
 
-/** The mean length of a path among so many points: c(n) of the paper. */
+/** The mean path length among n points, which the paper calls c(n). */
 const meanPath = (n: number): number =>
   n <= 2 ? Math.max(0, n - 1) : 2 * (Math.log(n - 1) + 0.5772156649) - (2 * (n - 1)) / n;
 
-/** Puts the points up to the cut before the others, and returns where those begin. */
+/** Partitions the points at the cut, and returns the index of the first point above it. */
 const part = (deck: Point[], from: number, to: number, trait: number, at: number): number => {
   let middle = from;
   for (let i = from; i < to; i += 1) {
@@ -79,7 +79,7 @@ const growNode = (deck: Point[], from: number, to: number, depth: number, lots: 
   return { low, high, extent, rest: 0, cut: { trait, at, below, above } };
 };
 
-/** Of at least SUBSAMPLE points. The same points and seed give the same trees. */
+/** Needs at least SUBSAMPLE points. The same points and seed give the same trees. */
 export const growTrees = (points: readonly Point[], seed: number): Trees => {
   const lots = { state: seed };
   const deck = [...points];
@@ -99,10 +99,10 @@ const beyond = (value: number, low: number, high: number): number => {
   return value < low ? low - value : 0;
 };
 
-/** The expected number of cuts until the point is alone. `blame` gets, by trait, the cuts that it has saved. */
+/** The expected number of cuts that isolate the point. `blame` accumulates how much each trait shortened the path. */
 const pathIn = (root: Node, point: Point, blame?: Float64Array): number => {
   let length = 0;
-  // The chance that no cut has parted the point from the box so far.
+  // The probability that no cut has separated the point from the box so far.
   let together = 1;
   for (let node = root, depth = 0; ; depth += 1) {
     let outside = 0;
@@ -122,11 +122,11 @@ const pathIn = (root: Node, point: Point, blame?: Float64Array): number => {
 
 const scoreOf = (path: number): number => 2 ** (-path / meanPath(SUBSAMPLE));
 
-/** Most points are common, which so few trees show by a score below this. */
+/** Most points are normal, so scoring stops early if the first few trees give a score below COMMON_BELOW. */
 const FIRST_TREES = 4;
 const COMMON_BELOW = 0.55;
 
-/** 0..1: about 0.5 and less for what is common, towards 1 for what the first cut isolates. */
+/** The score, 0..1: about 0.5 or less for a normal point, and close to 1 for a point that the first cut isolates. */
 export const isolationOf = (trees: Trees, point: Point): number => {
   let sum = 0;
   for (let i = 0; i < trees.length; i += 1) {

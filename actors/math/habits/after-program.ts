@@ -9,7 +9,7 @@ import { type Contact, has, isStated, isUnheard } from './contact.ts';
 import { type Hosts, isRare } from './hosts.ts';
 import { isService } from './services.ts';
 
-/** By host: when it has fetched such a program last, s. */
+/** By host, when it last downloaded such an executable, s. */
 export type Fetches = Map<string, number>;
 
 const FETCHES_MAX = 256;
@@ -21,10 +21,10 @@ export const isSoonAfter = (fetches: Fetches, source: string, beganS: number): b
   return atS !== undefined && beganS > atS && beganS - atS <= AFTER_S;
 };
 
-/** Whether the conversation outside is the first sign of such a program. */
+/** Whether this external connection looks like traffic of a recently downloaded executable. */
 export const isAfterProgram = (fetches: Fetches, hosts: Hosts, contact: Contact): boolean => {
   const { source, target, beganS, isBegun, toPort } = contact;
-  // Launchers and updaters have names, and so has what people install; tools of the command line do what somebody tells them.
+  // Launchers, updaters and installers identify themselves or use named servers. Command-line tools get no such exemption.
   const isNamed = has(contact, CLUE.fetches) && !has(contact, CLUE.numbered);
   const isOwn = (isStated(contact) || isNamed) && (contact.doubts & DOUBT.scripted) === 0;
   if (has(contact, CLUE.program, CLUE.asks) && !isOwn && isRare(hosts, target, source))

@@ -2,13 +2,13 @@
 import { DOMAIN_LETTERS, FLOW } from '#proto/flow-batch.ts';
 
 export type Asks = {
-  /** The first letters of the registered domain below which most was asked. */
+  /** The first characters of the most queried registered domain. */
   readonly domain: string;
   readonly questions: number;
-  /** Of names that differ from the one before, the part below the domain. */
+  /** The total length of the subdomain parts of the names that differ from the previous name. */
   readonly nameBytes: number;
   readonly nameHash: number;
-  /** Questions of types that clients seldom need, and answers that there is no such name. */
+  /** The numbers of queries for rare record types, and of NXDOMAIN responses. */
   readonly unusual: number;
   readonly failed: number;
 };

@@ -4,14 +4,14 @@ import { F, FEATURE_COUNT, FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-ba
 const { get } = FLOW;
 
 /**
- * Without a SYN of its own, a host probes by a segment that is empty, and is reset or hears nothing. A SYN-ACK and a reset are
- * answers, whoever has caused them: so the victim of a flood tries nothing. Nor does a connection that is older than the sensor.
+ * A probe without a SYN is an empty segment that gets a reset or no response. SYN-ACKs and resets are responses, so a flood's victim
+ * makes no attempts. A connection that was opened before the sensor started is not an attempt either.
  */
 export const isAttempt = (view: DataView, row: number, vectors: Float32Array): boolean => {
   const first = row * FEATURE_COUNT;
   const isAnswered = get.packets(view, row) > get.forwardPackets(view, row);
   if (flowHandshake(view, row) !== 'none') {
-    // An exporter may tell a SYN-ACK apart from the SYN that caused it, as a flow that the server has begun.
+    // An exporter may report a SYN-ACK separately from its SYN, as a flow that the server initiated.
     const isExported = (get.marks(view, row) & FLOW_MARK.exported) !== 0;
     return isAnswered || !isExported || !(vectors[first + F.ack_flag_cnt]! > 0);
   }

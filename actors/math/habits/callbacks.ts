@@ -14,21 +14,21 @@ import { type Contact, isCoded, isOpen } from './contact.ts';
 import { type Host, type Hosts, isRare, suspect } from './hosts.ts';
 import { evict, type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
-/** The newest calls of one address by one host. */
+/** The most recent connections (calls) from one host to one address and port. */
 export type Series = {
   readonly sinceS: number;
   /** How long the host had been watched before, s. */
   readonly knownForS?: number;
-  /** For how long before it a single call would have been remembered, s. */
+  /** How long before the series began a single call would still have been remembered, s. */
   readonly rememberedS?: number;
-  /** Begin of each call, s, and its payload in both directions, bytes. */
+  /** The start time of each call, s, and its payload in each direction, bytes. */
   readonly atS: number[];
   readonly upBytes: number[];
   readonly downBytes: number[];
   fromPort: number;
-  /** As the newest call whose first words were heard has shown: a capture loses some, and a log tells some without them. */
+  /** Taken from the newest call whose first payload was seen. Captures lose some payloads, and logs omit some. */
   isOrdinary?: boolean;
-  /** Connections that began well between two calls, of which each further call forgets a part. */
+  /** The number of connections that began clearly between two calls. It decays with each further call. */
   between?: number;
 };
 
@@ -40,28 +40,28 @@ export type Callbacks = {
 export const newCallbacks = (pairsMax: number): Callbacks => ({ series: newKept(pairsMax) });
 
 const CALLS_KEPT = 48;
-/** What begins within this is one call: some open several connections at once. */
+/** Connections that begin within this time count as one call, because some clients open several at once. */
 const SAME_CALL_S = 1;
-/** A connection that begins so far from a call is neither part of it nor the next call of a rhythm of about a second. */
+/** A connection at this distance from a call is neither part of it nor the next call at an interval of about a second. */
 const BETWEEN_S = { min: 0.2, max: 0.65 } as const;
 const BETWEEN_KEPT_SHARE = 0.95;
 const BETWEEN_MAX = 1.5;
-/** Calls after which a series is a habit, raises a suspicion, and is accused. */
+/** The numbers of calls at which a series counts as regular, makes its host suspect, and is flagged. */
 const HABIT_CALLS = 6;
 const SUSPECT_CALLS = 12;
 const ACCUSED_CALLS = 20;
-/** Where the server is a stranger as well: it vouches for itself alone, or is called by its number. */
+/** Fewer calls suffice if the server has an untrusted certificate or is contacted by IP address. */
 const STRANGER_CALLS = 8;
-/** ... and where nothing but coded cookies goes there. */
+/** Fewer calls also suffice if the requests carry only encoded cookies. */
 const CODED_CALLS = 12;
-/** Median distance from the median, as a share of it: 0.25 for a jitter of half the gap, 0.7 for chance. */
+/** The median absolute deviation relative to the median. It is 0.25 for a jitter of 50 %, and 0.7 for random arrivals. */
 export const GAP_SPREAD_MAX = 0.3;
-/** A service with two addresses is called at each by turns, or twice: half of the gaps are far from the median. */
+/** Calls to a service with two addresses alternate irregularly, so half of the gaps at each address are far from the median. */
 const FAR_SHARE = 0.6;
 const FAR_GAPS_MAX = 0.2;
 export const SIZE_SPREAD_MAX = 0.15;
 const SMALL_TALK_BYTES = 16_384;
-/** A monitor calls so many addresses at least every five minutes. */
+/** A host counts as a monitor if it polls this many addresses at least every five minutes. */
 const POLLS_MIN = 4;
 const POLL_GAP_S = 300;
 const POLLS_MAX = 16;
@@ -83,7 +83,7 @@ const spreadOf = (values: readonly number[]): Spread => {
   return { median, share: far / Math.max(median, 1e-9) };
 };
 
-/** False where it belongs to a call that is known. */
+/** Returns false if the contact is part of a known call. */
 const add = (series: Series, contact: Contact): boolean => {
   const { beganS, upBytes, downBytes, fromPort, protocol } = contact;
   // Datagrams between the same two ports are one conversation, however long its pauses.
@@ -95,7 +95,7 @@ const add = (series: Series, contact: Contact): boolean => {
   if (offS > BETWEEN_S.min && offS < BETWEEN_S.max) series.between = (series.between ?? 0) + 1;
   if (offS < SAME_CALL_S) return false;
   if (series.between !== undefined) series.between *= BETWEEN_KEPT_SHARE;
-  // Flows are told when they end, which may be in another order.
+  // Flows arrive when they end, so they may not be in order of their start times.
   let at = series.atS.length;
   while (at > 0 && series.atS[at - 1]! > beganS) at -= 1;
   series.atS.splice(at, 0, beganS);
@@ -109,14 +109,14 @@ const add = (series: Series, contact: Contact): boolean => {
 
 export type Regular = {
   readonly calls: number;
-  /** So many were needed. */
+  /** The number of calls that was required. */
   readonly callsMin: number;
   readonly gapS: number;
   readonly gapSpread: number;
   readonly sizeSpread: number;
 };
 
-/** Of calls in their order, where most of them follow each other after about the same while. */
+/** The median and spread of the gaps between sorted calls; undefined unless most gaps are about equal. */
 export const rhythmOf = ({ atS }: Pick<Series, 'atS'>): Spread | undefined => {
   if (atS.length < HABIT_CALLS) return undefined;
   const gaps = atS.slice(1).map((at, i) => at - atS[i]!);
@@ -126,14 +126,14 @@ export const rhythmOf = ({ atS }: Pick<Series, 'atS'>): Spread | undefined => {
   return isRhythm ? spread : undefined;
 };
 
-/** Calls after which chance would have shown itself: by a pause that is far too long, or by two calls at once. */
+/** Among this many calls, random arrivals would include a very long or a very short gap. */
 const HIDDEN_CALLS = 40;
 const HIDDEN_SPREAD_MAX = 0.5;
 const HIDDEN_SIZE_SPREAD_MAX = 0.02;
 const SHORTEST = 1 / 10;
 const LONGEST = 3;
 
-/** Gaps that were drawn by lot between two bounds: people and events know none. */
+/** Detects gaps that are drawn at random between two bounds. Gaps that people or events cause have no bounds. */
 const hiddenRhythmOf = ({ atS }: Series): Spread | undefined => {
   if (atS.length < HIDDEN_CALLS) return undefined;
   const gaps = atS.slice(1).map((at, i) => at - atS[i]!);
@@ -148,7 +148,7 @@ const hiddenRhythmOf = ({ atS }: Series): Spread | undefined => {
 const isStream = ({ between = 0 }: Series, gapS: number): boolean =>
   gapS < 3 * SAME_CALL_S && between > BETWEEN_MAX;
 
-/** Its sizes, where it is small talk that hardly changes. */
+/** The spread of the message sizes; undefined unless the messages are small and nearly constant. */
 const smallTalkOf = ({ upBytes, downBytes }: Series): number | undefined => {
   const [up, down] = [spreadOf(upBytes), spreadOf(downBytes)];
   const spread = Math.max(up.share, down.share);
@@ -162,9 +162,9 @@ const isMonitor = ({ polls }: Host, key: string, gapS: number, atS: number): boo
   return lately.length >= POLLS_MIN;
 };
 
-/** Programs that wait for orders blur their clock, and those that look for news, mail or files keep it. */
+/** Beacons add jitter, while programs that poll for news, mail or files keep an exact interval. */
 const CLOCK_SPREAD_MAX = 0.03;
-/** Nobody has news so often that a new connection for each question is worth it. */
+/** Legitimate programs do not open a new connection for each poll at shorter intervals than this. */
 const NEWS_GAP_MIN_S = 20;
 const SSH = 22;
 const isSsh = ({ doubts }: Pick<Contact, 'doubts'>): boolean => (doubts & DOUBT.shell) !== 0;
@@ -172,8 +172,8 @@ const UNVOUCHED = CLUE.lone | CLUE.nameless;
 const ODD_PLACE = DOUBT.anybodys | DOUBT.dropPlace | DOUBT.knowsItself;
 
 /**
- * A program calls a server over TLS that has a name and a certificate like any other, or names itself on the web and says in clear
- * words what it wants, or uses SSH on its own port, as a build server does that polls a repository.
+ * Whether the contact looks legitimate: TLS with a server name and an ordinary certificate, readable HTTP from a client that
+ * identifies itself, or SSH on port 22, as from a build server that polls a repository.
  */
 const isOrdinary = ({ clues, doubts, context, toPort }: Contact): boolean =>
   ((clues & (CLUE.hello | UNVOUCHED)) === CLUE.hello ||
@@ -202,7 +202,7 @@ const seriesAt = (
 
 const ROUTINES_MAX = 32;
 
-/** What was there before would have called by then, and that call would be remembered. */
+/** Polling is new if the host had been watched for so long that an earlier call would have been seen and remembered. */
 const isNewAt = (host: Host, key: string, series: Series, gapS: number): boolean => {
   const { knownForS = series.sinceS - host.sinceS, rememberedS = knownForS } = series;
   const isLate = knownForS >= Math.max(SETTLED_S, 2 * gapS) && rememberedS >= 2 * gapS;
@@ -212,7 +212,7 @@ const isNewAt = (host: Host, key: string, series: Series, gapS: number): boolean
   return false;
 };
 
-/** The series that the contact belongs to, where it is as regular as only programs are and nothing excuses it. */
+/** Adds the contact to its series. Returns the series' statistics if it looks like beaconing and no exemption applies. */
 export const listen = (
   callbacks: Callbacks,
   hosts: Hosts,

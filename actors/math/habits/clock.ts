@@ -5,17 +5,17 @@
 import type { Span } from './reading.ts';
 
 export type Clock = {
-  /** Capture time of the newest begin of a flow, s; 0 before the first. */
+  /** The latest start of a flow in capture time, s; 0 before the first flow. */
   nowS: number;
-  /** Sum of the jumps so far, s; those back are negative. */
+  /** The sum of all jumps, s. Backward jumps are negative. */
   skippedS: number;
-  /** Where it stood before the last jump, s. */
+  /** The time before the last jump, s. */
   leftS: number;
 };
 
 export const newClock = (nowS = 0): Clock => ({ nowS, skippedS: 0, leftS: 0 });
 
-/** No flow is told so late. */
+/** No flow is reported this late, so a larger difference is a clock jump. */
 const JUMP_S = 7_200;
 /** A small network may be silent from one working day to the next. */
 const SILENT_MAX_S = 86_400;
@@ -27,7 +27,7 @@ export const tick = (
   silentMaxS = SILENT_MAX_S,
 ): boolean => {
   clock.nowS ||= beganS;
-  // After a single flow with a wrong time the clock returns to where it was, and that is no silence.
+  // After a single flow with a wrong timestamp, the clock returns to where it was. That is a jump, not a silent period.
   const isReturn = Math.abs(beganS - clock.leftS) <= JUMP_S;
   const isAhead = beganS - clock.nowS > (isReturn ? Math.min(JUMP_S, silentMaxS) : silentMaxS);
   if (!isAhead && clock.nowS - endedS <= JUMP_S) {
@@ -40,10 +40,10 @@ export const tick = (
   return true;
 };
 
-/** A recent capture time without the jumps before it, s. A connection that was open during a jump ends too far ahead. */
+/** Converts a recent capture time to watched time, s. It is capped, because a connection that spans a jump ends too far ahead. */
 export const watchedAt = ({ nowS, skippedS }: Clock, atS: number): number =>
   Math.min(atS, (nowS || atS) + JUMP_S) - skippedS;
 
-/** Whether a flow is so near to a time. That time may be in the future, when the clock has been set back since. */
+/** Whether the flow is within `withinS` of `atS`, which may be in the future if the clock has been set back. */
 export const isWithin = (withinS: number, atS: number, { beganS, endedS }: Span): boolean =>
   beganS - atS <= withinS && atS - endedS <= withinS;

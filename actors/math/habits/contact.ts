@@ -18,7 +18,7 @@ import { isAskedByTheClock } from './services.ts';
 export type Contact = {
   readonly from: Address;
   readonly to: Address;
-  /** The same as keys. */
+  /** The same addresses as map keys. */
   readonly source: string;
   readonly target: string;
   readonly fromPort: number;
@@ -27,25 +27,28 @@ export type Contact = {
   /** Capture time, s. */
   readonly beganS: number;
   readonly endedS: number;
-  /** It began with this flow; long conversations are cut into several. */
+  /** The connection began with this flow. Long connections are split into several flows. */
   readonly isBegun: boolean;
-  /** Payload that the initiator sent and got, bytes; NaN where only names were told, the second also where answers were not recorded. */
+  /**
+   * Payload bytes that the initiator sent and received. Both are NaN if only DNS names were logged, and `downBytes` is NaN if the
+   * responses were not recorded.
+   */
   readonly upBytes: number;
   readonly downBytes: number;
-  /** Segments with payload of the initiator, and pauses that the other side ended. */
+  /** The number of the initiator's segments with payload, and the number of pauses that the responder ended. */
   readonly upSegments: number;
   readonly wakes: number;
   readonly asks: Asks | undefined;
-  /** It may be a call for orders: no question to a name server, as far as the source tells them apart, nothing that is stated, and not usual by the clock. */
+  /** The flow may be a beacon: it is not recognisable as DNS, fails `isStated`, and does not go to a routinely polled port. */
   readonly isCall: boolean;
-  /** Bits of CLUE, and a hash of the path that was asked of a web server last. */
+  /** Bits of CLUE, and a hash of the last requested HTTP path. */
   readonly clues: number;
   readonly path: number;
   /** Bits of DOUBT. */
   readonly doubts: number;
   /** Bits of CONTEXT. */
   readonly context: number;
-  /** Pauses of about the same length between its words. */
+  /** The number of pauses of about equal length between its messages. */
   readonly beats: number;
   /** The longest pause between two packets of the initiator, s. */
   readonly pauseMaxS: number;
@@ -64,23 +67,23 @@ export const has = ({ clues }: Contact, ...wanted: readonly number[]): boolean =
 
 const ODD = DOUBT.sealed | DOUBT.masked | DOUBT.agentless | DOUBT.pretends;
 
-/** It brings nothing but a coded cookie, which a false browser has written itself. */
+/** Whether the request carries only an encoded cookie, which a fake browser has generated itself. */
 export const isCoded = ({ clues, doubts }: Pick<Contact, 'clues' | 'doubts'>): boolean =>
   (clues & (CLUE.asks | CLUE.sends)) === CLUE.asks && (doubts & DOUBT.sealed) !== 0;
 
-/** A program that names itself tells a web server something that anybody may read, and nothing speaks against it. */
+/** Whether an HTTP client identifies itself, sends readable content, and shows no suspicious sign. */
 export const isOpen = ({ doubts }: Pick<Contact, 'doubts'>): boolean =>
   (doubts & DOUBT.stated) !== 0 && (doubts & ODD) === 0;
 
-/** ... and the server has a name. */
+/** Like `isOpen`, but the server must also be contacted by name. */
 export const isStated = ({ clues, doubts }: Pick<Contact, 'clues' | 'doubts'>): boolean =>
   isOpen({ doubts }) && (clues & CLUE.numbered) === 0;
 
-/** Its first words are of no protocol that is known here. */
+/** Whether the first payload matches no known protocol. */
 export const isUnheard = (contact: Contact): boolean =>
   has(contact, CLUE.unheard) && !has(contact, CLUE.hello);
 
-/** Pauses that differ by more are those of people, or of work. */
+/** Pauses that vary by more than this come from people or from real work, not from a timer. */
 const BEAT_SPREAD_MAX = 0.2;
 
 const beatsOf = (vectors: Float32Array, first: number): number => {
@@ -89,21 +92,21 @@ const beatsOf = (vectors: Float32Array, first: number): number => {
   if (!(pauseUs > 0 && spreadUs <= BEAT_SPREAD_MAX * pauseUs)) return 0;
   const lastsUs = vectors[first + F.flow_duration] ?? 0;
   const busyUs = vectors[first + F.active_mean] ?? 0;
-  // Who talks most of the time, and pauses now and then, has no rhythm; one pause shows none unless it is nearly all there is.
+  // A flow that is active most of the time has no heartbeat. A single pause counts only if it takes at least half of the flow.
   const isQuiet = spreadUs > 0 ? busyUs <= pauseUs : pauseUs >= lastsUs / 2;
   return isQuiet ? Math.floor(lastsUs / pauseUs) : 0;
 };
 
-/** Known programs speak in a form that tells who they are on either side of a conversation, and wherever it was begun. */
+/** These signs identify a known program by its message format, in either direction and at any point of a connection. */
 const KNOWN_FORM = DOUBT.stockName | DOUBT.mine;
 
-/** Where only one side was recorded, words tell that there is another: nobody asks for a page without a connection. */
+/** If only one direction was recorded, its payload can prove the connection: an HTTP request, for example, needs one. */
 const isHalfHeard = (clues: number, doubts: number): boolean =>
   (clues & (CLUE.asks | CLUE.tells)) !== 0 || (doubts & DOUBT.stockName) !== 0;
 
 /**
- * Where the recording begins later than the conversation, the server may be the first that is heard. Programs that are known by the form
- * of their words speak the same in both directions, so that it can be turned round.
+ * If the capture starts in the middle of a connection, the server may be mistaken for the initiator. Programs with a known message
+ * format use it in both directions, so their flows can be reversed.
  */
 const turned = (contact: Contact): Contact => {
   const { from, to, source, target, fromPort, toPort, upBytes, downBytes } = contact;
@@ -115,7 +118,7 @@ const turned = (contact: Contact): Contact => {
   };
 };
 
-/** Only what was answered: of attempts in vain there may be any number, and others judge them. */
+/** Only answered flows become contacts. Failed attempts can be arbitrarily many, and other detectors handle them. */
 export const contactOf = (
   view: DataView,
   row: number,
@@ -137,12 +140,12 @@ export const contactOf = (
   if (!isName && !Number.isFinite(upBytes + heardBytes)) return undefined;
   const downBytes = isHalf ? Number.NaN : heardBytes;
   const beganUs = get.firstUs(view, row);
-  // Tables without seconds make everything regular.
+  // Flow tables whose timestamps have no seconds would make all traffic look periodic.
   if (beganUs % MINUTE_US === 0) return undefined;
   const toPort = get.destinationPort(view, row);
   const asks = asksOf(view, row);
   const isUsual = isAskedByTheClock(toPort) && (clues & CLUE.lone) === 0;
-  // Finished flows come without the names that were asked for in them.
+  // Imported flow records do not contain the queried DNS names.
   const isUntold = toPort === DNS_PORT && flowCloseReason(view, row) === 'row';
   return turned({
     from: addressAt(view, row * size + offset.source),

@@ -7,7 +7,7 @@ import { CLUE } from '#proto/clues.ts';
 import { type Contact, has } from './contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
-/** When one host has last done so with another one, s; 0 = never. */
+/** When one host last copied a file to another, accessed its services, and ran a method on it, s; 0 = never. */
 type Grip = { broughtS: number; ordersS: number; runsS: number };
 
 export type Control = { readonly grips: Kept<Grip> };
@@ -15,21 +15,21 @@ export const newControl = (pairsMax: number): Control => ({ grips: newKept(pairs
 
 const WITHIN_S = 600;
 const SHARES: ReadonlySet<number> = new Set([139, 445]);
-/** The smallest programs that open a way back have about so much. */
+/** The approximate size of the smallest executables that connect back. */
 const BROUGHT_BYTES_MIN = 16_000;
 const BROUGHT_PER_GOT = 4;
-/** What hosts of a domain ask of each other all day: names, logins, directories, shares, screens. */
+/** Ports that hosts of a Windows domain use all day: DNS, authentication, directories, shares and remote desktops. */
 const DOMAIN_PORTS: ReadonlySet<number> = new Set([
   ...[53, 88, 111, 123, 135, 139, 389, 445, 464, 636, 3268, 3269, 3389, 5985, 5986],
 ]);
-/** Ports that Windows gives its own services. */
+/** The start of the dynamic RPC port range of Windows. */
 const RPC_PORT_FROM = 49_152;
 
 export const CONTROL_SIGNS = 2;
 
 /**
- * `once`: a method or three, as somebody has run who types; programs that take stock run dozens. `leaves`: something stays on
- * the other host that starts programs: a service, a task, a wish to its management.
+ * `once`: at most three methods were called, as in interactive use; inventory tools call dozens. `leaves`: a service, task or WMI
+ * object that starts programs was created on the other host.
  */
 export type Grasp = {
   readonly signs: number;
@@ -39,14 +39,14 @@ export type Grasp = {
   readonly once: boolean;
   readonly leaves: boolean;
   readonly calledBack: boolean;
-  /** It logs in to the remote management by a password and the number of the host, as no tool of Windows does by itself. */
+  /** A WinRM login used a password and the host's IP address, which no Windows tool does by default. */
   readonly shell: boolean;
   readonly planted: boolean;
 };
 
 const NOTHING: Grip = { broughtS: 0, ordersS: 0, runsS: 0 };
 
-/** The operations of WMI that run a method have the numbers of others that add a service: what was asked for tells them apart. */
+/** WMI method calls have the same operation numbers as calls that create a service. The bound interface distinguishes them. */
 const isRun = (clues: number): boolean =>
   (clues & CLUE.management) !== 0 &&
   ((clues & CLUE.runs) !== 0 ||
@@ -74,7 +74,7 @@ const graspOf = (grip: Grip, contact: Contact, calledBack: boolean): Grasp => {
     has(contact, CLUE.management, CLUE.leaves) ||
     has(contact, CLUE.bindsServices, CLUE.addsService) ||
     has(contact, CLUE.bindsTasks, CLUE.addsTask);
-  // A program goes where only administrators may write.
+  // An executable is copied to an administrative share.
   const planted = has(contact, CLUE.adminShare, CLUE.program);
   const shell = has(contact, CLUE.remoteShell, CLUE.numbered);
   // The last three count twice: each of them is enough alone.
@@ -83,7 +83,7 @@ const graspOf = (grip: Grip, contact: Contact, calledBack: boolean): Grasp => {
   return { signs, brought, ordered, runs, once, leaves, calledBack, shell, planted };
 };
 
-/** How firmly the host that began the conversation holds the other one, or, as it calls back, is held by it. */
+/** Returns the signs, if there are enough, that the initiator controls the other host or is connecting back to its controller. */
 export const grasp = ({ grips }: Control, contact: Contact): Grasp | undefined => {
   const { source, target, clues, toPort } = contact;
   if ((clues & ~CLUE.unheard) !== 0 || SHARES.has(toPort)) {

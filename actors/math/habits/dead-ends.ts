@@ -8,7 +8,7 @@ import { FLOW, flowHandshake } from '#proto/flow-batch.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
 import { goesOut, type Home } from './home.ts';
 
-/** By host: strangers that it has called in vain by their numbers, and when, s. */
+/** By host, the external addresses that it failed to reach without a DNS lookup, and when, s. */
 export type DeadEnds = Map<string, Map<string, number>>;
 
 const DEAD_ENDS_MIN = 2;
@@ -23,7 +23,7 @@ const isInVain = (view: DataView, row: number): boolean =>
   flowHandshake(view, row) === 'syn' &&
   get.payloadBytes(view, row) === 0;
 
-/** Hears a call that nobody has answered, or that was refused. */
+/** Records a connection attempt that was unanswered or refused. */
 export const heedDeadEnd = (
   deadEnds: DeadEnds,
   home: Home,
@@ -41,10 +41,10 @@ export const heedDeadEnd = (
 const hasTried = (deadEnds: DeadEnds, source: string, isMeant: (atS: number) => boolean): boolean =>
   [...(deadEnds.get(source)?.values() ?? [])].filter(isMeant).length >= DEAD_ENDS_MIN;
 
-/** Whether the host has tried several others in vain within the hour. */
+/** Whether the host failed to reach several addresses within an hour. */
 export const isSearching = (deadEnds: DeadEnds, source: string, atS: number): boolean =>
   hasTried(deadEnds, source, (at) => Math.abs(atS - at) <= HOUR_S);
 
-/** Whether it has gone on with that since it met somebody: it has not found the one master, but one of many equals. */
+/** Whether the failures continued after `metS`. If so, the host has found one of many P2P peers, not its C2 server. */
 export const isStillSearching = (deadEnds: DeadEnds, source: string, metS: number): boolean =>
   hasTried(deadEnds, source, (at) => at > metS);

@@ -17,36 +17,36 @@ import { isSubmission, type Readers } from './mailings.ts';
 import { type Point, pointsIf, sumOf } from './points.ts';
 import { isMessenger, isService, isTlsPort, WEB } from './services.ts';
 
-/** What one host has shown of its dealings with one address. */
+/** The accumulated traffic between one host and one server. */
 type Dealing = {
   doubts: number;
   clues: number;
   upBytes: number;
   downBytes: number;
   beats: number;
-  /** Begin of the newest calls, s. */
+  /** The start times of the newest connections, s. */
   readonly atS: number[];
-  /** Ports where the other one was called; the first two. */
+  /** The first two server ports that were contacted. */
   readonly ports: number[];
-  /** They met soon after the host had fetched a program, or while it tried others in vain. */
+  /** The host contacted the server soon after it downloaded an executable, or while it failed to reach others. */
   isAfterProgram?: boolean;
   isFound?: boolean;
-  /** When they met first, s. */
+  /** The time of the first contact, s. */
   metS?: number;
-  /** The host goes on trying others, or has only just met this one. */
+  /** The host keeps trying other servers, or has only just contacted this one. */
   isOneOfMany?: boolean;
   /** The host also reads mail, as people do. */
   isReader?: boolean;
-  /** How often it brought coded bytes as a false browser, and looked at anything. */
+  /** How often the host posted encoded data as a fake browser, and how often it fetched anything. */
   brought?: number;
   looks?: number;
   /** Bits of CONTEXT. */
   context?: number;
-  /** Strangers call the host itself: as a server it has dealings with others of its kind, whatever their names. */
+  /** The host accepts external connections. As a server, it contacts other servers with all kinds of names. */
   isServer?: boolean;
 };
 
-/** Strangers of whom a host has reason to doubt: since when, s. */
+/** The suspicious servers of one host, each with the time of its latest contact, s. */
 type Circle = Map<string, number>;
 
 export type Doubts = {
@@ -59,20 +59,20 @@ export const newDoubts = (pairsMax: number): Doubts => ({
 });
 
 export const POINTS_MIN = 6;
-/** A stranger with so many is one more point against the others that are met within an hour. */
+/** A server with this many points adds one point to the others that the host contacts within an hour. */
 const ACCOMPLICE_POINTS = 3;
 const ACCOMPLICES_MAX = 2;
 const SEVERAL_SERVERS = 3;
 const ACCOMPLICE_S = 3_600;
-/** Beyond this it is a net of equals. */
+/** A host with more suspicious peers than this is taken for a P2P node. */
 const CIRCLE_MAX = 6;
 const BEATS_MIN = 5;
 const CALLS_KEPT = 16;
-/** Whoever has found his master stays with him, or comes back. */
+/** Malware that has found its C2 server stays connected or reconnects. */
 const STAYS_S = 60;
-/** People and remote accesses (VPN) stay on the line. */
+/** People and VPN clients stay connected instead of reconnecting this often. */
 const RETURNS_MIN = 8;
-/** Whoever reports says far more than he hears, but what he says has an end. */
+/** Malware that reports on its host sends far more than it receives, but only a limited amount. */
 const TOLD_BYTES_MIN = 20_000;
 const TOLD_BYTES_MAX = 2e6;
 const TOLD_PER_HEARD = 10;
@@ -80,12 +80,12 @@ const TOLD_PER_HEARD = 10;
 const isToldMore = ({ upBytes, downBytes }: Dealing): boolean =>
   upBytes >= TOLD_BYTES_MIN && upBytes <= TOLD_BYTES_MAX && upBytes >= TOLD_PER_HEARD * downBytes;
 
-/** Forms are looked at before they are filled in, and pages that are open bring no bytes of any kind. */
+/** People fetch a form before they submit it, and open pages do not post arbitrary binary data. */
 const BROUGHT_MIN = 8;
 const isOnlyBringing = ({ brought = 0, looks = 0 }: Dealing): boolean =>
   brought >= BROUGHT_MIN && looks === 0;
 
-/** What it brings to a web server has the form of a known program. */
+/** Whether the posted data has the format of a known C2 framework. */
 const isStockWord = ({ doubts, clues }: Pick<Dealing, 'doubts' | 'clues'>): boolean => {
   const both = DOUBT.sealed | DOUBT.stockName;
   return (doubts & both) === both && (clues & CLUE.sends) !== 0;
@@ -98,7 +98,7 @@ const ofWeb = (dealing: Dealing): Point[] => {
   const isAnonymous = isNumbered || (doubts & agentless) !== 0;
   const isNumbering = (doubts & numbersMachine) !== 0;
   const isNobody = isNumbered && (doubts & agentless) !== 0;
-  // People read about sinkholes, too.
+  // People also read pages about sinkholes, so real browsers are exempt.
   const isLooking = (doubts & (agentless | pretends)) !== 0;
   const isCheap = ((dealing.context ?? 0) & CONTEXT.cheap) !== 0 && (doubts & pretends) !== 0;
   return [
@@ -121,16 +121,16 @@ const ofWeb = (dealing: Dealing): Point[] => {
   ];
 };
 
-/** Servers without a name are those of remote accesses, at ports like the web's; whoever reads his mail knows the name. */
+/** VPN gateways are contacted without a name, on ports that resemble 443. Mail clients know their server's name. */
 const ACCESS: ReadonlySet<number> = new Set([444, 4433, 4434, 8444]);
 const isExpected = (port: number, doubts: number): boolean =>
   port % 1_000 === 443 || ACCESS.has(port) || (isTlsPort(port) && (doubts & DOUBT.unnamed) === 0);
 
-/** It knows a name that anybody gets, and does not say it to the server, which stands where no others do. */
+/** The client resolved a dynamic DNS name, but does not send it as SNI. This counts only on an unusual port. */
 const isSecretive = ({ doubts, clues }: Dealing): boolean =>
   (clues & CLUE.nameless) !== 0 && (doubts & DOUBT.anybodys) !== 0;
 
-/** Browsers offer protocols of the web; with them people look after machines that have certificates of their own. */
+/** Points for TLS. Browsers, which offer web protocols (ALPN), are exempt: people manage self-signed devices with them. */
 const ofKeys = (dealing: Dealing): Point[] => {
   const { doubts, clues, upBytes, downBytes, ports, atS } = dealing;
   const isOdd = !ports.some((port) => isExpected(port, doubts));
@@ -149,7 +149,7 @@ const ofKeys = (dealing: Dealing): Point[] => {
   ];
 };
 
-/** Programs that look for news call now and then, and those that wait for orders so often within the hour. */
+/** Update checks connect only occasionally, while malware that waits for commands connects this often within an hour. */
 const HAUNTED_CALLS = 12;
 const HAUNTED_S = 3_000;
 
@@ -160,8 +160,8 @@ const isHaunting = ({ atS, upBytes, downBytes }: Dealing): boolean => {
 };
 
 /**
- * A program calls a server over TLS whose certificate is like any other: then it matters how it came to know that name. Nobody builds on
- * a name that costs nothing, or looks for his own server among others that do not exist.
+ * Points for the server's name, which matter when a program uses TLS and the certificate is ordinary. Legitimate services do not rely
+ * on cheap names, and their clients do not search for them among names that do not exist.
  */
 const ofName = (dealing: Dealing): Point[] => {
   const { doubts, clues, context = 0 } = dealing;
@@ -178,24 +178,24 @@ const ofName = (dealing: Dealing): Point[] => {
   ];
 };
 
-/** A shell at a port of the web is meant to pass a firewall. */
+/** SSH on a web port is meant to bypass a firewall. */
 const ofShell = ({ doubts, ports }: Dealing): Point[] =>
   pointsIf((doubts & DOUBT.shell) !== 0 && ports.every((port) => WEB.has(port)), 'hiddenShell', 5);
 
-/** Where somebody has a browser, the other programs have names for their servers, too. */
+/** On a host that runs a browser, other programs normally contact their servers by name too. */
 const isBesideBrowser = ({ doubts, context = 0 }: Dealing): boolean =>
   (context & CONTEXT.person) !== 0 && (doubts & (DOUBT.unnamed | DOUBT.anybodys)) === DOUBT.unnamed;
 
 const ofWords = (dealing: Dealing): Point[] => {
   const { clues, doubts, ports } = dealing;
-  // Files have lines of their own (FTP), on which nothing ever comes back.
+  // FTP sends files on separate data connections, on which nothing comes back.
   const isFile = dealing.downBytes === 0 || (doubts & DOUBT.delivers) !== 0;
   const isStrange = (clues & (CLUE.unheard | CLUE.hello)) === CLUE.unheard && !isFile;
-  // Whose words have the form of a known program is none of the services that stand there otherwise.
+  // Traffic in the format of known malware does not belong to the service that normally uses the port.
   const isStock = (doubts & DOUBT.stockName) !== 0;
   if (!isStrange || (ports.some(isService) && !isStock)) return [];
   const isHidden = ports.every((port) => WEB.has(port));
-  // Messengers pass firewalls there, too, but have names of their own.
+  // Messengers also use web ports to pass firewalls, but their servers have proper names.
   if (isHidden && !isStock) {
     const isSearched = ((dealing.context ?? 0) & CONTEXT.searched) !== 0;
     const isOdd = (doubts & DOUBT.anybodys) !== 0 || isBesideBrowser(dealing) || isSearched;
@@ -209,7 +209,7 @@ const ofWords = (dealing: Dealing): Point[] => {
   ];
 };
 
-/** Who looks at a site of such a place has a browser for it. */
+/** Points for a mining pool. A visit to the pool's website with a browser is exempt. */
 const ofMine = ({ doubts, ports }: Dealing): Point[] => {
   if ((doubts & DOUBT.mine) === 0) return [];
   const isBrowser = (doubts & DOUBT.tool) === 0 && ports.every((port) => WEB.has(port));
@@ -227,7 +227,7 @@ const ofPlace = ({ doubts, clues }: Dealing): Point[] => {
   ];
 };
 
-/** Programs that look over somebody's shoulder ask where they are, and mail what they saw; who writes mail himself reads some. */
+/** Spyware looks up its public IP address and mails what it has captured. A person who sends mail also reads some. */
 const isOnlyWriting = ({ doubts, ports, atS, isReader }: Dealing): boolean =>
   (doubts & DOUBT.knowsItself) !== 0 &&
   atS.length > 1 &&
@@ -245,8 +245,8 @@ const ofDelivery = (dealing: Dealing): Point[] => {
 };
 
 /**
- * What the host did before. Tor says names that nobody has asked for, and tries many servers; nodes of a net (P2P) do so in a language
- * of their own.
+ * Points for the host's earlier activity. Tor and P2P nodes also try many servers, so their failures do not count. Tor sends server
+ * names that were never resolved, and P2P nodes use their own protocols.
  */
 const ofPast = ({ clues, isAfterProgram, isFound, isOneOfMany }: Dealing): Point[] => {
   const isNameless = (clues & (CLUE.nameless | CLUE.hello)) !== CLUE.hello;
@@ -257,14 +257,14 @@ const ofPast = ({ clues, isAfterProgram, isFound, isOneOfMany }: Dealing): Point
   ];
 };
 
-/** By words within one conversation, or by several of them. */
+/** Whether the messages within a connection, or the connections themselves, are periodic. */
 const isRegular = ({ beats, atS }: Dealing): boolean =>
   beats >= BEATS_MIN || rhythmOf({ atS: atS.toSorted((a, b) => a - b) }) !== undefined;
 
-/** What no program says that somebody has installed. */
+/** The signs of an unknown protocol, which legitimate programs are not expected to use. */
 const SPOKEN: ReadonlySet<string> = new Set(['unheard', 'hidden']);
 
-/** Points that say what kind of talk it is; without any, its place and its rhythm mean nothing. */
+/** All points against a server. Its address and the timing count only if the traffic itself has earned points. */
 const pointsOf = (dealing: Dealing): Point[] => {
   const isSharer = (dealing.doubts & DOUBT.shares) !== 0;
   const own = isSharer ? [] : [...ofKeys(dealing), ...ofWords(dealing)];
@@ -278,8 +278,7 @@ const pointsOf = (dealing: Dealing): Point[] => {
     ...delivered,
     ...ofPlace(dealing),
     ...(others.length > 0 ? ofPast(dealing) : []),
-    // Mail goes out by the clock wherever programs write it.
-    // ... and SSH keeps its lines open by it.
+    // Periodicity does not count for mail, which programs send on a schedule, or for SSH, which sends keep-alives.
     ...pointsIf(
       others.some(({ name }) => name !== 'hiddenShell') && isRegular(dealing),
       'beats',
@@ -294,7 +293,7 @@ const pointsOf = (dealing: Dealing): Point[] => {
   ];
 };
 
-/** A long connection is cut into flows, and the later ones begin in the middle of what a web request brings. */
+/** A long connection is split into flows, and the later ones begin in the middle of an HTTP request body. */
 const isRestOfRequest = ({ clues, ports }: Dealing, { isBegun, toPort }: Contact): boolean =>
   !isBegun && (clues & CLUE.asks) !== 0 && ports.includes(toPort);
 
@@ -319,8 +318,8 @@ const TCP = 6;
 const SPEAKING = CLUE.unheard | CLUE.lone | CLUE.reports | CLUE.numbered;
 
 /**
- * Within a network servers have numbers and certificates of their own. Nobody's habit is a false browser that brings coded bytes, and
- * gets such bytes as a page, or brings them to an address that somebody has made up.
+ * Internal servers often have no name and a self-signed certificate. So only a fake browser that posts encoded data counts, and only
+ * if it gets such data back as a page, posts to a random path, or uses a known C2 format.
  */
 const ofOwnServer = (dealing: Dealing): readonly Point[] | undefined => {
   const { doubts, clues } = dealing;
@@ -339,7 +338,7 @@ export type Past = {
   readonly readers: Readers;
 };
 
-/** What speaks against the one that the host has called, where it is enough. */
+/** Returns the points against the contacted server if they reach the limit. */
 export const doubt = (
   { dealings, circles }: Doubts,
   hosts: Hosts,
@@ -371,19 +370,19 @@ export const doubt = (
   const circle = circles.get(source) ?? new Map<string, number>();
   renew(circle, target, beganS, 2 * CIRCLE_MAX);
   renew(circles, source, circle, hosts.sizeMax);
-  // Nobody has a net of web servers without names that answer in bytes.
+  // P2P networks do not consist of web servers that exchange encoded data, so the exemption does not apply to those.
   const isWeb = points.some(({ name }) => name === 'masked' || name === 'sealed');
   if (circle.size > CIRCLE_MAX && !isWeb) return undefined;
   const others = [...circle].filter(
     ([other, atS]) => other !== target && Math.abs(beganS - atS) <= ACCOMPLICE_S,
   );
-  // Sites and programs with a language of their own have many servers; a certificate of one's own is seldom met twice.
+  // Websites and proprietary protocols often have many servers, but a host rarely meets two untrusted certificates.
   const hasKeys = points.some(({ name }) => name === 'lone');
-  // Tor says names that nobody has asked for; a browser for it has three such servers at most.
+  // Tor sends server names that were never resolved, and a Tor browser uses at most three such servers.
   const isTor = (clues & CLUE.nameless) === 0 && (dealing.doubts & DOUBT.unnamed) !== 0;
   const isBand = isWeb && points.some(({ name }) => name === 'unnamed');
   const needed = isTor || isBand ? SEVERAL_SERVERS : 1;
-  // Volunteers have names for their servers, and a program calls a dozen of them.
+  // Servers that volunteers run have names, and a legitimate program may contact a dozen of them.
   const isNamed = (dealing.doubts & DOUBT.unnamed) === 0 && (dealing.clues & CLUE.nameless) === 0;
   const isAlone = !((hasKeys && !isNamed) || isBand) || others.length < needed;
   const accomplices = isAlone ? 0 : Math.min(ACCOMPLICES_MAX, others.length);

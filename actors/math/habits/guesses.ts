@@ -21,7 +21,7 @@ export const SLOW_GUESSES = 15;
 
 const { get, address, size, offset } = WINDOW;
 
-/** Adds what a window of a source tells of logins that were refused. */
+/** Adds the failed logins of a source window. */
 export const addGuesses = (
   guesses: Guesses,
   home: Home,
@@ -38,7 +38,7 @@ export const addGuesses = (
   const known = guesses.get(key);
   const isRecent = known !== undefined && Math.abs(atS - known.sinceS) <= HOUR_S;
   const refused = isRecent ? known : { sinceS: atS, logins: 0, lastS: atS, port };
-  // Windows overlap: each login is in those of a whole minute, and counts by the share of it that has passed since the last one.
+  // Windows overlap, so a window's logins are weighted by the fraction of a minute since the previous window.
   const passedS = Math.min(MINUTE_S, Math.max(0, atS - refused.lastS));
   refused.logins += (minute * passedS) / MINUTE_S;
   refused.lastS = atS;
@@ -46,7 +46,7 @@ export const addGuesses = (
   renew(guesses, key, refused, hostsMax);
 };
 
-/** The number of logins that the stranger who began this conversation was refused within an hour, where they are many. */
+/** Returns the external initiator's number of failed logins within an hour, if it reaches the limit. */
 export const guessesOf = (guesses: Guesses, contact: Contact): number | undefined => {
   const refused = guesses.get(contact.source);
   if (refused === undefined || refused.logins < SLOW_GUESSES) return undefined;

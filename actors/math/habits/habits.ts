@@ -66,7 +66,7 @@ export type Accusation = {
   /** Row of the flow in its batch; windows follow the flows. */
   readonly subject: number;
   readonly threat: Threat;
-  /** The first has just passed its limit, or is beyond it. */
+  /** The first reason has reached its limit. */
   readonly reasons: Reasons;
   /** `source`: the other end of this flow is one of many, or a bystander. */
   readonly about: 'source' | 'both';
@@ -99,9 +99,9 @@ export type Habits = {
   readonly tunnels: Tunnels;
   readonly customs: Customs;
   readonly reading?: Reading;
-  /** Capture time of the newest end of a flow, s. */
+  /** The latest end of a flow in capture time, s. */
   newestS: number;
-  /** Up to here flows were counted by an earlier run, s; what the source repeats after a restart is left out. */
+  /** An earlier run counted the flows up to this time, s. They are skipped if the source repeats them after a restart. */
   countedS: number;
 };
 
@@ -135,13 +135,13 @@ export const newHabits = ({ habitHostsMax, habitPairsMax }: MathConfig): Habits 
   countedS: 0,
 });
 
-/** Sources discard flows that are later than this, so nothing is repeated once they have come so much further. */
+/** Sources discard flows that arrive later than this, so no flow is repeated once capture time has advanced this far. */
 const LATE_MAX_S = 900;
 
 /** A longer silence between two epochs is time in which the sensor was off. */
 const RESTART_S = 900;
 
-/** The source begins again, near where it was or somewhere else. */
+/** Returns the habits for a restarted source: the existing ones if it continues the same traffic, and otherwise empty ones. */
 export const resume = (config: MathConfig, habits: Habits, reading: Reading): Habits => {
   const relation = relationOf(habits, reading);
   if (relation === 'other') return { ...newHabits(config), reading };
@@ -154,7 +154,7 @@ const isCounted = (habits: Habits, { endedS }: Contact): boolean => {
   return endedS <= habits.countedS;
 };
 
-/** The name server that was asked is a bystander. */
+/** Checks for DNS tunnels and generated domains. The queried resolver is only a bystander. */
 const judgeNames = (
   { names, hosts }: Habits,
   host: Host,
@@ -175,7 +175,7 @@ type Lead = Pick<Accusation, 'reasons' | 'about'>;
 const against = (about: Lead['about'], reasons: Reasons | undefined): Lead | undefined =>
   reasons && { reasons, about };
 
-/** Why the host seems to be led by the one that it has called, or by one among decoys. */
+/** Returns the signs that the host is controlled by the contacted server, or by a server among decoys. */
 const judgeLead = (
   { hosts, orders, leads, keys, pages, fetches, doubts, deadEnds, readers }: Habits,
   host: Host,
@@ -200,7 +200,7 @@ const judgeLead = (
   return lead;
 };
 
-/** Between two hosts of the own network. */
+/** Checks a contact between two internal hosts. */
 const judgeInside = (habits: Habits, host: Host, contact: Contact): Reasons | undefined => {
   const { hosts, control } = habits;
   const peer = hostAt(hosts, contact.target, contact.beganS);
@@ -224,7 +224,7 @@ const judgeOutside = (
   contact: Contact,
 ): Omit<Accusation, 'subject'>[] => {
   const { hosts, callbacks, uploads, thefts } = habits;
-  // Also what no habit looks at makes an address popular: mail, DNS, and the updates that share a CDN with others.
+  // All traffic counts towards an address's popularity, even if no detector examines it: mail, DNS, and updates from a CDN.
   noteAudience(hosts, contact.target, contact.source);
   const lead = judgeLead(habits, host, contact, false);
   const servers = heedMail(habits.mailings, hosts.sizeMax, contact);
@@ -238,7 +238,7 @@ const judgeOutside = (
   const parts = hearTunnel(habits.tunnels, contact);
   const isBlind = isBlindAt(habits.orders, contact);
   const theft = isMeasured ? carryOff(thefts, hosts, contact, isBlind) : undefined;
-  // These are shown by many servers, or by a public service. A policy against one of them would hit only its other users.
+  // These patterns involve many servers or a public service. A policy against such a server would only hit its other users.
   const ofHost =
     (servers === undefined ? undefined : ofMailing(servers)) ??
     (sites === undefined ? undefined : ofKnocks(sites)) ??
@@ -253,7 +253,7 @@ const judgeOutside = (
   ];
 };
 
-/** Somebody outside has called a host of the own network. */
+/** Checks a connection from an external host to an internal one. */
 const judgeStranger = (
   { hosts, takings }: Habits,
   contact: Contact,
@@ -276,7 +276,7 @@ const judgeContact = (
   acquaint(home, contact.from, contact.to);
   const isNear = networkOf(contact.from) === networkOf(contact.to);
   const staysIn = isHome(home, contact.to) || isNear;
-  // What comes in from outside is the business of the windows, but for what takes longer.
+  // Inbound attacks are detected in windows, except for those that are too slow for a window.
   if (!isHome(home, contact.from) && !isNear) {
     const logins = guessesOf(habits.guesses, contact);
     if (logins !== undefined) {
@@ -296,10 +296,10 @@ const judgeContact = (
   return reasons ? [{ subject, threat: 'malware_c2', reasons, about: 'source' }] : [];
 };
 
-/** Logins that were refused within a minute. */
+/** A host is suspected after it has rejected this many logins within a minute. */
 const GUESSES_MIN = 12;
 
-/** Where passwords are guessed, one may have been right. */
+/** Counts failed logins, and marks the target of password guessing as suspect, because a guess may have succeeded. */
 export const heedGuesses = (habits: Habits, aggregates: Uint8Array, windows: number): void => {
   const { home, hosts, guesses } = habits;
   const view = recordsOf(aggregates);
@@ -320,7 +320,7 @@ type Flows = {
   readonly columns: Uint8Array;
 };
 
-/** What needs no answer, or is no conversation. */
+/** Runs the detectors that also examine unanswered flows and ICMP. */
 const judgeFlow = (
   habits: Habits,
   view: DataView,

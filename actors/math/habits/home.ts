@@ -8,19 +8,19 @@ import { type Address, isV4 } from '#proto/ip.ts';
 import { isPrivate } from '#proto/private-networks.ts';
 
 const NETWORKS_MAX = 2_048;
-/** A network that has talked with so many others is at home. */
+/** A network that has talked to this many others counts as local. */
 const OTHERS_MIN = 24;
 
 export type Home = {
   /** Networks with which each public network has talked, up to OTHERS_MIN of them. */
   readonly networks: Map<string, string[]>;
-  /** Hosts that others ask for tickets and names (tries/domain.ts). */
+  /** Domain controllers: hosts that receive Kerberos or LDAP connections (tries/domain.ts). */
   readonly controllers: Map<string, true>;
 };
 
 export const newHome = (): Home => ({ networks: new Map(), controllers: new Map() });
 
-/** Of the networks of IPv4, which are asked for several times a flow; there are no more than 65,536 of them. */
+/** A cache of the names of the 65,536 IPv4 networks, which are needed several times per flow. */
 const v4Names: (string | undefined)[] = new Array(65_536).fill(undefined);
 
 /** An IPv4 /16 or an IPv6 /48: what one site or one provider's region has, roughly. */
@@ -51,11 +51,11 @@ export const acquaint = (home: Home, a: Address, b: Address): void => {
   meet(home, other, own);
 };
 
-/** Neither tables without addresses or times nor exporters tell who has begun a flow, and what came of it. */
+/** Flows with these marks do not show reliably who initiated them and how they ended. */
 const UNUSABLE =
   FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown | FLOW_MARK.oneWay | FLOW_MARK.exported;
 
-/** Whether a host of the own network has begun the flow, towards one outside. */
+/** Whether an internal host initiated the flow to an external one. */
 export const goesOut = (home: Home, view: DataView, row: number): boolean =>
   (FLOW.get.marks(view, row) & UNUSABLE) === 0 &&
   !isHome(home, FLOW.address.destination(view, row)) &&

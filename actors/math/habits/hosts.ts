@@ -4,29 +4,29 @@ import { type Clock, newClock, watchedAt } from './clock.ts';
 import { evict } from './kept.ts';
 
 export type Host = {
-  /** Watched time since which it is known, s. */
+  /** When the host was first seen, in watched time, s. */
   readonly sinceS: number;
-  /** What it calls often and regularly: by key, when it did so last, s. */
+  /** The keys of the services that the host polls frequently, each with the time of the last poll, s. */
   readonly polls: Map<string, number>;
   /** Keys of its regular calls that were not new. Their series may be evicted while the host is away. */
   routines?: Map<string, true>;
-  /** Payload that it sent out in the hour that goes on, in the one before, and in the largest earlier one, which fades; bytes. */
+  /** Uploaded payload bytes in the current hour, the previous hour, and the largest earlier hour, whose value decays. */
   hour: number;
   hourBytes: number;
   lastBytes: number;
   pastBytes: number;
-  /** Since when there is reason to believe that somebody else commands it, s; 0 = there is none. */
+  /** Since when the host is suspected of being compromised, s; 0 if it is not. */
   suspectS: number;
   suspectFor: Suspicion;
-  /** Others ask it for names, and it asks for them. */
+  /** The host is a DNS resolver, which sends queries on behalf of others. */
   answersNames: boolean;
-  /** Strangers call it, as they do servers. */
+  /** The host accepts external connections, as a server does. */
   isCalled?: boolean;
-  /** Domains that it asked for within an hour, by their first letters: those that exist, and the others. */
+  /** Prefixes of the domains that the host queried within an hour: those that exist, and those that do not. */
   readonly sought: { sinceS: number; found: string[]; lost: string[] };
-  /** Hosts of the own network that it administers: since when it does, s. */
+  /** The internal hosts that it contacts on administration ports, each with the time of the first contact, s. */
   readonly administers: Map<string, number>;
-  /** Since when they are more than are remembered, s. */
+  /** When `administers` first overflowed, s. */
   overflowS?: number;
 };
 
@@ -41,7 +41,7 @@ export type Suspicion = (typeof SUSPICIONS)[number];
 
 export type Hosts = {
   readonly known: Map<string, Host>;
-  /** By address or network outside: hosts that talk with it, at most AUDIENCE_MAX. */
+  /** By external address or network, the hosts that contact it, at most AUDIENCE_MAX. */
   readonly audiences: Map<string, string[]>;
   /** Audiences of several hosts that were evicted: a flood of names or addresses must not make every service rare. */
   readonly popular: Map<string, string[]>;
@@ -69,11 +69,11 @@ export const hostAt = ({ known, clock, sizeMax }: Hosts, key: string, atS: numbe
 };
 
 const AUDIENCE_MAX = 32;
-/** A partner of this share of all hosts, and of more than so many, is everybody's. */
+/** A peer is popular if more than this share of all hosts, and more than POPULAR_FROM hosts, contact it. */
 const POPULAR_SHARE = 0.1;
 const POPULAR_FROM = 2;
 
-/** Notes that the host talks with the place, and returns the number of hosts that do. */
+/** Records that the host contacts `place` (an address, network or domain), and returns the number of hosts that do. */
 export const noteAudience = (
   { audiences, popular, sizeMax }: Hosts,
   place: string,
@@ -91,13 +91,13 @@ export const noteAudience = (
   return audience.length;
 };
 
-/** Notes that the host talks with the place, and says whether hardly anybody else does. */
+/** Records that the host contacts `place`, and returns whether hardly any other host does. */
 export const isRare = (hosts: Hosts, place: string, host: string): boolean => {
   const few = Math.max(POPULAR_FROM, POPULAR_SHARE * hosts.known.size);
   return noteAudience(hosts, place, host) <= Math.min(few, AUDIENCE_MAX - 1);
 };
 
-/** The first reason stands. */
+/** Marks the host as suspect. Only the first reason is kept. */
 export const suspect = (host: Host, why: Suspicion, atS: number): void => {
   if (host.suspectS > 0) return;
   host.suspectS = atS;

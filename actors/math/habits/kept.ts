@@ -5,10 +5,10 @@
 import { renew } from '#proto/bounded-map.ts';
 
 export type Kept<V> = {
-  /** Both least recently used first. */
+  /** In both maps, the least recently used entry comes first. */
   readonly fresh: Map<string, V>;
   readonly settled: Map<string, V>;
-  /** Of each half. */
+  /** The capacity of each map. */
   readonly sizeMax: number;
 };
 
@@ -25,7 +25,7 @@ export const evict = <V>(map: Map<string, V>, sizeMax: number): [string, V] | un
   return oldest;
 };
 
-/** What was renewed last is the most recent in its half already: in a flood it is the same one each time. */
+/** The last renewed entry is already the most recent in its map. Skipping it saves work in a flood, where one key repeats. */
 const newest: { half: unknown; key: string } = { half: undefined, key: '' };
 
 const renewIn = <V>(half: Map<string, V>, key: string, value: V, sizeMax: number): void => {
@@ -35,7 +35,7 @@ const renewIn = <V>(half: Map<string, V>, key: string, value: V, sizeMax: number
   newest.key = key;
 };
 
-/** What is known under the key, now the most recent; made where nothing is. */
+/** Returns the key's entry, creating it if necessary, and marks it as the most recently used. */
 export const keptAt = <V>(kept: Kept<V>, key: string, make: () => V): V => {
   const settled = kept.settled.get(key);
   if (settled !== undefined) {
@@ -47,7 +47,7 @@ export const keptAt = <V>(kept: Kept<V>, key: string, make: () => V): V => {
   return value;
 };
 
-/** From now on it gives way only to others that came again. */
+/** Promotes the entry, so that only other promoted entries can evict it. */
 export const settleAt = <V>(kept: Kept<V>, key: string): void => {
   const value = kept.fresh.get(key);
   if (value === undefined) return;

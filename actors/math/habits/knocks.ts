@@ -12,15 +12,15 @@ import type { Contact } from './contact.ts';
 import { networkOf } from './home.ts';
 import { areAlike } from './strange-keys.ts';
 
-/** Of one host, the newest last: when it knocked, s, at which network, and how much it brought. */
+/** One short TLS connection: its start time, s, the server's network, and the bytes sent. Lists have the newest last. */
 type Knock = { readonly atS: number; readonly network: string; readonly upBytes: number };
-/** By host; the least recent gives way. */
+/** By host. The least recently seen host is evicted. */
 export type Knocks = Map<string, Knock[]>;
 
 export const KNOCKS = 40;
 const KNOCKS_KEPT = 64;
 const WITHIN_S = 900;
-/** Keys and a question have less, and a file has more. */
+/** A handshake with a plain request is smaller than this range, and a file upload is larger. */
 const BROUGHT_BYTES_MIN = 900;
 const BROUGHT_BYTES_MAX = 4_096;
 const TLS_PORT = 443;
@@ -33,7 +33,7 @@ const isKnock = ({ toPort, clues, doubts, isBegun, upBytes }: Contact): boolean 
   upBytes >= BROUGHT_BYTES_MIN &&
   upBytes <= BROUGHT_BYTES_MAX;
 
-/** The number of networks at which the host has knocked in this way, where they are many. */
+/** Returns the number of networks to which the host sent such a message, if it reaches the limit. */
 export const heedKnock = (
   knocks: Knocks,
   hostsMax: number,
@@ -46,7 +46,7 @@ export const heedKnock = (
   const known = [...before, { atS: beganS, network, upBytes }].slice(-KNOCKS_KEPT);
   renew(knocks, source, known, hostsMax);
   const networks = new Set(known.map((one) => one.network)).size;
-  // Whoever is called twice is no mere name of a list.
+  // Malware that works through a list contacts each site only once.
   const isOnce = networks >= 0.9 * known.length;
   const isSame = networks >= KNOCKS && areAlike(known.map((one) => one.upBytes));
   return isOnce && isSame ? networks : undefined;

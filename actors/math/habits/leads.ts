@@ -10,12 +10,12 @@ import { type Hosts, isRare } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 import { isService, WEB } from './services.ts';
 
-/** One host at one port of another, since it began in words that nobody here knows. */
+/** The totals for one host and one server port, since a connection to it began in an unknown protocol. */
 type Lead = { orders: number; pulses: number; upBytes: number; downBytes: number };
 
 export type Leads = {
   readonly leads: Kept<Lead>;
-  /** By host: whom it talks with in this way. The nodes of a net (P2P) do so with anybody. */
+  /** By host, the peers with which it has such connections. A P2P node has many. */
   readonly partners: Map<string, string[]>;
 };
 export const newLeads = (pairsMax: number): Leads => ({
@@ -25,12 +25,12 @@ export const newLeads = (pairsMax: number): Leads => ({
 const PARTNERS_MAX = 3;
 
 const ORDERS_MIN = 3;
-/** Within a network, and at the ports of the web, servers that keep clients up to date are ordinary; but those say little themselves. */
+/** Servers that push updates are common internally and on web ports, but their clients send little. */
 const ORDERS_USUAL_MIN = 4;
 const TOLD_PER_ASKED = 2;
-/** For each order: what a command has said, and no mere confirmation, as a till gives to its card terminal. */
+/** The minimum response per command. Command output is longer than an acknowledgement, such as a till's to its card terminal. */
 const TOLD_BYTES_MIN = 32;
-/** What a tunnel (VPN) carries is more. */
+/** A VPN tunnel carries more than this. */
 const TOLD_BYTES_MAX = 2e6;
 
 const TCP = 6;
@@ -41,7 +41,7 @@ export type Led = {
   readonly countMin: number;
 };
 
-/** While there is nothing to do, bots of small devices say two bytes a minute, and hear as many. Programs of makers have more to say. */
+/** Idle IoT bots send and receive two bytes a minute. The keep-alives of vendors' software are longer. */
 const PULSES_MIN = 6;
 const PULSE_BYTES_MAX = 6;
 
@@ -51,14 +51,17 @@ const pulsesOf = ({ isBegun, upSegments, upBytes, downBytes }: Contact): number 
   return isTiny && !isBegun && upSegments > 1 ? upSegments : 0;
 };
 
-/** Nobody here knows its words, or they are for a stranger over TLS. Who draws on a screen is told what its user types. */
+/**
+ * Whether the protocol is unknown, or is TLS with an untrusted certificate and no SNI. Clients that identify themselves are exempt:
+ * one that draws on a remote display is sent its user's input, which looks like commands.
+ */
 const isStrange = (contact: Contact): boolean =>
   (isUnheard(contact) && !isOpen(contact)) || has(contact, CLUE.lone, CLUE.nameless);
 
 const leadOf = ({ leads: kept, partners }: Leads, contact: Contact): Lead | undefined => {
   const { source, target, toPort } = contact;
   const isBegun = contact.isBegun && isStrange(contact);
-  // Most hosts have none: as many hosts as leads are remembered, and both are renewed together.
+  // Most hosts have no lead. `partners` shows that cheaply, because it has the same capacity and is renewed with the leads.
   if (!isBegun && !partners.has(source)) return undefined;
   const key = `${source}${target}${toPort}`;
   if (!isBegun) return kept.settled.get(key) ?? kept.fresh.get(key);
@@ -70,7 +73,7 @@ const leadOf = ({ leads: kept, partners }: Leads, contact: Contact): Lead | unde
   return lead;
 };
 
-/** How often the host was told something and answered, where it is led by the one that it has called. */
+/** Returns the number of answered commands or keep-alives, if the contacted server appears to control the host. */
 export const obey = (
   leads: Leads,
   hosts: Hosts,
@@ -80,7 +83,7 @@ export const obey = (
   const { protocol, toPort, wakes, upSegments, upBytes, downBytes } = contact;
   const isWeb = WEB.has(toPort);
   if (protocol !== TCP || isService(toPort)) return undefined;
-  // Over TLS the web is the web.
+  // TLS on a web port is treated as ordinary web traffic.
   if (isWeb && has(contact, CLUE.hello)) return undefined;
   const lead = leadOf(leads, contact);
   if (lead === undefined) return undefined;

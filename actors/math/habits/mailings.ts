@@ -7,13 +7,13 @@ import { DOUBT } from '#proto/doubts.ts';
 import type { Contact } from './contact.ts';
 import { networkOf } from './home.ts';
 
-/** Networks whose servers one host has handed mail to within an hour. */
+/** The networks to which one host has sent mail within an hour. */
 type Mailing = { readonly sinceS: number; readonly servers: string[]; readonly accounts: string[] };
 
-/** By host; the least recent gives way. */
+/** By host. The least recently seen host is evicted. */
 export type Mailings = Map<string, Mailing>;
 
-/** Hosts that fetch mail, wherever from, and when they did so last, s. */
+/** Hosts that fetch mail from any server, each with the time of its last fetch, s. */
 export type Readers = Map<string, number>;
 
 const HOUR_S = 3_600;
@@ -26,10 +26,10 @@ export const heedReader = (readers: Readers, hostsMax: number, contact: Contact)
   if (FETCHES_MAIL.has(contact.toPort)) renew(readers, contact.source, contact.beganS, hostsMax);
 };
 
-/** Whether somebody hands over mail there who has an account. */
+/** Whether the port is for authenticated mail submission. */
 export const isSubmission = (port: number): boolean => SUBMISSION.has(port);
 
-/** The number of servers, where they are many for a host that is none itself. */
+/** Returns the number of networks that got mail, if it is too high for a host that is not a mail server. */
 export const heedMail = (
   mailings: Mailings,
   hostsMax: number,

@@ -9,16 +9,16 @@ import type { Contact } from './contact.ts';
 import { type Host, type Hosts, isRare } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
-/** What one host has asked below one domain within an hour. */
+/** The queries of one host under one domain within an hour. */
 type Asked = {
   sinceS: number;
   questions: number;
-  /** With a name that was new. */
+  /** Queries for names that were not seen recently. */
   newNames: number;
   newBytes: number;
   failed: number;
   unusual: number;
-  /** Payload of questions and answers, as far as the source tells it. */
+  /** The payload of queries and responses, if the source provides it. */
   upBytes: number;
   downBytes: number;
   /** Hashes of the newest names. */
@@ -31,18 +31,18 @@ export const newNames = (pairsMax: number): Names => ({ asked: newKept(pairsMax)
 const HOUR_S = 3_600;
 const HASHES_MAX = 32;
 export const CHANNEL_BYTES = 10_000;
-/** Of questions that clients seldom ask, less is enough. */
+/** The limit is lower if most queries have rare record types. */
 const UNUSUAL_BYTES = 4_000;
 const UNUSUAL_SHARE_MIN = 0.5;
-/** Of a few of those among names that are as long as they can be, as programs ask that wait most of the time. */
+/** The limit for long names with a few rare record types among them, which is typical of a mostly idle tunnel. */
 const MIXED_BYTES = 3_000;
 const MIXED_SHARE_MIN = 0.1;
 const LONG_NAME_BYTES = 50;
-/** Of names so long, which nobody asks for but to say something, less is enough, and several hosts may say it. */
+/** Names of this length serve only to carry data, so the limit is lower and applies even if several hosts use the domain. */
 const LONGEST_NAME_BYTES = 80;
 const LONGEST_BYTES = 4_000;
 const SPEAKERS_MAX = 8;
-/** Guards against malware ask their makers for files and sites by names as long (by the twelve letters that are kept). */
+/** Antivirus products use equally long names to look up files and sites. Only twelve characters of a domain are kept. */
 const GUARDS: ReadonlySet<string> = new Set(
   ['mcafee.com', 'sophosxl.net', 'sophosxl.com', 'trendmicro.com', 'e5.sk', 'cymru.com'].map(
     (domain) => domain.slice(0, 12),
@@ -64,20 +64,20 @@ export type Channel = {
   readonly bytesMin: number;
   readonly questions: number;
   readonly unusualShare: number;
-  /** The answers say nothing: names carry something away, and bring no orders. */
+  /** The responses carry no data, so the channel is exfiltration, not C2. */
   readonly isOneWay: boolean;
-  /** It is the answers that carry something, and these are their bytes. */
+  /** The data is in the responses, and `bytes` counts those. */
   readonly isTold: boolean;
 };
 
-/** An answer repeats the question, and has an address; or the name of whoever has none. */
+/** A response without data repeats the query, and adds an address or, if there is none, the zone's authority record. */
 const ANSWER_PER_QUESTION_MAX = 1.3;
 const NO_ANSWER_PER_QUESTION_MAX = 1.5;
 
 const isOneWay = ({ upBytes, downBytes }: Asked, perQuestionMax: number): boolean =>
   downBytes <= perQuestionMax * upBytes;
 
-/** Scripts and orders come in answers (TXT), piece by piece, each under a name of its own; keys of mail have a few names. */
+/** Scripts and commands arrive in pieces in TXT records, each under its own name. Mail keys (DKIM) use only a few names. */
 const TOLD_NAMES = 20;
 const TOLD_BYTES = 5_000;
 const TOLD_PER_ASKED = 2;
@@ -87,7 +87,7 @@ const isTold = ({ newNames, questions, unusual, upBytes, downBytes }: Asked): bo
   unusual >= UNUSUAL_SHARE_MIN * questions &&
   downBytes >= Math.max(TOLD_BYTES, TOLD_PER_ASKED * upBytes);
 
-/** The channel that the questions of this flow belong to, if they are one. */
+/** Adds the flow's queries, and returns the tunnel that they belong to, if any. */
 export const overhear = (
   { asked: kept }: Names,
   hosts: Hosts,
@@ -149,7 +149,7 @@ const note = (domains: string[], domain: string): void => {
   if (domains.length < 2 * LOST_DOMAINS && !domains.includes(domain)) domains.push(domain);
 };
 
-/** Whether the host looks for somebody under many names that do not exist. */
+/** Detects a host that queries many nonexistent domains, as a DGA does. */
 export const search = ({ sought, answersNames }: Host, contact: Contact): Search | undefined => {
   const { beganS, asks } = contact;
   if (asks === undefined) return undefined;

@@ -10,7 +10,7 @@ import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
-/** What one stranger has got from one store of late, bytes. */
+/** The bytes that one external host has recently exchanged with one data store. */
 type Taking = { sinceS: number; upBytes: number; downBytes: number };
 
 export type Takings = Kept<Taking>;
@@ -21,12 +21,12 @@ const STORES: ReadonlySet<number> = new Set([
   ...[139, 445, 873, 1433, 2049, 3306, 5432, 5984, 6379, 9200, 27017],
 ]);
 const RSYNC = 873;
-/** Programs that work with a database elsewhere get a little at a time. */
+/** The period is short, because applications that use a remote database read only a little at a time. */
 const WITHIN_S = 300;
 export const TAKEN_BYTES = 1e6;
 const TIMES_MORE = 10;
 
-/** The bytes that a stranger has taken, where they are many; he has called a host of the own network. */
+/** For an inbound contact, returns the bytes that the external host has read, if they reach the limit. */
 export const takeAway = (takings: Takings, contact: Contact): number | undefined => {
   const { source, target, to, toPort, clues, doubts, beganS, upBytes, downBytes } = contact;
   if (!STORES.has(toPort) || !isPrivate(to) || !(downBytes > 0)) return undefined;

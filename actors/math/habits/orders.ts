@@ -9,15 +9,15 @@ import { type Contact, has, isOpen } from './contact.ts';
 import { type Hosts, isRare } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
-/** What a host has asked one web server for of late; the newest last. */
+/** A host's recent requests to one web server, newest last. */
 type Talk = {
-  /** Made-up addresses that it brought something to. */
+  /** Hashes of the random-looking paths that the host posted to. */
   readonly madeUp: number[];
   readonly asked: { readonly atS: number; readonly path: number; readonly downBytes: number }[];
-  /** Conversations in which it reported to a page, and in which it looked at anything. */
+  /** The numbers of connections in which the host posted to a script, and in which it fetched anything. */
   reports: number;
   looks: number;
-  /** In a chat: the client asked first what the server can do, as those of people do. */
+  /** The IRC client began with capability negotiation, as people's clients do. */
   isPersons?: boolean;
 };
 
@@ -26,12 +26,12 @@ export const newOrders = (pairsMax: number): Orders => ({ talks: newKept(pairsMa
 
 const SIGNS_MIN = 2;
 const MADE_UP_KEPT = 4;
-/** Where web servers stand; proxies and the own programs of a house have ports of their own. */
+/** The usual HTTP ports, including those of proxies and in-house applications. */
 const WEB_PORTS: ReadonlySet<number> = new Set([
   80, 81, 443, 3000, 3128, 5000, 8000, 8008, 8080, 8081, 8088, 8443, 8888,
 ]);
 
-/** Signs that somebody has made up what the host brings something to. */
+/** The signs that accompany a POST to a random-looking path. */
 export type MadeUp = {
   readonly addresses: number;
   readonly isNumbered: boolean;
@@ -53,17 +53,17 @@ const madeUpOf = (talk: Talk, contact: Contact): MadeUp | undefined => {
 };
 
 const REPORTS_MIN = 4;
-/** ... to a server that has no name, or in plain words at the port of TLS. */
+/** The limit is lower for a server without a name, and for plain HTTP on the TLS port. */
 const REPORTS_ODD_MIN = 2;
 const TLS_PORT = 443;
-/** Whoever fills in forms has seen them, and gets pictures with them. */
+/** A person who submits forms has also fetched them and their images. */
 const LOOKS_PER_REPORT_MAX = 1 / 4;
 
 export type Reports = { readonly reports: number; readonly reportsMin: number };
 
-/** Its reports, where it hardly looks at anything of the server. */
+/** Returns the number of posts if the host fetches hardly anything from the server. */
 const reportsOf = (talk: Talk, contact: Contact): Reports | undefined => {
-  // Who speaks in the clear at the port of TLS wants to pass a firewall, whatever the page is called.
+  // Plain HTTP on the TLS port is meant to bypass a firewall, so the path does not matter.
   const isHidden = has(contact, CLUE.sends) && contact.toPort === TLS_PORT;
   if (has(contact, CLUE.looks)) talk.looks = (talk.looks ?? 0) + 1;
   else if (isHidden || (has(contact, CLUE.reports) && !isOpen(contact)))
@@ -77,7 +77,7 @@ const reportsOf = (talk: Talk, contact: Contact): Reports | undefined => {
 
 const keyOf = ({ source, target, toPort }: Contact): string => `${source}${target}${toPort}`;
 
-/** Whether the host brings something to a page there, and has never looked at any. */
+/** Whether the host posts to a script on a server from which it has never fetched anything. */
 export const isBlindAt = ({ talks }: Orders, contact: Contact): boolean => {
   if (!has(contact, CLUE.reports)) return false;
   const key = keyOf(contact);
@@ -90,13 +90,13 @@ export const SAME_ANSWERS = 12;
 export const PATHS_MIN = 3;
 export const SAME_SHARE_MIN = 0.75;
 const ANSWER_BYTES_MAX = 2_048;
-/** A page fetches its parts within seconds; who waits for orders goes on asking. */
+/** A page loads its resources within seconds, while malware keeps polling for commands. */
 const ASKED_FOR_S = 60;
-/** Whoever looks after a server asks by the clock; who hides does not. */
+/** A monitor polls at exact intervals, while malware that hides does not. */
 const CLOCK_SPREAD_MAX = 0.03;
-/** So many may ask for the same from one address, each by a clock of its own. */
+/** Up to this many monitors behind one address may poll the same path, each with its own timer. */
 const CLOCKS_MAX = 3;
-/** Of so many times each has a next one after the same while, and of so large a share of all; clocks are set anew, too. */
+/** At least this number and this share of the requests must recur after one period. Not all do, because timers get reset. */
 const ROUNDS_MIN = 3;
 const CLOCK_SHARE_MIN = 0.5;
 
@@ -105,7 +105,7 @@ export type SameAnswers = { readonly answers: number; readonly paths: number };
 export const middleOf = (values: readonly number[]): number =>
   values.toSorted((a, b) => a - b)[values.length >> 1] ?? 0;
 
-/** Whether most of the times, which are in their order, come again after the same while. */
+/** Whether most of the sorted times recur after the same period. */
 export const isByTheClock = (times: readonly number[]): boolean => {
   const repeated = (periodS: number): number =>
     times.filter((at) =>
@@ -119,10 +119,10 @@ export const isByTheClock = (times: readonly number[]): boolean => {
 
 type Asked = Talk['asked'][number];
 
-/** Where each page follows the same ones, a monitor goes round; a program that hides draws lots. */
+/** A monitor requests its paths in a fixed order, while malware picks them at random. */
 const ROUND_SHARE_MIN = 0.6;
 
-/** One clock for all pages, which come in no order. */
+/** Whether the requests are periodic, but their paths come in random order. */
 const isByLot = (asked: readonly Asked[]): boolean => {
   if (rhythmOf({ atS: asked.map(({ atS }) => atS) }) === undefined) return false;
   // Neighbours are compared, and not whole rounds, so that a check that failed does not shift the following ones.
@@ -139,7 +139,7 @@ const sameAnswersOf = ({ asked }: Talk, contact: Contact): SameAnswers | undefin
   const { beganS, path, downBytes } = contact;
   if (!has(contact, CLUE.asks) || !contact.isBegun) return undefined;
   asked.push({ atS: beganS, path, downBytes });
-  // Connections whose end the sensor has lost are told minutes later, and alone they would have no rhythm.
+  // A connection whose end the sensor missed is reported minutes late, and would break the rhythm if it stayed out of order.
   asked.sort((a, b) => a.atS - b.atS);
   if (asked.length > ASKED_KEPT) asked.shift();
   if (asked.length < SAME_ANSWERS) return undefined;
@@ -147,7 +147,7 @@ const sameAnswersOf = ({ asked }: Talk, contact: Contact): SameAnswers | undefin
   const same = asked.filter((one) => one.downBytes === usual);
   if (usual > ANSWER_BYTES_MAX || same.length < SAME_SHARE_MIN * asked.length) return undefined;
   if (same.at(-1)!.atS - same[0]!.atS < ASKED_FOR_S) return undefined;
-  // A page counts its visits under an address of its own each time.
+  // Paths that occur only once are ignored, because visit counters use a new path each time.
   const paths = [...Map.groupBy(same, (one) => one.path).values()].filter(
     (times) => times.length > 1,
   );
@@ -173,7 +173,7 @@ const isChatPort = (port: number): boolean =>
 
 const newTalk = (): Talk => ({ madeUp: [], asked: [], reports: 0, looks: 0 });
 
-/** Whether a person sits in this chat; only its first part tells, and it may last for days. */
+/** Whether a person uses this IRC session. The result is kept, because only the first flow shows it and a session can last days. */
 const isPersonsChat = ({ talks }: Orders, contact: Contact): boolean => {
   if (!isChatPort(contact.toPort)) return false;
   const key = keyOf(contact);
@@ -184,7 +184,7 @@ const isPersonsChat = ({ talks }: Orders, contact: Contact): boolean => {
   return talks.settled.get(key)?.isPersons === true;
 };
 
-/** What the conversation shows of somebody who gives the host orders; `isInside`: he would be in the own network. */
+/** Returns the contact's signs of C2, if any. `isInside` means that the server is internal. */
 export const heedOrders = (
   orders: Orders,
   hosts: Hosts,
@@ -199,7 +199,7 @@ export const heedOrders = (
   if (has(contact, CLUE.pushed) && contact.isBegun) return { kind: 'pushed' };
   if (has(contact, CLUE.tells) && !isInside) return { kind: 'tells' };
   if (!has(contact, CLUE.asks)) {
-    // The first words are those of a chat, or of something that nobody knows; clients of people ask first what a server can do.
+    // The connection begins as IRC or in an unknown protocol. People's IRC clients negotiate capabilities first, and are exempt.
     if (has(contact, CLUE.commands, CLUE.unheard) && !isPersons) return { kind: 'herd' };
     if (!has(contact, CLUE.chats)) return undefined;
     const isHerd = (contact.doubts & DOUBT.numbersMachine) !== 0;
@@ -207,7 +207,7 @@ export const heedOrders = (
   }
   const key = keyOf(contact);
   const talk = keptAt(talks, key, newTalk);
-  // Within a network, servers have numbers, odd ports and documents with random names.
+  // Internal servers often have no name, unusual ports, and documents with random names.
   const madeUp = isInside ? undefined : madeUpOf(talk, contact);
   if (madeUp !== undefined) {
     settleAt(talks, key);

@@ -13,13 +13,13 @@ const HOUR_S = 3_600;
 export const PING_BYTES = 4_000;
 const PAIRS_MAX = 1_024;
 const ICMP: ReadonlySet<number> = new Set([1, 58]);
-/** Both ways together have at most twice as much, and a little for what was lost. */
+/** Both directions together carry at most twice the data, with a margin for lost packets. */
 const ECHO_MAX = 2.1;
 const UNUSABLE = FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown;
 
 const { get, size, offset } = FLOW;
 
-/** The bytes that one host has told another in this way, where they are many. */
+/** Returns the bytes that one host has sent to another in changing pings, if they reach the limit. */
 export const hearPings = (pings: Pings, view: DataView, row: number): number | undefined => {
   if (!ICMP.has(get.protocol(view, row)) || (get.marks(view, row) & UNUSABLE) !== 0)
     return undefined;

@@ -11,7 +11,7 @@ const TFTP = 69;
 const UNUSABLE = FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown;
 const { get, address } = FLOW;
 
-/** Whether the flow is the wish to put a file on a server outside. */
+/** Whether the flow is a TFTP write request to an external server. */
 export const isPutOutside = (home: Home, view: DataView, row: number): boolean => {
   if (get.protocol(view, row) !== UDP || get.destinationPort(view, row) !== TFTP) return false;
   if ((get.doubts(view, row) & DOUBT.delivers) === 0) return false;

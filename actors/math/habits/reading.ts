@@ -33,12 +33,12 @@ export const readingOf = ({ flows, columns, isRecorded }: Batch): Reading | unde
   return undefined;
 };
 
-/** Flows that ended so long before the newest are those of another recording. */
+/** A flow that ended this long before the newest one belongs to another recording. */
 const ANOTHER_TIME_S = 3_600;
 
 type Counted = { readonly reading?: Reading; readonly newestS: number };
 
-/** Whether it is a recording of a time that the habits have from a running network, which nobody can read again. */
+/** Whether a recording covers a time for which the habits were learned from live traffic, which cannot be read again. */
 export const isReplay = ({ reading: before, newestS }: Counted, reading: Reading): boolean =>
   before?.isRecorded === false &&
   !before.isFinished &&
@@ -53,7 +53,7 @@ export const relationOf = (counted: Counted, reading: Reading): 'repeats' | 'fol
   // An interrupted recording is read again from its first flow.
   const isSame = first.beganS === before.first.beganS && first.endedS === before.first.endedS;
   if (!before.isFinished && (isSame || !isRecorded)) return 'repeats';
-  // The parts of a table overlap, but are in the order of either time.
+  // The parts of a flow table overlap, but are sorted by either start or end time.
   const isLater = first.beganS > before.first.beganS || first.endedS > before.first.endedS;
   return isLater || first.endedS > newestS ? 'follows' : 'other';
 };

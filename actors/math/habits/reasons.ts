@@ -64,7 +64,7 @@ export const ofSearch = ({ domains, lostShare }: Search): Reasons => [
   reason('lostShare', lostShare, 0),
 ];
 
-/** A sign that was seen; it has no number of its own. */
+/** A sign that is either present or absent, and has no measured value. */
 const sign = (feature: string, isSeen: boolean): Reason[] =>
   isSeen ? [reason(feature, 1, 0)] : [];
 

@@ -6,11 +6,11 @@ import { type Address, isV4 } from '#proto/ip.ts';
 import type { Contact } from './contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
-/** Of the newest parts of one conversation, the longest pause of the one who asks, s. */
+/** By client and resolver, the client's longest pause in each of the newest flows, s. */
 export type Tunnels = { readonly pauses: Kept<number[]> };
 export const newTunnels = (pairsMax: number): Tunnels => ({ pauses: newKept(pairsMax) });
 
-/** Networks (/24) of the resolvers that answer everybody over TLS. */
+/** The /24 networks of public DoH and DoT resolvers. */
 const RESOLVERS: ReadonlySet<number> = new Set(
   [
     ...['1.1.1', '1.0.0', '104.16.248', '104.16.249', '8.8.8', '8.8.4', '9.9.9', '149.112.112'],
@@ -22,14 +22,14 @@ const isResolver = (address: Address): boolean =>
   isV4(address) && RESOLVERS.has((address[12]! << 16) | (address[13]! << 8) | address[14]!);
 
 const TLS_PORTS: ReadonlySet<number> = new Set([443, 853]);
-/** Of a part, which has two minutes at most. */
+/** The minimum per flow, which lasts two minutes at most. */
 const QUESTIONS_MIN = 60;
 const PARTS_KEPT = 6;
 export const STEADY_PARTS = 5;
-/** What a house asks for has longest pauses of its own in each part, which are alike by chance now and then. */
+/** The tolerance is narrow, because the longest pauses in a site's normal queries are sometimes similar by chance. */
 const PAUSE_SPREAD_MAX = 0.03;
 
-/** The number of parts in which the longest pause was the same, where they are enough. */
+/** Returns the number of flows with the same longest pause, if it reaches the limit. */
 export const hearTunnel = ({ pauses }: Tunnels, contact: Contact): number | undefined => {
   const { toPort, upSegments, pauseMaxS, source, target } = contact;
   if (!TLS_PORTS.has(toPort) || upSegments < QUESTIONS_MIN || !(pauseMaxS > 0)) return undefined;

@@ -9,7 +9,7 @@ import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
-/** Servers that one host has asked for one folder within an hour. */
+/** The servers from which one host has requested one path within an hour. */
 type Page = { sinceS: number; servers: string[] };
 
 export type SamePages = { readonly pages: Kept<Page> };
@@ -17,10 +17,10 @@ export const newSamePages = (pairsMax: number): SamePages => ({ pages: newKept(p
 
 const HOUR_S = 3_600;
 const SAME_PAGES = 5;
-/** People fill in the same forms on several sites, too. */
+/** The limit for encoded data is higher, because people also submit the same form on several sites. */
 const SAME_PAGES_CODED = 8;
 
-/** So many are enough where each gets coded bytes for a program of its own, and is never looked at: sites that somebody has taken over. */
+/** The limit for servers that get encoded posts to any script and are never browsed, which suggests compromised sites. */
 const BLIND_REPORTS = 6;
 const ANY_PAGE = 'reports';
 
@@ -37,7 +37,7 @@ const serversOf = (pages: Kept<Page>, key: string, contact: Contact): readonly s
 
 export type SamePage = { readonly servers: number; readonly serversMin: number };
 
-/** The number of servers that the host has asked for this folder, where they are many. */
+/** Returns the number of servers from which the host has requested this path, if it reaches the limit. */
 export const heedPage = ({ pages }: SamePages, contact: Contact): SamePage | undefined => {
   const { source, path, clues, doubts } = contact;
   const isOpaque = (clues & CLUE.opaque) !== 0;
@@ -46,7 +46,7 @@ export const heedPage = ({ pages }: SamePages, contact: Contact): SamePage | und
   const same = serversOf(pages, `${source}${path}`, contact).length;
   const serversMin = isCoded ? SAME_PAGES_CODED : SAME_PAGES;
   if (same >= serversMin) return { servers: same, serversMin };
-  // Advertising in other programs is told in codes, too, but not by false browsers.
+  // In-app advertising also sends encoded data, but does not pretend to be a browser.
   const isFalse = isCoded && (doubts & DOUBT.pretends) !== 0;
   const isBlind = isFalse && (clues & (CLUE.reports | CLUE.looks)) === CLUE.reports;
   if (!isBlind) return undefined;

@@ -1,12 +1,12 @@
 /** Ports on which the server speaks first by design, with the services that use them. */
 import { type Address, isV4 } from '#proto/ip.ts';
 
-/** Where anything passes a firewall: what is no web there may still be a messenger, so more is asked of it. */
+/** Firewalls let these ports through, so messengers use them too. An unknown protocol on them needs more evidence. */
 export const WEB: ReadonlySet<number> = new Set([80, 443, 8080, 8443]);
 
 /**
- * Transfer of files, mail, chats, messages, telephones, databases, games, meetings, speed tests and remote support: their servers ask whether the
- * client is still there, or bring it news.
+ * File transfer, mail, chat, messaging, VoIP, databases, games, conferencing, speed tests and remote support. Their servers send
+ * keep-alives or push updates.
  */
 const SERVICES: ReadonlySet<number> = new Set([
   ...[20, 21, 22, 25, 43, 53, 88, 110, 111, 119, 135, 139, 143, 179, 194, 389, 445],
@@ -17,8 +17,8 @@ const SERVICES: ReadonlySet<number> = new Set([
   ...[5201, 5938, 6379, 6697, 7000, 8883, 9092, 9100, 9418, 11211, 25565, 27017],
 ]);
 /**
- * Chats (IRC), remote support, a network of games, nets in which files are shared (eDonkey, Gnutella, BitTorrent), and the nodes of
- * Bitcoin, Litecoin, Monero and Ethereum.
+ * IRC, remote support, a gaming network, file sharing (eDonkey, Gnutella, BitTorrent), and the nodes of Bitcoin, Litecoin, Monero and
+ * Ethereum.
  */
 const RANGES: readonly (readonly [from: number, to: number])[] = [
   [4_661, 4_672],
@@ -34,11 +34,11 @@ const RANGES: readonly (readonly [from: number, to: number])[] = [
   [30_303, 30_305],
 ];
 
-/** Whether the port is one of these; those of the web are not, since what speaks first there is something else. */
+/** Whether the port belongs to one of these services. Web ports do not, because a web server never speaks first. */
 export const isService = (port: number): boolean =>
   SERVICES.has(port) || RANGES.some(([from, to]) => port >= from && port <= to);
 
-/** Where TLS stands by itself: web, directories, mail, names, chats, messages. */
+/** Ports on which TLS is expected: web, directories, mail, DNS, chat and messaging. */
 const TLS_PORTS: ReadonlySet<number> = new Set([
   ...[443, 465, 563, 587, 636, 853, 989, 990, 992, 993, 994, 995, 1194, 2083, 2087, 2096, 3269],
   ...[3389, 4443, 5061, 5223, 5228, 5349, 5671, 6443, 6514, 6697, 8443, 8883, 9443, 10443],
@@ -46,14 +46,14 @@ const TLS_PORTS: ReadonlySet<number> = new Set([
 
 export const isTlsPort = (port: number): boolean => TLS_PORTS.has(port);
 
-/** Mail, files (FTP), monitors (Zabbix, Nagios) and brokers for sensors (MQTT over TLS), which programs call by the clock wherever there are any. */
+/** Ports that programs routinely poll: mail, FTP, monitoring (Zabbix, Nagios) and MQTT over TLS. */
 const ASKED_BY_THE_CLOCK: ReadonlySet<number> = new Set([
   21, 25, 110, 143, 465, 587, 993, 995, 5666, 8883, 10_050, 10_051,
 ]);
 
 export const isAskedByTheClock = (port: number): boolean => ASKED_BY_THE_CLOCK.has(port);
 
-/** Networks (/16, and which parts of it) of a messenger that speaks a language of its own there, and is called by number: Telegram. */
+/** Telegram's networks, each a /16 with a range of third octets. Its clients connect by IP address in a proprietary protocol. */
 const MESSENGERS: ReadonlyMap<number, readonly [from: number, to: number]> = new Map([
   [(149 << 8) | 154, [160, 175]],
   [(91 << 8) | 108, [4, 59]],

@@ -16,7 +16,7 @@ const HOSTS_MAX = 64;
 const WITHIN_S = 3_600;
 export const HOSTS_MIN = 5;
 
-/** The number of hosts that a suspected one has begun to administer within an hour, where they are many. */
+/** Returns the number of hosts that a suspected host has begun to administer within an hour, if it reaches the limit. */
 export const follow = (host: Host, peer: Host, contact: Contact): number | undefined => {
   if (!ADMINISTRATION.has(contact.toPort) || !contact.isBegun) return undefined;
   const { administers, suspectS } = host;
@@ -26,7 +26,7 @@ export const follow = (host: Host, peer: Host, contact: Contact): number | undef
   }
   renew(administers, contact.target, sinceS, HOSTS_MAX);
   if (suspectS === 0 || sinceS < suspectS) return undefined;
-  // Of so many, nobody can tell any more which are new.
+  // If the list overflowed before the suspicion arose, new hosts cannot be distinguished from evicted ones.
   if (host.overflowS !== undefined && host.overflowS < suspectS) return undefined;
   const fromS = Math.max(suspectS, contact.beganS - WITHIN_S);
   const begun = [...administers.values()].filter((at) => at >= fromS).length;
@@ -35,18 +35,18 @@ export const follow = (host: Host, peer: Host, contact: Contact): number | undef
   return begun;
 };
 
-/** By host: those whose administrative shares it has opened, and since when, s. */
+/** By host, the hosts whose administrative shares it has opened, and when it last did, s. */
 export type Shares = { readonly opened: Kept<Map<string, number>> };
 export const newShares = (hostsMax: number): Shares => ({ opened: newKept(hostsMax) });
 
 export const SHARES_MIN = 8;
 
-/** Whoever has work on a host reads something there; so much comes back of the words of the protocol alone. */
+/** The protocol's overhead alone returns up to this much. Real work on a share reads more. */
 const LOOKED_BYTES = 3_500;
 
 /**
- * The number of hosts whose administrative shares this one has opened within an hour, where they are many: whoever has the password
- * of one host tries at all others whether it fits. Programs that look after many hosts do the same.
+ * Returns the number of hosts whose administrative shares this host opened within an hour, if it reaches the limit. An intruder with
+ * one host's password tries it on all others. Management tools show the same pattern.
  */
 export const openShares = ({ opened }: Shares, contact: Contact): number | undefined => {
   if ((contact.clues & CLUE.adminShare) === 0 || contact.downBytes > LOOKED_BYTES) return undefined;

@@ -10,7 +10,7 @@ import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 import { isByTheClock, middleOf } from './orders.ts';
 import { isService, isTlsPort } from './services.ts';
 
-/** Of one host with one server: when their newest small talks began, s, and the payload of each, bytes. */
+/** The newest short connections from one host to one server: their start times, s, and their payload, bytes. */
 type Series = { calls: number; readonly atS: number[]; readonly bytes: number[] };
 
 export type StrangeKeys = { readonly series: Kept<Series> };
@@ -20,9 +20,9 @@ const SMALL_TALK_BYTES = 16_384;
 const KEPT = 24;
 const CALLS = { oddAndNameless: 3, odd: 4, nameless: 10, usual: 12, inside: 20 } as const;
 const LASTS_S = 30;
-/** Where nothing but the certificate is strange. */
+/** The minimum duration if the certificate is the only suspicious sign. */
 const USUAL_LASTS_S = 600;
-/** Of the sizes, so many are within a tenth of the middle one. */
+/** This share of the sizes must be within 10 % of the median. */
 const SAME_SHARE_MIN = 0.8;
 
 export type Strange = {
@@ -44,7 +44,7 @@ export const areAlike = (sizes: readonly number[]): boolean => {
   return alike.length >= SAME_SHARE_MIN * sizes.length;
 };
 
-/** Whom the host calls in this way, where it has done so often enough; `isInside`: both are of the own network. */
+/** Returns the signs against the server once there are enough such connections. `isInside` means that both ends are internal. */
 export const heedKeys = (
   { series: kept }: StrangeKeys,
   hosts: Hosts,
@@ -54,7 +54,7 @@ export const heedKeys = (
   const { clues, isBegun, toPort, beganS, upBytes, downBytes } = contact;
   const bytes = upBytes + downBytes;
   if ((clues & CLUE.lone) === 0 || !isBegun || bytes > SMALL_TALK_BYTES) return undefined;
-  // Applications call their own mail servers and directories like that.
+  // Applications connect to internal mail and directory servers in this way.
   if (isInside && isService(toPort)) return undefined;
   const key = `${contact.source}${contact.target}`;
   const series = keptAt(kept, key, () => ({ calls: 0, atS: [], bytes: [] }));
@@ -69,7 +69,7 @@ export const heedKeys = (
   const lastsS = Math.max(...series.atS) - Math.min(...series.atS);
   const lastsMinS = isOddPort || isNameless ? LASTS_S : USUAL_LASTS_S;
   if (lastsS < lastsMinS || !areAlike(series.bytes)) return undefined;
-  // Whoever looks after a server of his own network asks by the clock.
+  // Monitors poll internal servers at exact intervals.
   if (isInside && isByTheClock(series.atS)) return undefined;
   return { calls: series.calls, callsMin, isNameless, isOddPort };
 };

@@ -9,11 +9,11 @@ import { isAttempt } from './attempts.ts';
 import { goesOut, type Home, networkOf } from './home.ts';
 import type { Hosts } from './hosts.ts';
 
-/** SSH, Telnet, SMB, SQL Server, remote desktop, Android and routers' own management. */
+/** SSH, Telnet, SMB, SQL Server, RDP, Android debugging (ADB) and router management (TR-069). */
 const PORTS: ReadonlySet<number> = new Set([22, 23, 445, 1433, 2222, 2323, 3389, 5555, 7547]);
-/** SQL Server over UDP, which a single datagram has taken over. */
+/** SQL Server's UDP port, which the Slammer worm exploits with a single datagram. */
 const DATAGRAM_PORTS: ReadonlySet<number> = new Set([1434]);
-/** Networks outside that a host has tried in vain within some minutes; the least recent host gives way. */
+/** By host, the external networks that it failed to reach within ten minutes. The least recently seen host is evicted. */
 export type Strangers = Map<string, { readonly sinceS: number; readonly networks: string[] }>;
 
 const TCP = 6;
@@ -22,7 +22,7 @@ const WITHIN_S = 600;
 export const STRANGE_NETWORKS = 16;
 const { get, address } = FLOW;
 
-/** The number of strange networks that the host has tried in vain, where they are many. */
+/** Returns the number of external networks that the host has probed without a response, if it reaches the limit. */
 export const seek = (
   strangers: Strangers,
   home: Home,

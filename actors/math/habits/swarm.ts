@@ -15,18 +15,18 @@ type Swarm = {
   readonly sinceS: number;
   readonly peers: string[];
   silent: number;
-  /** It has shown since that it shares files. */
+  /** The host has used a file-sharing protocol since `sinceS`. */
   isSharer: boolean;
 };
 
-/** By host; the least recent gives way. */
+/** By host. The least recently seen host is evicted. */
 export type Swarms = Map<string, Swarm>;
 
 const UDP = 17;
 const HOUR_S = 3_600;
 export const SWARM_PEERS = 40;
 const SILENT_SHARE_MIN = 0.4;
-/** Of one flow; who plays or telephones has more to say. */
+/** The maximum per flow. Games and voice calls send more. */
 const BYTES_MAX = 4_096;
 const { get, address, size, offset } = FLOW;
 
@@ -38,7 +38,7 @@ const isAsking = (view: DataView, row: number): boolean => {
   return !isService(get.destinationPort(view, row)) && !isService(get.sourcePort(view, row));
 };
 
-/** The number of strangers that the host has asked, where they are many and a good part is silent. */
+/** Returns the number of external peers that the host contacted, if it reaches the limit and enough of them are silent. */
 export const swarm = (
   swarms: Swarms,
   home: Home,

@@ -20,11 +20,11 @@ type Load = {
   doubts: number;
   clues: number;
   isOddPort: boolean;
-  /** It is a share, which nobody has on the Internet on purpose. */
+  /** The destination is a file share, which is not normally exposed to the Internet. */
   isShare: boolean;
-  /** It goes to a port of the web. */
+  /** The destination is a web port. */
   isWeb: boolean;
-  /** It goes to a page that a program makes, at a server of which nothing was ever looked at. */
+  /** The data is posted to a script on a server from which nothing was ever fetched. */
   isBlind: boolean;
 };
 
@@ -32,7 +32,7 @@ export type Thefts = {
   readonly loads: Kept<Load>;
   /** What each host has fetched from the shares of others within an hour, bytes. */
   readonly gathered: Map<string, { readonly sinceS: number; bytes: number }>;
-  /** Hosts that have looked at a page of a place where anybody may leave files, as people do before they leave some; when, s. */
+  /** When each host last loaded a page of a public drop site, s. People do that before they upload. */
   readonly lookers: Map<string, number>;
 };
 export const newThefts = (pairsMax: number): Thefts => ({
@@ -45,18 +45,18 @@ export const THEFT_POINTS = 6;
 const HOUR_S = 3_600;
 const MUCH_BYTES = 1e6;
 const TIMES_MORE = 10;
-/** Where the way alone is odd: texts left at a drop place, and data put into questions, of which each is answered. */
+/** The limits are lower if the channel itself is suspicious: a drop site, or data in URLs, where each request gets a response. */
 const ODD_WAY_BYTES = 200_000;
 const ODD_WAY_TIMES_MORE = 5;
-/** Of what leaves, so much was fetched within the own network before; and so much, where it is the same that leaves. */
+/** Internal reads count from GATHERED_SHARE of the upload's size. From SAME_SHARE, they are taken to be the uploaded data. */
 const GATHERED_SHARE = 1 / 10;
 const SAME_SHARE = 1 / 2;
-/** Of Windows (SMB), of Unix (NFS), and what copies folders in the clear (rsync). */
+/** SMB, rsync and NFS. */
 const SHARES: ReadonlySet<number> = new Set([139, 445, 873, 2049]);
 const HOSTS_MAX = 256;
 const UNNAMED = CLUE.numbered | CLUE.nameless;
 
-/** Hears what a host fetches within its own network. */
+/** Records how much a host reads from internal shares. */
 export const gather = ({ gathered }: Thefts, contact: Contact): void => {
   const { source, toPort, beganS, downBytes } = contact;
   if (!SHARES.has(toPort) || !(downBytes > 0)) return;
@@ -70,20 +70,20 @@ export const gather = ({ gathered }: Thefts, contact: Contact): void => {
 const BY_TOOL = DOUBT.tool | DOUBT.anybodys;
 const PAGE_BYTES = 30_000;
 
-/** A line of the web or of TLS carries an archive, or anything to which not a word is answered, and nothing that speaks to a server. */
+/** Whether a web port carries raw data without HTTP or TLS: an archive, or any data that gets no response. */
 const isBare = ({ doubts, clues, isWeb, downBytes }: Load): boolean =>
   isWeb &&
   ((doubts & DOUBT.archive) !== 0 || downBytes === 0) &&
   (clues & (CLUE.unheard | CLUE.hello | CLUE.asks)) === CLUE.unheard;
 
-/** Programs that report their crashes do not say that they are browsers. */
+/** Crash reporters also upload archives, but do not claim to be browsers. */
 const BLINDLY = DOUBT.archive | DOUBT.pretends;
 
-/** Stores of files have names, and programs that keep something there say their own. */
+/** Legitimate storage services have names, and their clients identify themselves. */
 const isPutByNumber = ({ doubts, clues }: Load): boolean =>
   (doubts & (DOUBT.puts | DOUBT.stated)) === DOUBT.puts && (clues & CLUE.numbered) !== 0;
 
-/** A program does not tell a server with a number whom it wants over TLS, or on the web who it is. */
+/** Whether a program connects by IP address, and sends no server name (TLS) or no user agent (HTTP). */
 const isUnsaid = ({ doubts, clues }: Load): boolean => {
   const isTool = (doubts & (DOUBT.tool | DOUBT.blunt)) !== 0;
   const isNameless = (clues & CLUE.nameless) !== 0 && (doubts & DOUBT.unnamed) !== 0;
@@ -105,7 +105,7 @@ const pointsOf = (load: Load, gathered: number): Point[] => {
     ...pointsIf((doubts & DOUBT.archive) !== 0, 'archive', 1),
     ...pointsIf(isOddPort, 'oddPort', 1),
     ...pointsIf((doubts & DOUBT.dropPlace) !== 0, 'dropPlace', 2),
-    // Who takes what he has himself drops it with a browser, and needs an account.
+    // People upload their own files with a browser, to sites that need an account.
     ...pointsIf((doubts & DOUBT.dropPlace) !== 0 && (doubts & BY_TOOL) !== 0, 'byTool', 1),
     ...pointsIf(gathered >= GATHERED_SHARE * upBytes, 'gathered', 2),
     ...pointsIf((doubts & DOUBT.shell) !== 0, 'throughShell', 1),
@@ -120,7 +120,7 @@ const pointsOf = (load: Load, gathered: number): Point[] => {
   ];
 };
 
-/** Backups and releases go to servers that have a name, whatever else speaks against them. */
+/** One of these signs is required, because backups and releases to named servers can collect the other points. */
 const STRANGE: ReadonlySet<string> = new Set([
   ...['unnamed', 'lone', 'dropPlace', 'shareOutside', 'inQuestions', 'toItself', 'sealed'],
   ...['bare', 'blindly', 'loot'],
@@ -135,17 +135,17 @@ const isMuch = ({ upBytes, downBytes, doubts }: Load): boolean => {
   return upBytes >= bytesMin && upBytes >= times * downBytes;
 };
 
-/** What was fetched from a share leaves at once, and no browser sends it, as people do. */
+/** Whether data that was read from a share is uploaded by a program. People would use a browser. */
 const isPassedOn = ({ upBytes, clues, doubts }: Load, gathered: number): boolean =>
   gathered >= SAME_SHARE * upBytes && ((clues & CLUE.hello) === 0 || (doubts & DOUBT.tool) !== 0);
 
 const ASKED_MIN = 5;
 
-/** Where loot is left, the next order is asked for by the clock: bots of chats are led in this way. */
+/** Whether the host also polls the drop site at fixed intervals, as malware does that is controlled through a chat bot. */
 export const isInbox = (theft: readonly Point[], { beats }: Contact): boolean =>
   beats >= ASKED_MIN && theft.some(({ name }) => name === 'dropPlace');
 
-/** What speaks for a theft, where it is enough; the host has called somebody outside. */
+/** For an outbound contact, returns the points for exfiltration if they reach the limit. */
 export const carryOff = (
   { loads, gathered, lookers }: Thefts,
   hosts: Hosts,
@@ -157,7 +157,7 @@ export const carryOff = (
   if ((doubts & DOUBT.dropPlace) !== 0 && downBytes >= PAGE_BYTES) {
     renew(lookers, source, beganS, HOSTS_MAX);
   }
-  // Files have a connection of their own, beside the one that names them.
+  // An FTP control connection counts too, because it names the files that the data connection carries.
   if (!(upBytes > downBytes) && (doubts & DOUBT.delivers) === 0) return undefined;
   const key = `${source}${target}`;
   const load = keptAt(loads, key, () => ({
@@ -169,7 +169,7 @@ export const carryOff = (
   }
   load.upBytes += upBytes;
   load.downBytes += downBytes;
-  // Where the capture does not tell who is at work, a page that nobody has looked at does.
+  // If the capture does not identify the client, it counts as a tool unless the host has loaded a page of a drop site.
   const isUnseen = (doubts & DOUBT.halfHello) !== 0 && !lookers.has(source);
   load.doubts |= doubts | (isUnseen ? DOUBT.tool : 0);
   load.clues |= clues;

@@ -4,7 +4,7 @@ import { upgradeCustoms } from '../forest/customs.ts';
 import { newClock } from './clock.ts';
 import { type Habits, newHabits } from './habits.ts';
 
-/** What they lack is begun empty. A table that is added within one kind of habit needs a line here. */
+/** Missing fields start empty. A table that is added inside an existing kind of habit needs a line here. */
 export const upgraded = (config: MathConfig, saved: Habits): Habits => {
   const empty = newHabits(config);
   const habits = {

@@ -9,7 +9,7 @@ import { networkOf } from './home.ts';
 import { type Host, type Hosts, isRare } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
-/** Payload between a host and a network outside, in the hour that goes on and the one before it. */
+/** The payload between a host and an external network, in the current and the previous hour. */
 type Exchange = { hour: number; up: number; down: number; upBefore: number; downBefore: number };
 
 export type Uploads = { readonly exchanges: Kept<Exchange> };
@@ -17,14 +17,14 @@ export const newUploads = (pairsMax: number): Uploads => ({ exchanges: newKept(p
 
 const HOUR_S = 3_600;
 const JUDGED_AFTER_S = 24 * HOUR_S;
-/** Of the largest hour this is left after each further one: half after six days, so that weekly backups are known. */
+/** The largest hourly upload decays by this factor each hour. It halves in six days, so weekly backups are remembered. */
 const FADING = 0.995;
-/** Times the largest hour of the past; times what came back. */
+/** An upload must be these multiples of the host's largest earlier hour, and of the bytes received. */
 export const PAST_TIMES = 5;
 export const DIRECTION_TIMES = 4;
 const REMEMBERED_BYTES = 1e6;
 
-/** The hour before counts as a whole, so that an upload that spans both is one. */
+/** The whole previous hour is kept, so that an upload that spans two hours counts as one. */
 const turnTo = (exchange: Exchange, hour: number): void => {
   if (hour <= exchange.hour) return;
   const isNext = hour === exchange.hour + 1;
@@ -34,7 +34,7 @@ const turnTo = (exchange: Exchange, hour: number): void => {
   exchange.hour = hour;
 };
 
-/** The two newest hours are not past yet: an upload is not excused by itself. */
+/** The two newest hours are kept out of the history, so that an upload does not raise its own limit. */
 const pass = (host: Host, hour: number): void => {
   const hours = hour - host.hour;
   if (hours <= 0) return;

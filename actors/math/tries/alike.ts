@@ -13,17 +13,17 @@ import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 type Series = {
   sinceS: number;
   lastS: number;
-  /** Those whose answers were as long as `downBytes`, and the others. */
+  /** The numbers of sessions whose sizes match `downBytes` and `upBytes`, and of other sessions. */
   alike: number;
   others: number;
   downBytes: number;
   upBytes: number;
-  /** Different lengths of what the client said, up to LENGTHS_MIN. */
+  /** The distinct sizes that the client sent, at most LENGTHS_MIN of them. */
   readonly lengths: number[];
   slow: number;
-  /** Length of all of them together, s. */
+  /** The total duration of the matching sessions, s. */
   busyS: number;
-  /** Mean time between two beginnings and how far it is from that, s. */
+  /** The mean interval between session starts, and its mean deviation, s. */
   gapS: number;
   spreadS: number;
   /** Mean length of a session, s. */
@@ -43,26 +43,26 @@ const ALIKE_SHARE_MIN = 0.9;
 const LENGTHS_MIN = 4;
 
 /**
- * Where people log in, and stay: mail boxes, files, directories, desktops, and the management of routers and servers. What is said
- * in plain text at such a port is heard as a refusal.
+ * Ports on which people log in for long sessions: mailboxes, files, directories, remote desktops, and router and server management.
+ * Rejections in plain text are recognised directly.
  */
 const MAIL: ReadonlySet<number> = new Set([465, 993, 995]);
 const LOGINS: ReadonlySet<number> = new Set([
   ...[...MAIL, 990, 992, 2083, 3389, 5900, 2087, 4899, 5631, 5986, 6129, 8291, 8728, 8729, 10_000],
 ]);
-/** ... and where a session begins in plain text, and goes on over TLS. */
+/** Login ports on which a session begins in plain text and is upgraded to TLS. */
 const UPGRADED: ReadonlySet<number> = new Set([21, 110, 143]);
 export const LOGIN_PORTS: readonly number[] = [...LOGINS, ...UPGRADED];
 export const ALIKE_LOGINS = 40;
-/** Programs ask web servers for the same again and again, too, and hardly any stranger speaks a language of his own. */
+/** The limit is higher for TLS on other ports, because programs repeat web requests too. Unknown inbound protocols are rare. */
 export const ALIKE_ELSEWHERE = 100;
 export const ALIKE_UNHEARD = 40;
-/** A mail server lets those wait whom it refuses; who looks into an empty box has as short an answer, and sooner. */
+/** A mail server delays rejections. A check of an empty mailbox gets an equally short response, but sooner. */
 const REFUSED_AFTER_S = 1.8;
-/** Who guesses does little else, while devices and shops report when there is something to tell. */
+/** A guesser is connected for much of the time, while devices and shops connect only when they have something to report. */
 const BUSY_SHARE_MIN = 0.25;
 
-/** What looks whether a service is up comes back as a clock does, and waits in between; whoever guesses tries the next one at once. */
+/** A health check is periodic and waits between sessions, while a guesser tries the next password at once. */
 const CLOCK_GAP_MIN_S = 0.9;
 const CLOCK_SPREAD_MAX = 0.12;
 const isByClock = ({ gapS, spreadS, lastingS }: Series): boolean =>
@@ -86,7 +86,7 @@ const add = (series: Series, { beganS, endedS, upBytes, downBytes }: Contact): v
     Math.abs(upBytes - series.upBytes) <= UP_DIFFERS_MAX;
   if (!isAlike) {
     series.others += 1;
-    // The first one may have been the odd one.
+    // The first session may have been the outlier, so the series restarts when most sessions differ from it.
     if (series.others <= series.alike) return;
     Object.assign(series, { alike: 1, others: 0, downBytes, upBytes, slow: 0, busyS: 0 });
     series.lengths.length = 0;
@@ -109,8 +109,8 @@ const isShort = ({ beganS, endedS, upBytes, downBytes, isBegun }: Contact): bool
 export type Repeated = { readonly sessions: number; readonly sessionsMin: number };
 
 /**
- * How many sessions as short as this one, and with the same answer, the client has had with this service, where they are too many.
- * `isStranger`: it is somebody from outside.
+ * Returns the number of the client's short sessions of the same size with this service, if it reaches the limit. `isStranger` means
+ * that the client is external.
  */
 export const repeat = (
   { series: kept }: Alike,
@@ -120,7 +120,7 @@ export const repeat = (
   const { source, target, toPort } = contact;
   const isHidden = has(contact, CLUE.hello);
   const isLogin = LOGINS.has(toPort) || (isHidden && UPGRADED.has(toPort));
-  // What strangers say in no protocol that is known here is as good as hidden.
+  // An unknown protocol from an external client is treated like an encrypted one.
   if (!isLogin && !(isStranger && (isHidden || has(contact, CLUE.unheard)))) return undefined;
   if (has(contact, CLUE.asks) || !isShort(contact)) return undefined;
   const key = `${source}${target}${toPort}`;

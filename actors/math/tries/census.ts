@@ -6,7 +6,7 @@ import { renew } from '#proto/bounded-map.ts';
 import type { Contact } from '../habits/contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 
-/** What a host was told by directories, and the hosts that it has asked since then for what they share. */
+/** The bytes that a host has read from directory servers, and the hosts that it has since contacted over SMB. */
 type Stock = { sinceS: number; toldBytes: number; readonly asked: Map<string, number> };
 
 export type Census = { readonly stocks: Kept<Stock> };
@@ -16,16 +16,16 @@ const WITHIN_S = 1_800;
 const DIRECTORY: ReadonlySet<number> = new Set([389, 636, 3268, 3269, 9389]);
 const SHARES: ReadonlySet<number> = new Set([139, 445]);
 export const CENSUS_PORTS: readonly number[] = [...DIRECTORY, ...SHARES];
-/** A login reads a few KB of it. */
+/** A normal login reads only a few KB from the directory. */
 const TOLD_BYTES_MIN = 200_000;
-/** Who only asks what there is loads no files. */
+/** Enumeration transfers no files, so its connections are small. */
 const ASKED_BYTES_MAX = 20_000;
 export const CENSUS_HOSTS = 12;
 const HOSTS_KEPT = 64;
 
 const isRecent = (thenS: number, atS: number): boolean => Math.abs(atS - thenS) <= WITHIN_S;
 
-/** How many hosts were asked after their directory had been read, where they are many. */
+/** Returns the number of hosts that were contacted after a large directory read, if it reaches the limit. */
 export const takeStock = ({ stocks }: Census, contact: Contact): number | undefined => {
   const { source, target, toPort, beganS, upBytes, downBytes } = contact;
   if (DIRECTORY.has(toPort)) {

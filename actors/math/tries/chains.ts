@@ -4,7 +4,7 @@
  */
 import type { Contact } from '../habits/contact.ts';
 
-/** Somebody is logged in to `target` from `source`, s. */
+/** A login session from `source` to `target`. Times are in seconds. */
 type Session = {
   readonly source: string;
   readonly target: string;
@@ -16,25 +16,25 @@ type Session = {
 /** The newest last. */
 export type Chains = Session[];
 
-/** SSH, Telnet, remote desktops, and the remote management of Windows. */
+/** SSH, Telnet, RDP, VNC and WinRM. */
 const PORTS: ReadonlySet<number> = new Set([22, 23, 3389, 5900, 5985, 5986]);
 export const SESSION_PORTS: readonly number[] = [...PORTS];
 const SESSIONS_KEPT = 64;
-/** Somebody is at work there, and no program that brings or fetches something. */
+/** These minimums distinguish an interactive session from an automated transfer. */
 const LASTING_MIN_S = 5;
 const SEGMENTS_MIN = 12;
-/** Exporters may repeat the SYN in each piece of a connection, but those follow each other sooner. */
+/** A SYN after this pause means that the port was reused. Exporters may repeat the SYN in each record, but at shorter intervals. */
 const REUSED_AFTER_S = 3_600;
 export const CHAIN_LOGINS = 3;
 
-/** `next` was begun on the machine to which `before` leads, while that lasted. */
+/** Whether `next` was opened from the target of `before` while `before` was active. */
 const leadsTo = (before: Session, next: Session): boolean =>
   before.target === next.source &&
   before.source !== next.target &&
   before.beganS < next.beganS &&
   before.endedS > next.beganS;
 
-/** Logins in the longest row that begins or ends with `session`, up to `left` more. */
+/** The length of the longest chain that begins or ends with `session`, following at most `left` further logins. */
 const lengthFrom = (
   chains: Chains,
   session: Session,
@@ -67,7 +67,7 @@ const add = (chains: Chains, contact: Contact): Session => {
   return session;
 };
 
-/** How many logins lead from one machine to the next, where they are many. The last ones may have ended first. */
+/** Returns the length of the login chain, if it reaches the limit. Later sessions of a chain may end first. */
 export const goThrough = (chains: Chains, contact: Contact): number | undefined => {
   const { toPort, beganS, endedS, upSegments } = contact;
   if (!PORTS.has(toPort) || endedS - beganS < LASTING_MIN_S || upSegments < SEGMENTS_MIN) {

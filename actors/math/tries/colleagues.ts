@@ -10,7 +10,7 @@ export type Colleagues = Map<string, Refusals>;
 const WITHIN_S = 600;
 export const PERSISTENT_LOGINS = 50;
 
-/** The number of logins that this host was refused within ten minutes, up to the window in `row`, where they are many. */
+/** Adds the window in `row`, and returns the host's failed logins within ten minutes if they reach the limit. */
 export const persist = (
   colleagues: Colleagues,
   view: DataView,

@@ -8,7 +8,7 @@ import type { Contact } from '../habits/contact.ts';
 import type { Home } from '../habits/home.ts';
 
 export type Domain = {
-  /** By host, when its newest questions were answered, s; negative where not by a ticket. */
+  /** By host, the times of its newest Kerberos responses, s. The time is negated if the response was not a ticket. */
   readonly tickets: Map<string, number[]>;
 };
 export const newDomain = (): Domain => ({ tickets: new Map() });
@@ -19,10 +19,10 @@ const OF_CONTROLLERS: ReadonlySet<number> = new Set([KERBEROS, 389, 464, 3268]);
 
 export const DOMAIN_PORTS: readonly number[] = [...OF_CONTROLLERS];
 
-/** Who only has names translated gets less. */
+/** A client that only translates names receives less than this. */
 export const COPIED_BYTES = 20_000;
 
-/** Payload that the host has copied of a directory, though nobody asks it for one, bytes. */
+/** Returns the bytes of directory replication that a host has received although it is not a domain controller. */
 export const copyDirectory = (
   { controllers }: Home,
   { source, target, toPort, doubts, downBytes }: Contact,
@@ -35,13 +35,13 @@ export const copyDirectory = (
 
 const WITHIN_S = 10;
 export const TICKETS = 30;
-/** An error is shorter than a ticket. Whoever logs in gets one first, since he has to prove himself (RFC 4120, 3.1.1). */
+/** An error is shorter than a ticket. A login first gets an error that demands pre-authentication (RFC 4120, 3.1.1). */
 const TICKET_BYTES_MIN = 700;
 const TICKETS_PER_ERROR = 8;
-/** Of one host; the oldest gives way. Each question looks at all of them. */
+/** The responses kept per host; the oldest is evicted. Each request scans all of them. */
 const QUESTIONS_MAX = 256;
 
-/** How many tickets the host was given within ten seconds, where they are many. */
+/** Returns the number of tickets that the host obtained within ten seconds, if it reaches the limit. */
 export const collectTickets = (
   { tickets }: Domain,
   { source, toPort, endedS, downBytes }: Contact,

@@ -8,7 +8,7 @@ import { isPrivateAt } from '#proto/private-networks.ts';
 import { isAttempt } from '../habits/attempts.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 
-/** What one host has asked of another within an hour, and the ports that it keeps trying in vain since the hour before. */
+/** The ports that one host has tried on another within an hour. `before` has the ports that failed in the previous hour. */
 type Asked = {
   sinceS: number;
   failed: number[];
@@ -24,9 +24,9 @@ const HOUR_S = 3_600;
 const PAUSE_MAX_S = 400;
 export const PORTS_IN_VAIN = 15;
 const PORTS_KEPT = 64;
-/** Above, connections for files and calls go to ports that were agreed upon, which a firewall may not know. */
+/** Higher ports are negotiated for file transfers and calls, and may fail only because a firewall does not know them. */
 const PORT_MAX = 10_000;
-/** Programs that look for their server at several ports know a few of them. */
+/** A program that looks for its server on several ports succeeds on some of them. */
 const SERVED_SHARE_MAX = 0.5;
 
 const TCP = 6;
@@ -34,7 +34,7 @@ const UNUSABLE =
   FLOW_MARK.addressUnknown | FLOW_MARK.timeUnknown | FLOW_MARK.oneWay | FLOW_MARK.excerpt;
 const { get, size, offset } = FLOW;
 
-/** The number of ports that the host has tried in vain at this other one within an hour, where they are many. */
+/** Returns the number of ports that the source failed to reach on this target within an hour, if it reaches the limit. */
 export const tryPort = (
   { pairs }: InVain,
   view: DataView,
@@ -46,7 +46,7 @@ export const tryPort = (
   if ((get.marks(view, row) & UNUSABLE) !== 0 || !isAttempt(view, row, vectors)) return undefined;
   const isServed = flowHandshake(view, row) === 'complete';
   const key = pairDigitsAt(view, row * size + offset.source);
-  // Most hosts ask for nothing in vain.
+  // Most pairs of hosts have no failures, and need no entry.
   if (isServed && !pairs.settled.has(key) && !pairs.fresh.has(key)) return undefined;
   const atS = get.firstUs(view, row) / 1e6;
   const asked = keptAt(
@@ -68,7 +68,7 @@ export const tryPort = (
   // An internal monitor keeps trying the same dead ports, which tells it nothing new.
   const isInside = isPrivateAt(view, row * size + offset.source);
   if (isInside && !isNew) return undefined;
-  // A service that is away for a while is served at other times.
+  // A port that also accepted a connection does not count, because its service was only down for a while.
   const failed = asked.failed.filter(
     (one) => !asked.served.includes(one) && !(isInside && asked.before.includes(one)),
   ).length;

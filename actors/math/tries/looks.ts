@@ -8,7 +8,7 @@ import { isWithin } from '../habits/clock.ts';
 import type { Contact } from '../habits/contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 
-/** By stranger and port: when each host was looked at last, s. */
+/** By external source and port, when each host was last probed, s. */
 export type Looks = { readonly seen: Kept<Map<string, number>> };
 export const newLooks = (pairsMax: number): Looks => ({ seen: newKept(pairsMax) });
 
@@ -22,7 +22,7 @@ const PORTS: ReadonlySet<number> = new Set([
   ...[5555, 5900, 5984, 6379, 7547, 8291, 8728, 9100, 9200, 11_211, 20_000, 27_017, 44_818],
 ]);
 
-/** How many hosts the stranger has looked at within ten minutes, where they are many. */
+/** Returns the number of hosts that the external source has probed within ten minutes, if it reaches the limit. */
 export const look = ({ seen }: Looks, contact: Contact): number | undefined => {
   const { source, target, toPort, beganS, upBytes } = contact;
   if (!PORTS.has(toPort) || upBytes > SAID_BYTES_MAX) return undefined;

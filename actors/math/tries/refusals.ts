@@ -6,7 +6,7 @@ import { digitsAt } from '#proto/known-addresses.ts';
 import { FORGETFUL_PORTS } from '#proto/service-ports.ts';
 
 export type Refusals = {
-  /** When counting began, and up to when it has come. */
+  /** The times of the first and the latest counted window. */
   readonly sinceS: number;
   lastS: number;
   refused: number;
@@ -16,15 +16,15 @@ export type Refusals = {
 const MINUTE_S = 60;
 const { get, size, offset } = WINDOW;
 
-/** Each login is in the windows of a whole minute, and counts by the share of it that has passed since the last one. */
+/** Windows overlap, so a window's logins are weighted by the fraction of a minute since the previous window. */
 const newSince = (view: DataView, row: number, lastS: number): number => {
   const passedS = Math.min(MINUTE_S, Math.max(0, get.lastMs(view, row) / 1000 - lastS));
   return (get.authSessions(view, row) * passedS) / MINUTE_S;
 };
 
 /**
- * Adds the window in `row` to what is known of its address; `begin` makes that anew at another port, and after `withinS`.
- * Undefined where the window tells nothing of logins: others than those of a minute overlap.
+ * Adds the window in `row` to the count for its address. `begin` starts a new count if the port changes or `withinS` has passed.
+ * Returns undefined for FORGETFUL_PORTS, and for windows shorter than a minute, which would count logins twice.
  */
 export const addRefusals = <R extends Refusals>(
   known: Map<string, R>,

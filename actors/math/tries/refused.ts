@@ -7,7 +7,7 @@ import { isPrivateAt } from '#proto/private-networks.ts';
 import type { Contact } from '../habits/contact.ts';
 import { addRefusals, type Refusals } from './refusals.ts';
 
-/** Of one server: logins refused within an hour, up to the newest window, and the strangers who have called that port. */
+/** The logins that one server rejected within an hour, and the external hosts that connected to that port. */
 type Besieged = Refusals & { readonly callers: Set<string>; sessions: number };
 
 export type Refused = Map<string, Besieged>;
@@ -18,7 +18,7 @@ export const HERD_MIN = 30;
 const CALLERS_KEPT = 256;
 const REFUSED_SHARE_MIN = 0.7;
 
-/** Notes that a stranger has called a server where logins are refused. */
+/** Records an external connection to a server that is rejecting logins. */
 export const callLogin = (refused: Refused, { source, target, toPort, endedS }: Contact): void => {
   const besieged = refused.get(target);
   if (besieged === undefined || besieged.port !== toPort) return;
@@ -31,7 +31,7 @@ const { get, size, offset } = WINDOW;
 
 export type Herd = { readonly logins: number; readonly callers: number };
 
-/** What the window in `row` of a server adds; the logins of an hour, where they are those of a herd. */
+/** Adds the server window in `row`, and returns the counts for the hour if they indicate distributed guessing. */
 export const besiege = (
   refused: Refused,
   view: DataView,
@@ -48,6 +48,6 @@ export const besiege = (
   const callers = besieged.callers.size;
   if (logins < HERD_LOGINS || callers < HERD_MIN) return undefined;
   if (logins < REFUSED_SHARE_MIN * besieged.sessions) return undefined;
-  // One of them alone has a name of his own.
+  // If the busiest client is internal, it is left to the detectors that name a single source.
   return isPrivateAt(view, row * size + offset.topPeer) ? undefined : { logins, callers };
 };

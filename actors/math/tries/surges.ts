@@ -16,7 +16,7 @@ const { get, address, size, offset } = WINDOW;
 type Symptom = {
   readonly threat: Accusation['threat'];
   readonly feature: string;
-  /** How many a window of a minute has. */
+  /** Counts the symptom in a window of one minute. */
   readonly countOf: (view: DataView, row: number) => number;
   /** One client counts no more than this. One that has more is left to the rules, which name it. */
   readonly perClientMax: number;
@@ -68,7 +68,7 @@ type Level = {
   current: number;
   previous: number;
   usual: number;
-  /** When it was last below its limit. */
+  /** When the count was last below its limit. */
   calmMs: number;
   /** By client, the part of the server's count that is left out. */
   readonly surpluses: Map<string, { readonly count: number; readonly atMs: number }>;
@@ -150,7 +150,7 @@ const judgeServer = (server: Server, view: DataView, row: number): Surge | undef
   const atMs = get.lastMs(view, row);
   const visits = get.handshakes(view, row);
   if (atMs - server.minuteBeganMs >= MINUTE_MS) closeMinute(server, visits, atMs);
-  // A crowd brings more failures with it.
+  // The limit rises with the number of visitors, because more visitors cause more failures.
   const crowd = Math.max(1, visits / Math.max(1, server.usualVisits));
   let surge: Surge | undefined;
   for (const level of server.levels) {

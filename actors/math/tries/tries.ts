@@ -74,7 +74,7 @@ const accused = (
   ...reasons: Reasons
 ): Judged => ({ threat, reasons, about });
 
-/** Within the network of a company. */
+/** Runs the detectors for attacks within a corporate network. */
 const judgeDomain = (
   { census, domain, chains }: Tries,
   home: Home,
@@ -112,7 +112,7 @@ const judgeContact = (tries: Tries, home: Home, contact: Contact): Judged | unde
 
 const TCP = 6;
 
-/** Where hosts of the own network are looked at: most of what they do is to read the web. */
+/** Internal hosts are examined only on these ports, because most of their traffic is web browsing. */
 const PORTS_INSIDE: ReadonlySet<number> = new Set([
   ...LOGIN_PORTS,
   ...CENSUS_PORTS,
@@ -145,7 +145,7 @@ const judgeFlows = (tries: Tries, home: Home, batch: Batch): Accusation[] => {
   return accusations;
 };
 
-/** What a window of logins that were refused adds, and makes too many. */
+/** Counts a window's failed logins, and flags the window if a count reaches its limit. */
 const judgeLogins = (
   tries: Tries,
   view: DataView,

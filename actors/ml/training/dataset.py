@@ -13,8 +13,8 @@ BENIGN = "BENIGN"
 SIDE_COLUMNS = 8
 FEATURE_COUNT = 79
 
-# What the model may be asked about: no attack that it learns from lies outside. Connections without a request
-# (scans, floods of SYN, keep-alive probes of one byte) are nothing that it could have learned about.
+# The flows that the model may score, which include every attack in its training data. Connections without a request
+# (scans, SYN floods, one-byte keep-alive probes) are excluded, because the model cannot have learned about them.
 KNOWS = dict(protocols=[6], packetsMin=2, forwardPayloadMinBytes=4)
 
 # Ports name the service that was attacked, not the attack; the subflow columns of the data are broken
@@ -23,7 +23,7 @@ ALWAYS_MASKED = (
     "src_port", "dst_port", "protocol",
     "subflow_fwd_pkts", "subflow_fwd_byts", "subflow_bwd_pkts", "subflow_bwd_byts",
 )
-# All four attack tools ran on one machine: these tell its TCP stack, not what the tools did.
+# All four attack tools ran on one machine, so these features identify its TCP stack, not the attacks.
 WINDOWS = ("init_fwd_win_byts", "init_bwd_win_byts")
 HEADERS = ("fwd_header_len", "bwd_header_len", "fwd_seg_size_min")
 
@@ -38,7 +38,7 @@ class Flows:
     day: np.ndarray
     weight: np.ndarray
     group: np.ndarray
-    scored: np.ndarray  # the model has an opinion, see KNOWS
+    scored: np.ndarray  # whether the model may score the row; see KNOWS
     files: dict[str, str]  # name -> SHA-256
     rows_read: int
 

@@ -1,4 +1,4 @@
-"""What the model does to attacks and days that it has not seen. Every figure here goes into the model card."""
+"""Evaluates the model on attacks and days that it has not seen. Every figure here goes into the model card."""
 
 import numpy as np
 
@@ -47,8 +47,8 @@ def scores_of(flows: Flows, columns, fitted, rows) -> np.ndarray:
 
 def leave_one_attack_out(flows: Flows, columns, seed) -> tuple[list, dict]:
     """
-    Class by class: the class and the benign flows of a day unseen, that day being Wednesday for what is
-    counted as the class's own result and each day in turn for the pooled false-positive rate.
+    Holds out each class together with the benign flows of one day. That day is Wednesday for the class's
+    own result, and each day in turn for the pooled false-positive rate.
     """
     table, fitted = [], {}
     for name in CLASSES:
@@ -83,8 +83,8 @@ def leave_one_attack_out(flows: Flows, columns, seed) -> tuple[list, dict]:
 
 def leave_one_day_out(flows: Flows, columns, seed) -> list:
     """
-    Benign flows, and the attacks that are no DoS, of a day that training and calibration never saw. All DoS is
-    of Wednesday: without that day there is no model, so its attacks stay and only its benign flows go.
+    Scores the benign flows and non-DoS attacks of a day that training and calibration never saw. All DoS flows
+    are from Wednesday and are needed for training, so only that day's benign flows are held out.
     """
     table = []
     for day in DAYS:
@@ -116,7 +116,7 @@ def ablation(flows: Flows, seed) -> list:
 
 
 def fingerprints(flows: Flows) -> list:
-    """The commonest value of each suspicious feature: how far it names the attacker's machine."""
+    """The commonest value of each suspicious feature, which shows how well it identifies the attacker's machine."""
     table = []
     for name in ("init_fwd_win_byts", "fwd_seg_size_min"):
         column = flows.x[:, flows.names.index(name)]

@@ -6,7 +6,7 @@ import numpy as np
 from dataset import BENIGN, CLASSES, DAYS, Flows
 
 TREES = 300
-# Many shallow, random trees: with four tools to learn from, what a deep tree finds is a tool.
+# The trees are many, shallow and random, because deep trees would overfit to the four attack tools in the data.
 PARAMETERS = dict(
     objective="binary", learning_rate=0.05, num_leaves=15, max_depth=4, min_data_in_leaf=50,
     feature_fraction=0.15, extra_trees=True, lambda_l2=10.0,
@@ -15,8 +15,8 @@ PARAMETERS = dict(
 UNTUNED = dict(
     objective="binary", num_threads=1, deterministic=True, force_row_wise=True, verbosity=-1,
 )
-# Share of attacks among the scored flows for which a calibrated score is a probability. Far below that of the
-# data: an attack is thousands of flows, of which a part is enough, and a false alarm blocks somebody.
+# Share of attacks among the scored flows for which a calibrated score is a probability. It is far below the share in the
+# data, because detecting some of an attack's thousands of flows is enough, while a false alarm blocks a user.
 ATTACK_PRIOR = 0.07
 
 

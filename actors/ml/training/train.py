@@ -38,7 +38,7 @@ def scored_by_runtime(model: bytes, x: np.ndarray) -> np.ndarray:
 
 
 def boundary_vectors(booster, columns, seed) -> np.ndarray:
-    """Made-up vectors whose every value stands on, just above or just below a cut of the model."""
+    """Synthetic vectors in which every value is at, just above or just below a split threshold of the model."""
     cuts: dict[int, list[float]] = {}
 
     def walk(node) -> None:
