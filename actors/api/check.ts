@@ -1,4 +1,4 @@
-/** What can be known of the API's settings before the start. */
+/** Validates the API's settings before the node starts. */
 import { actorsOf, type TopologyCheck, type TopologyView } from '#runtime/topology/view.ts';
 import { type ApiConfig, config } from './config.ts';
 import { isLoopback } from './http/loopback.ts';
@@ -7,13 +7,13 @@ import { isLoopback } from './http/loopback.ts';
 const branchesWith = (topology: TopologyView, actor: string): readonly string[] =>
   actorsOf(topology, actor).flatMap((one) => one.branch.at(-1) ?? []);
 
-/** A node without validators has nothing to name; one that has some is meant to name one of them. */
+/** If the node has validators, the name must be one of them. Otherwise it is not checked. */
 const unknownBranch = (name: string, known: readonly string[], what: string): string | undefined =>
   known.length === 0 || known.includes(name)
     ? undefined
     : `no branch ${name} with ${what}; there are ${known.join(', ')}`;
 
-/** Whom others can reach has to know who they are, and to keep what they say from others. */
+/** An API that other machines can reach must authenticate its callers and encrypt their traffic. */
 const exposure = ({ host, tls, accounts }: ApiConfig): string | undefined => {
   if (isLoopback(host) || (tls !== undefined && accounts !== undefined)) return undefined;
   const missing = [tls ?? 'tls', accounts ?? 'accounts'].filter((one) => typeof one === 'string');

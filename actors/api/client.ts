@@ -11,7 +11,7 @@ import type { Operations } from './requests/operations.ts';
 import type { PARAMETERS } from './requests/parameters.ts';
 import type { OutputOf } from './schemas/values.ts';
 
-/** What the dashboard asks first: the server names it beside the page, so that the browser need not read the script before. */
+/** The dashboard's first requests. The server sends preload links for them, so that they need not wait for the script. */
 export const FIRST = {
   session: '/session',
   overview: '/dashboard/overview',
@@ -19,7 +19,7 @@ export const FIRST = {
   policies: '/policies?active=true&limit=100',
 } as const;
 
-/** In the header Server-Timing of the page, which its script can read: whoever opens it may read without saying who they are. */
+/** Sent in the page's Server-Timing header, which its script can read, if the visitor may read without a further login. */
 export const KNOWN = 'known';
 
 export type OperationName = keyof Operations;
@@ -29,7 +29,7 @@ type Taken<O extends OperationName, Part extends 'params' | 'query'> =
     ? (typeof PARAMETERS)[PathOf<O>][Part]['_zod']['output']
     : Record<string, never>;
 
-/** Left out where there is nothing to give. */
+/** Omits the part if it has no fields. */
 type Part<Name extends string, T> = string extends keyof T ? object : { readonly [K in Name]: T };
 /** What an operation is given: `params` of its path, `query`, and `body`. */
 export type Given<O extends OperationName> = Part<'params', Taken<O, 'params'>> &
@@ -37,7 +37,7 @@ export type Given<O extends OperationName> = Part<'params', Taken<O, 'params'>> 
   (Operations[O] extends { readonly body: { readonly _zod: { readonly input: infer B } } }
     ? { readonly body: B }
     : object);
-/** Looked up by name, so that each is worked out once. */
+/** A lookup by name, so that the compiler computes each type only once. */
 type Answers = { readonly [O in OperationName]: OutputOf<Operations[O]['answer']> };
 export type AnswerOf<O extends OperationName> = Answers[O];
 
@@ -45,7 +45,7 @@ type StreamName = {
   [O in OperationName]: Operations[O] extends { readonly type: 'text/event-stream' } ? O : never;
 }[OperationName];
 
-/** The node has refused, and says why and what helps. */
+/** An error response from the node, with its cause and remedy. */
 export class ProblemAnswer extends Error {
   readonly problem: Problem;
   constructor(problem: Problem) {
@@ -100,16 +100,16 @@ async function* eventsIn(body: ReadableStream<Uint8Array>): AsyncGenerator<strin
 
 export type Sending = {
   readonly signal?: AbortSignal;
-  /** Of this request, e.g. an idempotency key. */
+  /** Headers for this request only, e.g. an idempotency key. */
   readonly headers?: { readonly [name: string]: string };
 };
-/** Nothing need be given where all of it may be left out. */
+/** `given` is optional if all its fields are. */
 type Arguments<O extends OperationName> =
   object extends Given<O>
     ? [given?: Given<O>, sending?: Sending]
     : [given: Given<O>, sending?: Sending];
 
-/** `base` ends in /api/v1. `headers` is asked before each request, e.g. for a token. */
+/** `base` ends in /api/v1. `headers` is called before each request, e.g. to supply a token. */
 export const client = (
   base: string,
   headers: () => { readonly [name: string]: string } = () => ({}),
@@ -131,7 +131,7 @@ export const client = (
     return response;
   };
   return {
-    /** Rejects with a `ProblemAnswer` where the node refuses, and as `fetch` does where it cannot be reached. */
+    /** Rejects with a `ProblemAnswer` on an error response, and with the error of `fetch` if the node is unreachable. */
     ask: async <O extends Exclude<OperationName, StreamName>>(
       name: O,
       ...[given = {} as Given<O>, sending = {}]: Arguments<O>
@@ -140,7 +140,7 @@ export const client = (
       const isJson = response.headers.get('content-type')?.includes('json') ?? false;
       return (await (isJson ? response.json() : response.text())) as AnswerOf<O>;
     },
-    /** Ends with the connection. Whoever wants to go on begins again. */
+    /** Yields events until the connection closes. It does not reconnect. */
     follow: async function* <O extends StreamName>(
       name: O,
       ...[given = {} as Given<O>, sending = {}]: Arguments<O>

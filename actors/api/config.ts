@@ -3,7 +3,7 @@ import { ROLES } from './accounts/identity.ts';
 import { isLoopback } from './http/loopback.ts';
 import { isNetwork } from './http/networks.ts';
 
-/** What an API may have to show: a node runs all of it, or a part. */
+/** The components that an API can show. A node runs some or all of them. */
 export const PARTS = ['chain', 'feedback', 'enforcement', 'history', 'detection'] as const;
 
 const MINUTE_MS = 60_000;

@@ -1,7 +1,7 @@
 /** Tells cheaply whether a file has to be read again. */
 import { statSync } from 'node:fs';
 
-/** Another one whenever the file has been replaced or changed; the error code while it cannot be looked at. */
+/** Returns a value that changes whenever the file is replaced or modified, or the error code if `stat` fails. */
 export const fileStamp = (file: string): string => {
   try {
     const { ino, ctimeNs, size } = statSync(file, { bigint: true });

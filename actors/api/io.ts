@@ -14,7 +14,7 @@ const full: Answer = {
 export const io: Io<ApiConfig, Self, Commands> = async (config, port) => {
   /** Requests that the core has not answered yet; each is answered within the deadlines of its asks. */
   const waiting = new Map<number, (answer: Answer) => void>();
-  /** Clients that wait until their call is written down. */
+  /** Clients that wait until their call is in the audit log. */
   const calls = new Map<number, () => void>();
   const recorded = (id: number): void => {
     calls.get(id)?.();
@@ -51,7 +51,7 @@ export const io: Io<ApiConfig, Self, Commands> = async (config, port) => {
       open: async ({ id, part, bytes }) => {
         const { contentOf } = await import('./answers/message-content.ts');
         const result = ok(contentOf(part, bytes));
-        // One for a request, whose number is bounded: a full mailbox here is a bug, not load.
+        // There is one result per request, and requests are bounded, so a full mailbox here is a bug rather than overload.
         if (!port.deliver({ kind: part, id, result }))
           throw new Error('the mailbox of the API actor has no room for its own result');
       },

@@ -1,4 +1,4 @@
-/** What the API shows and does beside the resources that its core composes. */
+/** Adds the routes whose responses the core does not compose. */
 import type { FastifyInstance } from 'fastify';
 import type { IoPort } from '#runtime/actor.ts';
 import type { ApiConfig } from './config.ts';

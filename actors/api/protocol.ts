@@ -1,4 +1,4 @@
-/** The HTTP API has no messages of other actors: its mailbox is HTTP. */
+/** The API accepts no messages from other actors. Its requests arrive over HTTP. */
 import { address } from '#runtime/actor.ts';
 
 export const api = address('api', {});

@@ -1,4 +1,4 @@
-/** The routes of /api/v1 on a loopback port. */
+/** The HTTP server and its routes below /api/v1. */
 import type { Server } from 'node:http';
 import { Server as TlsServer } from 'node:https';
 import fastify, { type FastifyInstance, type FastifyRequest } from 'fastify';
@@ -42,7 +42,7 @@ import { noParameters, RESOURCES, type Resource } from './requests/decode.ts';
 import type { KnownBlocks, Request, SystemFacts } from './requests/request.ts';
 import type { HealthView, OverviewView, View } from './views.ts';
 
-/** Its clients stay, so they are counted apart from requests. */
+/** Clients of this stream stay connected, so they are counted separately from requests. */
 const LIVE = '/live';
 const JSON_TYPE = 'application/json; charset=utf-8';
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
@@ -51,16 +51,16 @@ const READING = { role: { GET: 'viewer' } } as const;
 const KEEP_ALIVE_MS = 5000;
 const CHECK_CONNECTIONS_MS = 500;
 const HEADER_BYTES_MAX = 16 << 10;
-/** An id has at most 128 bytes, each three characters in the path. */
+/** An id has at most 128 bytes, and each takes up to three characters when percent-encoded. */
 const PARAM_CHARACTERS_MAX = 384;
 
 export type ApiServer = {
-  /** As http://127.0.0.1:9441/api/v1. */
+  /** For example http://127.0.0.1:9441/api/v1. */
   readonly url: string;
   readonly close: () => Promise<void>;
 };
 
-/** The running system did not answer: a matter of time, not of the request. */
+/** Reports a failed call to the runtime as temporary (503), since the request is not at fault. */
 const orUnavailable = async <T>(call: Promise<T>): Promise<T> => {
   try {
     return await call;
@@ -95,12 +95,12 @@ const newApp = (config: ApiConfig, port: IoPort<Self>): FastifyInstance => {
     genReqId: requestIdOf,
     bodyLimit: config.bodyBytesMax,
     requestTimeout: config.requestMs,
-    // A request that is slow to arrive is given up before one that is slow to be answered.
+    // The timeout for receiving a request must fire before the timeout for handling it.
     handlerTimeout: config.requestMs + 2 * CHECK_CONNECTIONS_MS,
     keepAliveTimeout: KEEP_ALIVE_MS,
     forceCloseConnections: true,
     routerOptions: { maxParamLength: PARAM_CHARACTERS_MAX },
-    // What the router refuses passes no hook.
+    // No hook runs for a request that the router rejects.
     frameworkErrors: (error, request, reply) => {
       withHeaders(request, reply);
       onError(error, request, reply);
@@ -122,7 +122,7 @@ const newApp = (config: ApiConfig, port: IoPort<Self>): FastifyInstance => {
     const detail = `there is no ${request.url.split('?')[0]}; everything is below ${PREFIX}`;
     return sendProblem(request, reply, problem('not-found', detail));
   });
-  // A body is read up to the limit, whatever its type; what becomes of it is for the one resource that takes one.
+  // Bodies of any type are read as bytes, up to the limit. A route that takes a body parses it itself.
   app.removeAllContentTypeParsers();
   app.addContentTypeParser(
     '*',
@@ -165,7 +165,7 @@ const addSystemRoutes = (app: FastifyInstance, port: IoPort<Self>): void => {
     plainly(request);
     return orUnavailable(port.system.tree());
   };
-  /** Made of all schemas, which takes a tenth of a second, and the same for as long as the node runs; a failure is not kept. */
+  /** The OpenAPI document is cached, because it takes a tenth of a second to build and never changes. A failure is not cached. */
   let described: Promise<string> | undefined;
   const describe = async (): Promise<string> => {
     const { openApi } = await import('./requests/openapi.ts');
@@ -229,10 +229,10 @@ const addOverview = (
   addRoute(app, LIVE, { GET: live }, { ...READING, isStream: true });
 };
 
-/** Resolves when the call is in the audit log, or nobody should wait for that any more. */
+/** Resolves when the call is in the audit log, or when the client should no longer wait for that. */
 type Record = (call: ApiCall) => Promise<void>;
 
-/** All that changes something and all refusals pass here. */
+/** Every attempted change and every refusal passes through here. */
 const tellOfCall = async (port: IoPort<Self>, call: ApiCall, record: Record): Promise<void> => {
   if (call.outcome === 'refused') {
     if (call.method !== 'GET') port.emit('writes_refused', 1);
@@ -253,7 +253,7 @@ const addressOf = (server: Server, host: string, scheme: string): string => {
   return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}${PREFIX}`;
 };
 
-/** What accounts take is loaded only where there are some. */
+/** Loads the code for accounts only if they are configured. */
 const doorOf = async (
   app: FastifyInstance,
   config: ApiConfig,
@@ -270,7 +270,7 @@ const doorOf = async (
 
 type Built = { readonly app: FastifyInstance; readonly routes: readonly ServedRoute[] };
 
-/** All but the listening. */
+/** Builds the server without starting to listen. */
 export const buildServer = async (
   config: ApiConfig,
   port: IoPort<Self>,
@@ -298,7 +298,7 @@ export const buildServer = async (
   return { app, routes };
 };
 
-/** Rejects with an error that names the address and the remedy when the address cannot be had. */
+/** Rejects with an error that names the address and the remedy if the address cannot be bound. */
 export const openServer = async (
   config: ApiConfig,
   port: IoPort<Self>,

@@ -1,4 +1,4 @@
-/** The bodies of the API as types; schemas/ says what stands in them. */
+/** The types of the API's responses. Their fields are documented in schemas/. */
 import type { BusAnswer } from './requests/bus-calls.ts';
 import type * as anomalies from './schemas/anomalies.ts';
 import type * as chain from './schemas/chain.ts';

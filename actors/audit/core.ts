@@ -31,10 +31,10 @@ export type Self =
       /** The public key that signs, hex. */
       readonly key: string;
       readonly lastSeq: number;
-      /** What a crash has left of a line. */
+      /** The length of the partial line that a crash left behind. */
       readonly tornBytes: number;
     }
-  /** `head` is the new one of the log, as a signed line. */
+  /** `head` is the new head of the log, as a signed line. */
   | { readonly kind: 'written'; readonly surplus: Surplus | undefined; readonly head: string }
   | { readonly kind: 'refused'; readonly detail: string }
   | { readonly kind: 'retry' }
@@ -49,9 +49,9 @@ export type Commands = HeadsCommands & {
   write: { readonly entries: readonly Entry[] };
   /** Deletes the files of the log that have only entries up to this one. */
   forget: { readonly upToSeq: number };
-  /** Gives each letter once. */
+  /** Reads the inbox, and delivers each file only once. */
   look: null;
-  /** They are written: their files may go. */
+  /** Deletes inbox files whose entries are in the log. */
   discard: { readonly letters: readonly string[] };
   find: { readonly filter: Filter; readonly replyTo: List['replyTo'] };
 };
@@ -59,9 +59,9 @@ export type Commands = HeadsCommands & {
 type Waiting = {
   readonly deed: Deed;
   readonly replyTo?: ReplyTo<{ readonly seq: number }>;
-  /** Once this entry is written, those up to that one may go. */
+  /** Once this entry is written, the entries up to this sequence number may be deleted. */
   readonly forgets?: number;
-  /** The file in which a command has told of it. */
+  /** The inbox file that the entry came from. */
   readonly letter?: string;
 };
 
@@ -72,12 +72,12 @@ export type State = {
   heads: Heads | undefined;
   lastSeq: number;
   waiting: Waiting[];
-  /** On their way to the disk. */
+  /** The entries that are being written. */
   writing: readonly Waiting[];
   /** Entries for which there was no room since the last one that was written. */
   lostCount: number;
   fault: string;
-  /** What was refused or failed in this minute; above the bound it is only counted. */
+  /** The refusals and failures of the current minute. Those above the limit are only counted. */
   refusals: { count: number; last: string; sinceMs: number };
   isOpen: boolean;
   isPausing: boolean;
@@ -90,10 +90,10 @@ const WRITTEN_TOGETHER_MAX = 256;
 const RETRY_MS = 1000;
 const LOOK_MS = 1000;
 const MINUTE_MS = 60_000;
-/** In a minute, each by itself. */
+/** How many refusals and failures per minute get their own entry. */
 const REFUSALS_MAX = 100;
 
-/** What the log says of itself. */
+/** Creates an entry about the log itself. */
 const own = (action: string, atMs: number, about: Partial<Deed> = {}): Deed => ({
   ...{ atMs, who: 'audit', role: '', via: 'node', from: '', action, target: '' },
   ...{ outcome: 'done', reason: '', request: '', ...about },
@@ -101,7 +101,7 @@ const own = (action: string, atMs: number, about: Partial<Deed> = {}): Deed => (
 
 const write = (state: State, fx: Fx, atMs: number): void => {
   if (!state.isOpen || state.isPausing || state.writing.length > 0) return;
-  // Only once the disk takes entries again: one for each attempt would wait without a bound.
+  // Record the loss only when the disk is writable again. An entry for each retry would grow the queue without bound.
   if (state.lostCount > 0 && state.fault === '') {
     const reason = `${state.lostCount} entries are missing here: the disk was not writable, and too many were waiting`;
     state.waiting.push({ deed: own('audit.lose', atMs, { outcome: 'failed', reason }) });
@@ -118,7 +118,7 @@ const write = (state: State, fx: Fx, atMs: number): void => {
   fx.io('write', { entries });
 };
 
-/** Whoever is refused again and again must not push out of the log what others have done. */
+/** Limits refusals and failures, so that a flood of them cannot push other entries out of the log. */
 const isLeftOut = ({ refusals }: State, { outcome, who, from }: Deed, atMs: number): boolean => {
   if (outcome === 'done') return false;
   refusals.count++;
@@ -177,7 +177,7 @@ const written = (
   write(state, fx, atMs);
 };
 
-/** Nobody who acts waits for a disk: it is told, and tried again. */
+/** Logs a failed write and retries it later, so that no action is blocked by the disk. */
 const refused = (state: State, detail: string, fx: Fx): void => {
   if (state.fault === '') {
     fx.log('error', 'the audit log cannot be written: entries wait in memory', { detail });
@@ -225,7 +225,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
     case 'refused':
       return refused(state, message.detail, fx);
     case 'look':
-      // While the disk takes nothing they wait where they are.
+      // While the disk is not writable, the files stay in the inbox.
       if (state.waiting.length === 0 && state.fault === '') fx.io('look', null);
       return;
     case 'minute':

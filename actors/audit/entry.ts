@@ -12,7 +12,7 @@ import type { audit } from './protocol.ts';
 import { readSigned, signedLine } from './signed-line.ts';
 
 type Asked = Extract<MessagesTo<typeof audit>, { readonly kind: 'record' }>;
-/** What is told of a deed, whoever tells it. */
+/** An action to record, from any source. */
 export type Deed = Omit<Asked, 'kind' | 'replyTo'>;
 
 export type Entry = {
@@ -23,7 +23,7 @@ export type Entry = {
   readonly node: string;
 } & Omit<Deed, 'atMs'>;
 
-/** What a line has beside its entry. */
+/** The fields that a line has in addition to its entry. */
 export type Seal = {
   /** SHA-256 of the line before, hex; zeros before the first. */
   readonly previous: string;
@@ -40,7 +40,7 @@ const BEARER = /\b(bearer|basic)\s+[\w+/=.~-]{8,}/gi;
 const NAMED =
   /((?:password|passphrase|secret|token|api[-_]?key|credential)["']?\s*[:=]\s*)(?:"[^"]*"?|'[^']*'?|[^\s,;&]+)/gi;
 
-/** One bounded line without secrets. */
+/** Reduces the text to one line of limited length, with secrets masked. */
 export const worded = (text: string, max: number): string =>
   plain(String(redact(text)).replace(BEARER, `$1 ${MASK}`).replace(NAMED, `$1${MASK}`), max);
 
@@ -49,7 +49,7 @@ const isoOf = (atMs: number): string => {
   return Number.isNaN(date.getTime()) ? new Date(0).toISOString() : date.toISOString();
 };
 
-/** The deed as it is written down. */
+/** Converts an action into its log entry. */
 export const entryOf = (deed: Deed, seq: number, node: string): Entry => {
   const { atMs, via, outcome } = deed;
   const text = (name: keyof typeof LIMITS): string => worded(deed[name], LIMITS[name]);
@@ -62,10 +62,10 @@ export const entryOf = (deed: Deed, seq: number, node: string): Entry => {
 
 export const hashOf = (line: string, crypto: Crypto): string => hex(crypto.sha256(utf8(line)));
 
-/** The whole line, without its end. */
+/** Returns the signed line, without a newline. */
 export const sealed = (entry: Entry, previous: string, keys: KeyPair): string =>
   signedLine('audit.entry.v1', { ...entry, previous }, keys);
 
-/** The entry in a line whose signature is right. */
+/** Verifies the line's signature and returns its entry. */
 export const opened = (line: string, crypto: Crypto): Result<Sealed, string> =>
   readSigned<Sealed>('audit.entry.v1', line, crypto);

@@ -1,4 +1,4 @@
-/** The log that a command's argument means. */
+/** Locates the audit log from a command's argument. */
 import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -42,8 +42,8 @@ const ofTopology = async (
 };
 
 /**
- * `word`: a data folder, the folder of a log, or a topology, which `sets` change. An error is the exit code, and has been
- * said.
+ * `word` is a data folder, a log folder, or a topology file to which `sets` apply. On failure, it prints the error and returns the
+ * exit code.
  */
 export const placeOf = async (
   io: CliIo,

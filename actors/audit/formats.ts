@@ -1,4 +1,4 @@
-/** Entries in the forms that collectors of logs know. */
+/** Formats entries for log collectors. */
 import { isIP } from 'node:net';
 import { unreachable } from '#proto/result.ts';
 import type { Sealed } from './entry.ts';
@@ -32,7 +32,7 @@ const ecs = (entry: Sealed): object => {
 };
 
 const [CREATE, READ, UPDATE, DELETE, OTHER] = [1, 2, 3, 4, 99];
-/** By the method of the API, or the word of a command. */
+/** The OCSF activity for each HTTP method or command verb. */
 const ACTIVITIES: readonly (readonly [RegExp, number])[] = [
   [/^POST |\badd$/, CREATE],
   [/^(?:GET|HEAD) /, READ],
@@ -64,7 +64,7 @@ const ocsf = (entry: Sealed): object => {
   };
 };
 
-/** One line. */
+/** Formats an entry as one line. */
 export const formatted = (entry: Sealed, format: Format): string => {
   switch (format) {
     case 'jsonl':

@@ -15,7 +15,7 @@ import {
   subscription,
 } from '#runtime/bus/subscription.ts';
 
-/** A log as it was: its last entry, and the hash of that line. */
+/** The head of a log at some time: its last entry and the hash of that line. */
 export type Head = {
   readonly node: string;
   readonly seq: number;
@@ -43,7 +43,7 @@ export type HeadsSelf =
   | { readonly kind: 'held'; readonly places: readonly PartitionOffset[] };
 
 export type HeadsCommands = {
-  /** Keeps those that are signed by another node of the genesis. */
+  /** Stores the heads that are signed by another node of the genesis. */
   hold: Batch;
 };
 
@@ -59,11 +59,11 @@ type Fx = Effects<HeadsSelf, HeadsCommands>;
 
 const PUBLISH_MS = 5000;
 const HOLD_AGAIN_MS = 60_000;
-/** Somebody may make the topic while the node runs. */
+/** How often a missing topic is polled, since it may be created while the node runs. */
 const ALONE_MS = 10 * 60_000;
 
 export const newHeads = (key: string): Heads => ({
-  // Each node reads all of them, so each has its own marks.
+  // Every node reads all heads, so each has its own consumer group.
   sub: subscription({ topic: AUDIT_TOPIC, group: `audit-${key.slice(0, 16)}`, waitMs: 30_000 }),
   ...{ line: '', givenLine: '', isAlone: false },
 });

@@ -13,7 +13,7 @@ import type { Crypto } from '#proto/crypto.ts';
 import type { Head } from './heads.ts';
 import { readSigned } from './signed-line.ts';
 
-/** Above it every other one of the older half is forgotten. */
+/** Above this file size, every second head in the older half is deleted. */
 const BYTES_MAX = 1 << 20;
 const LINE_MAX = 1024;
 const PRIVATE = 0o600;
@@ -28,7 +28,7 @@ const linesOf = (file: string): string[] =>
 const thinned = (lines: readonly string[]): readonly string[] =>
   lines.filter((_, k) => k >= lines.length / 2 || k % 2 === 0);
 
-/** `isOthers`: the key of another node that the genesis knows. Gives how many were kept. */
+/** Stores the valid heads and returns their number. `isOthers` tests whether a key belongs to another node of the genesis. */
 export const hold = (
   folder: string,
   lines: readonly string[],
@@ -51,7 +51,7 @@ export const hold = (
   return count;
 };
 
-/** All heads that the log in this folder holds, of whichever nodes. Lines that are none are left out. */
+/** Returns the heads of all nodes that are stored in this folder. Invalid lines are skipped. */
 export const heldIn = (folder: string, crypto: Crypto): readonly Head[] => {
   const held = folderOf(folder);
   if (!existsSync(held)) return [];

@@ -12,13 +12,13 @@ import type { Intervention } from '#runtime/intervention.ts';
 import type { Deed } from './entry.ts';
 
 const PRIVATE = 0o600;
-/** Taken up at once; the others stay until the next time. */
+/** How many files are read at a time. The others wait for the next poll. */
 const TAKEN_MAX = 256;
 const NAME = /^(\d{15}-[\w-]{1,64})\.json$/;
 
 export const inboxOf = (folder: string): string => join(folder, 'inbox');
 
-/** Returns when it is on the disk. */
+/** Writes the command's file to the inbox, and returns once it is on disk. */
 export const post = (dataDir: string, folder: string, what: Intervention): void => {
   const inbox = inboxOf(folder);
   if (!existsSync(inbox)) {
@@ -36,7 +36,7 @@ const posted = z.object({
   born: z.string().default(''),
 });
 
-/** An id is used again, in a container at each start. Where a time of birth is not known the id has to do. */
+/** Process ids are reused, in a container at every start, so the start time is compared too if it is known. */
 const isAlive = (pid: number, born: string): boolean =>
   isRunning(pid) && (born === '' || ['', born].includes(bornAt(pid)));
 
@@ -49,7 +49,7 @@ const UNREADABLE: Omit<Deed, 'atMs' | 'target' | 'request'> = {
   ...{ reason: 'the file in which a command has said what it does cannot be read' },
 };
 
-/** undefined while its command runs. */
+/** Returns undefined while the file's command is still running. */
 const letterIn = (inbox: string, name: string, nowMs: number): Letter | undefined => {
   let value: unknown;
   try {
@@ -69,7 +69,7 @@ const letterIn = (inbox: string, name: string, nowMs: number): Letter | undefine
   return { name, deed: { ...about, ...end, role: '', via: 'command', from: '', request: id } };
 };
 
-/** The oldest letters, without those that `isTaken`. */
+/** Reads the oldest inbox files, except those that match `isTaken`. */
 export const lettersIn = (
   folder: string,
   isTaken: (name: string) => boolean,

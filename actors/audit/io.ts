@@ -1,4 +1,4 @@
-/** The disk of the audit log, and the key that signs it. */
+/** The I/O of the audit actor: the log files and the signing key. */
 import { isAbsolute, join } from 'node:path';
 import { crypto, readPrivateKey } from '#native/crypto.ts';
 import { readGenesis } from '#native/genesis-file.ts';
@@ -20,7 +20,7 @@ export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
   const keys = readPrivateKey(keyFile(port.node.dataDir, config.key));
   const log = await openLogFile(port.dataDir, config, keys, crypto);
   const deliver = (message: Self): void => {
-    // One result a command, and few commands at a time: a full mailbox here is a bug, not load.
+    // Each command has one result and few run at a time, so a full mailbox here is a bug rather than overload.
     if (!port.deliver(message))
       throw new Error('the mailbox of audit has no room for its own result');
   };

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Letter } from './inbox.ts';
 import { newest } from './reading.ts';
 
-/** More letters than this are never taken up together. */
+/** How many recent entries are searched for duplicates. No batch of inbox files is larger. */
 const RECENT_MAX = 1000;
 
 const EVERYTHING = { before: 0, who: '', action: '', target: '', outcome: '' };
@@ -16,7 +16,7 @@ export type Inbox = {
 
 export const openInbox = (folder: string, now: () => number): Inbox => {
   const taken = new Set<string>();
-  /** Requests that stand in the log already: a crash has kept their letters from being thrown away. */
+  /** The request ids that are already in the log. Their inbox files remain if a crash prevented their deletion. */
   let written: ReadonlySet<string> | undefined;
   const discard: Inbox['discard'] = async (names) => {
     const inbox = await import('./inbox.ts');
@@ -28,12 +28,12 @@ export const openInbox = (folder: string, now: () => number): Inbox => {
   return {
     discard,
     take: async () => {
-      // Most nodes are never acted on from outside, and need none of what reads letters.
+      // Most nodes never receive a command, and need not load the code that reads the inbox.
       if (!existsSync(join(folder, 'inbox'))) return [];
       const { lettersIn } = await import('./inbox.ts');
       const letters = lettersIn(folder, (name) => taken.has(name), now());
       if (letters.length === 0) return [];
-      // Before the search, which in a long log takes until after the next look.
+      // Mark the files first, because searching a long log can outlast the polling interval.
       for (const { name } of letters) taken.add(name);
       written ??= new Set(
         (await newest(folder, { ...EVERYTHING, via: 'command', limit: RECENT_MAX })).map(

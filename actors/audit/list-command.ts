@@ -48,7 +48,7 @@ const wantedOf = (options: Options, nowMs: number): Result<Wanted, string> => {
 const lineOf = ({ at, who, via, from, action, target, outcome, reason }: Sealed): string => {
   const place = from === '' ? via : `${via} from ${from}`;
   const why = reason === '' ? '' : ` (${reason})`;
-  // Whoever could write into the file may have put in anything.
+  // The file may have been tampered with, so its text is sanitised.
   return plain(`${at} ${outcome.padEnd(7)} ${who}, ${place}: ${action} ${target}${why}`, 1000);
 };
 

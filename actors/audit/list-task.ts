@@ -7,14 +7,14 @@ import type { Sealed } from './entry.ts';
 import { newest } from './reading.ts';
 
 export type ListTask = {
-  /** Of the node. */
+  /** The node's data folder. */
   readonly dataDir: string;
-  /** Number of an entry; 0: from the newest on. */
+  /** Only entries before this sequence number; 0 begins with the newest. */
   readonly before: number;
   readonly limit: number;
 };
 
-/** The newest first. Empty where the node has no log. */
+/** Returns the entries, newest first. */
 const listTask = ({ dataDir, before, limit }: ListTask): Promise<readonly Sealed[]> => {
   const all = { who: '', via: '', action: '', target: '', outcome: '' };
   return newest(path.join(dataDir, 'audit'), { ...all, before, limit });

@@ -21,7 +21,7 @@ export const segmentsIn = async (folder: string): Promise<readonly Segment[]> =>
   return names.map((name) => ({ file: join(folder, name), firstSeq: Number(name.slice(0, 12)) }));
 };
 
-/** The whole lines of a file, and how many bytes stand behind the last one. */
+/** Returns the complete lines of a file, and the number of bytes after the last one. */
 export const linesIn = async (
   file: string,
 ): Promise<{ readonly lines: readonly string[]; readonly tornBytes: number }> => {
@@ -31,21 +31,21 @@ export const linesIn = async (
   return { lines: end === 0 ? [] : text.split('\n'), tornBytes: bytes.length - end };
 };
 
-/** What the log had up to here, and no longer has. */
+/** The sequence number and hash of the last entry that is to be deleted. */
 export type Surplus = { readonly seq: number; readonly hash: string };
 
 export type LogFile = {
   /** Number of the last entry; 0 where there is none. */
   readonly lastSeq: number;
-  /** What a crash has left of a line, and is gone now. */
+  /** The length of the partial line that a crash left behind, which has been removed. */
   readonly tornBytes: number;
-  /** Resolves when all of them are on the disk. Rejects when none is, and may be called again then. */
+  /** Resolves when all entries are on disk. If it rejects, none was written, and it may be called again. */
   readonly append: (entries: readonly Entry[]) => Promise<void>;
   /** SHA-256 of the last line, hex. */
   readonly hash: () => string;
-  /** The entries that are too many, if there are any. */
+  /** Returns the last entry of the files beyond `filesMax`, if there are any. */
   readonly surplus: () => Promise<Surplus | undefined>;
-  /** Deletes the files whose entries all are such. */
+  /** Deletes the files that contain only entries up to `upToSeq`. */
   readonly forget: (upToSeq: number) => Promise<void>;
   readonly close: () => Promise<void>;
 };
@@ -60,7 +60,7 @@ type End = {
 
 type Found = End & Pick<LogFile, 'lastSeq' | 'tornBytes'>;
 
-/** The end of the log, after what is torn there has been taken away. */
+/** Finds the end of the log, and removes a partial line there. */
 const endOf = async (folder: string, crypto: Crypto): Promise<Found> => {
   const segments = [...(await segmentsIn(folder))];
   let torn = 0;
@@ -79,7 +79,7 @@ const endOf = async (folder: string, crypto: Crypto): Promise<Found> => {
   return { segments, lastSeq: 0, tornBytes: torn, bytes: 0, hash: BEGINNING };
 };
 
-/** A new file is in its folder for good only when the folder has been flushed, too. */
+/** A new file is durable only once its folder has been flushed too. */
 const flushFolder = async (folder: string): Promise<void> => {
   const handle = await open(folder, 'r');
   await handle.sync().finally(() => handle.close());
@@ -99,7 +99,7 @@ const fileFor = async (
   }
   const file = join(folder, `${String(firstSeq).padStart(12, '0')}.jsonl`);
   const next = await open(file, 'a', PRIVATE);
-  await next.truncate(0); // left there by an attempt that the disk did not take
+  await next.truncate(0); // A failed attempt may have left data behind.
   await flushFolder(folder);
   await end.handle?.close();
   end.handle = next;
@@ -120,16 +120,16 @@ const write = async (lines: readonly string[], end: End, into: FileHandle): Prom
   end.bytes += text.length;
 };
 
-/** Deletes the files all of whose entries are at most this one. */
+/** Deletes the files that contain only entries up to `upToSeq`. */
 const forget = async (upToSeq: number, end: End): Promise<void> => {
   const { segments } = end;
   const isOver = (k: number): boolean => (segments[k + 1]?.firstSeq ?? Infinity) <= upToSeq + 1;
-  // At once: entries are written meanwhile, and may begin a file or look for a surplus.
+  // Update the list first, because concurrent writes may start a new file or check for surplus files.
   end.segments = segments.filter((_, k) => !isOver(k));
   for (const [k, { file }] of segments.entries()) if (isOver(k)) await rm(file, { force: true });
 };
 
-/** No line is parsed: a damaged one is for verifying to tell, and must not stop the writing. */
+/** Parses no line, because a damaged one must not stop the writing. Verification reports such lines. */
 const surplusIn = async (
   { segments }: End,
   filesMax: number,

@@ -1,11 +1,11 @@
 /** The audit log: who has changed what, or was refused. */
 import { address, blob, f64, oneOf, question, service, str, u32 } from '#runtime/actor.ts';
 
-/** Where it came from. `node`: the node itself, as when it starts. */
+/** Where an action came from. `node` is the node itself, for example when it starts. */
 export const VIAS = ['page', 'api', 'command', 'node'] as const;
 export type Via = (typeof VIAS)[number];
 
-/** `refused`: whoever asked may not; `failed`: it was allowed, and did not work. */
+/** `refused`: the caller was not permitted. `failed`: the action was permitted but did not succeed. */
 export const OUTCOMES = ['done', 'refused', 'failed'] as const;
 export type Outcome = (typeof OUTCOMES)[number];
 
@@ -14,8 +14,8 @@ export const LIST_TASK = new URL('./list-task.ts', import.meta.url);
 
 export const audit = address('audit', {
   /**
-   * Somebody has changed something, or was refused. Answered when it is on the disk; without an answer it may come again,
-   * and two entries are better than none. Texts may hold anything: they become one bounded line, without secrets.
+   * Records a change or a refusal, and answers once it is on disk. A sender that gets no answer may retry, since a duplicate is better
+   * than a missing entry. Each text is reduced to one line of limited length, with secrets masked.
    */
   record: question(
     {
@@ -38,13 +38,12 @@ export const audit = address('audit', {
       /** Id of the request, as it is in the node's log. */
       request: str,
     },
-    /** 0: so many were refused in this minute that it is only counted. */
+    /** `seq` is 0 if the entry was only counted, because this minute had too many refusals. */
     { seq: f64 },
   ),
   /**
-   * The newest first, those before the entry `before` (0: from the newest on). Empty texts match everything; others are
-   * compared with the whole field, but for `action`, of which the beginning is enough. `entries` is JSON: a list of Entry
-   * (entry.ts).
+   * Lists the entries before `before` (0 for all), newest first. An empty filter matches everything. `action` matches a prefix, and
+   * the others match the whole field. `entries` is a JSON array of Entry (entry.ts).
    */
   list: question(
     { before: f64, limit: u32, who: str, via: str, action: str, target: str, outcome: str },
@@ -52,5 +51,5 @@ export const audit = address('audit', {
   ),
 });
 
-/** Whoever records looks for it here: a node may have no audit log. */
+/** Senders look the audit actor up through this service, because a node may not have one. */
 export const auditing = service('auditing', audit);

@@ -13,7 +13,7 @@ const fits = (entry: Sealed, filter: Omit<Filter, 'before' | 'limit'>): boolean 
 
 const TEXTS = ['at', 'who', 'via', 'from', 'action', 'target', 'outcome', 'reason'] as const;
 
-/** undefined for a line that somebody has destroyed: verifying tells of it. */
+/** Returns undefined for a damaged line, which verification reports. */
 const entryIn = (line: string): Sealed | undefined => {
   try {
     const entry = JSON.parse(line) as Sealed;
@@ -24,11 +24,11 @@ const entryIn = (line: string): Sealed | undefined => {
 };
 
 export type Wanted = Omit<Filter, 'limit'> & {
-  /** Nothing older, Unix ms. */
+  /** Excludes entries before this time, in Unix ms. */
   readonly sinceMs?: number;
 };
 
-/** What fits of one file, in the order of the log. */
+/** The matching entries of one file, in log order. */
 const fittingIn = async (file: string, wanted: Wanted): Promise<readonly Sealed[]> => {
   const { before, sinceMs = 0, ...rest } = wanted;
   const { lines } = await linesIn(file);
@@ -40,7 +40,7 @@ const fittingIn = async (file: string, wanted: Wanted): Promise<readonly Sealed[
     );
 };
 
-/** At most `limit` entries of a log that fit, the newest first. */
+/** Returns at most `limit` matching entries, newest first. */
 export const newest = async (
   folder: string,
   { limit, ...wanted }: Wanted & Pick<Filter, 'limit'>,
@@ -54,7 +54,7 @@ export const newest = async (
   return found.slice(0, limit);
 };
 
-/** All that fit, the oldest first, a file at a time. */
+/** Yields all matching entries, oldest first, reading one file at a time. */
 export async function* every(folder: string, wanted: Wanted): AsyncGenerator<Sealed> {
   for (const { file } of await segmentsIn(folder)) yield* await fittingIn(file, wanted);
 }

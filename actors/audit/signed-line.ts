@@ -1,15 +1,15 @@
-/** Lines of JSON that end with their own signature: what is signed is the text before it, as it stands there. */
+/** Lines of JSON that end with their own signature, which covers the exact text before it. */
 import { fromHex, hex, utf8 } from '#proto/bytes.ts';
 import type { Crypto, KeyPair } from '#proto/crypto.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 
-/** First bytes of what is signed: the same key signs other messages, too. */
+/** A prefix of the signed bytes for domain separation, because the same key also signs other messages. */
 export type Domain = 'audit.entry.v1' | 'audit.head.v1';
 
 const SIGNED = /^(.*),"signature":"([0-9a-f]{128})"\}$/;
 const KEY = /^[0-9a-f]{64}$/;
 
-/** The line, without its end. */
+/** Returns the signed line, without a newline. */
 export const signedLine = (domain: Domain, value: object, { publicKey, sign }: KeyPair): string => {
   const body = JSON.stringify({ ...value, key: hex(publicKey) }).slice(0, -1);
   return `${body},"signature":"${hex(sign(utf8(`${domain}${body}`)))}"}`;
@@ -24,7 +24,7 @@ const parsed = (text: string): { readonly key?: unknown } | undefined => {
   }
 };
 
-/** What a line says whose signature is right; the rest is for the reader to judge. */
+/** Verifies the signature and returns the parsed line. The caller must validate its content and its key. */
 export const readSigned = <T extends { readonly key: string }>(
   domain: Domain,
   line: string,

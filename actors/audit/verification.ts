@@ -3,7 +3,7 @@ import type { Crypto } from '#proto/crypto.ts';
 import { plain } from '#proto/text.ts';
 import { BEGINNING, hashOf, opened, type Sealed } from './entry.ts';
 
-/** What the log says of the entries that it has deleted at its bound. */
+/** The target of an `audit.forget` entry: the range of deleted entries and the hash of the last one. */
 const FORGOTTEN = /^1-(\d+) ([0-9a-f]{64})$/;
 
 type Forgotten = { readonly seq: number; readonly hash: string };
@@ -15,7 +15,7 @@ const forgottenIn = ({ action, who, target }: Sealed): Forgotten | undefined => 
 };
 
 export type Checked = {
-  /** Entries that fit, in order from the first on. */
+  /** The number of consecutive valid entries from the start. */
   readonly count: number;
   readonly firstSeq: number;
   readonly lastSeq: number;
@@ -23,17 +23,17 @@ export type Checked = {
   readonly head: string;
   /** The public keys that have signed, hex. */
   readonly keys: readonly string[];
-  /** What is wrong, in a sentence that names the entry; '' for a whole log. */
+  /** A sentence that names the invalid entry and its fault; '' if the log is intact. */
   readonly fault: string;
 };
 
 export type Check = {
-  /** False when this line does not fit: nothing behind it says anything. */
+  /** Returns false if the line is invalid. The lines after it then prove nothing. */
   readonly line: (text: string) => boolean;
   readonly result: () => Checked;
 };
 
-/** `knows` tells whether a key may sign here; `fits` hears of each entry that does, with the hash of its line. */
+/** `knows` tests whether a key may sign. `fits` is called for each valid entry, with the hash of its line. */
 export const checking = (
   crypto: Crypto,
   knows: (key: string) => boolean,
@@ -65,7 +65,7 @@ export const checking = (
     fits(lastSeq, head);
     return '';
   };
-  /** A log that does not begin with the first entry says itself that those before were deleted. */
+  /** A log that does not begin with entry 1 must record that the earlier entries were deleted. */
   const beginning = (): string => {
     if (count === 0 || (firstSeq === 1 && before === BEGINNING)) return '';
     const last = firstSeq - 1;

@@ -21,7 +21,7 @@ const OPTIONS = {
 
 type Keys = ReadonlyMap<string, string>;
 
-/** Whose keys may sign: those of the genesis file. Undefined where there is none to ask. */
+/** The keys that may sign, from the genesis file; undefined if there is no such file. */
 const keysIn = (folder: string, given: string | undefined): Result<Keys | undefined, string> => {
   const file = given ?? join(folder, 'genesis.json');
   if (given === undefined && !existsSync(file)) return ok(undefined);
@@ -35,11 +35,11 @@ const keysIn = (folder: string, given: string | undefined): Result<Keys | undefi
 
 type Read = Checked & {
   readonly tornBytes: number;
-  /** Heads of other nodes that fit. */
+  /** How many heads held by other nodes were compared with the log. */
   readonly heads: number;
 };
 
-/** Where the log is not what another node has seen, or ''. */
+/** Describes the first conflict between the log and a head that another node holds; '' if there is none. */
 const contradiction = (
   heads: readonly Head[],
   hashes: ReadonlyMap<number, string>,
@@ -71,7 +71,7 @@ const check = async (
   let [tornBytes, inserted] = [0, ''];
   for (const { file } of await segmentsIn(log)) {
     const read = await linesIn(file);
-    // A node removes what a crash has left before it writes on. Other readers take such a line for an entry.
+    // A node removes a partial line before it appends, so this one was inserted. Other tools would read it as an entry.
     if (tornBytes > 0 && read.lines.length > 0) {
       inserted = `${tornBytes} bytes were inserted behind entry ${result().lastSeq}`;
       break;

@@ -6,7 +6,7 @@ import type { dashboard } from './protocol.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** Counts since the start of whoever counts; null where nobody does. */
+/** Totals since the counting actor started; null if no actor counts them. */
 export type Counts = {
   /** Packets that were captured. */
   readonly packets: number | null;
@@ -20,11 +20,11 @@ export type Hour = {
   readonly stepMs: number;
   /** When the first step began, Unix ms. */
   readonly fromMs: number;
-  /** A second. */
+  /** Packets captured per second. */
   readonly packets: readonly (number | null)[];
-  /** A second. */
+  /** Packets stopped per second. */
   readonly stopped: readonly (number | null)[];
-  /** In the whole step. */
+  /** Detections in the whole step. */
   readonly detections: readonly (number | null)[];
 };
 
@@ -47,7 +47,7 @@ export type State = {
 
 type Fx = Effects<Self, Commands>;
 
-/** Whoever counts has started again where there are fewer than before. */
+/** The increase of a counter; null if it is unknown, or if the counter fell because its actor restarted. */
 const grown = (now: number | null, before: number | null): number | null =>
   now === null || before === null || now < before ? null : now - before;
 
@@ -58,7 +58,7 @@ const keep = (state: State, counts: Counts, atMs: number): void => {
   const seconds = (atMs - last.atMs) / 1000;
   const rate = (all: number | null): number | null => all && Math.round((all / seconds) * 10) / 10;
   const stepsMax = Math.floor(HOUR_MS / stepMs);
-  // The place of a step says when it was, so those that were missed need theirs.
+  // A step's index determines its time, so missed steps need placeholders.
   const missed = Math.min(Math.round((atMs - last.atMs) / stepMs) - 1, stepsMax);
   for (let k = missed; k > 0; k--) {
     steps.push({ atMs: atMs - k * stepMs, packets: null, stopped: null, detections: null });

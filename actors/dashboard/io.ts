@@ -1,9 +1,9 @@
-/** Reads from the figures of the running system what the dashboard keeps. */
+/** Reads the counters that the dashboard samples from the runtime's metrics. */
 import type { Figure, Io } from '#runtime/actor.ts';
 import type { DashboardConfig } from './config.ts';
 import type { Commands, Counts, Self } from './core.ts';
 
-/** By the actor that keeps them. */
+/** The actor and the metrics behind each count. */
 const COUNTED = {
   packets: { actor: 'telemetry', names: ['packets'] },
   stopped: { actor: 'enforcer', names: ['packets_drop', 'packets_reject', 'packets_rate_limit'] },
@@ -11,7 +11,7 @@ const COUNTED = {
 } as const satisfies { readonly [N in keyof Counts]: object };
 const NAMES: readonly string[] = Object.values(COUNTED).flatMap(({ names }) => names);
 
-/** All actors of a kind together. */
+/** Sums each count over all actors of its kind. */
 export const countsIn = (figures: readonly Figure[]): Counts => {
   const sumOf = (of: { readonly actor: string; readonly names: readonly string[] }) => {
     const own = figures.filter(({ actor, name }) => actor === of.actor && of.names.includes(name));

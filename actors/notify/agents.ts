@@ -1,4 +1,4 @@
-/** What agents say of policies, and which of them say nothing. */
+/** Tracks the agents' acknowledgements of policies, and detects silent agents. */
 
 import { HARMS_CLIENTS, holderOf, NOT_CANARY } from '#proto/ack-codes.ts';
 import { hex } from '#proto/bytes.ts';
@@ -10,7 +10,7 @@ import { bound, keep, type State } from './state.ts';
 const AGENTS_MAX = 10_000;
 const AWAITED_MAX = 10_000;
 
-/** The policy was for others, had ended, or somebody lets its target through: all as it should be. */
+/** Codes that need no notification: the policy was for other agents, had expired, or its target is allowed. */
 const NO_NEWS: ReadonlySet<string> = new Set([NOT_CANARY, 'expired', 'allowed']);
 
 /** Two agents may share a key, and then differ by their names. */
@@ -62,7 +62,7 @@ export const acknowledged = (state: State, event: PolicyAckEvent, atMs: number):
   raise(state, `${news.kind}/${key}/${news.facts.code}`, news, atMs);
 };
 
-/** A policy that every agent has to answer. */
+/** Registers a policy that every agent must acknowledge. */
 export const expected = (state: State, policyId: string, atMs: number): void => {
   const policy = awaitedOf(state, policyId);
   if (policy.heardMs === 0) policy.heardMs = atMs;
@@ -71,7 +71,7 @@ export const expected = (state: State, policyId: string, atMs: number): void => 
 const isOwed = (heardMs: number, readMs: number, silentMs: number): boolean =>
   heardMs > 0 && Number.isFinite(heardMs) && readMs - heardMs >= silentMs;
 
-/** An agent is silent that has answered neither a policy in time nor anything since. Policies are judged once. */
+/** An agent is silent if it has not acknowledged a policy in time, nor any other since. Each policy is checked once. */
 export const watchAgents = (state: State, atMs: number): void => {
   const { awaited, caughtUpMs, config, kept } = state;
   for (const policy of awaited.values()) {

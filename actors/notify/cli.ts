@@ -1,4 +1,4 @@
-/** `notify test`: whether messages arrive, before one has to. */
+/** `notify test` checks that messages are delivered, before a real one is needed. */
 import { randomUUID } from 'node:crypto';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
@@ -20,7 +20,7 @@ const fail = (io: CliIo, reason: string): number => {
 
 const testNotice = (node: string): Notice => ({
   ...{ id: randomUUID(), kind: 'test', matter: 'test', change: 'new' },
-  // The most severe, so that it passes wherever a filter of the receiver lets anything through.
+  // The highest severity passes any severity filter at the receiver.
   ...{ severity: 10, atMs: Date.now(), facts: {} },
   text: `a test of the notifications of node ${node}: nothing has happened`,
 });

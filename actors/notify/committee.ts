@@ -1,4 +1,4 @@
-/** What validators say of detections: which are committed, and whether anything is. */
+/** Follows the validators' messages to find committed detections and to detect a lost quorum. */
 
 import { type JsonObject, parseJsonObject } from '#proto/json.ts';
 import { plain } from '#proto/text.ts';
@@ -12,7 +12,7 @@ const NO_QUORUM = 'no-quorum';
 const NO_QUORUM_SEVERITY = 10;
 const MS_PER_S = 1000;
 
-/** So many validators that at least one of them is honest. */
+/** Returns f+1, the number of validators that includes at least one honest one. */
 const believersNeeded = ({ roles }: State): number =>
   Math.floor(((roles?.validators ?? 1) - 1) / 3) + 1;
 
@@ -37,8 +37,8 @@ const placesOf = (source: string, target: string): string =>
   }`;
 
 /**
- * The incident that a detection belongs to. A detector that was restarted reports an attack that goes on as a new one; for
- * people it is the same while it has not paused.
+ * Finds the incident that a detection belongs to. A restarted detector reports an ongoing attack as new, but it counts as the same
+ * incident unless it has paused.
  */
 const incidentOf = ({ kept, config }: State, detection: Detection, atMs: number): string => {
   const { incident, type, facts } = detection;
@@ -53,7 +53,7 @@ const incidentOf = ({ kept, config }: State, detection: Detection, atMs: number)
   return incident;
 };
 
-/** The incident is told when f+1 validators have committed the detection in the same block. */
+/** Reports the incident once f+1 validators have committed the detection in the same block. */
 const tellIncident = (state: State, height: string, detection: Detection, atMs: number): void => {
   detection.incident = incidentOf(state, detection, atMs);
   const { type, severity, facts, incident } = detection;
@@ -61,7 +61,7 @@ const tellIncident = (state: State, height: string, detection: Detection, atMs: 
   const known = state.kept.matters.get(key);
   const worst = Math.max(severity, known?.severity ?? 0);
   const { source = '', target = '', packets = 0 } = facts;
-  // Ten times the packets are news, some more are not.
+  // The packet count is reported again only when its order of magnitude changes.
   const magnitude = Math.floor(Math.log10(Math.max(1, Number(packets))));
   const text = `${type}${placesOf(String(source), String(target))}, severity ${worst}`;
   const said = { ...facts, type, height: Number(height) };
@@ -87,7 +87,7 @@ const judge = (state: State, id: string, detection: Detection, atMs: number): vo
 const detectionOf = ({ kept }: State, id: string): Detection =>
   kept.detections.get(id) ?? newDetection();
 
-/** Signature, role and hashes are checked by now. */
+/** The caller has verified the signature, role and hashes. */
 export const detected = (state: State, event: AnomalyEvent, atMs: number): void => {
   const detection = detectionOf(state, event.id);
   if (detection.heardMs > 0) return;
@@ -142,8 +142,9 @@ export const validated = (
 };
 
 /**
- * Detections wait and nothing is committed. One that nobody has admitted counts only while no validator says anything at
- * all: some are refused without a word. A topic that was not read to its end proves nothing.
+ * Reports a lost quorum if detections wait and nothing is committed. A detection that no validator has admitted counts only while all
+ * validators are silent, because some are rejected without a reply. Waiting time counts only up to when the topics were last read to
+ * their end.
  */
 export const watchQuorum = (state: State, atMs: number): void => {
   const { kept, caughtUpMs, config, committedMs, validatorMs, openedMs } = state;

@@ -32,14 +32,14 @@ const SAVE_MS = 100;
 const ENDS_DEADLINE_MS = 5000;
 const ENDS_RETRY_MS = 1000;
 
-/** What lies on the bus before the first start is history, of which nobody wants to be told. */
+/** Requests the topic's end offsets, so that records from before the first start cause no notifications. */
 const askEnd = (state: State, topic: HeardTopic, fx: Fx): void => {
   const { topic: name, group } = state.reading.subs[topic];
   const question = { kind: 'ends', topic: name, group } as const;
   fx.ask(bus, question, { kind: 'ends', topic }, ENDS_DEADLINE_MS);
 };
 
-/** The time, which never runs backwards: else messages and alarms would wait until the clock has caught up. */
+/** Returns a monotonic time. Otherwise, after the clock is set back, messages and alarms would wait until it has caught up. */
 const steady = (state: State, clockMs: number): number => {
   state.aheadMs = Math.max(state.aheadMs, state.latestMs - clockMs);
   state.latestMs = clockMs + state.aheadMs;
@@ -84,7 +84,7 @@ const onEnds = (
   const { reading } = state;
   const { topic: name, group } = reading.subs[topic];
   reading.subs[topic].positions = ends;
-  // Else the group would seem to lag behind by all that it leaves out.
+  // Without this commit, the skipped records would show as consumer lag.
   fx.tell(bus, { kind: 'commit', topic: name, group, positions: ends });
   for (const [partition, end] of ends.entries()) {
     reading.unsaved.push({ topic, partition, offset: end - 1 });
@@ -124,7 +124,7 @@ const onSaved = (
   const { reading } = state;
   saved(reading, records, fx);
   for (const topic of HEARD) {
-    // Until a first start knows its beginning there is nothing to ask for.
+    // On the first start, a topic cannot be fetched until its starting offsets are known.
     if (reading.subs[topic].positions.length > 0) readOn(reading, topic, fx);
   }
   state.durableSeq = seq;

@@ -1,4 +1,4 @@
-/** What each record of the bus says, after its signature and its sender's role are checked. */
+/** Verifies the signature and sender's role of each bus record, and passes the record to its handler. */
 import { hex } from '#proto/bytes.ts';
 import { rolesBy } from '#proto/roles.ts';
 import { verifyControl } from '#proto/wire/control.ts';

@@ -1,4 +1,4 @@
-/** The world of notify: one SQLite file, written before anything is sent, and the channels. */
+/** The I/O of the notify actor: the channels, and one SQLite file that is written before anything is sent. */
 import { join } from 'node:path';
 import { readGenesis } from '#native/genesis-file.ts';
 import { openStore, type Store } from '#native/store.ts';
@@ -73,7 +73,7 @@ export const io: Io<NotifyConfig, Self, Commands> = async (config, port) => {
   const channels = await openChannels(config, { node: port.node.name, now: port.now });
   const end = new AbortController();
   const deliver = (message: Self): void => {
-    // One result a command, and few commands at a time: a full mailbox here is a bug, not load.
+    // Each command has one result and few run at a time, so a full mailbox here is a bug rather than overload.
     if (!port.deliver(message))
       throw new Error('the mailbox of notify has no room for its own result');
   };

@@ -12,15 +12,15 @@ import { drop, type Fx, keep, type Matter, type Minute, type State } from './sta
 const MATTERS_MAX = 5000;
 const POLICIES_MAX = 64;
 const MINUTE_MS = 60_000;
-/** A matter that has not changed for so long is forgotten; what comes then is a new one. */
+/** A matter that has not changed for this long is deleted. A later event starts a new matter. */
 const FORGET_MS = 24 * 60 * MINUTE_MS;
 
 export type News = Pick<Matter, 'kind' | 'severity' | 'text' | 'facts' | 'sign'> & {
-  /** The policy that this is about, where the matter is about several. */
+  /** The affected policy, for a matter that can cover several. */
   readonly policy?: string;
 };
 
-/** What got worse is told soon, other changes after a pause. */
+/** When the matter is reported next: soon if it is new or more severe, and after `repeatMs` for other changes. */
 const dueOf = (matter: Matter, state: State, atMs: number): number => {
   const { gatherMs, repeatMs } = state.config;
   if (matter.sign === matter.toldSign) return 0;
@@ -30,11 +30,11 @@ const dueOf = (matter: Matter, state: State, atMs: number): number => {
   return matter.dueMs || Math.max(matter.toldMs + repeatMs, soonMs);
 };
 
-/** People have been told, and wait for no word that it is over. */
+/** Whether the matter has been reported and needs no recovery message. */
 const isDone = ({ kind, dueMs }: Matter): boolean =>
   dueMs === 0 && kind !== 'agent-silent' && kind !== 'no-quorum';
 
-/** At the bound the oldest goes that is done. Without one the least severe goes, and is counted if it was not told. */
+/** At the limit, evicts the oldest finished matter, or else the least severe. An unreported one is counted in the summary. */
 const makeRoom = (state: State): void => {
   const { matters, minute } = state.kept;
   if (matters.size <= MATTERS_MAX) return;
@@ -48,7 +48,7 @@ const makeRoom = (state: State): void => {
   keep(state, 'minute', 'now', now);
 };
 
-/** Something has happened. `sign` says what people would notice: while it stays the same, nothing is repeated. */
+/** Creates or updates a matter. `sign` is a fingerprint of its notable facts; no message is repeated while it stays the same. */
 export const raise = (state: State, key: string, news: News, atMs: number): void => {
   const { policy, ...said } = news;
   const known = state.kept.matters.get(key);
@@ -65,7 +65,7 @@ export const raise = (state: State, key: string, news: News, atMs: number): void
   makeRoom(state);
 };
 
-/** It is over. Whoever has not heard that it began need not hear that it has ended. */
+/** Ends a matter. Its end is reported only if its beginning was. */
 export const settle = (state: State, key: string, text: string, atMs: number): void => {
   const matter = state.kept.matters.get(key);
   if (matter === undefined || matter.isOver) return;
@@ -102,7 +102,7 @@ const WORDS: { readonly [kind: string]: string } = {
   'no-quorum': 'times without a quorum',
 };
 
-/** What a summary says, and its notice. */
+/** Builds the summary of the messages that were left out. */
 const summaryOf = (state: State, { leftOut, worst }: Minute, atMs: number): Notice => {
   const counts = Object.entries(leftOut).map(([kind, n]) => `${WORDS[kind] ?? kind}: ${n}`);
   const total = Object.values(leftOut).reduce((sum, n) => sum + n, 0);
@@ -117,17 +117,17 @@ const summaryOf = (state: State, { leftOut, worst }: Minute, atMs: number): Noti
 
 const NO_MINUTE: Minute = { beganMs: 0, told: 0, leftOut: {}, worst: { severity: 0, text: '' } };
 
-/** A minute on the disk may have begun in the future of a clock that was set back. */
+/** A stored minute may begin in the future if the clock was set back. */
 const isPast = ({ beganMs }: Minute, atMs: number): boolean =>
   Math.abs(atMs - beganMs) >= MINUTE_MS;
 
-/** Whether what is so severe is told at this hour. */
+/** Returns a test of whether a severity is reported at this time, given the quiet hours. */
 const isToldAt = ({ config: { quiet }, aheadMs }: State, atMs: number) => {
   const loudest = isQuiet(quiet, atMs - aheadMs) ? quiet!.severityMin : 0;
   return ({ severity }: Pick<Matter, 'severity'>): boolean => severity >= loudest;
 };
 
-/** The minute that counts now. One that is over says first what it has left out, or in quiet hours hands that on. */
+/** Returns the current rate limit window. An expired window first queues its summary, or carries it over during quiet hours. */
 const minuteAt = (state: State, minute: Minute, fx: Fx, atMs: number): Minute => {
   if (!isPast(minute, atMs)) return minute;
   const isShort = Object.keys(minute.leftOut).length > 0;
@@ -141,11 +141,11 @@ const leaveOut = (minute: Minute, { kind, severity, text }: Matter): void => {
   if (severity > minute.worst.severity) minute.worst = { severity, text };
 };
 
-/** An agent may be away for days, and people who were told so hear when it is back. */
+/** A silent agent's matter is kept, so that the agent's return is reported even after days. */
 const isForgotten = ({ kind, dueMs, changedMs }: Matter, atMs: number): boolean =>
   kind !== 'agent-silent' && dueMs === 0 && atMs - changedMs > FORGET_MS;
 
-/** What is to be told now, the most severe first. What has not changed for long is forgotten on the way. */
+/** Returns the matters that are due, most severe first. It also deletes those that have long been unchanged. */
 const takeDue = (state: State, atMs: number): [string, Matter][] => {
   const due: [string, Matter][] = [];
   for (const [key, matter] of state.kept.matters) {
@@ -157,7 +157,7 @@ const takeDue = (state: State, atMs: number): [string, Matter][] => {
   return due.filter(([, matter]) => isTold(matter)).sort(([, a], [, b]) => b.severity - a.severity);
 };
 
-/** Told, or counted among what was left out. */
+/** Marks a matter as reported, either singly or in a summary. */
 const told = (state: State, key: string, matter: Matter, atMs: number): void => {
   if (matter.isOver) return drop(state, 'matters', key);
   const { sign, severity } = matter;

@@ -1,4 +1,4 @@
-/** A message to people, before any channel has given it its form. */
+/** A notification before a channel has formatted it. */
 
 export const CHANNELS = ['webhook', 'email', 'slack', 'syslog'] as const;
 export type Channel = (typeof CHANNELS)[number];
@@ -15,14 +15,14 @@ export type NoticeKind =
   | 'agent-silent'
   /** Validators commit nothing, though detections wait for them. */
   | 'no-quorum'
-  /** What the limit a minute, or a full queue, has left out. */
+  /** A summary of the messages that the rate limit or a full queue has left out. */
   | 'left-out'
   | 'test';
 
 export type Facts = { readonly [name: string]: string | number };
 
 export type Notice = {
-  /** A UUID. The same message has the same one each time that it is sent. */
+  /** A UUID that stays the same when the message is retried. */
   readonly id: string;
   readonly kind: NoticeKind;
   /** What it is about: equal in all messages about the same incident, agent or policy. */

@@ -10,12 +10,12 @@ import { drop, type Fx, keep, type Line, type Queued, type Self, type State } fr
 
 const RETRY_FIRST_MS = 1000;
 const RETRY_LAST_MS = 5 * 60_000;
-/** A message that its receiver does not want is tried so often: settings on the other side may be wrong for a while. */
+/** How often a rejected message is tried, since the receiver may be misconfigured for a while. */
 const REFUSALS_MAX = 5;
 
 export const newLine = (): Line => ({ sending: '', isPausing: false, failures: 0, fault: '' });
 
-/** In the order in which they came. */
+/** The channel's queued messages, oldest first. */
 const waitingFor = ({ kept }: State, channel: Channel): [string, Queued][] =>
   [...kept.queue].filter(([, one]) => one.channel === channel);
 
@@ -24,7 +24,7 @@ const countDropped = (state: State, channel: Channel, fx: Fx): void => {
   fx.emit('dropped', 1);
 };
 
-/** At the bound the least severe goes, of several the oldest; never the one that is being sent. */
+/** If the queue is full, drops the oldest of the least severe messages, but never the one that is being sent. */
 const makeRoom = (state: State, channel: Channel, fx: Fx): void => {
   const waiting = waitingFor(state, channel);
   if (waiting.length <= state.config.queueMax) return;
@@ -36,7 +36,7 @@ const makeRoom = (state: State, channel: Channel, fx: Fx): void => {
   countDropped(state, channel, fx);
 };
 
-/** What waits for a channel that is no longer configured would wait for ever. */
+/** Discards the messages for channels that are no longer configured, which would otherwise wait for ever. */
 export const forgetClosed = (state: State, fx: Fx): void => {
   const closed = CHANNELS.filter((channel) => state.config[channel] === undefined);
   for (const channel of closed) {
@@ -50,13 +50,13 @@ export const forgetClosed = (state: State, fx: Fx): void => {
 };
 
 const put = (state: State, channel: Channel, said: Notice): void => {
-  // People read the time of the machine's clock.
+  // Messages show the machine's clock, not the actor's monotonic time.
   const notice = { ...said, atMs: said.atMs - state.aheadMs };
   state.seq++;
   keep(state, 'queue', String(state.seq), { channel, notice, refusals: 0 });
 };
 
-/** For every channel that wants messages of this severity. It is sent once it is on the disk. */
+/** Queues the notice for every channel that accepts its severity. It is sent once it is on disk. */
 export const enqueue = (state: State, notice: Notice, fx: Fx): void => {
   for (const channel of CHANNELS) {
     const settings = state.config[channel];
@@ -81,7 +81,7 @@ export const pump = (state: State, fx: Fx): void => {
   }
 };
 
-/** Says on a channel that works again what it has missed. */
+/** Reports on a recovered channel how many of its messages were dropped. */
 const tellDropped = (state: State, channel: Channel, atMs: number): void => {
   const count = state.kept.dropped.get(channel) ?? 0;
   if (count === 0) return;

@@ -7,7 +7,7 @@ const timeOfDay = (atMs: number, zone: string): string =>
     ...{ timeZone: zone, hour: '2-digit', minute: '2-digit', hourCycle: 'h23' },
   }).format(atMs);
 
-/** Whether it is a quiet hour. Hours from 22:00 to 07:00 go over midnight; from and to alike are no hours at all. */
+/** Whether the time is in the quiet hours. They may span midnight, as 22:00 to 07:00 does, and are empty if `from` equals `to`. */
 export const isQuiet = (hours: QuietHours | undefined, atMs: number): boolean => {
   if (hours === undefined) return false;
   const { from, to, zone } = hours;

@@ -1,4 +1,4 @@
-/** What the core of notify is told, what it remembers, and what it asks of its io. */
+/** The messages, state and I/O commands of the notify actor. */
 import type { Crypto } from '#proto/crypto.ts';
 import type { Genesis } from '#proto/genesis.ts';
 import type { RoleBook } from '#proto/roles.ts';
@@ -8,7 +8,7 @@ import type { Reading, ReadingSelf, RecordPosition } from '#runtime/bus/reading.
 import type { NotifyConfig } from './config.ts';
 import type { Channel, Facts, Notice, NoticeKind } from './notice.ts';
 
-/** Which topics are heard, by the key of the subscription. */
+/** The subscribed topics, by subscription key. */
 export const HEARD = [
   'anomalies',
   'evidenceRequests',
@@ -18,9 +18,9 @@ export const HEARD = [
 ] as const;
 export type HeardTopic = (typeof HEARD)[number];
 
-/** A detection on its way through the committee. Words on it may come before it does. */
+/** A detection that the committee is processing. The validators' messages about it may arrive before it does. */
 export type Detection = {
-  /** Unix ms; 0: only words on it have come. */
+  /** When the detection arrived, in Unix ms; 0 if only the validators' messages have. */
   heardMs: number;
   /** The id of the first detection of the same incident. */
   incident: string;
@@ -31,13 +31,13 @@ export type Detection = {
   committedBy: string[];
   admitted: boolean;
   rejectedBy: string[];
-  /** Nothing is waited for any more. */
+  /** Whether enough validators have committed or rejected the detection. */
   isSettled: boolean;
 };
 
 export type Agent = { readonly name: string; heardMs: number; isSilent: boolean };
 
-/** Something that people are told of: once, and again when `sign` has become another. */
+/** A subject of notifications. It is reported once, and again whenever `sign` changes. */
 export type Matter = {
   readonly kind: NoticeKind;
   severity: number;
@@ -45,10 +45,10 @@ export type Matter = {
   facts: Facts;
   sign: string;
   isOver: boolean;
-  /** Policies that it is about, the newest last; at most as many as `matters.ts` says. */
+  /** The affected policies, newest last; at most `POLICIES_MAX` (matters.ts). */
   policies: string[];
   count: number;
-  /** When it is to be told next, Unix ms; 0: there is nothing new to tell. */
+  /** When the next report is due, in Unix ms; 0 if there is nothing new. */
   dueMs: number;
   changedMs: number;
   toldMs: number;
@@ -68,14 +68,14 @@ export type Queued = { readonly channel: Channel; readonly notice: Notice; refus
 
 export type Times = Pick<State, 'committedMs' | 'validatorMs' | 'latestMs'>;
 
-/** What outlives the process, by shelf and key. All of it is bounded. */
+/** The persistent state, by shelf and key. Every shelf is bounded. */
 export type Shelves = {
   detections: Detection;
   agents: Agent;
   matters: Matter;
   minute: Minute;
   queue: Queued;
-  /** By channel, what its queue had no room for since it was told last. */
+  /** For each channel, the number of dropped messages that have not been reported yet. */
   dropped: number;
   times: Times;
 };
@@ -90,19 +90,19 @@ export const newKept = (): Kept => ({
 
 export type Finished = RecordPosition<HeardTopic>;
 
-/** A value that is undefined is taken off its shelf. */
+/** An undefined value deletes the key from its shelf. */
 export type Change = { readonly shelf: Shelf; readonly key: string; readonly value: unknown };
 
 export type Opened = {
   readonly genesis: Genesis;
-  /** Where each topic is read on, by partition; empty for one that was never read. */
+  /** The offsets at which each topic resumes, by partition; empty for a topic that was never read. */
   readonly positions: { readonly [T in HeardTopic]: readonly number[] };
   readonly kept: Kept;
 };
 
 /**
- * `partial`: some receivers have it, and a repeat would reach those again; `refused`: the receiver has read it and does not
- * want it; `failed`: it may work later.
+ * `partial`: some recipients have the message, and a retry would send them a duplicate. `refused`: the receiver has rejected the
+ * message. `failed`: a retry may succeed.
  */
 export type Outcome = 'delivered' | 'partial' | 'refused' | 'failed';
 
@@ -137,7 +137,7 @@ export type Commands = {
   send: { readonly channel: Channel; readonly key: string; readonly notice: Notice };
 };
 
-/** How a channel fares. */
+/** The delivery state of a channel. */
 export type Line = {
   /** Key of the message under way, or ''. */
   sending: string;
@@ -154,18 +154,18 @@ export type State = {
   kept: Kept;
   roles: RoleBook | undefined;
   changes: Map<string, Change>;
-  /** Of the newest message in a queue, and of the newest that is on the disk. */
+  /** The sequence numbers of the newest queued message and of the newest one on disk. */
   seq: number;
   durableSeq: number;
-  /** Policies that agents have to answer, by id, and who has. In memory only: after a restart the next policy counts. */
+  /** Policies by id, with the agents that have acknowledged them. After a restart, tracking begins with the next policy. */
   readonly awaited: Map<string, { heardMs: number; readonly answeredBy: Set<string> }>;
   /** When each topic had been read to its end last, Unix ms. */
   readonly caughtUpMs: { [T in HeardTopic]: number };
-  /** When this life began, when a detection was committed last, and when any validator said anything, Unix ms. */
+  /** When the actor started, when a detection was last committed, and when a validator last sent a message, in Unix ms. */
   openedMs: number;
   committedMs: number;
   validatorMs: number;
-  /** The time of the last step. All times here go on where the machine's clock is set back, and are then `aheadMs` ahead of it. */
+  /** The time of the last step. All times here are monotonic, and run `aheadMs` ahead of a machine clock that was set back. */
   latestMs: number;
   aheadMs: number;
 };
@@ -180,7 +180,7 @@ export const drop = (state: State, shelf: Shelf, key: string): void => {
   if (state.kept[shelf].delete(key)) noted(state, { shelf, key, value: undefined });
 };
 
-/** Puts it on its shelf, or says that it has changed there. */
+/** Stores or updates a value, and marks it to be saved. */
 export const keep = <S extends Shelf>(
   state: State,
   shelf: S,
@@ -192,7 +192,7 @@ export const keep = <S extends Shelf>(
   noted(state, { shelf, key, value });
 };
 
-/** Drops the oldest of a shelf at its bound. */
+/** Drops the oldest entry if the shelf has more than `max`. */
 export const bound = (state: State, shelf: Shelf, max: number): void => {
   const { size } = state.kept[shelf];
   if (size > max) drop(state, shelf, state.kept[shelf].keys().next().value!);

@@ -9,9 +9,9 @@ import type { Authority } from './operator-token.ts';
 
 export type Admitted =
   | { readonly kind: 'identity'; readonly identity: Identity }
-  /** Of an open route. */
+  /** An anonymous caller of an open route. */
   | { readonly kind: 'nobody' }
-  /** With `identity` where it is known who was refused, for the audit log. */
+  /** `identity` is set if the refused caller is known, for the audit log. */
   | {
       readonly kind: 'refused';
       readonly problem: Problem;
@@ -19,8 +19,8 @@ export type Admitted =
     };
 
 /**
- * Finds out who it is, and refuses whoever has not the role; an open route needs none, and refuses nobody. `isUse` is false for
- * a client that is asked again while its stream goes on.
+ * Identifies the caller and refuses one without the required role; an open route refuses nobody. `isUse` is false when the client of a
+ * running stream is checked again.
  */
 export type Admission = (
   request: FastifyRequest,
@@ -28,24 +28,24 @@ export type Admission = (
   isUse: boolean,
 ) => Admitted | Promise<Admitted>;
 
-/** How one may log in: what a page has to offer. */
+/** A login method that the dashboard can offer. */
 export type Login = 'operator-token' | 'password' | 'oidc';
 
 /** All that differs between an API with accounts and one without. */
 export type Door = {
   readonly admission: Admission;
   readonly logins: readonly Login[];
-  /** Sets the identity of the request, and gives the end of the session. */
+  /** Sets the identity of the request, and returns when the session expires. */
   readonly logIn: (request: FastifyRequest, reply: FastifyReply) => Promise<number>;
-  /** Gives who the caller is without the session. The request keeps its identity, for the audit log. */
+  /** Returns the caller's identity without the session. The request keeps its identity, for the audit log. */
   readonly logOut: (request: FastifyRequest, reply: FastifyReply) => Promise<Identity | undefined>;
-  /** Where the browser goes to log in at a provider, and, come back, with `isBack`, from there. */
+  /** Returns the redirect target: the provider's login page or, with `isBack`, the page that follows the login. */
   readonly logInElsewhere: (
     request: FastifyRequest,
     reply: FastifyReply,
     isBack: boolean,
   ) => Promise<string>;
-  /** When who calls has to log in again, Unix ms; null: never. */
+  /** When the caller must log in again, in Unix ms; null if never. */
   readonly untilMs: (request: FastifyRequest) => number | null;
 };
 
@@ -59,7 +59,7 @@ const noAccounts = (): never => {
   throw new ProblemError('not-found', detail);
 };
 
-/** An API that only this machine reaches: everybody on it may read, and whoever has the token do all the rest. */
+/** Access control for a loopback-only API: every local caller may read, and everything else needs the operator's token. */
 export const localDoor = (authority: Authority, hasToken: boolean): Door => ({
   admission: ({ headers: { authorization }, method }, needed) => {
     if (needed === 'viewer' || (needed === 'open' && authorization === undefined)) {
@@ -78,12 +78,12 @@ export const localDoor = (authority: Authority, hasToken: boolean): Door => ({
 
 export type ServedRoute = {
   readonly method: string;
-  /** As the router writes it. */
+  /** The route pattern, in the router's syntax. */
   readonly url: string;
   readonly access: Access;
 };
 
-/** Ends the stream of a client as soon as it could not begin one any more. */
+/** Checks the client of a stream periodically, and closes the stream once the client would be refused. */
 const askAgain = (
   admission: Admission,
   request: FastifyRequest,
@@ -95,7 +95,7 @@ const askAgain = (
     try {
       return (await admission(request, needed, false)).kind !== 'refused';
     } catch {
-      return false; // it has no answer left in which it could be told why
+      return false; // The response has begun, so no error can be sent.
     }
   };
   const timer = setInterval(async () => {
@@ -105,8 +105,8 @@ const askAgain = (
 };
 
 /**
- * Every route of `app` that is added from here on names its access, or the server does not start. Gives them all, each as
- * soon as it is added. Clients of streams are asked again every `everyMs`.
+ * Requires every route that is added to `app` from now on to declare its access, or the server does not start. Returns a list that
+ * grows as routes are added. Clients of streams are checked again every `everyMs`.
  */
 export const admitBy = (
   app: FastifyInstance,
@@ -122,7 +122,7 @@ export const admitBy = (
     for (const one of [method].flat()) routes.push({ method: one, url, access });
   });
   app.addHook('onRequest', async (request, reply) => {
-    // Where there is no route, there is nothing to be kept from anybody.
+    // An unknown route or method has nothing to protect.
     const { access = 'impossible', isStream = false } = request.routeOptions.config;
     if (access === 'impossible') return;
     const found = await admission(request, access, true);
@@ -139,7 +139,7 @@ export const admitBy = (
   return routes;
 };
 
-/** Why somebody may not: who is known lacks the role, anybody else has to say who they are. */
+/** Returns 403 for an authenticated caller who lacks the role, and 401 for any other caller. */
 export const refusalFor = (identity: Identity | undefined, needed: Role): Problem =>
   identity === undefined || identity.by === 'loopback'
     ? problem('unauthorized', 'log in, or send the header Authorization: Bearer <token>')

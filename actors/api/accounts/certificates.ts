@@ -4,7 +4,7 @@ import type { FastifyRequest } from 'fastify';
 import { plainAddress } from '../http/networks.ts';
 import type { Identity, Role } from './identity.ts';
 
-/** By the common name of the certificate. That of a proxy says nothing about whom it calls for. */
+/** Identifies the caller by the certificate's common name. A proxy's certificate is ignored, as it does not identify the client. */
 export const byCertificate = (
   request: FastifyRequest,
   roles: { readonly [name: string]: Role },

@@ -1,7 +1,7 @@
 /** How many connections one client may keep open. */
 import type { Server, Socket } from 'node:net';
 
-/** Beyond `max` of one address further ones are closed at once, so that a few slow clients cannot keep others out. */
+/** Closes an address's connections beyond `max` at once, so that a few slow clients cannot keep others out. */
 export const limitConnections = (
   server: Server,
   max: number,

@@ -2,16 +2,16 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 
 const YEAR_S = 365 * 86_400;
-/** To log in at the provider. */
+/** How long a login at the provider may take. */
 const OIDC_S = 600;
 
 /**
- * `session` stands for the login; `device` outlives it and gives nothing but an allowance of wrong passwords; `oidc` is what a
- * browser has to bring back from the provider.
+ * `session` identifies the login. `device` outlives it, and only gives the browser its own limit on wrong passwords. `oidc` holds the
+ * state of a login that is in progress at the provider.
  */
 type Name = 'session' | 'device' | 'oidc';
 
-/** Browsers take a name with this prefix only from this very host over TLS. */
+/** Browsers accept a cookie with the `__Host-` prefix only from this exact host over TLS. */
 const nameOf = (request: FastifyRequest, name: Name): string =>
   `${request.protocol === 'https' ? '__Host-' : ''}cybermesh-${name}`;
 

@@ -26,13 +26,13 @@ import { isWithin, tokenOf } from './tokens.ts';
 
 const BEARER = /^Bearer +([\x21-\x7e]{1,1024})$/i;
 
-/** One alone cannot take all connections. */
+/** `connectionsMax` is divided by this for each address, so that a single client cannot take all connections. */
 const CLIENTS_MIN = 4;
 
 type Found = {
   readonly identity?: Identity | undefined;
   readonly token?: Token;
-  /** The limits of the operator's token are used up. They are shared by all, so they stop only who has no other way in. */
+  /** The rate limit of the operator's token is exceeded. All callers share it, so it stops only those without other credentials. */
   readonly tooMany?: Problem;
 };
 
@@ -43,11 +43,11 @@ type Known = {
   readonly authority: Authority | undefined;
   readonly now: () => number;
   readonly isLocal: (request: FastifyRequest) => boolean;
-  /** By the common name of a certificate. */
+  /** Roles by the common name of a client certificate. */
   readonly certificates: { readonly [name: string]: Role };
 };
 
-/** A session counts for as long as its user has the password with which it began, and with the role that they have now. */
+/** A password session is valid until the user's password changes, and always has the user's current role. */
 const standing = (session: Session | undefined, accounts: Accounts): Identity | undefined => {
   if (session === undefined || session.identity.by !== 'password') return session?.identity;
   const { identity, password } = session;
@@ -97,7 +97,7 @@ const admissionOf =
     return { kind: 'identity', identity };
   };
 
-/** Begins a session; one that the browser had ends. Gives its end. */
+/** Begins a session, which replaces the browser's previous one, and returns when it expires. */
 const enter = (
   request: FastifyRequest,
   reply: FastifyReply,
@@ -127,7 +127,7 @@ const logInTo = (app: FastifyInstance, { accounts, sessions }: Known): Door['log
   };
 };
 
-/** The library for it is loaded only where there is a provider. */
+/** Loads the OpenID Connect library only if a provider is configured. */
 const elsewhere = async (
   settings: OidcSettings | undefined,
   port: IoPort<Self>,
@@ -147,7 +147,7 @@ const elsewhere = async (
   };
 };
 
-/** Before routes are added, which the hooks of the plugins are for. */
+/** Call this before adding routes, so that the plugins' hooks apply to them. */
 export const openDoor = async (
   app: FastifyInstance,
   config: ApiConfig,
@@ -163,7 +163,7 @@ export const openDoor = async (
       place,
     });
   }
-  // With proxies nobody can tell any more who is on this machine.
+  // Behind a proxy, local callers cannot be distinguished from remote ones.
   const isLocal = (request: FastifyRequest): boolean =>
     config.trustedProxies.length === 0 && isFromHere(request);
   await app.register(cookie);

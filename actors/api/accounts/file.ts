@@ -12,7 +12,7 @@ const OTHERS = 0o077;
 const ACCOUNTS_MAX = 10_000;
 const OWNER_ONLY = 0o600;
 
-/** Fit for a log line, a cookie and a command line; an address for e-mail is one, too. */
+/** A name is safe in a log line, a cookie and a command line. E-mail addresses are valid names. */
 export const NAME = /^[\p{L}\p{N}][\p{L}\p{N}._@+-]{0,63}$/u;
 export const NAME_RULE =
   'a name has up to 64 letters, digits and . _ @ + -, and begins with a letter or a digit';
@@ -27,7 +27,7 @@ const token = z.strictObject({
   /** SHA-256 of the token, which is too long to be guessed. */
   hash: z.string().regex(/^[\da-f]{64}$/),
   untilMs: z.int().min(0),
-  /** Paths below /api/v1 that it may call, with what is below them; none: all. */
+  /** The paths below /api/v1 that the token may call, including their subpaths. An empty list allows all. */
   only: z.array(z.string().startsWith('/')).max(100),
 });
 export type Token = z.output<typeof token>;
@@ -44,7 +44,7 @@ const NONE: Accounts = { users: [], tokens: [] };
 export const accountsFile = (dataDir: string, configured: string | undefined): string =>
   configured ?? path.join(dataDir, 'accounts.json');
 
-/** No file is no accounts. Throws an error that names the file and the remedy. */
+/** A missing file means that there are no accounts. Other faults throw an error that names the file and the remedy. */
 export const readAccounts = (file: string): Accounts => {
   const fault = (why: string): Error => new Error(`the accounts in ${file} ${why}`);
   let text: string;
@@ -80,14 +80,11 @@ export const readAccounts = (file: string): Accounts => {
   throw fault(`are damaged at ${at.join('.') || 'the start'}: ${message}`);
 };
 
-/** Only its owner can read the file, so root must not take it from the user who runs the node. A new one goes to the owner of its folder. */
+/** Preserves the file's owner, so that the node can still read it after root has changed it. A new file gets its folder's owner. */
 const replace = (file: string, text: string): void =>
   writeWhole(file, text, OWNER_ONLY, statSync(file, { throwIfNoEntry: false }));
 
-/**
- * Replaces the file by what `change` makes of it; a crash leaves the old one or the new one. Two at a time are refused, or one
- * would undo what the other did.
- */
+/** Atomically replaces the file with the result of `change`. A concurrent change is refused, as one would overwrite the other. */
 export const changeAccounts = (file: string, change: (now: Accounts) => Accounts): void => {
   const lock = `${file}.lock`;
   try {
@@ -115,7 +112,7 @@ export const changeAccounts = (file: string, change: (now: Accounts) => Accounts
   }
 };
 
-/** What stands in the file now; read again only when it has changed. While it cannot be used, nobody has an account. */
+/** Returns a getter for the current accounts, which rereads the file when it changes. An unusable file yields no accounts. */
 export const standingAccounts = (file: string, say: (fault: string) => void): (() => Accounts) => {
   let known = { stamp: '', accounts: NONE };
   return () => {

@@ -1,19 +1,19 @@
 /** The identity of a caller, and the role that a route requires. */
 
-/** Each may do all that those before it may. */
+/** Each role includes the rights of the roles before it. */
 export const ROLES = ['viewer', 'operator', 'admin'] as const;
 export type Role = (typeof ROLES)[number];
 
 /**
- * What a method of a route needs: a role, or nothing, as the page on which one logs in. `impossible` is for what the route
- * does not know, which everybody is told.
+ * What a method of a route requires: a role, or nothing (`open`), as for the login page. `impossible` marks a method that the route
+ * does not support, for which every caller gets 405.
  */
 export type Access = Role | 'open' | 'impossible';
 
 export type Identity = {
   readonly name: string;
   readonly role: Role;
-  /** How they have shown who they are. */
+  /** How the caller was authenticated. */
   readonly by: 'loopback' | 'operator-token' | 'password' | 'token' | 'oidc' | 'certificate';
 };
 
@@ -22,13 +22,13 @@ export const hasRole = ({ role }: Identity, needed: Role): boolean =>
 
 declare module 'fastify' {
   interface FastifyContextConfig {
-    /** Each route has it: one without ends the start. `addRoute` sets it. */
+    /** Set by `addRoute`. The server does not start if a route lacks it. */
     access?: Access;
-    /** It is answered for as long as its client stays. */
+    /** The response continues for as long as the client stays connected. */
     isStream?: boolean;
   }
   interface FastifyRequest {
-    /** Known once the request has been admitted; whoever calls an open route may be nobody. */
+    /** Set on admission; undefined for an anonymous caller of an open route. */
     identity: Identity | undefined;
   }
 }

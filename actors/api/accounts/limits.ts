@@ -5,7 +5,7 @@ import { ProblemError } from '../http/conventions.ts';
 
 const MINUTE_MS = 60_000;
 
-/** Requests of an address in a minute; a network of IPv6 (/64) is one client. `isFree` ones are not counted. */
+/** Limits the requests per minute from each address or IPv6 /64 network. Requests that match `isFree` are not counted. */
 export const limitRequests = async (
   app: FastifyInstance,
   max: number,

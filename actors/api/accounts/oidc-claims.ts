@@ -13,11 +13,11 @@ const fieldOf = (value: unknown, name: string): unknown =>
     ? Reflect.get(value, name)
     : undefined;
 
-/** The claim of this name, which may be a URL with dots; else the dots lead into a claim, as in Keycloak's `realm_access.roles`. */
+/** Looks up a claim by its full name, which may be a URL, and otherwise as a dotted path such as Keycloak's `realm_access.roles`. */
 export const claimOf = (claims: Claims, name: string): unknown =>
   fieldOf(claims, name) ?? name.split('.').reduce<unknown>(fieldOf, claims);
 
-/** With the highest role that the values of the claim stand for. Throws what somebody without one is told. */
+/** Returns an identity with the highest role that the claim's values map to. Throws a 403 problem if there is none. */
 export const identityOf = (
   claims: Claims,
   { nameClaim, rolesClaim, roles }: OidcSettings,

@@ -1,6 +1,6 @@
 /**
- * Logging in at a provider of OpenID Connect: the code flow with PKCE. What has to be remembered meanwhile is in a cookie of the
- * browser that began, so nobody can finish what another one began, and nothing is kept here.
+ * OpenID Connect login, using the authorisation code flow with PKCE. The state of a pending login is kept in a cookie, so only the
+ * browser that began a login can finish it, and the server stores nothing.
  */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as openid from 'openid-client';
@@ -17,13 +17,13 @@ export const CALLBACK = `${PREFIX}/login/oidc/callback`;
 const TIMEOUT_S = 5;
 
 export type Oidc = {
-  /** Gives the address of the provider's page. */
+  /** Returns the URL of the provider's login page. */
   readonly begin: (request: FastifyRequest, reply: FastifyReply) => Promise<string>;
-  /** Who has come back from it; throws what they are told. */
+  /** Returns the identity of the user who has come back from the provider, or throws a problem for the client. */
   readonly finish: (request: FastifyRequest, reply: FastifyReply) => Promise<Identity>;
 };
 
-/** Where the provider sends the browser back to: the address by which it called, also behind a trusted proxy. */
+/** The redirect URI. It uses the address that the browser called, also behind a trusted proxy. */
 const returnOf = ({ protocol, host }: FastifyRequest): string => `${protocol}://${host}${CALLBACK}`;
 
 /** The library's own message says only which kind of thing went wrong. */
@@ -70,14 +70,14 @@ export const openOidc = (
   let found: Promise<openid.Configuration> | undefined;
   const discover = async (): Promise<openid.Configuration> => {
     const secret = clientSecretFile === undefined ? undefined : passwordIn(clientSecretFile);
-    // The settings take http for a provider on this machine only.
+    // The configuration allows http only for a provider on this machine.
     const execute = issuer.startsWith('http:') ? [openid.allowInsecureRequests] : [];
     const options = { timeout: TIMEOUT_S, execute };
     const isBasic = secret !== undefined && clientAuth === 'client_secret_basic';
     const authentication = isBasic ? openid.ClientSecretBasic(secret) : undefined;
     return openid.discovery(new URL(issuer), clientId, secret, authentication, options);
   };
-  /** Asked once it is needed, and again as long as it does not answer. */
+  /** Runs discovery on first use, and again on each use until it succeeds. */
   const provider = async (): Promise<openid.Configuration> => {
     found ??= discover();
     try {
@@ -117,7 +117,7 @@ export const openOidc = (
         .then((tokens) => claimsOf(configuration, tokens, settings))
         .catch((fault: unknown) => {
           log('a login at the provider of OpenID Connect has failed', reasonOf(fault));
-          // This reason came by way of the browser, for the login that it began. Others may tell of our settings.
+          // This error came through the user's own browser, so it is safe to show. Other errors may reveal our settings.
           const isForUser = fault instanceof openid.AuthorizationResponseError;
           const why = isForUser ? reasonOf(fault) : 'the log says why';
           throw new ProblemError(

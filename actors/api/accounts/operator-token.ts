@@ -10,13 +10,13 @@ const TOKEN = /^[\x21-\x7e]{32,512}$/;
 const BEARER = /^Bearer +([\x21-\x7e]{1,1024})$/i;
 const OTHERS = 0o077;
 const MINUTE_MS = 60_000;
-/** A minute; each costs a look at a file and a line in the log. */
+/** Limits per minute. Each attempt costs a file read and a log line. */
 export const FAILURES_MAX = 10;
 export const WRITES_MAX = 30;
 
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
 
-/** Throws an error that names the setting and the remedy; the token stands in none. */
+/** Throws an error that names the setting and the remedy, but never the token. */
 export const readToken = (file: string): string => {
   const remedy = `make one with: (umask 077; openssl rand -hex 32 > ${file})`;
   const fault = (why: string): Error => new Error(`operatorTokenFile ${file} ${why}; ${remedy}`);
@@ -38,7 +38,7 @@ export const readToken = (file: string): string => {
   return text;
 };
 
-/** At most so many in any minute. */
+/** Allows at most `max` calls in any minute. */
 const limiter = (max: number, now: () => number) => {
   const times: number[] = [];
   return (): boolean => {
@@ -50,7 +50,7 @@ const limiter = (max: number, now: () => number) => {
   };
 };
 
-/** undefined for a request that may write; else what it is told. */
+/** Returns undefined if the request is authorised, and otherwise the problem to respond with. */
 export type Authority = (
   authorization: string | undefined,
   isWrite?: boolean,
@@ -62,7 +62,7 @@ const CLOSED: Authority = () =>
     'this API is read-only: set api.operatorTokenFile, or use `node runtime panic` on the machine',
   );
 
-/** The token as it stands in the file now: a new one counts without a restart, one that is taken away ends at once. */
+/** Reads the file and returns the token's hash, so that replacing or removing the token takes effect without a restart. */
 const standing = (file: string, say: (fault: string) => void): Buffer | undefined => {
   try {
     return digest(readToken(file));
@@ -73,8 +73,8 @@ const standing = (file: string, say: (fault: string) => void): Buffer | undefine
 };
 
 /**
- * Wrong tokens use up their own allowance, so that nobody can lock out whoever holds the right one. Throws where the
- * file is no good at the start; later `say` hears of it and nobody may write.
+ * Wrong tokens have a separate rate limit, so that they cannot lock out the holder of the right one. Throws if the file is unusable at
+ * startup. If it becomes unusable later, the fault is passed to `say` and every token is refused.
  */
 export const authorityOf = (
   file: string | undefined,

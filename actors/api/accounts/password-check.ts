@@ -17,8 +17,8 @@ const WAITING_MAX = 32;
 const DEVICE_BYTES = 16;
 
 /**
- * One at a time, because each takes a core and 32 MiB for a moment, and the threads on which it runs also write to the disk.
- * Who is `preferred` goes first. undefined: too many wait.
+ * Runs one password check at a time, because each briefly takes a core and 32 MiB, and its thread pool also writes to the disk.
+ * Preferred checks go first. The result is undefined if the queue is full.
  */
 const oneAtATime = () => {
   const waiting: (() => void)[] = [];
@@ -49,20 +49,20 @@ export type Shown = {
 };
 
 export type PasswordCheck = {
-  /** Throws what the client is told where too many were wrong. */
+  /** Throws a problem for the client after too many wrong passwords. */
   readonly isRight: (request: FastifyRequest, shown: Shown) => Promise<boolean>;
-  /** The secret of a browser that has just logged in. */
+  /** Creates the secret for a browser that has just logged in. */
   readonly newDevice: (user: string) => string;
 };
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** Whose allowance a wrong password takes from, where it is not that of the address. */
+    /** The rate limit key that a wrong password counts against, if it is not the client's address. */
     allowanceOf?: string;
   }
 }
 
-/** `app` has the plugin for rate limits. */
+/** `app` must have the rate limit plugin registered. */
 export const checkPasswords = (app: FastifyInstance): PasswordCheck => {
   const devices = new Map<string, string>();
   const count = app.createRateLimit({
@@ -76,7 +76,7 @@ export const checkPasswords = (app: FastifyInstance): PasswordCheck => {
       const key = hashOf(device);
       const isKnown = user !== undefined && devices.get(key) === user.name;
       if (isKnown) request.allowanceOf = `device ${key}`;
-      // Counted before it is checked, or many at once would all pass; a right one is given back.
+      // Count the attempt before checking it, or concurrent attempts would all pass the limit. A right password is refunded.
       const taken = await count(request);
       if (!taken.isAllowed && taken.isExceeded) {
         throw new ProblemError('too-many-requests', 'too many wrong passwords; wait for a minute');

@@ -3,7 +3,7 @@ import { randomBytes, type ScryptOptions, scrypt, timingSafeEqual } from 'node:c
 import { utf8Bytes } from '#proto/bytes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 
-/** One of the settings that OWASP's Password Storage Cheat Sheet calls equal: 32 MiB for each check. */
+/** One of the equivalent settings in OWASP's Password Storage Cheat Sheet. Each check takes 32 MiB. */
 const [LOG_N, R, P] = [15, 8, 3];
 const HASH_BYTES = 32;
 const SALT_BYTES = 16;
@@ -16,7 +16,7 @@ export const KEPT_PASSWORD =
 const derive = (password: string, salt: Buffer, options: ScryptOptions): Promise<Buffer> =>
   new Promise((resolve, reject) => {
     const maxmem = 256 * options.N! * options.r!;
-    // The same characters, however a keyboard composes them.
+    // Keyboards compose the same characters in different ways.
     const text = password.normalize('NFC');
     scrypt(text, salt, HASH_BYTES, { ...options, maxmem }, (fault, key) =>
       fault === null ? resolve(key) : reject(fault),
@@ -25,7 +25,7 @@ const derive = (password: string, salt: Buffer, options: ScryptOptions): Promise
 
 const plain = (bytes: Buffer): string => bytes.toString('base64').replace(/=+$/, '');
 
-/** Whether it may become somebody's password. */
+/** Checks that the text is acceptable as a new password. */
 export const readPassword = (text: string): Result<string, string> => {
   if ([...text].length < CHARACTERS_MIN) {
     return err(`a password has at least ${CHARACTERS_MIN} characters`);
@@ -41,7 +41,7 @@ export const keepPassword = async (password: string): Promise<string> => {
   return `$scrypt$ln=${LOG_N},r=${R},p=${P}$${plain(salt)}$${plain(hash)}`;
 };
 
-/** A password that nobody has: a check against it takes as long as one against that of a user. */
+/** A dummy hash for unknown users, so that their check takes as long as that of a real user. */
 export const NOBODY = `$scrypt$ln=${LOG_N},r=${R},p=${P}$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 
 export const isPassword = async (shown: string, kept: string): Promise<boolean> => {

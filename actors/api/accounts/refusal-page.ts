@@ -1,4 +1,4 @@
-/** A login at a provider has no page of ours around it, so a browser that is refused there is shown one. */
+/** An OpenID Connect login takes place outside the dashboard, so a browser whose login fails gets this error page. */
 import { createHash } from 'node:crypto';
 import type { FastifyInstance } from 'fastify';
 import { NOTICE_HEAD } from '../http/notice-head.ts';
@@ -21,8 +21,8 @@ const pageOf = ({ detail }: Problem): string => `${NOTICE_HEAD}
 `;
 
 /**
- * Turns every problem of the routes that begin with `prefix` into a page, for whoever asks for HTML. Add it after the hook of the
- * audit log, which reads the problem.
+ * Renders the problems of routes below `prefix` as a page for clients that accept HTML. Add it after the audit log's hook, which reads
+ * the problem.
  */
 export const showRefusals = (app: FastifyInstance, prefix: string): void => {
   app.addHook('onSend', async ({ routeOptions, headers }, reply, answer) => {

@@ -9,7 +9,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 
 type Keyboard = Pick<ReadStream, 'isTTY'> & NodeJS.ReadableStream;
 
-/** Asks on `output`, and writes nothing of what is typed. */
+/** Prompts on `output`, and does not echo the input. */
 const typed = (question: string, input: Keyboard, output: NodeJS.WritableStream): Promise<string> =>
   new Promise((resolve) => {
     const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
@@ -19,7 +19,7 @@ const typed = (question: string, input: Keyboard, output: NodeJS.WritableStream)
       answer = line;
       lines.close();
     });
-    // Ctrl-C and Ctrl-D end it without an answer.
+    // Ctrl-C and Ctrl-D end the prompt with an empty answer.
     lines.once('SIGINT', () => lines.close());
     lines.once('close', () => {
       output.write('\n');
@@ -39,7 +39,7 @@ const firstLine = async (input: Keyboard): Promise<string> => {
   return text.split(/\r?\n/, 1)[0]!;
 };
 
-/** Typed twice at a terminal; else the first line of the input. */
+/** Prompts twice on a terminal, and otherwise reads the first line of the input. */
 export const readSecret = async (
   input: Keyboard = process.stdin,
   output: NodeJS.WritableStream = process.stderr,

@@ -8,31 +8,31 @@ export const SESSIONS_MAX = 10_000;
 
 export type Session = {
   readonly identity: Identity;
-  /** The password, as it is kept, with which it began: a new one ends it. '' where somebody else has checked who it is. */
+  /** The password hash at login; a new password ends the session. It is '' if a provider authenticated the user. */
   readonly password: string;
   readonly untilMs: number;
 };
 
 export type Sessions = {
-  /** Gives the secret that stands for it. Beyond the limit the one that was not used for longest ends. */
+  /** Returns the new session's secret. At the limit, the least recently used session is evicted. */
   readonly begin: (
     identity: Identity,
     password: string,
   ) => { readonly secret: string; readonly untilMs: number };
-  /** undefined once it has ended; `isUse` keeps it from being idle. */
+  /** Returns undefined once the session has ended. `isUse` resets its idle timeout. */
   readonly find: (secret: string, isUse: boolean) => Session | undefined;
   readonly end: (secret: string) => void;
 };
 
 type Limits = {
-  /** Without a request for so long it ends. */
+  /** A session expires after this long without a request. */
   readonly idleMs: number;
-  /** After this it ends in any case. */
+  /** A session expires this long after the login, even if it is in use. */
   readonly lastsMs: number;
 };
 
 export const openSessions = ({ idleMs, lastsMs }: Limits, now: () => number): Sessions => {
-  /** By the hash of the secret, so that a copy of the memory opens no session; the one used last is last. */
+  /** Keyed by the hash of the secret, so that a memory dump opens no session. The most recently used session is last. */
   const sessions = new Map<string, { readonly session: Session; readonly usedMs: number }>();
   const dropOldest = (): void => {
     for (const key of sessions.keys()) {

@@ -3,19 +3,19 @@ import { createHash, randomBytes } from 'node:crypto';
 import type { Accounts, Token } from './file.ts';
 
 const TOKEN_BYTES = 32;
-/** By it a scanner for leaked secrets finds one in a file or a message. */
+/** This prefix lets secret scanners find a leaked token in a file or a message. */
 const MARK = 'cybermesh_';
 
 export const hashOf = (secret: string): string => createHash('sha256').update(secret).digest('hex');
 
 export const newToken = (): string => MARK + randomBytes(TOKEN_BYTES).toString('base64url');
 
-/** One that has ended counts no more. */
+/** Finds the token, unless it has expired. */
 export const tokenOf = ({ tokens }: Accounts, shown: string, nowMs: number): Token | undefined => {
   const hash = hashOf(shown);
   return tokens.find((one) => one.hash === hash && one.untilMs > nowMs);
 };
 
-/** `route` as the router writes it, below /api/v1. */
+/** Whether the token may call `route`, which is a route pattern below /api/v1. */
 export const isWithin = ({ only }: Token, route: string): boolean =>
   only.length === 0 || only.some((path) => route === path || route.startsWith(`${path}/`));

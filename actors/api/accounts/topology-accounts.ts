@@ -13,7 +13,7 @@ export const fail = (io: CliIo, reason: string): number => {
   return EXIT.failure;
 };
 
-/** `act` gets the file of the accounts of that node; what it throws is told. */
+/** Calls `act` with the path of the node's accounts file, and prints any error that it throws. */
 export const withAccounts = async (
   io: CliIo,
   topologyFile: string,

@@ -58,7 +58,7 @@ const textIn = (payload: AnomalyOnChain['payload'], field: string): string => {
 
 const PPM = 1_000_000;
 
-/** On a validator without feedback: the chain knows all of a committed anomaly but how it came there. */
+/** For a validator without the feedback actor. The chain has everything about a committed anomaly except its state history. */
 const fromChain = (id: string, have: Answers, c: Context): Outcome => {
   const key = anomalyKey(id);
   const answer = have.states.get(key);
@@ -87,7 +87,7 @@ const fromChain = (id: string, have: Answers, c: Context): Outcome => {
 const unknown = (id: string): Outcome =>
   refuse('not-found', `no anomaly has the id ${id}; see /api/v1/anomalies`);
 
-/** What feedback knows of it and, once it is committed, what stands in the chain. */
+/** Combines the feedback actor's record of the anomaly with the chain's, once it is committed. */
 export const composeAnomaly = (id: string, have: Answers, c: Context): Outcome => {
   const { anomaly } = have;
   if (anomaly === undefined) return want({ part: 'anomaly', id });
@@ -104,7 +104,7 @@ export const composeAnomaly = (id: string, have: Answers, c: Context): Outcome =
   return 'wants' in chain ? want(...chain.wants) : give({ ...view, chain });
 };
 
-/** The anomaly with a person's word, once that is on the disk. */
+/** Returns the anomaly with the operator's verdict, once the verdict is on disk. */
 export const composeJudged = (request: RequestOf<'judge'>, have: Answers, c: Context): Outcome => {
   const { kind: part, ...said } = request;
   if (have.judge === undefined) return want({ part, ...said });

@@ -9,7 +9,7 @@ import type { AnomalyOnChain } from '../views.ts';
 import { executorOf } from './chain.ts';
 import { type Answers, type Context, silenceOf, type Want } from './composer.ts';
 
-/** `value` or, where it cannot be shown, why. */
+/** A value, or the reason why it cannot be shown. */
 type Found<T> = { readonly value: T } | { readonly missing: string };
 type Wants = { readonly wants: readonly Want[] };
 
@@ -27,7 +27,7 @@ const committedAt = (
     : { value };
 };
 
-/** The message of that id; a leader may repeat it in a later block, where it changes nothing. */
+/** Finds the transaction with this id. A leader may repeat it in a later block, where it has no effect. */
 const transactionOf = (committed: CommittedBlock, id: string): Transaction | undefined =>
   blockOf(committed).txs[committed.receipts.findIndex((one) => one.id === id)];
 
@@ -36,7 +36,7 @@ const contentOf = (bytes: Uint8Array, what: string): Found<JsonObject> => {
   return parsed.ok ? parsed : { missing: `${what} is no JSON object: ${parsed.error}` };
 };
 
-/** The evidence has an id of its own, which follows from its hash and its sender; the state knows its block. */
+/** The id of the evidence is derived from its hash and its sender. The state records which block contains it. */
 const evidenceOf = (
   producerId: Uint8Array,
   payload: JsonObject,
@@ -87,7 +87,7 @@ const policyOf = ({ policies }: CommittedBlock, id: string): AnomalyOnChain['pol
   return { id, action, targets, offence, committedMs, expiresMs };
 };
 
-/** What there is, or what has to be asked first. */
+/** Returns what the chain records about the anomaly, or the queries that must be answered first. */
 export const onChain = (
   id: string,
   height: number,

@@ -35,7 +35,7 @@ export const composeBrake = ({ enforcement }: Answers, c: Context): Outcome => {
   });
 };
 
-/** The state after it, or why the agent could not do it. */
+/** Returns the brake's state after the change, or the reason why the agent could not make the change. */
 export const composeBrakeChange = (
   request: RequestOf<'brake'> | RequestOf<'release'>,
   have: Answers,

@@ -1,4 +1,4 @@
-/** Questions to the bus of this node, for orders that go over it and for what becomes of them. */
+/** Requests to this node's bus, which publish orders and follow their outcome. */
 
 import type { RequestOf } from '../requests/request.ts';
 import { type Answers, type Context, give, type Outcome, silent, want } from './composer.ts';

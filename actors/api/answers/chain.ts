@@ -1,4 +1,4 @@
-/** Readiness, blocks and state: what the configured validator says, its executor above all. */
+/** Responses about readiness, blocks and state. They come from the configured validator, mostly from its executor. */
 import { hex } from '#proto/bytes.ts';
 import { decodeCommittedList } from '#proto/consensus/committed.ts';
 import { type Json, parseJson } from '#proto/json.ts';
@@ -18,7 +18,7 @@ import {
 export const executorOf = ({ config }: Context): string => `the executor of ${config.from}`;
 export const replicaOf = ({ config }: Context): string => `the replica of ${config.from}`;
 
-/** A node without a chain is ready when what it has instead answers. Never a question of the quorum. */
+/** A node without a chain is ready when its feedback actor, or else its enforcer, responds. The quorum does not matter. */
 const composeReadyWithout = ({ feedback, enforcement }: Answers, c: Context): Outcome => {
   const part = c.config.shows.includes('feedback') ? 'feedback' : 'enforcement';
   if (!c.config.shows.includes(part)) return give({ ready: true, height: null });
@@ -28,8 +28,8 @@ const composeReadyWithout = ({ feedback, enforcement }: Answers, c: Context): Ou
 };
 
 /**
- * A validator is ready once it has been among the others, so that a rolling restart goes on to the next one only then.
- * A quorum that is lost later makes nobody unready.
+ * A validator is ready once it has joined a quorum, so that a rolling restart waits for that before it restarts the next one. It stays
+ * ready if the quorum is lost later.
  */
 export const composeReady = (have: Answers, c: Context): Outcome => {
   if (!c.config.shows.includes('chain')) return composeReadyWithout(have, c);

@@ -73,7 +73,7 @@ export const composeConsensus = (have: Answers, c: Context): Outcome => {
   return refuse('unavailable', `no replica of this node answers (${names})`);
 };
 
-/** Every validator with its figures from one version of the state; an outcome where an answer is missing. */
+/** Returns all validators with figures from one version of the state, or an `Outcome` if an answer is missing. */
 const validatorsOf = (
   have: Answers,
   c: Context,

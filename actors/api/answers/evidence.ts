@@ -31,7 +31,7 @@ export const composeEvidenceList = (
   return give({ evidence: list, next });
 };
 
-/** The message itself stands in its block; the state has no more than its hash. */
+/** The content is read from the block, because the state holds only its hash. */
 export const composeEvidence = (id: string, have: Answers, c: Context): Outcome => {
   const proven = provenIn(evidenceKey(id), have, c);
   if (proven === undefined) {

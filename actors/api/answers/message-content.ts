@@ -1,9 +1,9 @@
-/** Takes the content out of messages of the chain. Loaded when somebody asks for one: the codecs are large. */
+/** Extracts the content of messages on the chain. It is loaded on demand, because the codecs are large. */
 import { decodeAnomaly } from '#proto/wire/anomaly.ts';
 import { decodeEvidence } from '#proto/wire/evidence.ts';
 import type { ContentPart, MessageContent } from './composer.ts';
 
-/** undefined for bytes that are no such message. */
+/** Returns undefined if the bytes are not a message of that kind. */
 export const contentOf = (part: ContentPart, bytes: Uint8Array): MessageContent | undefined => {
   if (part === 'anomalyContent') {
     const event = decodeAnomaly(bytes);

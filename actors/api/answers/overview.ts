@@ -1,4 +1,4 @@
-/** One answer for a dashboard: what is there is shown, what is missing is named. */
+/** Composes the dashboard's overview from the components that respond, and lists those that do not. */
 import { hex } from '#proto/bytes.ts';
 import { decodeCommittedList } from '#proto/consensus/committed.ts';
 import type { Result } from '#proto/result.ts';
@@ -36,7 +36,7 @@ const firstWants = (c: Context): readonly Want[] => [
   ...wantStatuses(c),
 ];
 
-/** The last hour in steps, as the actor of the dashboard keeps it. */
+/** The time series of the last hour, from the dashboard actor. */
 export const composeHour = ({ hour }: Answers, c: Context): Outcome => {
   if (hour === undefined) return want({ part: 'hour' });
   return hour.ok ? give(jsonOf<HourView>(hour.value.json)) : silent('the dashboard', hour.error, c);

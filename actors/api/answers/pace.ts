@@ -1,16 +1,16 @@
 /**
- * Keeps the questions of the API from taking more than a share of the actors that it asks, however many clients there are:
- * detection and agreement go on as if nobody asked. Pure.
+ * Limits the share of each actor's time that the API's queries take, so that no number of clients slows down detection or consensus.
+ * Pure.
  *
- * A lane stands for one actor. It is busy while a question of ours is open there; that time is paid back at `SHARE` of the
- * time that passes. Who has not asked for a while may ask at once and a lot.
+ * Each actor has a lane. Time during which a query is outstanding adds to the lane's debt, which is repaid at `SHARE` of the elapsed
+ * time. A lane that has been idle allows a burst.
  */
 
-/** Of an actor's time. */
+/** The share of an actor's time that the API may use. */
 const SHARE = 0.2;
-/** So much may be used at once before anybody waits. */
+/** Queries wait only once the debt has reached this. */
 const BURST_MS = 150;
-/** An actor that did not answer for long is tried again after a second. */
+/** Caps the debt, so that an actor that was unresponsive for a long time is queried again after a second. */
 const OWED_MS_MAX = 350;
 const OPEN_MAX = 4;
 
@@ -19,7 +19,7 @@ export type Lane<T> = {
   /** Time that is not paid back yet. */
   owedMs: number;
   atMs: number;
-  /** Oldest first; each with the time from which it waits. */
+  /** Queued queries, oldest first, with the time at which each began to wait. */
   readonly waiting: { readonly question: T; readonly sinceMs: number }[];
 };
 
@@ -34,7 +34,7 @@ const pass = (lane: Lane<unknown>, atMs: number): void => {
 
 const mayAsk = ({ open, owedMs }: Lane<unknown>): boolean => open < OPEN_MAX && owedMs < BURST_MS;
 
-/** True where the question may go out now; else it waits in the lane. */
+/** Returns true if the query may be sent now, and otherwise queues it. */
 export const enter = <T>(lane: Lane<T>, question: T, atMs: number): boolean => {
   pass(lane, atMs);
   if (lane.waiting.length === 0 && mayAsk(lane)) {
@@ -45,13 +45,13 @@ export const enter = <T>(lane: Lane<T>, question: T, atMs: number): boolean => {
   return false;
 };
 
-/** A question of this lane has been answered, or given up. */
+/** Records that a query was answered or abandoned. */
 export const leave = (lane: Lane<unknown>, atMs: number): void => {
   pass(lane, atMs);
   lane.open -= 1;
 };
 
-/** Those that may go out now, and those that have waited longer than they could. */
+/** Dequeues the queries that may be sent now, and those that have passed their deadline. */
 export const next = <T extends { readonly ms: number }>(
   lane: Lane<T>,
   atMs: number,
@@ -70,6 +70,6 @@ export const next = <T extends { readonly ms: number }>(
   return { ready, late };
 };
 
-/** After which time to look again; 0 where an answer will come first. */
+/** The delay until the lane should be checked again; 0 if nothing waits or an answer is outstanding. */
 export const pauseOf = ({ open, owedMs, waiting }: Lane<unknown>): number =>
   waiting.length === 0 || open > 0 ? 0 : Math.ceil((owedMs - BURST_MS) / SHARE) + 1;

@@ -9,7 +9,7 @@ import { type Answers, type Context, type Outcome, refuse, silent, want } from '
 
 type Proven<T> = { readonly state: T; readonly proof: StateProof };
 
-/** undefined where the state has no such key; an outcome where something is asked first, or does not answer. */
+/** Returns undefined if the state has no such key, and an `Outcome` if a query is needed first or has failed. */
 export const provenIn = <T>(
   key: StateKey<T>,
   { head, states }: Answers,

@@ -20,7 +20,7 @@ type Kept = Pick<TrafficView, 'stepMs' | 'fromMs'> & {
   readonly [end in 'source' | 'target']: Omit<NonNullable<TrafficView[end]>, 'address'> | null;
 };
 
-/** First and last packet by the clock of the traffic; until the chain has its payload, when it was reported. */
+/** The times of the first and last packet, in capture time. Until the payload is on the chain, both are the time of the report. */
 const spanOf = ({ detectedAtMs, chain }: AnomalyDetail): { firstMs: number; lastMs: number } => {
   const { first_seen_ms: firstMs, last_seen_ms: lastMs } = chain?.payload ?? {};
   return typeof firstMs === 'number' && typeof lastMs === 'number'
@@ -28,7 +28,7 @@ const spanOf = ({ detectedAtMs, chain }: AnomalyDetail): { firstMs: number; last
     : { firstMs: detectedAtMs, lastMs: detectedAtMs };
 };
 
-/** In the steps of the traffic; null where they do not overlap, as with a capture of another day. */
+/** Resamples the stopped packets to the traffic's intervals. Returns null if the series do not overlap, as with an old capture. */
 const stoppedIn = (hour: HourView, { stepMs, fromMs }: Kept, count: number) => {
   const stopped = Array.from({ length: count }, (_, k) => {
     const middleMs = fromMs + (k + 0.5) * stepMs;
@@ -49,7 +49,7 @@ export const composeTraffic = (
   const { srcIp, dstIp } = anomaly;
   const { firstMs, lastMs } = spanOf(anomaly);
   if (traffic === undefined || hour === undefined) {
-    // A capture that is read again has the clock of another day, in which as much time passed.
+    // A replayed capture has timestamps from another day, so only the duration carries over.
     const longerMs = Math.max(0, untilMs - anomaly.detectedAtMs);
     const toMs = Math.min(lastMs + longerMs + AFTER_MS, c.atMs);
     const span = { fromMs: firstMs - BEFORE_MS, toMs };

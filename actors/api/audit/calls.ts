@@ -1,4 +1,4 @@
-/** Every call that wants to change something, and every refusal: what an audit of the API has to know. */
+/** Collects the API calls that are audited: every attempted change and every refusal. */
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { parseJsonObject } from '#proto/json.ts';
@@ -8,24 +8,24 @@ import { READING } from '../http/methods.ts';
 const PATH_CHARACTERS_MAX = 256;
 /** Begins a session, although its method is GET. */
 const PROVIDER_LOGIN = '/login/oidc/callback';
-/** Who asks is not known, may not do it, or asks too often. */
+/** The caller is not authenticated, not authorised, or rate-limited. */
 const REFUSALS: ReadonlySet<number> = new Set([401, 403, 429]);
 
 export type ApiCall = {
   readonly atMs: number;
   readonly requestId: string;
-  /** undefined: nobody who is known. */
+  /** undefined for an anonymous caller. */
   readonly identity: Identity | undefined;
-  /** The address that it came from. */
+  /** The client's address. */
   readonly address: string;
   readonly method: string;
-  /** As the router writes it, e.g. /api/v1/policies/:id; '' where there is none. */
+  /** The route pattern, e.g. /api/v1/policies/:id; '' if no route matched. */
   readonly route: string;
-  /** What was asked for, without its query. */
+  /** The requested path, without the query. */
   readonly path: string;
   readonly outcome: 'done' | 'refused' | 'failed';
   readonly status: number;
-  /** What the client gave as reason, or what it was told is wrong. */
+  /** The reason that the client gave, or the error that it received. */
   readonly reason: string;
 };
 
@@ -34,7 +34,7 @@ const outcomeOf = ({ statusCode }: FastifyReply): ApiCall['outcome'] => {
   return statusCode < 400 ? 'done' : 'failed';
 };
 
-/** A field of a JSON object, where there is one and it is text. */
+/** Returns a string field of a JSON object, or '' if there is none. */
 const textIn = (json: unknown, name: string): string => {
   const bytes = typeof json === 'string' ? new TextEncoder().encode(json) : json;
   const parsed = bytes instanceof Uint8Array ? parseJsonObject(bytes) : undefined;
@@ -63,7 +63,7 @@ const callOf = (
   };
 };
 
-/** `tell` hears of each before its client does, who waits for it. It must not reject. */
+/** Passes each audited call to `tell`, and delays the response until that resolves. `tell` must not reject. */
 export const followCalls = (
   app: FastifyInstance,
   now: () => number,

@@ -9,7 +9,7 @@ import type { ApiCall } from './calls.ts';
 const PREFIX = '/api/v1';
 const RECORD_MS = 1000;
 const RETRY_MS = 1000;
-/** While the log is not there. A node without one never has it, and forgets the oldest. */
+/** How many calls are buffered while the audit actor is absent. On a node without one, the oldest are simply dropped. */
 const KEPT_MAX = 256;
 
 type Called = { readonly kind: 'called'; readonly id: number; readonly call: ApiCall };
@@ -73,7 +73,7 @@ export const stepRecording = (state: Recording, message: RecordingSelf, fx: Fx):
         requestId: call.requestId,
         why: result.error,
       });
-      // What has timed out waits there for the disk; all else has not arrived.
+      // After a timeout, the entry is waiting for the disk in the audit actor. After any other failure, it has not arrived.
       if (result.error === 'timeout') return;
       state.kept = [...state.kept, { kind: 'called' as const, id, call }].slice(-KEPT_MAX);
       return fx.after(RETRY_MS, { kind: 'recordAgain' }, 'record-again');

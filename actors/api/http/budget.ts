@@ -1,11 +1,11 @@
 /**
- * Keeps answers from taking more than a share of a core, however many clients ask: detection and agreement need the rest. A debt
- * grows with what the thread of the API uses, and is paid back at that share of the time that passes. Pure.
+ * Limits the API to a share of one core, however many clients call, because detection and consensus need the rest. The CPU time of the
+ * API's thread adds to a debt, which is repaid at that share of the elapsed time. Pure.
  */
 
-/** So much may be used at once: some pages that are opened together. */
+/** The allowed burst, which is enough for several pages that are opened together. */
 const BURST_MS = 1000;
-/** What is urgent is still answered when reading is refused already. */
+/** Urgent requests are still served when ordinary reads are already refused. */
 const URGENT_MS = 2 * BURST_MS;
 
 export type Budget = {

@@ -18,11 +18,11 @@ const REQUEST_ID = 'x-request-id';
 const LOGGED_CHARACTERS_MAX = 256;
 const LOGGED_A_SECOND_MAX = 100;
 const FEW_A_SECOND = 100;
-/** Between two looks at what the thread has used, each of which is a call to the kernel. */
+/** The shortest interval between two readings of the thread's CPU time, each of which is a system call. */
 const LOOK_MS = 50;
 const RETRY_AFTER_S = 1;
 
-/** Of answers to programs; the page has a policy of its own. */
+/** Headers for API responses. The dashboard has its own content security policy. */
 const SECURITY_HEADERS = {
   'cache-control': 'no-store',
   'content-security-policy': "default-src 'none'; frame-ancestors 'none'",
@@ -33,7 +33,7 @@ const SECURITY_HEADERS = {
   'x-frame-options': 'DENY',
 } as const;
 
-/** The client's own id where it is fit for a log line, else a new one. */
+/** Uses the client's request id if it is safe to log, and otherwise creates one. */
 export const requestIdOf = (request: IncomingMessage): string => {
   const given = request.headers[REQUEST_ID];
   return typeof given === 'string' && /^[\w.:-]{1,64}$/.test(given) ? given : randomUUID();
@@ -67,7 +67,7 @@ export class ProblemError extends Error {
   }
 }
 
-/** What the HTTP library refuses, in our words; undefined for a fault of ours. */
+/** Converts an error of the HTTP library into a problem. Returns undefined for an internal error. */
 const refusalOf = (error: { statusCode?: number; code?: string; message: string }) => {
   const { statusCode = 500, code, message } = error;
   if (code === 'FST_ERR_HANDLER_TIMEOUT') {
@@ -104,9 +104,9 @@ const CLIENT_FAULTS: { readonly [code: string]: readonly [ProblemCode, string] }
   HPE_HEADER_OVERFLOW: ['headers-too-large', 'send fewer or shorter headers'],
 };
 
-/** Bytes that are no HTTP request: answered and hung up on. */
+/** Responds to a malformed HTTP request and closes the connection. */
 export const clientError = (error: Error & { readonly code?: string }, socket: Socket): void => {
-  // Who does not get through the handshake cannot read an answer.
+  // A client whose TLS handshake has failed cannot read a response.
   const isTls = /^ERR_(?:SSL|TLS)/.test(error.code ?? '');
   if (isTls || error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy();
@@ -119,11 +119,11 @@ export const clientError = (error: Error & { readonly code?: string }, socket: S
     `HTTP/1.1 ${what.status} ${STATUS_CODES[what.status]}\r\ncontent-type: ${PROBLEM_TYPE}\r\n` +
       `content-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
   );
-  // No timeout applies to it any more, and the client may never close its side.
+  // No timeout applies to the socket any more, and the client may never close its side.
   socket.destroySoon();
 };
 
-/** A line for each request, when it has ended; where there are very many, the next line says how many had none. */
+/** Logs each request when it ends. Above the rate limit requests are only counted, and the next line reports the count. */
 const requestLog = (port: IoPort<Self>) => {
   let [second, lines, unlogged] = [0, 0, 0];
   return (request: FastifyRequest, reply: FastifyReply): void => {
@@ -150,7 +150,7 @@ const URGENT = /\/(?:health|ready|session)$/;
 const isUrgent = ({ method, routeOptions: { url = '' } }: FastifyRequest): boolean =>
   !READING.has(method) || URGENT.test(url);
 
-/** A few people are always answered, however long the thread needs for its first words after a start. */
+/** The CPU budget applies only at a high request rate, so a few users are served even while the thread warms up after a start. */
 const budgetOf = (percent: number): ((request: FastifyRequest) => boolean) => {
   const budget = newBudget(percent);
   const isRush = newRush(() => performance.now(), FEW_A_SECOND);
@@ -168,8 +168,8 @@ const budgetOf = (percent: number): ((request: FastifyRequest) => boolean) => {
 };
 
 /**
- * In this order: log and id, the Host header, the address, the time of the processor, the number of requests in hand (`stream`
- * has its own bound).
+ * Sets up the log and id of each request. Then checks, in this order, the Host header, the client's address, the CPU budget and the
+ * number of requests in progress (`stream` has its own limit).
  */
 export const guard = (
   app: FastifyInstance,
@@ -188,7 +188,7 @@ export const guard = (
     if (host === undefined) {
       throw new ProblemError('bad-request', 'the Host header is missing');
     }
-    // With accounts nobody gets anything for the name by which they call.
+    // With accounts, a foreign Host header gains no access, so it need not be refused.
     if (config.accounts === undefined && !namesThisMachine(host)) {
       const detail = 'the Host header names another machine: use localhost or 127.0.0.1';
       throw new ProblemError('forbidden', detail);

@@ -1,4 +1,4 @@
-/** Lists for spreadsheets (RFC 4180). Text of traffic, peers and users stays text there, too. Pure. */
+/** Formats lists as CSV (RFC 4180). Text from traffic, peers and users is escaped so that it cannot become a formula. Pure. */
 import type { AnomalyList, PolicyList, View } from '../views.ts';
 
 type Cell = string | number | boolean;
@@ -36,7 +36,7 @@ const POLICIES: Columns<PolicyList['policies'][number]> = {
   id: ({ id }) => id,
 };
 
-/** A spreadsheet takes text that begins like this for a formula, and carries it out. */
+/** A spreadsheet evaluates text that begins like this as a formula. */
 const FORMULA = /^[\s\0]*[=+\-@|%]|^[\t\r]/;
 
 const cellOf = (value: Cell): string => {
@@ -50,7 +50,7 @@ const tableOf = <T>(rows: readonly T[], columns: Columns<T>): string =>
     .map((cells) => `${cells.map(cellOf).join(',')}\r\n`)
     .join('');
 
-/** undefined for what is no such list. */
+/** Returns undefined unless the view is a list of anomalies or policies. */
 export const csvOf = (view: View): string | undefined => {
   if ('anomalies' in view) return tableOf(view.anomalies, ANOMALIES);
   return 'policies' in view && 'activeInState' in view

@@ -11,7 +11,7 @@ const isOfOtherPage = ({ headers, host }: FastifyRequest): boolean => {
   return origin !== undefined && (!URL.canParse(origin) || new URL(origin).host !== host);
 };
 
-/** Pages of `origins` may change something with a token, which no page has by itself. */
+/** Pages from `origins` may make changes if they send a token, which a browser never adds automatically. */
 export const refuseForgeries = (app: FastifyInstance, origins: readonly string[]): void => {
   const isAllowed = ({ headers: { origin = '', authorization } }: FastifyRequest): boolean =>
     authorization !== undefined && origins.includes(origin);

@@ -16,7 +16,7 @@ const ANSWER_CHARACTERS_MAX = 64 << 10;
 type Answer = { readonly status: number; readonly type: unknown; readonly text: string };
 type Kept = { readonly asked: string; readonly atMs: number; answer?: Answer };
 
-/** Of one client, since others may choose the same key. */
+/** Scopes the key to the caller, since other callers may choose the same key. */
 const idOf = ({ identity, headers }: FastifyRequest): string | undefined => {
   const key = headers['idempotency-key'];
   if (key === undefined || identity === undefined) return undefined;
@@ -41,7 +41,7 @@ export const rememberChanges = (app: FastifyInstance, now: () => number): void =
   };
   // The handler runs only after `done`. An async hook would also go on to it when the client hangs up.
   app.addHook('preHandler', (request, reply, done) => {
-    // A login needs its cookie, which is not kept, and whoever has no role must not push out the keys of others.
+    // Open routes are skipped: a login's cookie is not stored, and callers without a role must not evict the keys of others.
     const isOpen = request.routeOptions.config.access === 'open';
     const id = READING.has(request.method) || isOpen ? undefined : idOf(request);
     if (id === undefined) return done();
@@ -69,7 +69,7 @@ export const rememberChanges = (app: FastifyInstance, now: () => number): void =
     const id = own.get(request);
     const first = id === undefined ? undefined : kept.get(id);
     if (id === undefined || first === undefined) return;
-    // What could not be done at that moment may be tried again.
+    // Transient failures are not stored, so that the request can be retried.
     const isFinal = reply.statusCode < 500 && reply.statusCode !== 429;
     if (!isFinal || typeof payload !== 'string' || payload.length > ANSWER_CHARACTERS_MAX) {
       kept.delete(id);

@@ -17,8 +17,8 @@ import type { View } from '../views.ts';
 const SKIPPED_MAX = 30;
 
 /**
- * A frame each `periodMs` for as long as somebody listens, and no work otherwise; whoever comes later gets the newest
- * frame at once. While one overview is awaited no other is asked for; one that fails is left out.
+ * Emits a frame every `periodMs` while there are subscribers, and does no work otherwise. A new subscriber gets the latest frame at
+ * once. Only one overview is requested at a time, and a failed one is skipped.
  */
 export const liveFrames = (
   take: () => Promise<View>,
@@ -38,7 +38,7 @@ export const liveFrames = (
     share({ connector: () => new ReplaySubject<Uint8Array>(1), resetOnRefCountZero: true }),
   );
 
-/** Writes every frame until the client goes; one that does not read misses frames, then its connection. */
+/** Writes frames until the client disconnects. A client that stops reading misses frames, and is eventually disconnected. */
 export const follow = (
   frames: Observable<Uint8Array>,
   response: ServerResponse,

@@ -1,4 +1,4 @@
-/** Addresses and networks as settings name them, and who is in one. */
+/** Parses the addresses and networks in the settings, and matches clients against them. */
 import { BlockList, isIP } from 'node:net';
 
 const BITS = { 4: 32, 6: 128 } as const;
@@ -19,10 +19,10 @@ const read = (text: string): Network | undefined => {
 
 export const isNetwork = (text: string): boolean => read(text) !== undefined;
 
-/** An IPv4 address that arrived on a socket for IPv6 as what it is. */
+/** Converts an IPv4-mapped IPv6 address to plain IPv4. */
 export const plainAddress = (ip: string): string => ip.replace(/^::ffff:(?=[\d.]+$)/i, '');
 
-/** Whether an address is in one of them; each is a valid one. */
+/** Returns a test of whether an address is in one of the networks, which must all be valid. */
 export const anyOf = (networks: readonly string[]): ((ip: string) => boolean) => {
   const list = new BlockList();
   for (const text of networks) {

@@ -1,9 +1,9 @@
-/** Pages of other origins that may call the API, which they do with a token: a browser sends them no cookie of ours. */
+/** CORS for the allowed origins. Their pages must use a token, because the browser does not send our cookies for them. */
 import type { FastifyInstance } from 'fastify';
 
 const PREFLIGHT_S = 600;
 
-/** Without an origin nothing is loaded, and browsers show no page an answer. */
+/** Without allowed origins the plugin is not loaded, and browsers hide all responses from pages of other origins. */
 export const allowOrigins = async (
   app: FastifyInstance,
   origins: readonly string[],

@@ -22,7 +22,7 @@ const TYPES: { readonly [extension: string]: string } = {
   '.txt': 'text/plain; charset=utf-8',
 };
 
-/** Everything from this server, and no script or style inside a document: text of the network can never become one. */
+/** Allows only resources from this server and no inline script or style, so that text from the network can never run as code. */
 const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -34,15 +34,15 @@ const POLICY = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-/** Each has an address that can be sent, whatever follows it: the page itself finds out what to show. */
+/** Each view has a shareable URL. All paths below it serve the same page, which does its own routing. */
 const VIEWS = ['incidents', 'enforcement', 'committee', 'actors', 'audit', 'settings'];
 
-/** What the first view and those of incidents show beside the frame. */
+/** The views that need the lists of anomalies and policies: the start page and the incident pages. */
 const LISTING = /^\/(?:incidents(?:\/.*)?)?$/;
 
 /**
- * A link for each question that the page will ask, so that the browser asks while it still reads the script. It does so without
- * the token that the page may have, so only what everybody sees alike is among them.
+ * Preload links for the page's first requests, so that the browser sends them while it loads the script. It sends them without the
+ * page's token, so only responses that are the same for all users are preloaded.
  */
 const linksFor = ({ url }: FastifyRequest): string => {
   const lists = LISTING.test(url.split('?')[0]!) ? [FIRST.anomalies, FIRST.policies] : [];
@@ -51,7 +51,7 @@ const linksFor = ({ url }: FastifyRequest): string => {
     .join(', ');
 };
 
-/** In a checkout the page is built for the first who opens it. Whoever waits for longer is told, and the browser asks again. */
+/** In a checkout, the dashboard is built on the first request. After this long, the visitor gets a notice that reloads itself. */
 const PATIENCE_MS = 3000;
 const PREPARING = `${NOTICE_HEAD}
 <h1>This page is being built.</h1>
@@ -86,7 +86,7 @@ export const addPage = (
   folderOf: PageFolder,
   patienceMs = PATIENCE_MS,
 ): void => {
-  /** A browser that has the page of one build asks for the parts of the same. */
+  /** The folder is resolved once, because a page needs the assets of its own build. */
   let found: Promise<string> | undefined;
   const folder = async (): Promise<string> => {
     found ??= folderOf();
@@ -113,7 +113,7 @@ export const addPage = (
     if (built === undefined) {
       return reply.code(503).header('refresh', '2').type(TYPES['.html']!).send(PREPARING);
     }
-    // Whoever is not known would be refused, and each refusal stands in the audit log.
+    // For an anonymous visitor the preloads would be refused, and each refusal is written to the audit log.
     if (request.identity !== undefined) {
       reply.header('link', linksFor(request)).header('server-timing', KNOWN);
     }

@@ -5,7 +5,7 @@ import { READING } from './methods.ts';
 
 /** Places beyond `requestsMax` that readers cannot take: the emergency brake is needed most when everybody is looking. */
 const ORDERS_RESERVED = 8;
-/** Whoever wants to give an order may have to log in first. Anybody can begin a login, so logins get only some of those places. */
+/** An operator may have to log in before giving an order. Anybody can begin a login, so logins get only some of those places. */
 const LOGINS_RESERVED = 4;
 
 const reservedFor = ({ method, routeOptions }: FastifyRequest): number => {

@@ -43,7 +43,7 @@ export const problem = (
   return { type: `urn:cybermesh:problem:${code}`, title, status, detail, ...extensions };
 };
 
-/** The code whose status this is; errors of the HTTP library carry a status only. */
+/** Maps an HTTP status to a problem code, because errors of the HTTP library carry only a status. */
 export const codeOfStatus = (status: number): ProblemCode => {
   for (const [code, [known]] of Object.entries(PROBLEMS)) {
     if (known === status && code !== 'bad-parameter') return code as ProblemCode;

@@ -1,4 +1,4 @@
-/** Routes below /api/v1: a path with a handler for each method that it knows; every other method is told so. */
+/** Registers routes below /api/v1, with a handler for each supported method. Other methods get 405. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { Access, Identity, Role } from '../accounts/identity.ts';
 import { sendProblem } from './conventions.ts';
@@ -9,20 +9,20 @@ export const PREFIX = '/api/v1';
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'] as const;
 type Method = (typeof METHODS)[number];
 
-/** Whoever calls has the role that the method needs. */
+/** Runs only for a caller who has the role that the method requires. */
 export type Handler = (
   request: FastifyRequest,
   reply: FastifyReply,
   identity: Identity,
 ) => Promise<unknown>;
 
-/** Of a route that needs no role: `identity` is undefined where it is not known who calls. */
+/** The handler of a route that requires no role. `request.identity` is undefined for an anonymous caller. */
 export type OpenHandler = (request: FastifyRequest, reply: FastifyReply) => Promise<unknown>;
 
 type Options<M extends Method> = {
-  /** What each method needs. */
+  /** The role that each method requires. */
   readonly role: { readonly [K in M]: Role };
-  /** Answers for as long as the client stays, so HEAD is not possible. */
+  /** The response continues while the client stays connected, so HEAD is not supported. */
   readonly isStream?: boolean;
 };
 
@@ -54,7 +54,7 @@ const register = (
   });
 };
 
-/** HEAD answers as GET does, but for a stream. */
+/** A GET handler also serves HEAD, unless the route is a stream. */
 export const addRoute = <M extends Method>(
   app: FastifyInstance,
   path: string,
@@ -71,7 +71,7 @@ export const addRoute = <M extends Method>(
   register(app, path, found, isStream);
 };
 
-/** For what somebody may ask who has not said who they are. */
+/** Adds a route that anonymous callers may use. */
 export const addOpenRoute = (
   app: FastifyInstance,
   path: string,

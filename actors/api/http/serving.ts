@@ -1,4 +1,4 @@
-/** Serves a path with handlers that are given what a request says, checked, and return what its schema promises. */
+/** Serves a path with typed handlers, which receive the validated request and return a response that matches its schema. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { parseJsonObject } from '#proto/json.ts';
 import type { Identity, Role } from '../accounts/identity.ts';
@@ -12,7 +12,7 @@ import { addRoute, type Handler } from './routes.ts';
 
 const METHODS = ['GET', 'POST', 'PUT', 'DELETE'] as const;
 type Method = (typeof METHODS)[number];
-/** The handler has answered by itself, as a stream does. */
+/** Returned by a handler that has sent the response itself, as a stream does. */
 export const SENT = Symbol('sent');
 type NameOf<M extends Method, P extends string> = Extract<OperationName, `${M} ${P}`>;
 
@@ -37,10 +37,10 @@ const bad = (parameter: string, detail: string): ProblemError =>
 
 type BodyName = keyof typeof BODIES;
 type BodyOf<N extends BodyName> = (typeof BODIES)[N]['_zod']['output'];
-/** The schemas by operation, of which each keeps the type that it gives. */
+/** The body schemas by operation, typed so that each keeps its output type. */
 const CHECKS: { readonly [N in BodyName]: Checking<BodyOf<N>> } = BODIES;
 
-/** The checked body of a request; throws what the client is told. */
+/** Returns the validated body of a request, or throws a problem for the client. */
 export const bodyOf = <N extends BodyName>(request: FastifyRequest, name: N): BodyOf<N> => {
   const schema = CHECKS[name];
   const type = request.headers['content-type'] ?? '';
@@ -71,7 +71,7 @@ const handlerOf =
     const name = `${method} ${path}`;
     const words = wordsIn(path, request.params, request.query);
     if (!words.ok) throw new ProblemError('bad-parameter', words.error.detail, words.error);
-    // Whether there is one depends on the name, which no type can follow here.
+    // Whether there is a body depends on `name`, which the compiler cannot follow here.
     const body = (
       Object.hasOwn(BODIES, name) ? bodyOf(request, name as BodyName) : undefined
     ) as Call<M, P>['body'];

@@ -6,25 +6,25 @@ import { createHash } from 'node:crypto';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { READING } from './methods.ts';
 
-/** Requests in a second that the node answers one by one: a few open pages. */
+/** Up to this many requests per second, as from a few open pages, are answered individually. */
 const ALONE_MAX = 20;
 const KEPT_MS = 1000;
 const KEPT_MAX = 32;
 
 type Answer = { readonly bytes: Uint8Array; readonly type: unknown; readonly tag: string };
-/** `answer` gives undefined where it was no success: others then ask for themselves. */
+/** `answer` resolves to undefined if the request did not succeed. The waiting requests are then handled individually. */
 type Kept = {
-  /** When it was there; undefined while it is awaited. */
+  /** When the response was ready; undefined while it is pending. */
   atMs: number | undefined;
   readonly answer: Promise<Answer | undefined>;
   readonly settle: (answer: Answer | undefined) => void;
 };
 
-/** What everybody who may see it sees alike. */
+/** Whether the response is the same for every authorised caller. */
 const isShared = ({ method, routeOptions: { config } }: FastifyRequest): boolean =>
   method === 'GET' && config.access === 'viewer' && config.isStream !== true;
 
-/** RFC 9110, section 8.8.3; weak, since only the meaning is the same. */
+/** An ETag (RFC 9110, section 8.8.3). It is weak, since it promises only the same meaning. */
 const tagOf = (text: string): string =>
   `W/"${createHash('sha256').update(text).digest('base64url').slice(0, 22)}"`;
 
@@ -40,10 +40,10 @@ export const newRush = (nowMs: () => number, max: number): (() => boolean) => {
   };
 };
 
-/** Behind the hooks that say who may call. */
+/** These hooks run after those for access control. */
 export const shareAnswers = (app: FastifyInstance, nowMs: () => number): void => {
   const isRush = newRush(nowMs, ALONE_MAX);
-  /** By address, the oldest first. */
+  /** Responses by URL, oldest first. */
   const kept = new Map<string, Kept>();
   const own = new WeakMap<FastifyRequest, Kept>();
   const begin = (request: FastifyRequest): Kept => {
@@ -68,10 +68,10 @@ export const shareAnswers = (app: FastifyInstance, nowMs: () => number): void =>
     }
     const known = kept.get(request.url);
     const now = nowMs();
-    // The clock may have been set.
+    // The clock may have been set back.
     if (known === undefined || Math.abs(now - (known.atMs ?? now)) > KEPT_MS) {
       const { settle } = begin(request);
-      reply.raw.once('close', () => settle(undefined)); // where it was given up without an answer
+      reply.raw.once('close', () => settle(undefined)); // The request may end without a response.
       return;
     }
     const answer = await known.answer;
@@ -80,7 +80,7 @@ export const shareAnswers = (app: FastifyInstance, nowMs: () => number): void =>
     return reply.send(answer.bytes);
   });
   app.addHook('onSend', async (request, reply, payload) => {
-    // What was changed is seen by whoever asks next.
+    // The next read must see the change.
     if (!READING.has(request.method)) kept.clear();
     if (!isShared(request)) return payload;
     const isKept = payload instanceof Uint8Array;

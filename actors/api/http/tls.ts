@@ -5,7 +5,7 @@ import { createSecureContext, type SecureContextOptions, type TlsOptions } from 
 import type { TlsSettings } from '../config.ts';
 import { fileStamp } from '../file-stamp.ts';
 
-/** What is older is broken, and no browser of today speaks it. */
+/** Older versions are insecure, and no current browser supports them. */
 const VERSION_MIN = 'TLSv1.2';
 
 /** Throws an error that names the files and the remedy. */
@@ -22,7 +22,7 @@ const readCertificate = (files: TlsSettings): SecureContextOptions => {
   }
 };
 
-/** A client without a certificate, or with one of somebody else, may still log in. */
+/** A client without a certificate, or with one from another authority, may still log in. */
 export const secured = (files: TlsSettings): TlsOptions => ({
   ...readCertificate(files),
   ...(files.ca !== undefined && { requestCert: true, rejectUnauthorized: false }),
@@ -32,8 +32,8 @@ const stampOf = ({ cert, key, ca = key }: TlsSettings): string =>
   [cert, key, ca].map(fileStamp).join();
 
 /**
- * Looks at the files whenever somebody connects, which costs nothing beside a handshake. While new ones cannot be used, the old
- * ones stay.
+ * Checks the files for changes on each connection, which is cheap compared with a handshake. If the new files are unusable, the old
+ * certificate stays in use.
  */
 export const renewCertificate = (
   server: Server,

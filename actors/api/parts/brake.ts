@@ -14,7 +14,7 @@ import type { Request } from '../requests/request.ts';
 const PATH = '/control/kill-switch';
 const WHO_CHARACTERS_MAX = 128;
 
-/** Who it was, for the audit log: where they called from, and under which request id. */
+/** Describes the caller for the audit log, by name, address and request id. */
 const whoIs = ({ ip, id }: FastifyRequest, { name, by }: Identity): string =>
   `${by === 'operator-token' ? 'API token' : name} from ${ip}, request ${id}`.slice(
     0,

@@ -1,4 +1,4 @@
-/** Explains incidents: the words are those of `node runtime explain`, the facts those that the API itself shows. */
+/** Explains incidents with the code of `node runtime explain`, using the data that the API itself serves. */
 import type { FastifyInstance } from 'fastify';
 import type { Result } from '#proto/result.ts';
 import type { IoPort } from '#runtime/actor.ts';
@@ -25,8 +25,8 @@ const OK = 200;
 const NOT_FOUND: Got = { status: 404, body: {} };
 
 /**
- * What an explanation asks for: single incidents by their whole ids, the policies of one target, and the agent. The
- * beginning of an id is not searched for here.
+ * Maps the paths that an explanation needs to requests: single incidents, the policies of one target, and the agent. Ids must be
+ * complete, because prefixes are not resolved here.
  */
 const requestOf = (path: string): Request | undefined => {
   const [, kind, id] = /^\/(anomalies|policies)\/([^/?]+)$/.exec(path) ?? [];
@@ -57,7 +57,7 @@ const incidentOf = async (ask: Ask, id: string, atMs: number): Promise<IncidentV
     const { view } = answer;
     if (request.kind === 'enforcement') return { status: OK, body: { enforcement: view } };
     if (request.kind === 'anomaly') anomaly = view as AnomalyDetail;
-    // The policy that answers a repeated report has the timeline of an earlier one.
+    // The policy that covers a repeated report belongs to the timeline of an earlier report.
     else if (request.kind === 'policy' && anomaly?.chain?.suppressed !== 'active') {
       policy = view as PolicyDetail;
     }
@@ -65,7 +65,7 @@ const incidentOf = async (ask: Ask, id: string, atMs: number): Promise<IncidentV
   };
   const { explainIncident } = (await import(EXPLAIN_MODULE)) as Explaining;
   const explained = await explainIncident(get, id, atMs);
-  // What is not told may be there all the same.
+  // If an actor did not respond, the incident may exist all the same.
   if (!explained.ok && silence !== undefined) {
     throw new ProblemError('unavailable', silence.detail);
   }

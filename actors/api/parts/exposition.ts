@@ -1,4 +1,4 @@
-/** What an overview shows of the figures that actors keep: none of them is asked, however busy it is. */
+/** Derives the overview's figures from the actors' metrics. No actor is queried, so a busy one causes no delay. */
 import type { Figure } from '#runtime/actor.ts';
 import { STAGES } from '#runtime/metrics/snapshot.ts';
 import type { ProjectionView, Stages } from '../views.ts';
@@ -6,18 +6,18 @@ import type { ProjectionView, Stages } from '../views.ts';
 const STAGE = 'stage_';
 const PROJECTION = ['height', 'lag', 'connected'] as const;
 
-/** All that is read here. */
+/** The names of all metrics that this file reads. */
 export const SHOWN: readonly string[] = [
   ...STAGES.map(([name]) => STAGE + name),
   ...PROJECTION,
   'restarts',
 ];
 
-/** Of all actors together. */
+/** The total over all actors. */
 export const restartsIn = (figures: readonly Figure[]): number =>
   figures.reduce((sum, { name, value }) => sum + (name === 'restarts' ? value : 0), 0);
 
-/** Of several validators the one that is furthest: each of them counts the same transactions. */
+/** Takes the highest count among the validators, because they all count the same transactions. */
 export const stagesIn = (figures: readonly Figure[]): Stages => {
   const furthest = (of: string, stage: string): number =>
     figures

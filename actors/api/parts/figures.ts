@@ -1,8 +1,8 @@
-/** Reads figures of actors out of Prometheus text: nobody is asked for them, however busy they are. */
+/** Parses the actors' metrics from Prometheus text. No actor is queried, so a busy one causes no delay. */
 
 const LINE = /^cybermesh_([a-z]+)_(\w+?)(?:_total)?\{actor="([^"]+)"\} (\S+)$/gm;
 
-/** By path of the actor, what it has counted and the levels that it has set. */
+/** Counters and gauges by actor path. */
 export type Figures = ReadonlyMap<string, ActorFigures>;
 export type ActorFigures = {
   /** Its folder under actors/. */
@@ -13,7 +13,7 @@ export type ActorFigures = {
 export const figuresIn = (text: string): Figures => {
   const found = new Map<string, { actor: string; values: Map<string, number> }>();
   for (const [, actor = '', name = '', path = '', value] of text.matchAll(LINE)) {
-    if (actor === 'actor') continue; // what the runtime counts of each
+    if (actor === 'actor') continue; // These are the runtime's own metrics for each actor.
     const one = found.get(path) ?? { actor, values: new Map() };
     one.values.set(name, Number(value));
     found.set(path, one);
@@ -21,7 +21,7 @@ export const figuresIn = (text: string): Figures => {
   return found;
 };
 
-/** Of all actors of that name together; null where there is none. */
+/** Sums the metrics over all actors of that name. Returns null if there is no such actor. */
 export const sumOf = (figures: Figures, actor: string, names: readonly string[]): number | null => {
   const own = [...figures.values()].filter((one) => one.actor === actor);
   if (own.length === 0) return null;

@@ -7,7 +7,7 @@ import { ProblemError } from '../http/conventions.ts';
 import { addRoute } from '../http/routes.ts';
 import type { GenesisView } from '../views.ts';
 
-/** `check` refuses what the request says too much. */
+/** `check` rejects unexpected query parameters. */
 export const addGenesis = (
   app: FastifyInstance,
   { file, sha256 }: NodeSettings['genesis'],

@@ -22,7 +22,7 @@ export const controlOf = (dataDir: string) => {
     const { connectControl } = await import('#runtime/control/control.ts');
     return connectControl(dataDir, 'the API of this node');
   };
-  /** A refusal of the node is the client's matter, all else a matter of time. */
+  /** A refusal by the node becomes a client error (409). Any other failure is treated as temporary (503). */
   const call = async <T>(ask: (node: ControlClient) => Promise<T>): Promise<T> => {
     connection ??= connected();
     const used = connection;
@@ -152,7 +152,7 @@ type Wish = { readonly [part in 'actor' | 'from' | 'to' | 'kind']?: string | und
   readonly rate: number;
 };
 
-/** Until the client has gone; one that does not read gets nothing new until it has read. */
+/** Streams the tap until the client disconnects. Messages are skipped while the client is not reading. */
 const pass = async ({ call }: Control, tap: number, raw: ServerResponse): Promise<void> => {
   const left = new AbortController();
   raw.once('close', () => left.abort());
@@ -165,9 +165,9 @@ const pass = async ({ call }: Control, tap: number, raw: ServerResponse): Promis
       await pause(READ_PAUSE_MS, left.signal);
     }
   } catch {
-    raw.destroy(); // the headers are sent: all that is left to say is that it is over
+    raw.destroy(); // The headers are sent, so the stream can only be closed.
   }
-  await call((node) => node.closeTap(tap)).catch(() => {}); // it ends by itself when nobody reads it
+  await call((node) => node.closeTap(tap)).catch(() => {}); // A tap that is not read closes by itself.
 };
 
 const followMessages = async (

@@ -7,7 +7,7 @@ import { serve } from '../http/serving.ts';
 import type { Request } from '../requests/request.ts';
 import type { AnomalyDetail } from '../views.ts';
 
-/** The API does not know by which name its callers reach the topology. */
+/** Adds the command that allows the address. It has a placeholder for the topology file, whose path the API does not know. */
 const withAllowance = (anomaly: AnomalyDetail): AnomalyDetail & { readonly allow?: string } => {
   const allow = allowanceFor(anomaly, NO_TOPOLOGY)?.command;
   return allow === undefined ? anomaly : { ...anomaly, allow };
@@ -17,7 +17,7 @@ export const addJudging = (
   app: FastifyInstance,
   ask: (request: Request) => Promise<Answer>,
 ): void =>
-  // The word is part of the path, so that it stands in the audit log.
+  // The verdict is part of the path, so that it appears in the audit log.
   serve(app, '/anomalies/:id/judge/:word', {
     POST: {
       role: 'operator',

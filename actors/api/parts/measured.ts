@@ -12,7 +12,7 @@ const DETECTING = ['rules', 'math', 'ml', 'ensemble', 'signer'];
 const CAPTURING = ['telemetry', 'features'];
 const AGREEING = ['replica', 'ingest', 'dispatch'];
 
-/** The actors of these names, with what each says of itself. */
+/** The actors with these names, each with its state, facts and metrics. */
 export const measuredOf = (
   tree: TreeNode,
   figures: Figures,

@@ -1,4 +1,4 @@
-/** The bus of this node behind the interface that commands know, whatever its driver is. */
+/** Adapts this node's bus actor to the `Bus` interface that commands use, whatever its driver is. */
 import type { Bus, FetchOutcome, PublishOutcome } from '#runtime/bus/driver.ts';
 import { decodeRecords } from '#runtime/bus/record.ts';
 import type { Answer } from '../core.ts';
@@ -14,7 +14,7 @@ const viewOf = (answer: Answer): View => {
   return answer.view;
 };
 
-/** For one order. */
+/** Each order needs its own instance. */
 export const nodeBus = (ask: (request: Request) => Promise<Answer>): Bus => {
   let isPublished = false;
   return {

@@ -35,27 +35,27 @@ type Decisions = {
   ) => Promise<Carried>;
 };
 
-/** As the command line exits on words that it does not take. */
+/** The exit code of a command with invalid arguments. */
 const WRONG_WORDS = 2;
 const NOT_FOUND = 404;
-/** Of the time that a request has, for all but the waiting. */
+/** The part of a request's time limit that is not spent waiting for validators and agents. */
 const RESERVE_MS = 2000;
 const WAIT_MS_MIN = 500;
 
-/** What the command says of an order that is not even published. */
+/** The command's output for an order that was refused before it was published. */
 type Refused = { readonly ok: false; readonly error: string; readonly code?: string };
 
 const isRefused = (said: unknown): said is Refused =>
   typeof said === 'object' && said !== null && 'error' in said;
 
-/** `otherwise`: what it is where the command names no code. */
+/** `otherwise` is the problem code to use if the command gives no error code. */
 const problemOf = ({ error, code }: Refused, otherwise: ProblemCode): ProblemError => {
   if (code === undefined) return new ProblemError(otherwise, error);
   const kind = code === 'no-such-policy' ? 'not-found' : 'conflict';
   return new ProblemError(kind, error, { reason: code });
 };
 
-/** What the validators have refused as a whole is no success. */
+/** Throws a conflict if the validators have refused every part of the order. */
 const accepted = (said: OrderOutcome): OrderOutcome => {
   const { decisions } = said;
   const [first] = decisions;
@@ -65,7 +65,7 @@ const accepted = (said: OrderOutcome): OrderOutcome => {
   throw new ProblemError('conflict', detail, { reason: first.code, decisions });
 };
 
-/** `a.b` and 1 as {a: {b: 1}}. */
+/** Sets a nested value: the path `a.b` and the value 1 give {a: {b: 1}}. */
 const put = (into: Record<string, unknown>, path: readonly string[], value: unknown): void => {
   const [name = '', ...rest] = path;
   if (rest.length === 0) into[name] = value;
@@ -118,11 +118,11 @@ const ordering =
     return said;
   };
 
-/** A word that begins with a dash is no option in `--name=word`. */
+/** In the form `--name=value`, a value that begins with a dash is not mistaken for an option. */
 const option = (name: string, value: string | undefined): readonly string[] =>
   value === undefined ? [] : [`--${name}=${value}`];
 
-/** Behind `--` every word is one. */
+/** Every argument after `--` is an operand. */
 const operands = (file: string, words: readonly string[]): readonly string[] => [
   '--',
   file,
@@ -148,7 +148,7 @@ const inexpressible = ({
   return guardrails.canary_scope === true ? 'guardrails.canary_scope' : undefined;
 };
 
-/** The words that order the same as a policy: its rule says what no list shows. */
+/** The command arguments that repeat a policy. Details that lists omit, such as ports, come from its rule. */
 export const sameAs = ({
   action,
   targets,
@@ -172,14 +172,14 @@ export const sameAs = ({
   ];
 };
 
-/** The log of approvals names the user who runs the node: who it was stands in the reason. */
+/** The approval log names the system user who runs the node, so the caller's name goes into the reason. */
 const byWhom = ({ name }: Identity, reason: string): string =>
   reason === '' ? `by ${name} through the API` : `by ${name} through the API: ${reason}`;
 
 type Site = {
-  /** Orders and gives what became of it. */
+  /** Runs an order and returns its outcome. */
   readonly outcome: (words: readonly string[]) => Promise<OrderOutcome>;
-  /** Stands where the command has the topology file. */
+  /** A placeholder for the command's topology file argument. */
   readonly file: string;
   /** How long to wait for validators and agents. */
   readonly wait: readonly string[];

@@ -17,7 +17,7 @@ const TRAFFIC = 'traffic';
 const NODE = 'node';
 const CHAIN = 'chain';
 
-/** Times of the traffic are left out where it was recorded earlier: they belong to another day. */
+/** Packet times that are further than this from the detection come from a replayed capture, and are left out. */
 const LIVE_WITHIN_MS = 3_600_000;
 
 const seenOf = ({ detectedAtMs, chain }: AnomalyDetail): readonly Event[] => {

@@ -28,7 +28,7 @@ const targets = z
   .min(1)
   .max(TARGETS_MAX)
   .describe('Addresses and networks');
-/** As `--for` of the command line: a year at most, and the chain has a limit of its own. */
+/** At most a year, like `--for` on the command line. The chain also has its own limit. */
 const lastsS = seconds(365 * DAY_S)
   .default(3600)
   .describe('Duration in seconds; no order is permanent');

@@ -15,7 +15,7 @@ export type Resource = {
   readonly decode: (params: unknown, query: unknown) => Result<Request, Problem>;
 };
 
-/** The first thing that is wrong, as a sentence with its remedy. */
+/** Converts the first validation error into a problem that names the remedy. */
 const refusal = ({ shape }: Checking<unknown>, fault: z.ZodError): Problem => {
   const issue = fault.issues[0]!;
   if (issue.code === 'unrecognized_keys') {
@@ -31,7 +31,7 @@ const refusal = ({ shape }: Checking<unknown>, fault: z.ZodError): Problem => {
 
 type Words<P extends ResourcePath> = { readonly params: Params<P>; readonly query: Query<P> };
 
-/** The schemas by path, of which each keeps the type that it gives. */
+/** The parameter schemas by path, typed so that each keeps its output type. */
 const CHECKS: {
   readonly [P in ResourcePath]: {
     readonly params: Checking<Params<P>>;
@@ -39,7 +39,7 @@ const CHECKS: {
   };
 } = PARAMETERS;
 
-/** What a request says in its path and its query, checked. */
+/** Validates the path and query parameters of a request. */
 export const wordsIn = <P extends ResourcePath>(
   path: P,
   givenParams: unknown,
@@ -64,7 +64,7 @@ const resource = <P extends ResourcePath>(
   },
 });
 
-/** Where a page of policies ends, as `next` names it. */
+/** Parses the cursor from the `next` link of the previous page. */
 const placeOf = (before: string | undefined): { readonly height: number; readonly id: string } => {
   if (before === undefined) return { height: 0, id: '' };
   const dot = before.indexOf('.');

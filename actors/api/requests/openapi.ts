@@ -24,7 +24,7 @@ const problem = z
 
 const operations: readonly (readonly [string, Operation])[] = Object.entries(OPERATIONS);
 
-/** JSON Schemas of many at once, since they share their parts, which go to `components`. */
+/** Converts the schemas to JSON Schema together, so that their shared parts can go into `components`. */
 const shapesOf = (schemas: { readonly [name: string]: z.ZodType }, io: 'input' | 'output') => {
   const all = z.toJSONSchema(z.object(schemas), {
     io,
@@ -70,7 +70,7 @@ const templateOf = (path: string): string =>
 /** The operations of one path, by method. */
 type Path = { readonly [method: string]: Json };
 
-/** `server` is the address that the paths stand below. */
+/** `server` is the base URL of the paths. */
 export const openApi = (version: string, server: string): Json => {
   const answers = shapesOf(
     {

@@ -32,7 +32,7 @@ export type Operation = {
   readonly summary: string;
   readonly answer: Typed;
   readonly body?: Typed;
-  /** Of the answer, where it is not JSON; events are JSON each. */
+  /** The media type of the response, if it is not JSON. Each event of a stream is JSON. */
   readonly type?: 'text/plain' | 'text/event-stream';
 };
 

@@ -1,4 +1,4 @@
-/** What each resource takes in its path and its query: checks the words of a request, and describes them to clients. */
+/** Schemas of each resource's path and query parameters. They validate requests and describe the parameters to clients. */
 import { z } from 'zod';
 import { utf8Bytes } from '#proto/bytes.ts';
 import { STATES, WORDS } from '../../feedback/protocol.ts';
@@ -10,14 +10,14 @@ export const SKIPPED_MAX = 500;
 export const POLICIES_MAX = 200;
 const EVIDENCE_MAX = 500;
 const TRACES_MAX = 200;
-/** Of messages that a live trace shows in a second. */
+/** The most messages per second that a live trace shows. */
 const RATE_MAX = 200;
 const SEARCH_BYTES_MAX = 256;
 const KEY_BYTES_MAX = 512;
 const ID_BYTES_MAX = 128;
 const ONCE = 'give it once';
 
-/** Digits only: `1e3`, ` 5` and `0x5` are mistakes more often than meant. */
+/** Accepts digits only, because `1e3`, ` 5` and `0x5` are usually mistakes. */
 const integer = (from: number, to: number) =>
   z
     .string({ error: ONCE })
@@ -64,7 +64,7 @@ const none = { params: nothing, query: nothing };
 const byId = params({ id: text(ID_BYTES_MAX) });
 const actor = params({ path: text(ID_BYTES_MAX).describe("The actor's path, or its last part") });
 
-/** By path below /api/v1, as the router writes it. A path that is not here takes nothing. */
+/** Keyed by route pattern below /api/v1. A route that is not listed takes no parameters. */
 export const PARAMETERS = {
   '/ready': none,
   '/blocks': query({
@@ -164,5 +164,4 @@ export const PARAMETERS = {
 } as const;
 export type ResourcePath = keyof typeof PARAMETERS;
 
-/** For whatever takes nothing. */
 export const NO_PARAMETERS = nothing;

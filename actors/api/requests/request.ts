@@ -1,4 +1,4 @@
-/** What a client asks for, after its words have been checked. */
+/** A client's request after validation. */
 import type { Judgement } from '../../feedback/protocol.ts';
 import type { NoticeView, OverviewView, ProjectionView, Stages } from '../views.ts';
 import type { BusCall } from './bus-calls.ts';
@@ -15,7 +15,7 @@ export type SystemFacts = {
 export type KnownBlocks = Pick<OverviewView, 'height' | 'stateRoot' | 'blocks'>;
 
 export type Request =
-  /** Not of a client itself, but of the order that it gives. */
+  /** A bus call that is made on behalf of a client's order. */
   | { readonly kind: 'bus'; readonly call: BusCall }
   | { readonly kind: 'ready' }
   | { readonly kind: 'blocks'; readonly from: number; readonly limit: number }
@@ -44,28 +44,28 @@ export type Request =
       readonly kind: 'policies';
       /** undefined: all. */
       readonly active: boolean | undefined;
-      /** Words that each stand in it. */
+      /** Words that must all occur in the policy. */
       readonly search?: string;
       readonly limit: number;
-      /** The last one of the page before, with the height that it was written at; 0 and '' begin with the newest. */
+      /** The height and id of the last policy on the previous page; 0 and '' begin with the newest. */
       readonly before: { readonly height: number; readonly id: string };
     }
   | { readonly kind: 'policy'; readonly id: string }
   | {
       readonly kind: 'evidenceList';
       readonly limit: number;
-      /** The last one of the page before; 0 and '' begin with the newest. */
+      /** The last entry of the previous page; 0 and '' begin with the newest. */
       readonly before: { readonly atMs: number; readonly id: string };
     }
   | { readonly kind: 'evidence'; readonly id: string }
   | { readonly kind: 'consensus' }
   | { readonly kind: 'hour' }
-  /** Around the anomaly with this id; `untilMs`: when the same was reported last, 0 where it was only once. */
+  /** The traffic around this anomaly. `untilMs` is the time of the attack's last report, or 0 if it was reported only once. */
   | { readonly kind: 'traffic'; readonly id: string; readonly untilMs: number }
   | { readonly kind: 'acks'; readonly policy: string }
   | { readonly kind: 'enforcement' }
   | { readonly kind: 'brakeState' }
-  /** Who asks has shown that they may. */
+  /** The caller is already authorised. */
   | {
       readonly kind: 'brake';
       readonly lastsS: number;
@@ -76,7 +76,7 @@ export type Request =
   | {
       readonly kind: 'overview';
       readonly system: SystemFacts;
-      /** Of the overview before: blocks are read again only when there are more. */
+      /** The blocks of the previous overview. They are read again only if the chain has grown. */
       readonly known?: KnownBlocks;
     };
 

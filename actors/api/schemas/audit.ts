@@ -1,4 +1,4 @@
-/** Entries of the audit log, as they stand in it. */
+/** Entries of the audit log, as they are stored. */
 import { z } from 'zod';
 import { count, hash } from './values.ts';
 

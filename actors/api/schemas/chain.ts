@@ -106,7 +106,7 @@ export const merkleProof = z
   })
   .meta({ id: 'MerkleProof' });
 
-/** That a value stands in the state of a certified block. */
+/** The proof that a value is in the state of a certified block. */
 export const stateProof = z.strictObject({
   key: z.string(),
   valueHex: z.string(),

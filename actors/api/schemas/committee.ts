@@ -1,4 +1,4 @@
-/** Validators and what they say of agreement. */
+/** Validators and their consensus status. */
 import { z } from 'zod';
 import { count, hash, height, timeMs } from './values.ts';
 

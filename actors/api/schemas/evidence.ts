@@ -1,4 +1,4 @@
-/** What detections were judged by, and what validators were convicted of, as the chain keeps it. */
+/** Evidence on the chain: the data behind detections, and proofs of validators' misbehaviour. */
 import { z } from 'zod';
 import { stateProof } from './chain.ts';
 import { count, hash, height, jsonObject, next, timeMs } from './values.ts';

@@ -1,4 +1,4 @@
-/** An incident as people ask for it: why, and how it went. */
+/** The explanation and timeline of an incident. */
 import { z } from 'zod';
 import { calibration } from './anomalies.ts';
 import { count, timeMs } from './values.ts';

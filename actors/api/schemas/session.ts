@@ -1,4 +1,4 @@
-/** Who calls, as the API knows them. */
+/** The caller's identity and session. */
 import { z } from 'zod';
 import { ROLES } from '../accounts/identity.ts';
 import { timeMs } from './values.ts';

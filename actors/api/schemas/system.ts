@@ -11,7 +11,7 @@ export const health = z
   .meta({ id: 'Health' });
 
 export const prometheusText = z.string().describe('Prometheus text format 0.0.4');
-/** Its own schema is the standard's: OpenAPI 3.1. */
+/** The structure is defined by the OpenAPI 3.1 standard, and is not repeated here. */
 export const document = jsonObject.describe('An OpenAPI 3.1 document');
 
 export const ready = z

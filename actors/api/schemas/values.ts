@@ -5,7 +5,7 @@ export const timeMs = z.number().describe('Unix time in milliseconds');
 export const hash = z.string().describe('Lower-case hexadecimal');
 export const height = z.int().min(0).describe('A block height');
 export const count = z.int().min(0);
-/** Any JSON: what is shown as its author wrote it. */
+/** Any JSON value, passed on unchanged. */
 export const anyJson = z.unknown().refine((value) => value !== undefined);
 export const jsonObject = z.record(z.string(), z.unknown());
 export const next = z
@@ -22,8 +22,7 @@ export const cbor = z
   .meta({ id: 'Cbor', description: 'Canonical CBOR, encoded as Base64' });
 
 /**
- * What an answer looks like in the code that makes it, and in that of a client: nobody changes it. Kept plain, since every
- * check of the types walks through it.
+ * The deeply read-only type of a response, for both the server and clients. It is kept simple, because every type check expands it.
  */
 export type Shown<T> = T extends readonly (infer E)[]
   ? readonly Shown<E>[]
@@ -32,13 +31,13 @@ export type Shown<T> = T extends readonly (infer E)[]
     : T;
 
 /**
- * As much of a schema as its type is taken from. To compare a schema with all of `z.ZodType` would cost every check of the
- * types thousands of others.
+ * The minimal part of a schema that carries its types. Comparing a schema with the whole of `z.ZodType` would add thousands of types
+ * to every type check.
  */
 export type Typed = { readonly _zod: { readonly output: unknown; readonly input: unknown } };
 export type OutputOf<S extends Typed> = Shown<S['_zod']['output']>;
 
-/** What checking needs of a schema that gives `T`. */
+/** The part of a schema with output `T` that validation needs. */
 export type Checking<T> = {
   readonly shape: { readonly [field: string]: unknown };
   readonly safeParse: (

@@ -1,4 +1,4 @@
-/** The frame of every page: where one can go, how fresh everything is, and what to say when the node is away. */
+/** The frame of every page: the navigation, the age of the data, and a banner for when the node is unreachable. */
 import { type ComponentType, lazy, Suspense, useEffect, useRef } from 'react';
 import { Link, Route, Switch, useLocation } from 'wouter';
 import { startLive, useLive } from './node/live.ts';
@@ -10,7 +10,7 @@ import { Age, Moment } from './parts/moment.tsx';
 import { Blank } from './parts/states.tsx';
 import { thingsIn, waitingOf } from './words/waiting.ts';
 
-/** The code of all but the first page comes when somebody opens them. */
+/** Loads a page's code when the page is opened. Only the start page is loaded eagerly. */
 const later = (load: () => Promise<ComponentType>) => lazy(async () => ({ default: await load() }));
 const Incidents = later(async () => (await import('./pages/incidents.tsx')).Incidents);
 const Incident = later(async () => (await import('./pages/incident.tsx')).Incident);
@@ -139,7 +139,7 @@ export const App = () => {
   }, [isConnected, heardMs]);
   const shown = useRef(at);
   useEffect(() => {
-    // Whoever goes to another page by keyboard goes on from its beginning.
+    // After a navigation, keyboard users continue at the top of the new page.
     if (shown.current !== at) main.current?.focus();
     shown.current = at;
     const name = PAGES.findLast(([path]) => at.startsWith(path))?.[1] ?? 'CyberMesh';

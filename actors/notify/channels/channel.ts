@@ -1,4 +1,4 @@
-/** What a channel is for those who send through it. */
+/** The interface of a notification channel, and helpers that the channels share. */
 import { readFileSync } from 'node:fs';
 import type { Notice } from '../notice.ts';
 import type { Outcome } from '../state.ts';
@@ -38,7 +38,7 @@ const REMEDIES: { readonly [code: string]: string } = {
   EMSGSIZE: 'the message is too large for UDP there',
 };
 
-/** An attempt that threw, as a sentence. No text from here holds an address, which may be a secret. */
+/** Converts an exception into a failed attempt. The text never includes the URL, which may be a secret. */
 export const failure = (fault: unknown, timeoutMs: number): Attempt => {
   const { code = '', name, message } = fault as NodeJS.ErrnoException;
   const isLate = name === 'TimeoutError' || name === 'AbortError';

@@ -1,4 +1,4 @@
-/** Messages by e-mail. nodemailer writes the headers and speaks SMTP; here is what they say. */
+/** The e-mail channel. This file builds the content, and nodemailer handles the headers and SMTP. */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -15,7 +15,7 @@ const ESCAPES: { readonly [sign: string]: string } = {
 };
 const escaped = (text: string): string => text.replace(/[&<>"']/g, (sign) => ESCAPES[sign]!);
 
-/** What there is to know, as rows of name and value. */
+/** The details of a notice, as rows of name and value. */
 const rowsOf = ({ kind, severity, atMs, change, facts }: Notice, node: string) =>
   Object.entries({
     ...{ node, kind, change, severity, at: new Date(atMs).toISOString(), ...facts },
@@ -44,13 +44,13 @@ const mailOf = (notice: Notice, { from, to }: EmailSettings, node: string) => ({
   messageId: `<${notice.id}@cybermesh>`,
   references: threadOf(notice, node),
   date: new Date(notice.atMs),
-  // No answering machine answers this (RFC 3834).
+  // This header suppresses automatic replies (RFC 3834).
   headers: { 'Auto-Submitted': 'auto-generated' },
   text: textOf(notice, node),
   html: htmlOf(notice, node),
 });
 
-/** The user and the password: the first two lines. Read for each message, so that new ones need no restart. */
+/** Reads the user and the password from the first two lines. This happens for each message, so a change needs no restart. */
 const loginIn = (file: string): { readonly user: string; readonly pass: string } => {
   let text: string;
   try {
@@ -77,7 +77,7 @@ const serverOf = (settings: EmailSettings) => {
   };
 };
 
-/** The server has read the message or its addresses, and does not want them; a login may be mended. */
+/** The server has rejected the message or its addresses. A failed login is not listed, because it can be fixed. */
 const REFUSED: ReadonlySet<string> = new Set(['EENVELOPE', 'EMESSAGE']);
 
 const failed = (fault: unknown, timeoutMs: number): Attempt => {
@@ -105,7 +105,7 @@ export const email =
   async (notice, signal) => {
     const { timeoutMs } = settings;
     const ending = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
-    // A slow server would still take a mail that is given up, and then each of its repeats.
+    // The socket is closed on abort. Otherwise a slow server would still accept the abandoned mail, and each retry too.
     const socket = new Socket();
     const cut = (): void => {
       if (ending.aborted) socket.destroy();
@@ -114,7 +114,7 @@ export const email =
     try {
       const transport = createTransport({ ...serverOf(settings), socket });
       const sending = transport.sendMail(mailOf(notice, settings, node));
-      sending.catch(() => undefined); // one that is given up fails when its socket is cut
+      sending.catch(() => undefined); // An abandoned send rejects when its socket is closed.
       const { rejected, response } = await Promise.race([sending, ended(ending)]);
       if (rejected.length === 0) return { outcome: 'delivered', detail: plain(response) };
       const detail = plain(`${response}, but not to ${rejected.map(String).join(', ')}`);

@@ -1,4 +1,4 @@
-/** One POST to an address that an operator gave. Nothing that comes back leads anywhere else. */
+/** Sends one POST to a URL that an operator has configured. Redirects are never followed. */
 import { type IncomingMessage, request as requestPlain } from 'node:http';
 import { request as requestTls } from 'node:https';
 import { plain } from '#proto/text.ts';
@@ -7,7 +7,7 @@ import { type Attempt, failure } from './channel.ts';
 
 const ANSWER_MAX = 1024;
 
-/** The receiver has read the message and does not want it; everything else may be otherwise next time. */
+/** These statuses reject the message itself. Any other failure may be temporary. */
 const REFUSALS: ReadonlySet<number> = new Set([400, 413, 415, 422]);
 
 export type Post = {
@@ -24,7 +24,7 @@ const respond = ({ url, headers, body }: Post, signal: AbortSignal): Promise<Inc
     const request = url.startsWith('https:') ? requestTls : requestPlain;
     const own = { 'content-type': 'application/json', 'user-agent': 'cybermesh' };
     const all = { ...own, ...headers, 'content-length': bytes.length };
-    // Messages are few: a connection that is kept would only hold the process at its end.
+    // Messages are rare, and a kept-alive connection would only delay the exit of the process.
     request(url, { method: 'POST', headers: all, agent: false, signal }, resolve)
       .on('error', reject)
       // Without a listener such a request ends with neither an answer nor an error, whatever its signal does.
@@ -35,17 +35,17 @@ const respond = ({ url, headers, body }: Post, signal: AbortSignal): Promise<Inc
       .end(bytes);
   });
 
-/** The words of an address behind its host that are long enough to be a token. */
+/** Matches the parts of a URL's path and query that are long enough to be a token. */
 const TOKEN = /[\w-]{12,}/g;
 
-/** What a receiver says, for the log. Redirects and pages of errors quote the address, which may be a secret. */
+/** Masks tokens in a response before it is logged. Redirects and error pages quote the URL, which may be a secret. */
 const shown = (text: string, url: string): string => {
   const { pathname, search } = new URL(url);
   const tokens: readonly string[] = `${pathname}${search}`.match(TOKEN) ?? [];
   return plain(tokens.reduce((rest, token) => rest.replaceAll(token, MASK), text));
 };
 
-/** The beginning of what the receiver says about a refusal. */
+/** Reads the beginning of an error response's body. */
 const wordsOf = async (answer: IncomingMessage): Promise<string> => {
   let text = '';
   try {
@@ -54,12 +54,12 @@ const wordsOf = async (answer: IncomingMessage): Promise<string> => {
       if (text.length >= ANSWER_MAX) break;
     }
   } catch {
-    // The status has come already; an explanation that breaks off is told as far as it came.
+    // The status is already known, so a truncated body is reported as it is.
   }
   return text;
 };
 
-/** Read to its end, so that no receiver finds its caller gone. What it says there changes nothing. */
+/** Reads and discards the body, so that the receiver does not see a broken connection. */
 const finish = (answer: IncomingMessage): void => {
   answer.on('error', () => undefined).resume();
 };

@@ -6,12 +6,12 @@ import { post } from './http.ts';
 
 const ESCAPES: { readonly [sign: string]: string } = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
 
-/** It takes no room, and what it stands in is no mention and no link. */
+/** A zero-width character that breaks up mentions and links. */
 const JOINER = '\u2060';
 
 /**
- * Slack's control characters are escaped. Others than Slack also read Markdown and bare mentions, for which there is no
- * escape that all of them know.
+ * Escapes Slack's control characters. Other chat servers also interpret Markdown and bare mentions, and share no escape for them, so
+ * those are broken up with `JOINER`.
  */
 export const slackText = (text: string): string =>
   text.replace(/@|\](?=\()|:(?=\/\/)/g, `$&${JOINER}`).replace(/[&<>]/g, (sign) => ESCAPES[sign]!);

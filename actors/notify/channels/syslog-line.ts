@@ -1,4 +1,4 @@
-/** A message as RFC 5424 has it. */
+/** Formats a syslog message according to RFC 5424. */
 import { plain } from '#proto/text.ts';
 import type { SyslogSettings } from '../config.ts';
 import type { Facts, Notice } from '../notice.ts';
@@ -7,7 +7,7 @@ import { messageOf } from './syslog-message.ts';
 /** Every receiver should take so many bytes in one message (RFC 5424, section 6.1). */
 const MESSAGE_BYTES_MAX = 2048;
 const DATA_BYTES_MAX = 1024;
-/** The number that RFC 5612 gives to whoever has none of their own. */
+/** 32473 is the enterprise number that RFC 5612 reserves for examples. The project has no number of its own. */
 const DATA_ID = 'cybermesh@32473';
 const HOST_MAX = 255;
 const BOM = '\ufeff';
@@ -17,7 +17,7 @@ const ERROR = 3;
 const WARNING = 4;
 const NOTICE = 5;
 
-/** Our 1..10 as the severity of syslog, where less is worse. */
+/** Maps severity 1..10 to a syslog severity, where lower is more severe. */
 const levelOf = (severity: number): number => {
   if (severity >= 9) return CRITICAL;
   if (severity >= 7) return ERROR;
@@ -26,7 +26,7 @@ const levelOf = (severity: number): number => {
 
 const bytesOf = (text: string): number => Buffer.byteLength(text);
 
-/** `name="value"`, as many as there is room for: half a value would make the whole message unreadable. */
+/** Adds as many whole `name="value"` pairs as fit, because a truncated value would make the message unparsable. */
 const dataOf = (facts: Facts): string => {
   let data = `[${DATA_ID}`;
   for (const [name, value] of Object.entries(facts)) {
@@ -37,7 +37,7 @@ const dataOf = (facts: Facts): string => {
   return `${data}]`;
 };
 
-/** As much of it as fits into so many bytes, in whole characters. */
+/** Truncates the text to `bytesMax` bytes, at a character boundary. */
 const cut = (text: string, bytesMax: number): string => {
   const room = new Uint8Array(bytesMax);
   const { written } = new TextEncoder().encodeInto(text, room);
@@ -57,11 +57,11 @@ export const syslogLine = (notice: Notice, { facility, host, node, format }: Ori
   const priority = facility * 8 + levelOf(severity);
   const at = new Date(atMs).toISOString();
   const start = `<${priority}>1 ${at} ${name} cybermesh - ${kind}`;
-  // All that there is to say is in the message then, and half of it would mean nothing.
+  // ECS and CEF carry all fields in the message body, which would be unusable if truncated.
   if (format !== 'text') return `${start} - ${messageOf(notice, node, format)}`;
   const head = `${start} ${dataOf({ id, node, severity, change, matter, ...facts })} `;
   const line = plain(text, MESSAGE_BYTES_MAX);
-  // Text that is ASCII needs no mark of its encoding, which older receivers would show.
+  // ASCII text needs no byte order mark, which older receivers would display.
   const mark = /^[\x20-\x7e]*$/.test(line) ? '' : BOM;
   return head + cut(mark + line, MESSAGE_BYTES_MAX - bytesOf(head));
 };

@@ -1,4 +1,4 @@
-/** What a message to syslog says behind its head: text, or a form that collectors of logs know. */
+/** Formats the body of a syslog message as ECS or CEF, for log collectors. */
 import { isIP } from 'node:net';
 import { unreachable } from '#proto/result.ts';
 import { plain } from '#proto/text.ts';
@@ -34,7 +34,7 @@ const ecs = ({ id, kind, severity, atMs, change, matter, text, facts }: Notice, 
 const inHead = (text: string): string => text.replace(/[\\|]/g, '\\$&');
 const inExtension = (text: string): string => text.replace(/[\\=]/g, '\\$&');
 
-/** ArcSight Common Event Format. Facts that have no name there go by their own. */
+/** ArcSight Common Event Format. Facts without a standard CEF key keep their own names. */
 const cef = ({ id, kind, severity, atMs, change, text, facts }: Notice, node: string): string => {
   const { source = '', target = '', packets, ...others } = facts;
   const pairs: readonly (readonly [string, unknown])[] = [

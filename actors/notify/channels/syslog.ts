@@ -1,4 +1,4 @@
-/** Messages to a syslog server, by UDP (RFC 5426) or TCP with the length before each (RFC 6587). It confirms neither. */
+/** The syslog channel, over UDP (RFC 5426) or TCP with a length prefix (RFC 6587). Neither confirms delivery. */
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { connect } from 'node:net';
@@ -7,7 +7,7 @@ import type { SyslogSettings } from '../config.ts';
 import { type Attempt, failure, type Send, type Sender } from './channel.ts';
 import { syslogLine } from './syslog-line.ts';
 
-/** A host on which nobody listens says so at once, if at all. */
+/** How long to wait for a closed UDP port to be reported. That happens at once, if at all. */
 const REFUSAL_MS = 200;
 /** A server that has taken the message closes the connection; some keep it open. */
 const LINGER_MS = 1000;
@@ -26,7 +26,7 @@ const sendUdp = async ({ host, port }: SyslogEndpoint, bytes: Buffer): Promise<v
   try {
     await new Promise<void>((resolve, reject) => {
       socket.on('error', reject);
-      // Only a connected socket is told that nobody listens.
+      // Only a connected UDP socket receives the error for a closed port.
       socket.connect(port, address, () => {
         socket.send(bytes, (fault) => {
           if (fault) reject(fault);

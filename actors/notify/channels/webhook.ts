@@ -8,7 +8,7 @@ import { post } from './http.ts';
 const MS_PER_S = 1000;
 const ENCODED = 'whsec_';
 
-/** A secret may be any text, or bytes in base64 behind `whsec_`. */
+/** A secret is any text, or `whsec_` followed by base64. */
 const keyOf = (secret: string): Buffer =>
   secret.startsWith(ENCODED)
     ? Buffer.from(secret.slice(ENCODED.length), 'base64')

@@ -1,4 +1,4 @@
-/** Every policy of the chain: page after page, so that the first stand there at once and the search knows the last. */
+/** Loads all policies of the chain page by page, so that the first appear at once and the search eventually covers all. */
 import { useInfiniteQuery } from '@tanstack/react-query';
 import { useEffect, useMemo } from 'react';
 import type { Policy, PolicyPage } from './answers.ts';
@@ -20,7 +20,7 @@ export const useAllPolicies = () => {
   useEffect(() => {
     if (hasNextPage && !isFetching && error === null) void fetchNextPage();
   }, [data, hasNextPage, isFetching, fetchNextPage, error]);
-  // What has changed since is among the newest, which are asked for whenever there are more.
+  // Later changes appear in the list of the newest policies, which is refetched whenever their count changes.
   const first = usePolicies().data;
   const newest = first?.policies;
   const policies = useMemo(() => {

@@ -9,7 +9,7 @@ import type {
 import type { Answering, Reported } from '../words/attacks.ts';
 import type { Enforcement } from '../words/now.ts';
 
-/** The word of this node's agent on a policy. */
+/** The status of a policy at this node's agent. */
 export type AgentPolicy = {
   readonly id: string;
   readonly action: string;
@@ -60,7 +60,7 @@ export type AnomalyPage = {
   readonly next: string | null;
 };
 
-/** Around an incident. */
+/** The traffic around an incident. */
 export type Traffic = TrafficView;
 
 export type WholeAnomaly = Anomaly & Pick<AnomalyDetail, 'chain' | 'judgement'>;

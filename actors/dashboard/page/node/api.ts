@@ -1,10 +1,10 @@
-/** Questions to the API of the node that this page comes from. */
+/** Requests to the API of the node that serves this page. */
 
 export const PREFIX = '/api/v1';
 
-/** What the node refuses, or cannot say, with the words of its problem document. */
+/** A failed request, with the message from the node's problem document. */
 export class Refusal extends Error {
-  /** HTTP status; 0 where nobody answered. */
+  /** The HTTP status; 0 if there was no response. */
   readonly status: number;
   readonly code: string;
   constructor(status: number, code: string, detail: string) {
@@ -21,7 +21,7 @@ const refusalOf = async (response: Response): Promise<Refusal> => {
 };
 
 const TOKEN = 'cybermesh.token';
-/** The operator's token, where somebody has given it: for as long as this tab is open. */
+/** Stores the operator's token for as long as this tab is open. */
 export const setToken = (token: string): void => sessionStorage.setItem(TOKEN, token);
 export const hasToken = (): boolean => (sessionStorage.getItem(TOKEN) ?? '') !== '';
 const authorization = (): { readonly authorization?: string } =>
@@ -33,7 +33,7 @@ export type Call = {
   readonly signal?: AbortSignal;
 };
 
-/** `path` is below /api/v1, or whole as the API gives that of a next page. */
+/** `path` is relative to /api/v1, or includes that prefix as the API's `next` links do. */
 export const ask = async <T>(path: string, { method, body, signal }: Call = {}): Promise<T> => {
   const url = path.startsWith(PREFIX) ? path : PREFIX + path;
   const response = await fetch(url, {

@@ -6,7 +6,7 @@ import { hearFirst } from './live.ts';
 import { askFirstLists } from './queries.ts';
 import { isKnownAtOnce } from './session.ts';
 
-/** A node that takes longer is waited for by a page that says so. */
+/** If the node takes longer, the page is drawn in its loading state. */
 const PATIENCE_MS = 300;
 
 export const askFirst = async (): Promise<void> => {

@@ -11,11 +11,11 @@ import { ask, PREFIX } from './api.ts';
 
 export type Live = {
   readonly overview: Overview | undefined;
-  /** By this browser's clock; 0: nothing yet. */
+  /** When the last frame arrived, by the browser's clock; 0 before the first. */
   readonly heardMs: number;
-  /** That of the node less that of this browser, ms. */
+  /** How far the node's clock is ahead of the browser's. */
   readonly aheadMs: number;
-  /** Frames of the last minute as they came, oldest first: rates come from them. */
+  /** The unmodified frames of the last minute, oldest first. Rates are computed from them. */
   readonly minute: readonly Overview[];
   readonly isConnected: boolean;
   readonly news: News | undefined;
@@ -24,7 +24,7 @@ export type Live = {
 const RATES_MS = 60_000;
 const RETRY_MS = 2000;
 const ASKING_MS = 3000;
-/** A stream whose node has vanished without a word looks open. */
+/** The timeout for a silent stream. A stream looks open if the node vanishes without closing it. */
 export const SILENT_MS = 6000;
 
 let live: Live = {
@@ -53,7 +53,7 @@ const heard = (frame: Overview): void => {
 
 let source: EventSource | undefined;
 let timer: ReturnType<typeof setTimeout> | undefined;
-/** False for somebody who may not read it: what is on its way then leads to no further question. */
+/** False while the user may not read the overview. Requests in flight then schedule no further ones. */
 let isWanted = false;
 
 const later = (ms: number, next: () => void): void => {
@@ -61,7 +61,7 @@ const later = (ms: number, next: () => void): void => {
   if (isWanted) timer = setTimeout(next, ms);
 };
 
-/** A question to a node that has vanished is never refused, so it is given up as a silent stream is. */
+/** A request to a node that has vanished hangs, so it has the same timeout as a silent stream. */
 const askOverview = async (): Promise<Overview> => {
   const patience = new AbortController();
   const limit = setTimeout(() => patience.abort(), SILENT_MS);
@@ -99,25 +99,25 @@ const listen = (): void => {
   });
 };
 
-/** Nobody looks at a page in the background: the node need not tell it anything. */
+/** Keeps the stream open only while the page is visible. */
 const follow = (): void => {
   if (isWanted && document.visibilityState === 'visible') return listen();
   clearTimeout(timer);
   source?.close();
 };
 
-/** Once for the whole page. Resolves in any case: the stream says more. */
+/** The first overview is requested once per page load. A failure is ignored, because the stream reports the connection's state. */
 let first: Promise<void> | undefined;
 export const hearFirst = (): Promise<void> => {
   first ??= askOverview().then(heard, () => {});
   return first;
 };
 
-/** For whoever may read it. Returns what ends it. */
+/** Starts the stream for a user who may read it, and returns a function that stops it. */
 export const startLive = (): (() => void) => {
   isWanted = true;
   document.addEventListener('visibilitychange', follow);
-  // The answer is on its way since the page itself was: the stream begins behind it.
+  // The first overview is preloaded with the page, so the stream starts after it has arrived.
   void hearFirst().then(follow);
   return () => {
     isWanted = false;

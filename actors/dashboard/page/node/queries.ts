@@ -1,4 +1,4 @@
-/** What pages ask for, kept and renewed: one name for each question, so that two parts of a page share an answer. */
+/** The pages' cached and refreshed queries. Each has one key, so that components share its response. */
 import { keepPreviousData, QueryClient, useQuery } from '@tanstack/react-query';
 import { FIRST } from '#actors/api/client.ts';
 import type { HourView } from '#actors/api/views.ts';
@@ -10,7 +10,7 @@ const RETRIES = 2;
 const AGAIN_MS = 5000;
 const OLD_MS = 10_000;
 
-/** The node does not answer, or cannot say at the moment: a refusal is an answer, and this is none. */
+/** Whether the failure is transient: the node is unreachable or temporarily unavailable. Other errors are final. */
 const isPassing = (fault: Error | null): boolean =>
   fault instanceof Refusal && [0, 503].includes(fault.status);
 
@@ -19,7 +19,7 @@ export const client = new QueryClient({
     queries: {
       staleTime: 2000,
       retry: (failures, fault) => failures < RETRIES && isPassing(fault),
-      // What was asked in vain is asked again for as long as somebody looks at the page.
+      // After a transient failure, the query is repeated for as long as the page is visible.
       refetchInterval: ({ state }) => (isPassing(state.error) ? AGAIN_MS : false),
       placeholderData: keepPreviousData,
     },
@@ -34,28 +34,28 @@ export const useAnswer = <T>(path: string | undefined, everyMs?: number) =>
     ...(everyMs !== undefined && { refetchInterval: everyMs }),
   });
 
-/** `seen`: what the live overview said last of how many there are. */
+/** `seen` holds the latest counts from the live overview, so the query key changes with them. */
 const counted = <T>(path: string, seen = '') => ({
   queryKey: [path, seen],
   queryFn: ({ signal }: { readonly signal: AbortSignal }) => ask<T>(path, { signal }),
-  // Nobody asks for what was there before.
+  // The results for earlier counts are not used again.
   gcTime: OLD_MS,
 });
 
-/** Asked again when the live overview says that there are more, and not otherwise. */
+/** Refetches when the counts in the live overview change, instead of polling. */
 const useCounted = <T>(path: string, seen?: string) => useQuery(counted<T>(path, seen));
 
 export const useAnomalies = () => useCounted<AnomalyPage>(FIRST.anomalies, useLive().news?.reports);
 
 export const usePolicies = () => useCounted<PolicyPage>(FIRST.policies, useLive().news?.policies);
 
-/** Resolve when they are there, or cannot be had. */
+/** Prefetches the lists. Each promise resolves when its request has succeeded or failed. */
 export const askFirstLists = (): readonly Promise<void>[] =>
   [FIRST.anomalies, FIRST.policies].map((path) => client.prefetchQuery(counted(path)));
 
 export const useAnomaly = (id: string) =>
   useAnswer<WholeAnomaly>(`/anomalies/${encodeURIComponent(id)}`, 10_000);
-/** An attack may have grown out of others, which were reported under other names. */
+/** How many `previous` links are followed. An attack may have grown out of others, which were reported under other names. */
 const OLDER_MAX = 20;
 const firstOf = async (id: string, signal: AbortSignal): Promise<WholeAnomaly> => {
   const known = (one: string) =>
@@ -67,14 +67,14 @@ const firstOf = async (id: string, signal: AbortSignal): Promise<WholeAnomaly> =
     try {
       first = await known(previous);
     } catch (fault) {
-      if (fault instanceof Refusal && fault.status === 404) break; // forgotten since
+      if (fault instanceof Refusal && fault.status === 404) break; // That report has been deleted.
       throw fault;
     }
   }
   return first;
 };
 
-/** The report with which the attack began that was reported under this id. */
+/** The first report of the attack that the report `id` belongs to. */
 export const useFirstReport = (id: string) =>
   useQuery({
     queryKey: ['first report', id],
@@ -82,7 +82,7 @@ export const useFirstReport = (id: string) =>
     refetchInterval: 10_000,
   });
 
-/** `until`: when the attack whose first report this is was reported last. */
+/** `id` is the attack's first report, and `until` is the time of its last. */
 export const useTraffic = (id: string, until: number) =>
   useAnswer<Traffic>(`/anomalies/${encodeURIComponent(id)}/traffic?until=${until}`, 10_000);
 export const usePolicy = (id: string | undefined) =>

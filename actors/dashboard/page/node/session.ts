@@ -1,4 +1,4 @@
-/** Who looks at this page, and what they may do: a button that would be refused is not shown. */
+/** The user's identity and permissions. Buttons for actions that would be refused are hidden. */
 import { useSyncExternalStore } from 'react';
 import { type AnswerOf, FIRST, KNOWN } from '#actors/api/client.ts';
 import { offers, type Paths } from '../words/offers.ts';
@@ -16,7 +16,7 @@ const subscribe = (listener: () => void): (() => void) => {
   return () => listeners.delete(listener);
 };
 
-/** For this tab only: '' forgets it. */
+/** Sets the token for this tab only; '' clears it. */
 export const logInWith = (token: string): void => {
   setToken(token);
   for (const listener of listeners) listener();
@@ -30,19 +30,19 @@ const useAsked = () => {
 
 export const useSession = (): Session | undefined => useAsked().data;
 
-/** The server has seen who opens this page, before any token of this tab. */
+/** Whether the server identified the user when it served the page, and this tab has no token that could change that. */
 export const isKnownAtOnce = (): boolean => {
   const [page] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[];
   return !hasToken() && page?.serverTiming.some(({ name }) => name === KNOWN) === true;
 };
 
-/** Not before it is known: each refusal would stand in the node's audit log. */
+/** False until the user's access is known, because each refused request would be written to the audit log. */
 export const useMayRead = (): boolean => {
   const { data, isPending } = useAsked();
   return isPending ? isKnownAtOnce() : data?.role !== null;
 };
 
-/** Whoever is refused all at once may have to log in again. */
+/** Refetches the session. If requests suddenly fail, the user may have to log in again. */
 export const askWhoIsHere = (): void =>
   void client.invalidateQueries({ queryKey: [FIRST.session] });
 

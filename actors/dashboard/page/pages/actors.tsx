@@ -1,4 +1,4 @@
-/** The supervision tree alive: who does how much, who waits, who was restarted. */
+/** The live supervision tree, with each actor's throughput, mailbox depth and restarts. */
 
 import { useRef } from 'react';
 import type { AnswerOf } from '#actors/api/client.ts';
@@ -24,7 +24,7 @@ const stateOf = ({ state, suspended }: Pick<Actor, 'state' | 'suspended'>): Stan
   return { text: state, tone: state === 'failed' ? 'bad' : 'warn' };
 };
 
-/** Messages a second since the answer before, by path. */
+/** Messages per second since the previous response, by actor path. */
 const useRates = (now: Numbers | undefined): ReadonlyMap<string, number> => {
   const last = useRef<{ before?: Numbers; now?: Numbers; rates: ReadonlyMap<string, number> }>({
     rates: new Map(),
@@ -67,7 +67,7 @@ const Interventions = ({ actor }: { actor: Actor }) => {
   );
 };
 
-/** Actors of one thread share its memory, so nobody can say whose it is. */
+/** Actors on one thread share its memory, so it cannot be attributed to one of them. */
 const Memory = ({ actor, sharers }: { actor: Actor; sharers: number }) => {
   const { threadMemoryBytes } = actor;
   if (threadMemoryBytes === null) return 'not known';
@@ -90,7 +90,7 @@ const Row = ({
   depth: number;
   name: string;
   rate: number | undefined;
-  /** Actors on its thread. */
+  /** The number of actors on this actor's thread. */
   sharers: number;
 }) => (
   <tr>

@@ -100,7 +100,7 @@ const Entries = () => {
   );
 };
 
-/** Whoever may not read the log does not ask for it: each refusal would be another entry. */
+/** Shown to users who may not read the log. It is not requested for them, because each refusal would add an entry. */
 const Closed = ({ logins }: Pick<Session, 'logins'>) => (
   <Blank title="Only operators may read the entries here.">
     {logins.length > 0 ? (

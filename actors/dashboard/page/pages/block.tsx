@@ -1,4 +1,4 @@
-/** One block: what stands in it, and what became of each message. */
+/** One block, with its transactions and their results. */
 
 import { Link, useParams } from 'wouter';
 import type { AnswerOf } from '#actors/api/client.ts';

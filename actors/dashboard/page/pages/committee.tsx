@@ -1,4 +1,4 @@
-/** Who decides: the validators, whether they hear each other, and the blocks that they agree on. */
+/** The validators, their connectivity, and the blocks that they commit. */
 import { Link } from 'wouter';
 import type { AnswerOf } from '#actors/api/client.ts';
 import { useLive } from '../node/live.ts';

@@ -1,4 +1,4 @@
-/** What is in force: every policy, what the agent of this node makes of it, and the brake. */
+/** All policies, their status at this node's agent, and the brake. */
 import { useMemo } from 'react';
 import { useSearchParams } from 'wouter';
 import { useAllPolicies } from '../node/all-policies.ts';
@@ -34,7 +34,7 @@ const contains = (policy: Policy, words: readonly string[]): boolean => {
   return words.every((word) => text.includes(word));
 };
 
-/** `knownPackets`: what its policies cost clients that had done nothing. */
+/** `knownPackets` is the number of packets from known clients that the agent's policies have stopped. */
 const AgentCard = ({ agent, knownPackets }: { agent: Agent; knownPackets: number }) => {
   const { backend, coverage, packets, byStatus } = agent;
   const stopped = (packets.drop ?? 0) + (packets.reject ?? 0) + (packets.rate_limit ?? 0);

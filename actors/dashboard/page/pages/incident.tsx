@@ -1,4 +1,4 @@
-/** One incident: its way from the first packet to the firewall, why it was decided, the policy with its proof, and what one can do. */
+/** One incident: its timeline from the first packet to the firewall, its explanation, its policy with the proof, and actions. */
 import { lazy, Suspense, useState } from 'react';
 import { Link, useParams } from 'wouter';
 import type { WholeAnomaly } from '../node/answers.ts';
@@ -22,7 +22,7 @@ import { count, figure, percent, span } from '../words/format.ts';
 import { ATTACK_STATES, action, threat } from '../words/terms.ts';
 import { wayOf } from '../words/way.ts';
 
-/** Its code (schemas of the domain) comes when somebody opens an incident. */
+/** Loaded when an incident is opened, because it includes the domain's schemas. */
 const Why = lazy(() => import('./why.tsx'));
 
 const Heading = ({ anomaly, attack }: { anomaly: WholeAnomaly; attack: Attack }) => {
@@ -58,7 +58,7 @@ const Heading = ({ anomaly, attack }: { anomaly: WholeAnomaly; attack: Attack })
 
 type Agreed = NonNullable<NonNullable<WholeAnomaly['chain']>['policy']>;
 
-/** The state of the chain has forgotten it, and its block has not. */
+/** Shows a policy that has been pruned from the chain's state, using the data in its block. */
 const Ended = ({ policy, height }: { policy: Agreed; height: number }) => (
   <section className="card stack" aria-labelledby="policy">
     <div className="top">
@@ -94,7 +94,7 @@ const Shown = ({ anomaly }: { anomaly: WholeAnomaly }) => {
         anomaly.detectedAtMs <= lastMs,
     ) ??
     attacksOf([anomaly], policies?.policies)[0]!;
-  // What somebody looks at stays, taken back or over, though it answers the attack no more.
+  // The displayed policy stays on the page even after it is removed or expires.
   const [answer, setAnswer] = useState(anomaly.chain?.policy?.id);
   const id = answer ?? attack.answers[0]?.id;
   if (id !== answer) setAnswer(id);
@@ -103,9 +103,9 @@ const Shown = ({ anomaly }: { anomaly: WholeAnomaly }) => {
   const { chain } = anomaly;
   const first = useFirstReport(attack.firstId);
   const { data: traffic } = useTraffic(first.data?.id ?? attack.firstId, attack.lastMs);
-  // One that the node has forgotten leaves the way of this report.
+  // If the node has deleted the first report, the timeline of this report is shown.
   const whole = isPending || first.isPending ? [] : wayOf(first.data ?? anomaly, attack, traffic);
-  // Of an attack that is over nothing is still to come.
+  // An attack that is over has no pending steps.
   const way = whole.filter(({ atMs }) => atMs !== undefined || isUnderWay(attack, nowMs));
   return (
     <>

@@ -134,7 +134,7 @@ export const Now = () => {
   const nowMs = useNow();
   if (overview === undefined) return <h1>Asking the node …</h1>;
   const reported = anomalies.data?.anomalies;
-  // Before the policies are there, nobody can say of an attack that none answers it.
+  // Wait for the policies, or attacks would be shown as having none.
   const attacks = policies.isPending
     ? undefined
     : reported && attacksOf(reported, policies.data?.policies);

@@ -5,7 +5,7 @@ import { PolicyCard } from '../parts/policy-card.tsx';
 import { Answer } from '../parts/states.tsx';
 import { action } from '../words/terms.ts';
 
-/** With room to read it in; the proof is checked over its exact bytes. */
+/** Indents the rule for display only. The proof is checked against its exact bytes. */
 const spaced = (rule: string): string => JSON.stringify(JSON.parse(rule), null, 2);
 
 export const PolicyPage = () => {

@@ -9,7 +9,7 @@ import { count } from '../words/format.ts';
 const textOf = (value: unknown): string =>
   typeof value === 'string' ? value : JSON.stringify(value);
 
-/** May go on in the next line behind each dot; copied, it is the path alone. */
+/** Allows a line break after each dot, without adding characters to copied text. */
 const Breakable = ({ path }: { path: string }) =>
   path.split('.').map((part, k) => (
     <Fragment key={k}>

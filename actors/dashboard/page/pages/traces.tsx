@@ -1,4 +1,4 @@
-/** Messages on their whole way through the node, and one of them as a waterfall. */
+/** The list of recorded traces, and a waterfall view of a single trace. */
 import { useState } from 'react';
 import { Link, useParams } from 'wouter';
 import type { AnswerOf } from '#actors/api/client.ts';
@@ -48,7 +48,7 @@ export const Traces = () => {
   );
 };
 
-/** The rest comes when somebody asks: the first steps say what it was about. */
+/** The first steps show what a trace is about. The rest are shown on request. */
 const STEPS_SHOWN = 100;
 
 const shareOf = (part: number, whole: number): string =>

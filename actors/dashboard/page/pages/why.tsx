@@ -1,11 +1,11 @@
-/** What was seen and what decided it. The words come from the code that the command line explains with. */
+/** The observed traffic and the reasons for a detection. The text comes from the code of `node runtime explain`. */
 import type { Packets } from '#actors/ensemble/explain/packets.ts';
 import type { WholeAnomaly, WholePolicy } from '../node/answers.ts';
 import { useLive } from '../node/live.ts';
 import { percent } from '../words/format.ts';
 import { whyOf } from '../words/why.ts';
 
-/** Times of the traffic's own clock are shown above, in the reader's zone. */
+/** Lines with capture times are omitted, because the page shows those times above, in the user's time zone. */
 const TIMES = / UTC /;
 
 const WhichPackets = ({ packets }: { packets: Packets }) => (

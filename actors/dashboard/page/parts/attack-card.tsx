@@ -1,4 +1,4 @@
-/** One attack that is under way, and how far the answer to it has come. */
+/** An attack that is under way, and the progress of the response. */
 import { Link } from 'wouter';
 import { useFirstReport } from '../node/queries.ts';
 import type { Attack } from '../words/attacks.ts';
@@ -9,7 +9,7 @@ import { type Step, wayOf } from '../words/way.ts';
 import { exactly, Moment } from './moment.tsx';
 import { Chip } from './states.tsx';
 
-/** From the first packet to the firewall, as far as it has come. */
+/** The timeline from the first packet to the firewall. */
 export const Way = ({ way }: { way: readonly Step[] }) => (
   <ol className="way">
     {way.map(({ key, text, atMs, sinceMs }) => (

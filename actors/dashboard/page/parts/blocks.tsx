@@ -64,7 +64,7 @@ const ByHeight = ({ head }: { head: number }) => {
   );
 };
 
-/** Under attack there are several a second, and nobody reads so fast. */
+/** Throttles the block height. During an attack there are several blocks per second, which is too fast to read. */
 const usePaced = (value: number): number => {
   const [held, hold] = useState({ value, atMs: Date.now() });
   if (value !== held.value && Date.now() - held.atMs >= PACE_MS) {
@@ -73,7 +73,7 @@ const usePaced = (value: number): number => {
   return held.value;
 };
 
-/** `newest`: its height. */
+/** `newest` is the height of the newest block. */
 export const Blocks = ({ newest, nameOf }: { newest: number } & Names) => {
   const head = usePaced(newest);
   const [search, setSearch] = useSearchParams();

@@ -8,7 +8,7 @@ export type Line = {
   /** A colour of the theme, e.g. --passed. */
   readonly colour: string;
   readonly values: readonly (number | null)[];
-  /** One that is drawn as a bar for each step has a scale of its own, on the right. */
+  /** Draws the series as bars, with a separate scale on the right. */
   readonly isBar?: boolean;
 };
 
@@ -39,17 +39,17 @@ const colourOf = (name: string): string => {
 
 const MINUTE_S = 60;
 
-/** Of the reader's zone and language, as everywhere on the page. */
+/** Formats the time axis in the user's time zone and locale, like all times on the page. */
 const timesOf: uPlot.Axis.Values = (_, splits, __, ___, stepS) => {
   const nowMs = Date.now();
   const write = stepS < MINUTE_S ? clock.second : clock.short;
   return splits.map((second) => write(second * 1000, nowMs));
 };
 
-/** For words beside a line. */
+/** The width reserved for a mark's label. */
 const WORDS_PX = 90;
 
-/** The words of the first stand before its line, those of others behind theirs, as far as the chart has room. */
+/** Draws the marks. If there is room, the first label goes to the left of its line and the others go to the right. */
 const markIn =
   (marks: readonly Mark[], colour: string, ground: string) =>
   ({ ctx, bbox, valToPos }: uPlot): void => {

@@ -18,13 +18,13 @@ export const Dialog = ({ title, onClose, children }: Props) => {
 type EndProps = {
   /** Why the last try was refused; '' for none. */
   readonly fault: string;
-  /** On the button that sends the form. */
+  /** The text of the submit button. */
   readonly label: string;
   readonly isBusy?: boolean;
   readonly onLeave: () => void;
 };
 
-/** The end of a form in a dialog: what went wrong, and the way on or out. */
+/** The footer of a dialog's form: the error message and the submit and cancel buttons. */
 export const DialogEnd = ({ fault, label, isBusy = false, onLeave }: EndProps) => (
   <>
     {fault !== '' && (

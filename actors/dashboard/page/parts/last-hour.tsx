@@ -5,7 +5,7 @@ import { useHour } from '../node/queries.ts';
 import { count, figure, span } from '../words/format.ts';
 import { Answer } from './states.tsx';
 
-/** The first sentence does not wait for what draws lines. */
+/** Loaded lazily, so that the headline does not wait for the chart library. */
 const Chart = lazy(async () => ({ default: (await import('./chart.tsx')).Chart }));
 
 const sum = (values: readonly (number | null)[]): number =>

@@ -105,7 +105,7 @@ export const Who = () => {
   );
 };
 
-/** Instead of every page, for somebody whom the node does not know. */
+/** Replaces every page for a user who is not logged in. */
 export const Stranger = ({ logins }: Pick<Session, 'logins'>) => (
   <>
     <div>

@@ -5,7 +5,7 @@ import { ago, clockOf } from '../words/format.ts';
 
 export const clock = clockOf();
 
-/** The exact moment for whoever points at something; nobody else waits until it is written. */
+/** Shows the exact time on hover. It is formatted only then, so that it does not slow down rendering. */
 export const exactly = (ms: number) => ({
   onPointerEnter: ({ currentTarget }: PointerEvent<HTMLElement>) => {
     currentTarget.title = clock.exact(ms);

@@ -7,22 +7,22 @@ import { type Outcome, outcomeSays } from '../words/outcome.ts';
 import { Dialog, DialogEnd } from './dialog.tsx';
 
 type Props = {
-  /** Who has less sees no button. */
+  /** Users with a lower role see no button. */
   readonly needs: Role;
-  /** On the button, e.g. Take back the block. */
+  /** The text of the button, e.g. "Take back the block". */
   readonly label: string;
   /** What it does, in a sentence. */
   readonly says: string;
   readonly method?: 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
   readonly body?: object;
-  /** What else the person has to say, and what becomes of it. */
+  /** Additional form fields. `bodyOf` converts their values for the request body. */
   readonly fields?: ReactNode;
   readonly bodyOf?: (form: FormData) => object;
-  /** Whether a reason belongs to it. */
+  /** Whether the user must give a reason. */
   readonly hasReason?: boolean;
   readonly isFirst?: boolean;
-  /** Hears what came of it, where the order itself makes its button go away. */
+  /** Receives the outcome, for an order whose success removes its own button. */
   readonly onSaid?: (said: string) => void;
 };
 

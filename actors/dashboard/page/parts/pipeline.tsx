@@ -1,4 +1,4 @@
-/** The way from packets to firewalls: how much passes, how long it takes, and where it stands still. */
+/** The pipeline from packets to firewalls, with the throughput, latency and stalls of each stage. */
 import type { Overview } from '../node/answers.ts';
 import { useAnomalies, usePolicies } from '../node/queries.ts';
 import { figure, span } from '../words/format.ts';
@@ -9,9 +9,9 @@ const AGAIN_MS = 30_000;
 
 type Step = {
   readonly stage: Stage;
-  /** Of one, and of more. */
+  /** One label, or its singular and plural. */
   readonly label: string | readonly [string, string];
-  /** Nothing passes here: of what came to the first, nothing has reached one of the others. */
+  /** The step is stalled if items have reached the first stage, but none has reached any stage in the list. */
   readonly still?: readonly [Stage, readonly Stage[]];
 };
 
@@ -26,7 +26,7 @@ const STEPS: readonly Step[] = [
   { stage: 'applied', label: 'taken up by the agent', still: ['policies', ['applied', 'acked']] },
 ];
 
-/** How long the newest have taken to a stage, mostly; by the clocks of this node. */
+/** The median time that recent items took to reach each stage, by this node's clocks. */
 const useDelays = (): { readonly [S in Stage]?: number | undefined } => {
   const anomalies = useAnomalies().data?.anomalies ?? [];
   const policies = usePolicies().data?.policies ?? [];
@@ -37,7 +37,7 @@ const useDelays = (): { readonly [S in Stage]?: number | undefined } => {
   const applied = policies.flatMap(({ committedMs, enforcement }) =>
     enforcement?.status === 'applied' ? [enforcement.appliedAtMs - committedMs] : [],
   );
-  // What a brake had taken out was put into force anew, and that is no delay.
+  // Ignore policies that were applied again after the brake was released, since that time is not latency.
   const first = applied.filter((ms) => ms < AGAIN_MS);
   return { committed: median(agreed), applied: median(first) };
 };
@@ -52,7 +52,7 @@ export const Pipeline = ({ minute }: { minute: readonly Overview[] }) => {
       <ol className="pipe">
         {STEPS.map(({ stage, label, still }) => {
           const flow = flowOf(minute, stage);
-          // Rates of what is many, counts of what is few.
+          // Flows are numerous and shown as a rate. The other stages are shown as counts.
           const shown = stage === 'flows' ? flow?.perSecond : flow?.passed;
           const delay = delays[stage];
           return (

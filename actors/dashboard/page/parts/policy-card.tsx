@@ -8,7 +8,7 @@ import { Moment, useNow } from './moment.tsx';
 import { PolicyOrders } from './policy-orders.tsx';
 import { Chip } from './states.tsx';
 
-/** Its code (cryptography, schemas of the domain) comes when somebody looks at a policy. */
+/** Loaded when a policy is shown, because it includes cryptography and the domain's schemas. */
 const Proof = lazy(() => import('../proof/shown.tsx'));
 
 const Agents = ({ acks }: Pick<WholePolicy, 'acks'>) => {
@@ -49,7 +49,7 @@ const Agents = ({ acks }: Pick<WholePolicy, 'acks'>) => {
 
 type Props = {
   readonly policy: WholePolicy;
-  /** The heading of the page says already what it is. */
+  /** Hides the card's heading, because the page's heading already names the policy. */
   readonly isAlone?: boolean;
 };
 

@@ -7,11 +7,11 @@ const DAY_S = 86_400;
 
 const pathOf = ({ id }: Policy): string => `/policies/${encodeURIComponent(id)}`;
 
-/** Until the agent sees its host again, nobody can let it block. */
+/** A policy cannot be approved while the agent cannot inspect its host. */
 const isApprovable = ({ enforcement }: Policy): boolean =>
   enforcement?.reason.startsWith('host-unseen') === false;
 
-/** For one that the agent of this node holds back until somebody says. */
+/** The actions for a policy that this node's agent holds for approval. */
 export const HeldOrders = ({ policy }: { policy: Policy }) => (
   <>
     {isApprovable(policy) && (

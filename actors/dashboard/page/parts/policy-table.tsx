@@ -1,4 +1,4 @@
-/** Policies by the thousand: only the rows in sight are drawn, and a reader of the screen is told how many there are. */
+/** A virtualised table for thousands of policies. Only visible rows are rendered, and screen readers get the total count. */
 import { useVirtualizer } from '@tanstack/react-virtual';
 import { memo, useRef } from 'react';
 import { Link } from 'wouter';
@@ -9,7 +9,7 @@ import { Chip } from './states.tsx';
 
 const ROW_PX = 44;
 
-/** A step of scrolling draws those that come into sight, and no other again. */
+/** Memoised, so that scrolling renders only the rows that come into view. */
 const Row = memo(({ policy, at }: { policy: Policy; at: number }) => (
   <tr aria-rowindex={at + 2}>
     <td className="narrow-hidden">

@@ -29,7 +29,7 @@ export const Failed = ({ fault }: { fault: Error }) => {
   return <Blank title={title}>{text}</Blank>;
 };
 
-/** Shows an answer; until there is one, says why. */
+/** Renders a query's data, or its loading or error state. */
 export const Answer = <T,>({
   of,
   children,

@@ -1,4 +1,4 @@
-/** The traffic around an incident: what the attacker sent, what the attacked got, and when the answer came. */
+/** The traffic around an incident: what the attacker sent, what the target received, and when the policy took effect. */
 
 import { useMemo } from 'react';
 import { lookupTable } from '#proto/lookup-table.ts';
@@ -22,7 +22,7 @@ const linesOf = ({ source, target, stopped }: Traffic): readonly Line[] => {
   ];
 };
 
-/** Steps of the way that the lines show something of. */
+/** The timeline steps that are marked in the chart. */
 const MARKED = lookupTable<string>({ seen: 'first packet', applied: 'answer' });
 
 const most = (values: readonly (number | null)[]): number =>

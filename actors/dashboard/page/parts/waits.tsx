@@ -6,7 +6,7 @@ import { action } from '../words/terms.ts';
 import { reasonOf, waitingOf } from '../words/waiting.ts';
 import { HeldOrders } from './policy-orders.tsx';
 
-/** The others are behind the link. */
+/** How many held policies are listed. A link leads to the rest. */
 const HELD_SHOWN = 3;
 
 const Held = ({ policy }: { policy: Policy }) => (

@@ -1,6 +1,6 @@
 /**
- * Checks, here and not at the node, that the committee agreed on a policy as it is shown: its signatures, its place under their
- * root, and each field that a person reads.
+ * Verifies in the browser that the committee agreed on a policy as it is displayed. It checks the signatures, the Merkle proof against
+ * the signed root, and each displayed field.
  */
 import { hex, utf8 } from '#proto/bytes.ts';
 import { type ProofFault, provenPolicy, verifyCommitProof } from '#proto/commit-proof.ts';
@@ -24,10 +24,10 @@ export type ShownPolicy = {
 export type Verdict =
   | {
       readonly kind: 'proven';
-      /** Of the block under whose root it stands, and when that was. */
+      /** The height and time of the block whose state root covers the policy. */
       readonly height: number;
       readonly atMs: number;
-      /** Names of those who signed, of how many. */
+      /** The names of the signers. `validators` is the size of the committee. */
       readonly signers: readonly string[];
       readonly validators: number;
     }

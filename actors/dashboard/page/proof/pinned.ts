@@ -8,7 +8,7 @@ import { hashOf } from './check.ts';
 
 const KEY = 'cybermesh.genesis.sha256';
 
-/** What browsers call localStorage. */
+/** The part of `localStorage` that is used here. */
 export type Store = Pick<Storage, 'getItem' | 'setItem'>;
 
 export type Pinned =
@@ -21,7 +21,7 @@ export type Pinned =
   | { readonly kind: 'another'; readonly sha256: string; readonly pinned: string }
   | { readonly kind: 'unreadable'; readonly why: string };
 
-/** `given` is what the node calls its genesis. */
+/** `given` is the unverified genesis that the node sent. */
 export const pinnedBy = (store: Store, given: unknown, crypto: Crypto): Pinned => {
   const checked = checkGenesis(given);
   if (!checked.ok) return { kind: 'unreadable', why: checked.error };
@@ -32,5 +32,5 @@ export const pinnedBy = (store: Store, given: unknown, crypto: Crypto): Pinned =
   return { kind: 'trusted', genesis: checked.value, sha256, isFirst: pinned === null };
 };
 
-/** A person has compared it with what `node runtime genesis <file>` prints. */
+/** Trusts a new hash after the user has compared it with the output of `node runtime genesis <file>`. */
 export const pin = (store: Store, sha256: string): void => store.setItem(KEY, sha256);

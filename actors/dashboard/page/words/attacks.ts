@@ -10,25 +10,25 @@ export type Reported = {
   /** 0..1 */
   readonly confidence: number;
   readonly detectedAtMs: number;
-  /** Of its life, e.g. COMMITTED. */
+  /** The lifecycle state, e.g. COMMITTED. */
   readonly state: string;
 };
 
-/** What an answer to an attack is known by. */
+/** The fields of a policy that are needed to match it to an attack. */
 export type Answering = {
   readonly id: string;
   readonly action: string;
   readonly anomaly: string;
   readonly targets: readonly string[];
   readonly active: boolean;
-  /** What the agent of this node says; null where there is none. */
+  /** The status at this node's agent; null if there is none. */
   readonly enforcement: { readonly status: string; readonly reason: string } | null;
 };
 
 export type Attack = {
-  /** Of the newest report: where its page is. */
+  /** The id of the newest report, which the attack's page is linked by. */
   readonly id: string;
-  /** Of the first report: where its way begins. */
+  /** The id of the first report, where the timeline begins. */
   readonly firstId: string;
   readonly type: string;
   readonly srcIp: string;
@@ -51,7 +51,7 @@ const PAUSE_MS = 600_000;
 /** An attack is under way while it has been reported this recently. Detectors repeat themselves at least each minute. */
 export const UNDER_WAY_MS = 120_000;
 
-/** Whether an agent that says why a policy is applied touches no firewall. */
+/** Whether the reason of an applied policy means that the agent did not change a firewall. */
 export const isDry = (reason: string): boolean => reason === 'noop' || reason === 'dry_run';
 
 export const stateOf = (answers: readonly Answering[]): Attack['state'] => {
@@ -66,7 +66,7 @@ export const stateOf = (answers: readonly Answering[]): Attack['state'] => {
 
 type Group = { readonly reports: Reported[] };
 
-/** Later reports lead to no second policy while one is in force against the attacker, or for the attacked. */
+/** Also matches by address, because later reports get no second policy while one covers their source or target. */
 const isAnswer = ({ action, anomaly, targets }: Answering, { reports }: Group): boolean => {
   const { srcIp, dstIp } = reports[0]!;
   const isAimed = action !== 'allow' && targets.some((one) => one === srcIp || one === dstIp);
@@ -90,7 +90,7 @@ const attackOf = (group: Group, policies: readonly Answering[] | undefined): Att
   };
 };
 
-/** Newest first. `policies`: undefined while nobody has said which there are. */
+/** Returns the attacks, newest first. `policies` is undefined until they are loaded. */
 export const attacksOf = (
   reported: readonly Reported[],
   policies: readonly Answering[] | undefined,

@@ -1,14 +1,14 @@
 /**
- * A report names no address where there are two or more, and none that the settings of the detector protect. That alone
- * does not say how many there were.
+ * Labels for a missing address. A report omits the address if there are several, or if the detector's settings protect it, so its
+ * absence does not show how many there were.
  */
 
-/** Stands in a column of addresses. */
+/** The placeholder in a column of addresses. */
 export const UNNAMED_TARGET = 'several, or protected';
 
 type Evidence = { readonly ends?: { readonly sources?: unknown } | null };
 
-/** `evidence`: of a report of the attack. It names its sources where they are few, and more may have come since. */
+/** A report's `evidence` lists its sources if there are few. More may have joined since, so the count is a minimum. */
 export const unnamedSource = (evidence?: Evidence | null): string => {
   const sources = evidence?.ends?.sources;
   return Array.isArray(sources) && sources.length > 1

@@ -5,12 +5,12 @@ export const MISSING = 'not known';
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const fine = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
 
-/** 48,210 · 9.4 · 0.31: as many digits as say something. */
+/** Formats a number with only its meaningful digits: 48,210 · 9.4 · 0.31. */
 export const figure = (value: number): string =>
   Math.abs(value) >= 10 || Number.isInteger(value) ? whole.format(value) : fine.format(value);
 
 export const percent = (fraction: number): string =>
-  // What is nearly all is not all.
+  // Never round up to 100 %.
   `${fraction >= 1 ? 100 : Math.min(99.9, Math.floor(fraction * 1000) / 10)} %`;
 
 export const count = (n: number, one: string, many = `${one}s`): string =>
@@ -35,7 +35,7 @@ export const span = (ms: number): string => {
   return `${Math.round(lasts / size)} ${unit}`;
 };
 
-/** How long ago, for somebody who reads every second: a clock that is a little behind is no future. */
+/** Formats an age that is refreshed every second. A negative age, caused by clock skew, is shown as "just now". */
 export const ago = (ms: number): string => (ms < 1500 ? 'just now' : `${span(ms)} ago`);
 
 const BYTES = ['bytes', 'KiB', 'MiB', 'GiB', 'TiB'];
@@ -44,13 +44,13 @@ export const bytes = (n: number): string => {
   return `${figure(n / 1024 ** power)} ${BYTES[power]}`;
 };
 
-/** Of the reader's zone unless a test names another. */
+/** Formats times in the user's time zone, unless a test sets another. */
 export type Clock = {
-  /** 14:02, with the day where it is another one than that of `nowMs`. */
+  /** 14:02, with the date if it differs from that of `nowMs`. */
   readonly short: (ms: number, nowMs: number) => string;
-  /** 14:02:11, with the day where it is another one than that of `nowMs`. */
+  /** 14:02:11, with the date if it differs from that of `nowMs`. */
   readonly second: (ms: number, nowMs: number) => string;
-  /** The whole moment with milliseconds and zone. */
+  /** The full date and time, with milliseconds and time zone. */
   readonly exact: (ms: number) => string;
 };
 
@@ -58,7 +58,7 @@ type Formatting = Pick<Intl.DateTimeFormat, 'format'>;
 
 export const clockOf = (locale?: string, timeZone?: string): Clock => {
   const zone = timeZone === undefined ? {} : { timeZone };
-  /** Each takes a browser tens of milliseconds to make, which a page that opens has no time for. */
+  /** Creates a formatter on first use, because each takes tens of milliseconds, which would delay the page load. */
   const make = (options: Intl.DateTimeFormatOptions): Formatting => {
     let made: Intl.DateTimeFormat | undefined;
     return {

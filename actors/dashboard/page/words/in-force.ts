@@ -2,7 +2,7 @@
 import { count } from './format.ts';
 import type { Enforcement } from './now.ts';
 
-/** `agreed`: policies that the chain has in force; `agent`: that of this node, null where there is none. */
+/** `agreed` is the number of active policies on the chain. `agent` is null if this node has none. */
 export const inForceSays = (agreed: number, agent: Enforcement | null): string => {
   const policies = count(agreed, 'policy is', 'policies are');
   if (agent === null) return `${policies} agreed on.`;

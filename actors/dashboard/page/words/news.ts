@@ -3,11 +3,11 @@
  * does not cause a flood of requests.
  */
 
-/** Each changes with what stands in a list. */
+/** A cache key for each list, which changes when the list's content does. */
 export type News = {
   readonly reports: string;
   readonly policies: string;
-  /** When they were taken, by the node's clock. */
+  /** When the keys were computed, by the node's clock. */
   readonly atMs: number;
 };
 
@@ -21,8 +21,8 @@ type Frame = {
 const PACE_MS = 5000;
 
 /**
- * Lists are asked for before the first frame comes, and may lack what it counts: a later one has them asked for once more, as any
- * change does.
+ * The lists are fetched before the first frame arrives, and may lack items that it counts. The first keys are therefore empty, so that
+ * a later frame triggers one more fetch.
  */
 export const newsOf = (before: News | undefined, frame: Frame): News => {
   const { atMs, stages, enforcement } = frame;

@@ -1,4 +1,4 @@
-/** The first sentence of the first page: what is true now, computed from facts, each part with the way to its fact. */
+/** The headline of the start page. It summarises the current state, and each part links to its details. */
 import { type Attack, isUnderWay } from './attacks.ts';
 import { inWords } from './format.ts';
 import type { Tone } from './terms.ts';
@@ -17,19 +17,19 @@ export type Committee = {
 export type Brake = {
   /** panic: by hand; kill-switch: in the topology. */
   readonly code: string;
-  /** Why, in the words of who pulled it. */
+  /** The reason that the operator gave for engaging the brake. */
   readonly said: string;
   readonly by: string;
   readonly sinceMs: number | null;
   readonly untilMs: number | null;
 };
 
-/** Who it was and from where; the id of their request is for the audit log. */
+/** Who engaged the brake and from where, without the request id, which is meant for the audit log. */
 export const pullerOf = ({ by }: Brake): string => by.replace(/, request \S+$/, '');
 
 export type Enforcement = {
   readonly backend: string;
-  /** In force of what is committed, 0..1. */
+  /** The share of committed policies that are in force, 0..1. */
   readonly coverage: number;
   readonly byStatus: { readonly [status: string]: number };
   readonly brake: Brake | null;
@@ -38,7 +38,7 @@ export type Enforcement = {
 
 export type Facts = {
   readonly nowMs: number;
-  /** undefined: not known yet, or nobody here knows. */
+  /** undefined if the attacks are not loaded yet, or this node does not track them. */
   readonly attacks: readonly Attack[] | undefined;
   readonly consensus: Committee | null;
   readonly enforcement: Enforcement | null;
@@ -46,7 +46,7 @@ export type Facts = {
 
 export type Part = { readonly text: string; readonly to?: string; readonly tone?: Tone };
 
-/** Those whose votes count now, by weight. */
+/** The total weight of the validators that can currently vote. */
 export const heardWeight = ({ committee, replicas, silent }: Committee): number => {
   const out = new Set([...silent, ...replicas.flatMap((one) => (one.halted ? one.name : []))]);
   return committee.reduce(
@@ -71,7 +71,7 @@ const committeeSays = (consensus: Committee | null): readonly Part[] => {
 
 const allOf = (n: number): string => (n === 1 ? 'It' : n === 2 ? 'Both' : 'All');
 
-/** Of those that are under way, the ones that wait for the reader. */
+/** Describes the current attacks whose policies wait for approval. */
 const heldOf = (current: readonly Attack[]): readonly Part[] => {
   const held = current.filter(({ state }) => state === 'held').length;
   if (held === 0) return [];

@@ -1,4 +1,4 @@
-/** Which orders a node takes, by its own description: an older one is not asked for what it does not know. */
+/** Checks the node's OpenAPI document for an operation, so that an older node is not sent orders that it does not support. */
 
 /** `paths` of OpenAPI: each with the methods that it has, in lower case. */
 export type Paths = { readonly [path: string]: object };

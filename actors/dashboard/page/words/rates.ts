@@ -6,7 +6,7 @@ type Frame<S extends string> = {
 };
 
 export type Flow = {
-  /** Since the first frame. */
+  /** The count since the first frame. */
   readonly passed: number;
   readonly perSecond: number;
   /** How long the frames cover, ms. */
@@ -25,7 +25,7 @@ export const flowOf = <S extends string>(
   return { passed, overMs, perSecond: (passed * 1000) / overMs };
 };
 
-/** What came before this has had its time. */
+/** An item should reach the next stage within this time. */
 const DUE_MS = 20_000;
 
 /** Whether something reached `from` a while ago, and nothing has passed any stage of `to` since. */
@@ -41,6 +41,6 @@ export const standsStill = <S extends string>(
   return hasCome && to.every((stage) => last.stages[stage] === first.stages[stage]);
 };
 
-/** undefined of none. */
+/** Returns undefined for an empty list. */
 export const median = (values: readonly number[]): number | undefined =>
   values.toSorted((a, b) => a - b)[values.length >> 1];

@@ -11,14 +11,14 @@ type Frame = {
 const HOLDS_MS = 10_000;
 const SILENT_MS = 5000;
 
-/** Whether it has not been heard in any frame for so long. */
+/** Whether the validator has been silent in all frames for at least `SILENT_MS`. */
 const isSilent = (name: string, frames: readonly Frame[], atMs: number): boolean => {
   const heard = frames.findLastIndex(({ consensus }) => consensus?.silent.includes(name) === false);
   const since = frames[heard + 1]?.atMs ?? atMs;
   return atMs - since >= SILENT_MS;
 };
 
-/** `before`: the frames as they came, oldest first. */
+/** `before` holds the earlier frames, unmodified and oldest first. */
 export const steady = <F extends Frame>(now: F, before: readonly F[]): F => {
   const recent = before.filter(({ atMs }) => now.atMs - atMs < HOLDS_MS);
   const known = Object.fromEntries(

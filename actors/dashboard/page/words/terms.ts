@@ -1,4 +1,4 @@
-/** The field's names in plain words. A name that is not here is shown as it is. */
+/** Plain labels for technical names. A name that is not listed is shown unchanged. */
 import { lookupTable } from '#proto/lookup-table.ts';
 import { type Attack, isDry } from './attacks.ts';
 
@@ -52,7 +52,7 @@ export const policyStatus = (status: string, backend: string): string =>
       ? 'waiting for approval'
       : (POLICY_STATES[status]?.text ?? status);
 
-/** What became of a policy: the agent's word where there is one, else the chain's. */
+/** The displayed status of a policy. For an active policy it is the agent's status if there is one, and otherwise the chain's. */
 export const policyState = (policy: {
   readonly active: boolean;
   readonly status: string;

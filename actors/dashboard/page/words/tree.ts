@@ -1,4 +1,4 @@
-/** The supervision tree as lines, each under who restarts it. */
+/** Flattens the supervision tree into rows, with each node below its supervisor. */
 
 export type Node = {
   readonly name: string;
@@ -9,7 +9,7 @@ export type Node = {
 
 export type Line<N extends Node> = { readonly node: N; readonly depth: number };
 
-/** Supervisors before those that they look after; the root itself is left out. */
+/** Lists each supervisor before its children, and omits the root. */
 export const linesOf = <N extends Node>(root: N, depth = 0): readonly Line<N>[] =>
   (root.children ?? []).flatMap((child) => [
     { node: child as N, depth },

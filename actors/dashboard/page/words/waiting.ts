@@ -1,4 +1,4 @@
-/** What waits for a person, the most harmful first. What needs nobody is not here. */
+/** The items that need an operator's attention, most harmful first. */
 
 import { holderOf } from '#proto/ack-codes.ts';
 import { lookupTable } from '#proto/lookup-table.ts';
@@ -11,27 +11,27 @@ export type Waiting = {
   readonly text: string;
   readonly to: string;
   readonly link: string;
-  /** How many things that is; 1 unless given. */
+  /** How many items this entry stands for; 1 by default. */
   readonly things?: number;
 };
 
 type Agent = Enforcement & { readonly limitations: readonly string[] };
 
-/** What an agent's codes mean where its reason is no sentence; docs/error-codes.md has them all. */
+/** Explanations for the agent's codes whose reason is not a sentence. docs/error-codes.md lists all codes. */
 const MEANINGS = lookupTable<string>({
   'too-many-active': 'as many are in force as it allows',
   'too-many-a-minute': 'as many came within a minute as it allows',
   'too-many-in-window': 'its own rule allows no more of them so soon',
 });
 
-/** What follows "because"; an agent writes `too-many-active: 5 of at most 5`. */
+/** Turns an agent's reason, such as `too-many-active: 5 of at most 5`, into a clause that can follow "because". */
 export const reasonOf = (said: string): string => {
   const [, code = '', reason = said] = /^([a-z-]+): (.*)$/s.exec(said) ?? [];
   const words = MEANINGS[code];
   return words === undefined ? reason : `${words} (${reason})`;
 };
 
-/** The answer of an agent: what it holds back has not failed. */
+/** Describes an agent's acknowledgement. A held policy is shown as held, not as failed. */
 export const answerOf = (ack: {
   readonly result: string;
   readonly code: string;
@@ -136,6 +136,6 @@ export const waitingOf = (facts: {
   ];
 };
 
-/** Each policy that waits is one. */
+/** Counts the waiting items, with each held policy as one. */
 export const thingsIn = (waiting: readonly Waiting[]): number =>
   waiting.reduce((sum, { things = 1 }) => sum + things, 0);

@@ -4,9 +4,9 @@ import { type Attack, isDry } from './attacks.ts';
 export type Step = {
   readonly key: string;
   readonly text: string;
-  /** undefined: it has not come so far. */
+  /** undefined if this step has not been reached. */
   readonly atMs: number | undefined;
-  /** Since the attack began; 0 of what was done before. */
+  /** The time since the attack began; 0 for a step that happened before it. */
   readonly sinceMs: number;
 };
 
@@ -24,7 +24,7 @@ type Agent = NonNullable<Attack['answers'][number]['enforcement']> & {
   readonly appliedAtMs?: number;
 };
 
-/** What an agent has taken up last: others may be held, or on their way. */
+/** The agent's status of the last applied policy in the list. Other policies may be held or pending. */
 const takenUp = (answers: Attack['answers']): Agent | undefined =>
   answers
     .flatMap(({ enforcement }) => enforcement ?? [])
@@ -34,13 +34,13 @@ const takenUp = (answers: Attack['answers']): Agent | undefined =>
 export type Around = {
   readonly fromMs: number;
   readonly stepMs: number;
-  /** Of the attacker; null where there are many. */
+  /** The attacker's traffic; null if there are many attackers. */
   readonly source: { readonly packets: readonly (number | null)[] } | null;
-  /** By all policies together; null where nobody knows. */
+  /** Packets stopped by all policies together; null if unknown. */
   readonly stopped: readonly (number | null)[] | null;
 };
 
-/** To a step; undefined while it goes on, null where nobody knows. */
+/** The time of the last packet, rounded up to a step; undefined while the traffic continues, and null if unknown. */
 const lastPacketMs = ({ fromMs, stepMs, source, stopped }: Around): number | undefined | null => {
   const rates = source?.packets ?? stopped ?? [];
   const last = rates.findLastIndex((one) => one !== null && one > 0);
@@ -49,10 +49,7 @@ const lastPacketMs = ({ fromMs, stepMs, source, stopped }: Around): number | und
   return last >= rates.length - 2 ? undefined : fromMs + (last + 1) * stepMs;
 };
 
-/**
- * `first`: the first report of the attack, however often there was another. `around`: where it is known, the way goes on to the
- * last packet.
- */
+/** `first` is the attack's first report. If the traffic is given in `around`, the timeline extends to the last packet. */
 export const wayOf = (
   first: Told,
   { answers }: Pick<Attack, 'answers'>,
