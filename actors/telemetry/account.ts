@@ -19,17 +19,17 @@ export const reasonsOf = (reasons: readonly Reason[]): string =>
     .map(([count, words]) => `${count} ${words}`)
     .join(', ');
 
-/** A source without an end has no final account. It warns when it has read so many rows, none of which tells of a flow. */
+/** An endless source has no final account. It warns after reading this many rows if none of them describes a flow. */
 export const OTHER_ROWS_MIN = 100;
 
-/** Different reasons that are counted. */
+/** The maximum number of distinct reasons that are counted. */
 const REASONS_MAX = 64;
 const REASONS_SHOWN = 3;
 
-/** Rows that are left out for one reason, whatever the values in them; the first of them as an example. */
+/** Skipped rows, grouped by reason regardless of the values quoted in it. The first reason of a group serves as its example. */
 export type Reasons = Map<string, { count: number; readonly example: string; isVaried: boolean }>;
 
-/** Whether this reason is a new one. */
+/** Counts a reason, and returns whether it was added as a new one. */
 export const countReason = (reasons: Reasons, why: string): boolean => {
   const kind = why.replace(/"(?:[^"\\]|\\.)*"|\d+(?:\.\d+)?/g, '');
   const known = reasons.get(kind);
@@ -43,7 +43,7 @@ export const countReason = (reasons: Reasons, why: string): boolean => {
   return true;
 };
 
-/** The most frequent reasons in words, of so many rows that were left out. */
+/** Describes the most frequent reasons. `leftOut` is the total number of skipped rows. */
 export const mostOf = (reasons: Reasons, leftOut: number): string => {
   const most = [...reasons.values()].toSorted((a, b) => b.count - a.count).slice(0, REASONS_SHOWN);
   const others = leftOut - most.reduce((sum, { count }) => sum + count, 0);
@@ -65,10 +65,7 @@ export const leftOutIn = ({ what, read, leftOut, why }: Account): string => {
   return `${leftOut} of ${read} ${what} (${share} %) are left out: ${why}`;
 };
 
-/**
- * Of a source that was read to its end: why nothing of it could be used, although there was something; undefined where
- * something was, or there was nothing.
- */
+/** Explains why nothing in a fully read source was usable. Returns undefined if something was usable or the source was empty. */
 export const uselessness = (accounts: readonly Account[]): string | undefined => {
   const used = accounts.some(({ read, leftOut }) => read > leftOut);
   const lost = accounts.filter(({ read, fault }) => fault !== undefined || read > 0);

@@ -157,7 +157,7 @@ const netflow = z
   })
   .describe('Flows that routers and switches send: NetFlow v5 and v9, IPFIX, sFlow v5');
 
-/** What logs of flows have in common, whoever writes them. */
+/** Settings that all flow logs share. */
 const log = {
   path: z
     .string()

@@ -21,13 +21,13 @@ export type SourceBatch =
 
 export type Self =
   | MessagesTo<typeof telemetry>
-  /** Reading stands at the durable position, under a new epoch; `complete`: nothing is left. */
+  /** Reading has begun at the durable position, under a new epoch. `complete` means that nothing is left to read. */
   | {
       readonly kind: 'began';
       readonly epoch: number;
       /** `kind:base name`, or the kind alone. */
       readonly capture: string;
-      /** All of it was there before reading began. */
+      /** Whether all of the input existed before reading began. */
       readonly isRecorded: boolean;
       readonly complete: boolean;
     }
@@ -35,35 +35,33 @@ export type Self =
       readonly kind: 'read';
       readonly epoch: number;
       readonly batch: SourceBatch;
-      /** The last of its file; the last of all. */
+      /** `fileEnd` marks the last batch of a file, and `end` the last batch of the source. */
       readonly fileEnd: boolean;
       readonly end: boolean;
     }
-  /** The end of a file is durable. */
+  /** The position at the end of a file has been saved. */
   | { readonly kind: 'settled'; readonly epoch: number; readonly more: boolean }
-  /** Of a source that has ended: it held something, and nothing of it could be used. */
+  /** The source has ended. It was not empty, but nothing in it was usable. */
   | { readonly kind: 'useless'; readonly text: string }
   | { readonly kind: 'resumeDue' }
   | { readonly kind: 'stallDue' }
-  /** What is in flight at a stop is waited for no longer. */
+  /** During shutdown, the wait for batches in flight has timed out. */
   | { readonly kind: 'endDue' };
 
 export type Commands = {
   begin: Record<never, never>;
   next: { readonly epoch: number };
   settle: { readonly epoch: number };
-  /** Of a stream: all batches up to this one are judged, and what came of them is durable. */
+  /** For streams: all batches up to `seq` have been analysed, and their results are durable. */
   judged: { readonly epoch: number; readonly seq: number };
 };
 
 type Fx = Effects<Self, Commands>;
 
-/** Batches take a fraction of that, unless something hangs. */
+/** How long a shutdown waits for batches in flight. They need a fraction of this time unless something hangs. */
 const END_MS = 1_500;
 
-/**
- * An input batch on its way; `lastSeq`: the output batch that it ends with, once features said so.
- */
+/** An input batch in flight. `lastSeq` is its last output batch, once `features` has reported it. */
 type InFlight = { readonly seq: number; lastSeq: number | undefined };
 
 export type State = {
@@ -75,12 +73,12 @@ export type State = {
   readonly inFlight: InFlight[];
   /** Newest output batch known to be processed. */
   processedSeq: number;
-  /** One `next` is on its way at most. */
+  /** Whether a `next` command is pending. At most one is pending at a time. */
   isReading: boolean;
   /** The file's last batch has been handed out. */
   fileEnded: boolean;
   isBeginning: boolean;
-  /** Nothing more is read, and what is in flight is waited for. */
+  /** The actor is shutting down: it reads nothing more and waits for the batches in flight. */
   isEnding: boolean;
   progressAtMs: number;
 };
@@ -102,7 +100,7 @@ const idle = (config: TelemetryConfig): State => ({
 
 const begin = (state: State, fx: Fx): void => {
   fx.cancel('resume');
-  // What is on its way belongs to an epoch that is over.
+  // Batches still in flight belong to the previous epoch.
   state.epoch = 0;
   state.inFlight.length = 0;
   if (state.isBeginning || state.isEnding) return;
@@ -114,7 +112,7 @@ const readOn = (state: State, fx: Fx): void => {
   if (state.isReading || state.fileEnded || state.isEnding) return;
   if (state.inFlight.length >= state.config.batchesInFlightMax) return;
   state.isReading = true;
-  // What is read next is no consequence of what was read last.
+  // The next batch is not caused by the previous one, so it starts a new trace.
   fx.under('', () => fx.io('next', { epoch: state.epoch }));
 };
 
@@ -161,7 +159,7 @@ const onRead = (state: State, message: Extract<Self, { kind: 'read' }>, fx: Fx):
   readOn(state, fx);
 };
 
-/** Lets go of what is processed; at the end of a file, makes that durable. */
+/** Releases the processed batches. At the end of a file, it also saves the position. */
 const settle = (state: State, fx: Fx, atMs: number): void => {
   let judgedSeq = 0;
   while (state.inFlight[0] !== undefined) {
@@ -241,7 +239,7 @@ export const core: Core<TelemetryConfig, State, Self, Commands> = {
         return unreachable(message);
     }
   },
-  /** What is in flight is judged first: of a stream it would come again after the restart, and nobody is told in vain. */
+  /** Waits until the batches in flight are analysed. Otherwise a stream would repeat them after the restart, as wasted work. */
   drain: (state, fx) => {
     state.isEnding = true;
     if (state.inFlight.length === 0) return fx.stop('normal');

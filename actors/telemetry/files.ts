@@ -37,7 +37,7 @@ export type SourceFile = {
 
 const CHUNK_BYTES = 1 << 18;
 const STDIN = '-';
-/** Standard input by a path, which gives a descriptor of our own that may be closed. */
+/** Opening standard input by this path gives a separate descriptor, which is safe to close. */
 const STDIN_PATH = '/proc/self/fd/0';
 
 export const codeOf = (error: unknown): string =>
@@ -56,17 +56,17 @@ const standardInput = (): Result<SourceFile, string> => {
   if (isatty(0) || stat.isCharacterDevice()) {
     return err('standard input is not a file or pipe: give it one, e.g. tcpdump -w - | ... pcap:-');
   }
-  // Times of a pipe say nothing: it is the same one whenever it is looked at.
+  // The size and timestamp of a pipe are meaningless. They are zeroed so that it always counts as the same file.
   const file = { ...describeFile(STDIN, stat), name: 'standard input' };
   return ok({ ...file, ...(file.isPipe ? { bytes: 0, modifiedMs: 0 } : { path: STDIN_PATH }) });
 };
 
-/** Numbers within names count as such: x.pcap2 comes before x.pcap10. */
+/** Numbers within names are compared by value: x.pcap2 comes before x.pcap10. */
 const NATURAL = new Intl.Collator('en', { numeric: true });
 export const byName = (a: string, b: string): number =>
   NATURAL.compare(a, b) || (a < b ? -1 : a > b ? 1 : 0);
 
-/** What a path holds, in the order of the names. Hidden entries do not count. */
+/** The contents of a path, sorted by name, without hidden entries. */
 export type Listing = {
   readonly files: readonly SourceFile[];
   /** Paths of the folders in it, and of links to folders. */
@@ -84,7 +84,7 @@ const entryFault = (entry: Dirent, code: string): string => {
   return `cannot be read (${code === 'EACCES' ? 'this user may not read it' : code})`;
 };
 
-/** One entry that cannot be reached is not the whole folder: a link dangles, or a ring has just dropped its oldest file. */
+/** An unreadable entry does not fail the whole folder: a link may dangle, or a ring buffer may just have deleted a file. */
 const listingOf = (folder: string): Listing => {
   const [files, folders, faults]: [SourceFile[], string[], string[]] = [[], [], []];
   const entries = readdirSync(folder, { withFileTypes: true })
@@ -103,7 +103,7 @@ const listingOf = (folder: string): Listing => {
   return { files, folders, faults };
 };
 
-/** What a folder holds, or the one file. An empty folder is an error. */
+/** Lists a folder or a single file. An empty folder is an error. */
 export const sourceFiles = (source: string): Result<Listing, string> => {
   if (source === STDIN) {
     const input = standardInput();
@@ -125,7 +125,7 @@ export const sourceFiles = (source: string): Result<Listing, string> => {
   }
 };
 
-/** A block of zstd unpacks as a whole, and has up to 128 KiB. */
+/** A zstd block can only be decompressed whole, and has up to 128 KiB. */
 const HEAD_BYTES = 1 << 18;
 
 const beginning = (file: SourceFile, bytesMax: number): Uint8Array => {
@@ -139,8 +139,8 @@ const beginning = (file: SourceFile, bytesMax: number): Uint8Array => {
 };
 
 /**
- * The first bytes of what is in the file, unpacked (at least 4 KiB of it, or all); undefined where they cannot be had
- * before it is read. Throws as openSync does.
+ * Returns the first decompressed bytes of the file (at least 4 KiB, or all of it), or undefined if they cannot be read in advance.
+ * Throws the same errors as openSync.
  */
 export const firstBytes = (file: SourceFile): Uint8Array | undefined =>
   file.isPipe ? undefined : unpackHead(beginning(file, HEAD_BYTES));
@@ -161,7 +161,7 @@ const openPipe = (file: string): number => {
   try {
     return openSync(STDIN_PATH, flags);
   } catch {
-    // A socket, or the pipe of another user: then it is the descriptor itself.
+    // A socket or another user's pipe cannot be reopened, so descriptor 0 is used directly.
     return 0;
   }
 };
@@ -171,7 +171,7 @@ const streamOf = (file: SourceFile): Readable =>
     ? new Socket({ fd: openPipe(file.path), readable: true, writable: false })
     : createReadStream(file.path, { highWaterMark: CHUNK_BYTES });
 
-/** The first bytes, as many as tell how a file is packed, and then everything, these included. */
+/** Returns enough leading bytes to detect the compression, and a generator of the whole stream including those bytes. */
 const headAndAll = async (stream: Readable) => {
   const chunks = stream[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;
   let head = Buffer.alloc(0);

@@ -24,7 +24,7 @@ const FOREIGN: readonly (readonly [string, string, string])[] = [
 
 /** Where the header of a tar archive names its format (POSIX.1, ustar). */
 const TAR_AT = 257;
-/** Enough to tell all of them. */
+/** Enough bytes to recognise all of these formats. */
 export const FOREIGN_BYTES = 512;
 
 export const foreignFault = (head: Uint8Array): string | undefined => {
@@ -36,7 +36,7 @@ export const foreignFault = (head: Uint8Array): string | undefined => {
   return found === undefined ? undefined : `is ${found[1]}: ${found[2]}`;
 };
 
-/** Text in any encoding: what a shell has redirected, for instance. PowerShell makes UTF-16 even of a capture. */
+/** Detects text in any encoding, such as redirected shell output. PowerShell converts even a capture to UTF-16. */
 export const isText = (head: Uint8Array): boolean => {
   const text = Buffer.from(head.subarray(0, FOREIGN_BYTES)).toString('latin1');
   return /^(\xff\xfe|\xfe\xff)/.test(text) || /^[\t\r\n\x20-\x7e\x80-\xff]+$/.test(text);

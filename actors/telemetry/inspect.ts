@@ -12,19 +12,19 @@ import { firstTimeOf } from './stray-times.ts';
 export type FileSource = Extract<SourceConfig, { kind: 'pcap' | 'flows' }>;
 type Kind = FileSource['kind'];
 
-/** A file that begins as its source says; one that cannot be looked at before it is read passes. */
+/** A file whose first bytes match the kind of its source. A file that cannot be inspected in advance is accepted too. */
 export type InputFile = SourceFile & {
   /** Capture time of its first packet; undefined where that is not known, or there is none. */
   readonly firstUs?: number | undefined;
-  /** It was looked at and has no packet. */
+  /** The file was inspected and has no packets. */
   readonly isEmpty?: boolean;
-  /** Of an empty one: the time of the first packet in the files of its family that follow it. */
+  /** For an empty file, the time of the first packet in the following files of its family. */
   readonly resumesUs?: number | undefined;
 };
 
 export type Usable = {
   readonly files: readonly InputFile[];
-  /** Entries of a folder that are something else, and why. */
+  /** Folder entries that cannot be used, each with the reason. */
   readonly skipped: readonly string[];
 };
 
@@ -44,7 +44,7 @@ const IS_TABLE = 'is not a capture but a table of flows: set kind of the source 
 export const IS_TEXT =
   'is not a capture but text: give a pcap or pcapng file, which tcpdump writes by itself with -w';
 
-/** What begins so and cannot be read as what it was given for, where that is known. */
+/** Says what a file really is, if its first bytes show a known format other than `kind`. */
 export const mistakenFor = (kind: Kind, head: Uint8Array): string | undefined => {
   const foreign = foreignFault(head);
   if (foreign !== undefined) return foreign;
@@ -53,7 +53,7 @@ export const mistakenFor = (kind: Kind, head: Uint8Array): string | undefined =>
   return isText(head) ? IS_TEXT : undefined;
 };
 
-/** Why a file that begins so cannot be read at all. */
+/** Explains why a file with these first bytes cannot be read at all. */
 export const faultOf = (kind: Kind, head: Uint8Array): string | undefined => {
   if (head.length === 0) return 'is empty: it holds no record';
   const fault = kind === 'pcap' ? captureFault(head) : headerFault(head);
@@ -70,7 +70,7 @@ const firstPacketUs = (head: Uint8Array): number | undefined => {
   return us === undefined ? undefined : firstTimeOf(us, nextUs, thirdUs);
 };
 
-/** The file, or why it cannot be read as that kind; the sentence goes on behind its path. */
+/** Inspects a file. An error says why it cannot be read as `kind`, and is worded to follow the file's path. */
 export const look = (kind: Kind, file: SourceFile): Result<InputFile, string> => {
   try {
     const head = firstBytes(file);
@@ -86,7 +86,7 @@ export const look = (kind: Kind, file: SourceFile): Result<InputFile, string> =>
   }
 };
 
-/** An empty file tells no time, and must not bridge the years between two recordings. */
+/** Sets `resumesUs`. An empty file has no timestamp, and must not join two recordings that are years apart. */
 const withResumptions = (files: readonly InputFile[]): readonly InputFile[] => {
   const nextUs = new Map<string, number | undefined>();
   return files
@@ -101,8 +101,8 @@ const withResumptions = (files: readonly InputFile[]): readonly InputFile[] => {
 };
 
 /**
- * Captures by the time of their first packets: a ring of files begins anywhere among its names. One that does not tell,
- * as the newest of a ring may be empty, stays behind the one before it. Tables stay in the order of their names.
+ * Sorts captures by the time of their first packet, because a ring buffer can start at any file name. A file without a time, such as
+ * the still empty newest file of a ring, stays after its predecessor. Tables stay sorted by name.
  */
 export const inOrder = (kind: Kind, files: readonly InputFile[]): readonly InputFile[] => {
   if (kind === 'flows') return files;
@@ -140,14 +140,11 @@ export const usableFiles = (source: {
 
 const REORDER_US = 1e6;
 
-/** As strftime writes them into the names that tcpdump -G makes. */
+/** The words that strftime writes into the file names of tcpdump -G. */
 const DATE_WORDS =
   /(?<![a-z])(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|mon|tue|wed|thu|fri|sat|sun|am|pm)(?![a-z])/g;
 
-/**
- * What is left of a name without its numbers, dates and how it is packed: x.pcap, x.pcap11 and x_0002.pcap.gz are one
- * family.
- */
+/** Strips numbers, dates and the compression suffix from a name: x.pcap, x.pcap11 and x_0002.pcap.gz are one family. */
 export const familyOf = (name: string): string =>
   name
     .toLowerCase()
@@ -156,21 +153,21 @@ export const familyOf = (name: string): string =>
     .replace(/\P{L}/gu, '');
 
 const HOUR_US = 3_600e6;
-/** So long a link may be silent between any two pieces. */
+/** A gap up to this long is always allowed between two files of a recording. */
 const PAUSE_MAX_US = 600e6;
-/** An office is silent over a long weekend, and no recording for longer. */
+/** The longest gap within any recording. It covers an office that is idle over a long weekend. */
 const SILENCE_MAX_US = 96 * HOUR_US;
 
-/** A number behind the ending (tcpdump -C, logrotate), or a date or time of six digits at least (tcpdump -G, dumpcap). */
+/** A number after the extension (tcpdump -C, logrotate), or a date or time of at least six digits (tcpdump -G, dumpcap). */
 const STAMP = /cap(?:ng)?[._-]?\d+(?:\.(?:gz|zst|xz))?$|\d(?:[-_.:]?\d){5}/;
 
 const isStamped = ({ name }: InputFile): boolean => STAMP.test(name.toLowerCase());
 
-/** Whether a name is one that programs give to the pieces of a recording. People number their captures as well, but not so. */
+/** Whether the name looks like that of an automatically rotated file. People number their captures too, but in other ways. */
 const isOfRotation = (file: InputFile): boolean =>
   isStamped(file) || file.name.toLowerCase().search(DATE_WORDS) !== -1;
 
-/** As in trace-%H.pcap and trace-%H%M.pcap. */
+/** The hour in a name such as trace-%H.pcap or trace-%H%M.pcap. */
 const hourOf = ({ name }: InputFile): number =>
   Number(/(?<!\d)([01]\d|2[0-3])(?:[-_.:]?[0-5]\d)?\.\D*$/.exec(name)?.[1]);
 
@@ -184,17 +181,17 @@ const silenceMaxUs = (file: InputFile, next: InputFile, lastUs: number): number 
 };
 
 /**
- * Whether `next` goes on where `file` has ended at `lastUs`: files whose names differ in numbers alone are one recording
- * that was cut into pieces, unless time goes back between them or the silence between them is too long for one.
+ * Whether `next` continues `file`, which ended at `lastUs`. Files whose names differ only in numbers are parts of one recording,
+ * unless time goes backwards between them or the gap between them is too long.
  */
 export const goesOn = (file: InputFile, next: InputFile | undefined, lastUs: number): boolean => {
   if (next === undefined || next.isPipe || familyOf(file.name) !== familyOf(next.name)) {
     return false;
   }
-  // What follows an empty file has been compared with what came before it.
+  // The file after an empty file has already been compared with the file before it.
   if (file.isEmpty === true && lastUs === 0) return true;
   const nextUs = next.firstUs ?? next.resumesUs;
-  // Tables and files packed with xz tell no time before they are read, so their names have to give their order.
+  // The start time of tables and xz files is unknown until they are read, so their names must give the order.
   if (nextUs === undefined) return next.isEmpty === true || isStamped(file) || isStamped(next);
   return nextUs >= lastUs - REORDER_US && nextUs - lastUs <= silenceMaxUs(file, next, lastUs);
 };

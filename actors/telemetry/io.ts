@@ -16,7 +16,7 @@ import type { Reading, Step } from './step.ts';
 
 const MIGRATIONS = ['CREATE TABLE position (id INTEGER PRIMARY KEY CHECK (id = 1), value TEXT)'];
 
-/** The durable position: what `save` has taken survives kill -9. */
+/** Stores the durable position. A saved position survives kill -9. */
 const positionStore = (dataDir: string) => {
   const store = openStore(path.join(dataDir, 'position.db'), { migrations: MIGRATIONS });
   const read = store.statement<[], { value: string }>('SELECT value FROM position WHERE id = 1');
@@ -42,7 +42,7 @@ const nameOf = (source: SourceConfig): string => {
   return `postgres:${placeOf(source.url)} ${source.table} ${source.key}`;
 };
 
-/** What an epoch reads, for evidence and for those who watch: no folders, no hosts. */
+/** Names the input of an epoch for evidence and monitoring, without folder or host names. */
 const captureOf = (source: SourceConfig, file: SourceFile | undefined): string => {
   if (source.kind === 'live') return `live:${source.interface}`;
   if (source.kind === 'postgres') return `postgres:${source.table}`;
@@ -78,7 +78,7 @@ export const io: Io<TelemetryConfig, Self, Commands> = async (config, port) => {
   const run = { pid: process.pid, startMs: port.now() - process.uptime() * 1000 };
   let position: Position | undefined;
   let reading: Reading = noReading();
-  /** The newest step of this reading: at the end of a segment it says how far that went. */
+  /** The latest step of the current reading. At the end of a segment, it holds the position reached. */
   let last: Step | undefined;
   const progress = progressOf(
     () => port.now(),
@@ -88,7 +88,7 @@ export const io: Io<TelemetryConfig, Self, Commands> = async (config, port) => {
       store.save(position);
     },
   );
-  /** Of the files that this life has read to their ends. */
+  /** The accounts of the files that were read completely since this actor started. */
   const accounts: Account[] = [];
   const deliver = deliveringTo(port);
   return {

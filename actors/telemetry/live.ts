@@ -8,10 +8,10 @@ import { type CaptureReader, captureReader } from './capture/reader.ts';
 import type { LiveConfig, TelemetryConfig } from './config.ts';
 import type { Reading, Reporter, Step } from './step.ts';
 
-/** Pause while nothing comes: short against a batch, long against the cost of waking. */
+/** The pause while no packets arrive. It is short compared with a batch, and long compared with the cost of waking up. */
 const POLL_MS = 5;
 const WATCH_MS = 1000;
-/** Of so many packets one at least should have been usable. */
+/** A warning is logged if none of this many packets was usable. */
 const USELESS_MIN = 1000;
 
 const packets = (batch: { readonly count: number; readonly bytes: Uint8Array }): Step => ({
@@ -19,7 +19,7 @@ const packets = (batch: { readonly count: number; readonly bytes: Uint8Array }):
   fileEnd: false,
 });
 
-/** Says once a second what the kernel had to drop, what was skipped or not opened, and what became of the interface. */
+/** Once a second, reports kernel drops, skipped packets, tunnels that were not decapsulated, and changes of the link state. */
 const watching = (
   socket: PacketSocket,
   reader: CaptureReader,
@@ -77,7 +77,7 @@ export const liveReading = (
   const watch = watching(socket, reader, source, report);
   let isClosed = false;
   let counted = 0;
-  /** Reads what waits, up to a full batch. `more`: frames were skipped, so the batch is not full although others wait. */
+  /** Reads queued frames, up to a full batch. `more` means that skipped frames left the batch incomplete and more may be queued. */
   const drain = (): Step | 'more' | 'empty' => {
     for (let frames = 0; frames < config.batchMax; frames++) {
       const size = socket.read(buffer);

@@ -14,7 +14,7 @@ import type { Connect } from './topic/reading.ts';
 /** Begins to read at a position that is not yet the end. */
 type Opener = (at: Position) => Reading;
 
-/** The pieces of one recording after each other, as if they were one file. */
+/** Reads the files of one recording in sequence, as if they were one file. */
 export const recordingReading = (
   files: readonly InputFile[],
   first: number,
@@ -37,7 +37,7 @@ export const recordingReading = (
   };
 };
 
-/** A pipe cannot begin again: each opening goes on where the last one was left, with the step that it waited for. */
+/** A pipe cannot be rewound, so each new reading continues where the previous one stopped and takes over its pending step. */
 const pipeReading = (reading: Reading): (() => Reading) => {
   let waiting: Promise<Step> | undefined;
   return () => {
@@ -78,7 +78,7 @@ const fileOpener = (
   };
 };
 
-/** `files` are those of a source of files. */
+/** `files` is used only for sources that consist of files. */
 export const openerOf = async (
   config: TelemetryConfig,
   files: readonly InputFile[],

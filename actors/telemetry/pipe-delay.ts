@@ -1,7 +1,7 @@
 /** The writer of a pipe may be watching a quiet network, on which a full batch takes minutes or hours. */
 import { pause } from '#native/pause.ts';
 
-/** In place of a chunk: what has been read is to be handed on now, however little it is. */
+/** A marker sent in place of a chunk. It tells the reader to flush its batch now, however small the batch is. */
 export const DUE = new Uint8Array(0);
 
 /** The same chunks, each followed by DUE within `delayMs`. */

@@ -1,7 +1,7 @@
 /**
- * How far a source of files has been read and everything that came of it is durable: whole files,
- * no less, because what the meter holds in the middle of a file is not on any disk; of a table, whole
- * segments. Pure; io.ts keeps it.
+ * The position up to which a source has been read and all results are durable. It advances by whole files, because the flow meter's
+ * state in the middle of a file is not on disk. In a table it advances by whole segments. This module is pure; io.ts stores the
+ * position.
  *
  * A file that was begun and not finished is read again from its start, under a new epoch. A source
  * that was read to its end begins anew with the next run of the process, and stays ended within the
@@ -11,7 +11,7 @@ import { z } from 'zod';
 
 const file = z.strictObject({ name: z.string(), bytes: z.number(), modifiedMs: z.number() });
 
-/** Of a table: the key of the last row that is behind us, as text, and how many rows that makes. */
+/** The position in a table: the key of the last processed row, as text, and the number of rows processed. */
 const mark = z.strictObject({ after: z.string().optional(), rows: z.int().min(0) });
 export type TableMark = { readonly after?: string | undefined; readonly rows: number };
 
@@ -28,7 +28,7 @@ const schema = z.strictObject({
 
 export type Position = z.output<typeof schema>;
 export type Run = Position['run'];
-/** By which a file is known again. */
+/** The attributes that identify a file. */
 type Stamp = Position['done'][number];
 
 export const parsePosition = (text: string | undefined): Position | undefined => {
@@ -37,10 +37,7 @@ export const parsePosition = (text: string | undefined): Position | undefined =>
   return parsed.success ? parsed.data : undefined;
 };
 
-/**
- * Starts of one process, as two readings of the clock give them, lie within this (clocks are
- * adjusted).
- */
+/** Two calculations of the same process's start time may differ by this much, because clocks are adjusted. */
 const RUN_TOLERANCE_MS = 1_000;
 
 /** In a container every run may have the same process id, so the time of the start counts, too. */
@@ -51,12 +48,12 @@ const isSameFile = (a: Stamp, b: Stamp | undefined): boolean =>
   b !== undefined && a.name === b.name && a.bytes === b.bytes && a.modifiedMs === b.modifiedMs;
 
 /**
- * Of a source that was never read here. The data folder may have been lost, and engines on another machine leave out what is
- * of an earlier epoch than the last they saw, so it begins with the time in seconds: more than any number that was counted.
+ * The epoch when no position is stored. The data folder may have been lost, and engines on other machines ignore epochs below the last
+ * one they saw. Epochs therefore start at the time in seconds, which exceeds any epoch reached by counting.
  */
 const firstEpoch = ({ startMs }: Run): number => Math.max(1, Math.floor(startMs / 1000));
 
-/** Where to go on, with an epoch that was never used before. */
+/** Returns the position at which to resume, with an epoch that was never used before. */
 export const nextPosition = (
   last: Position | undefined,
   source: string,
@@ -67,7 +64,7 @@ export const nextPosition = (
   const fresh: Position = { source, epoch, done: [], complete: false, run };
   if (last === undefined || last.source !== source) return fresh;
   const isNewRun = !isSameRun(last.run, run);
-  // A table grows: the next run goes on behind its last row.
+  // A table grows, so the next run resumes after the last row read.
   if (last.table !== undefined) {
     return { ...fresh, table: last.table, complete: last.complete && !isNewRun };
   }
@@ -79,7 +76,7 @@ export const nextPosition = (
   return { ...fresh, done: last.done, complete };
 };
 
-/** The position after the file that `position` stood at, or after so many that are one recording. */
+/** The position after the current file, or after `count` files that form one recording. */
 export const afterFile = (position: Position, files: readonly Stamp[], count = 1): Position => {
   const from = position.done.length;
   const read = files
@@ -89,7 +86,7 @@ export const afterFile = (position: Position, files: readonly Stamp[], count = 1
   return { ...position, done, complete: done.length === files.length };
 };
 
-/** The position behind a segment of a table; `end`: the table has no more. */
+/** The position after a table segment. `end` means that the table has no more rows. */
 export const afterSegment = (position: Position, table: TableMark, end: boolean): Position => ({
   ...position,
   table,

@@ -3,14 +3,14 @@ import type { TableMark } from './position.ts';
 import type { Reading } from './step.ts';
 
 export type Progress = {
-  /** Another reading begins. */
+  /** Starts tracking a new reading. */
   follow(reading: Reading): void;
-  /** All batches of the reading up to this one. */
+  /** Records that all batches up to `seq` have been analysed. */
   judged(seq: number): void;
   save(): void;
 };
 
-/** After a crash a stream repeats at most what was judged since. */
+/** After a crash, a stream repeats at most the batches that were analysed since the last save. */
 const SAVE_EVERY_MS = 1_000;
 
 export const progressOf = (now: () => number, keep: (mark: TableMark) => void): Progress => {

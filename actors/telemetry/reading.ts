@@ -13,7 +13,7 @@ import { generator } from './synthetic/generator.ts';
 
 const EMPTY: SourceBatch = { shape: 'packets', count: 0, packets: new Uint8Array(0) };
 
-/** Reads one file from its start. `labels` grows with the labels of its rows. Of a pipe, no record waits longer than `delayMs`. */
+/** Reads one file from its start, and adds its rows' labels to `labels`. A record from a pipe waits at most `delayMs`. */
 export const fileReading = (
   source: FileSource,
   file: SourceFile,
@@ -39,15 +39,15 @@ export const fileReading = (
   };
 };
 
-/** Traffic that was not generated in time (a suspended machine) is left out beyond this. */
+/** If the generator falls further behind than this, as on a suspended machine, the missed traffic is skipped. */
 const BEHIND_MAX_MS = 2_000;
 /**
- * A network is busy before somebody looks at it. An ended flow is handed out after five seconds (features), so whoever starts a
- * node to see one is shown the first ones at once.
+ * The traffic starts this far in the past, as on a network that is already busy. `features` emits a flow five seconds after it ends,
+ * so this head start lets a newly started node show flows at once.
  */
 const UNDER_WAY_MS = 8_000;
 
-/** Never ends. Its first packets are those of the last seconds, and from then on they bear the time at which they are handed out. */
+/** Never ends. The first packets cover the last few seconds, and later packets are generated in real time. */
 export const syntheticReading = (
   source: SyntheticConfig,
   config: TelemetryConfig,
@@ -79,7 +79,7 @@ export const syntheticReading = (
   };
 };
 
-/** A source without traffic: never anything. */
+/** A source without traffic, whose `next` never resolves. */
 export const noReading = (): Reading => ({
   next: () => new Promise(() => undefined),
   close: () => undefined,

@@ -1,9 +1,9 @@
-/** Whether a source is a recording, which can wait for engines that are late and is judged alike on every machine, or a stream. */
+/** Distinguishes streams from recordings, which can wait for slow engines and give the same results on every machine. */
 import type { SourceConfig } from './config.ts';
 
 /**
- * All of it was there before reading began. `files`: those that are read now, of a source of captures or tables. Who writes
- * into a pipe may be watching a network.
+ * Whether all of the input existed before reading began. `files` are the captures or tables that are being read. A pipe is not a
+ * recording, because its writer may be capturing live traffic.
  */
 export const isRecording = (
   source: SourceConfig,
@@ -14,6 +14,6 @@ export const isRecording = (
   return 'follow' in source && !source.follow;
 };
 
-/** Its position moves with each batch that was judged, and not only at the ends of files and segments. */
+/** A stream's position advances with each analysed batch, not only at the end of a file or segment. */
 export const isStream = (source: SourceConfig): boolean =>
   source.kind === 'kafka' || 'follow' in source || ('pollMs' in source && source.pollMs > 0);

@@ -4,7 +4,7 @@ import type { Account } from './account.ts';
 import type { SourceBatch } from './core.ts';
 import type { TableMark } from './position.ts';
 
-/** What a reading says on its way: counters and lines of the log. */
+/** Receives the counters and log lines of a reading. */
 export type Reporter = {
   emit(name: string, value: number): void;
   log(level: LogLevel, text: string, fields?: LogFields): void;
@@ -13,26 +13,26 @@ export type Reporter = {
 export type Step = {
   readonly batch: SourceBatch;
   readonly fileEnd: boolean;
-  /** Of a table: the last of all, and how far it has been read. */
+  /** For tables: whether this is the last step, and the position reached. */
   readonly end?: boolean;
   readonly mark?: TableMark;
-  /** At the end of a file: what became of it, and the time of its last packet. */
+  /** Set at the end of a file: its account, and the time of its last packet. */
   readonly account?: Account;
   readonly lastUs?: number;
-  /** Files that this one ends, more than one where they are one recording. */
+  /** The number of files that this step completes, which is more than one if they form one recording. */
   readonly files?: number;
 };
 
 export type Reading = {
   next(): Promise<Step>;
   close(): void | Promise<void>;
-  /** After the last close: no reading follows, so what was kept for the next one is lost. */
+  /** Called after the last `close`. No reading follows, so data that was kept for the next reading is lost. */
   abandon?(): void;
-  /** Of a source without ends of files: how far it goes is known batch by batch. */
+  /** Present for streams, whose position is tracked batch by batch. */
   readonly stream?: {
-    /** The oldest batch that was not judged yet has been. */
+    /** Records that the oldest outstanding batch has been analysed. */
     judged(): void;
-    /** Behind everything that was judged. */
+    /** The position after all analysed batches. */
     mark(): TableMark;
   };
 };
@@ -40,6 +40,6 @@ export type Reading = {
 const SAMPLED_FIRST = 3;
 const SAMPLED_EVERY = 1_000;
 
-/** The first malformed ones of a file are in the log, and then every thousandth. */
+/** The first few malformed records of a file are logged, and then every thousandth. */
 export const isSampled = (count: number): boolean =>
   count <= SAMPLED_FIRST || count % SAMPLED_EVERY === 0;

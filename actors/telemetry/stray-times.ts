@@ -8,12 +8,12 @@ import { FLOW, PACKET } from '#proto/flow-batch.ts';
 export const YEAR_US = 365 * 86_400e6;
 
 export type Timed = {
-  /** Bytes of a record, and where it has its times. The first one is judged, and the others move with it. */
+  /** The size of a record and the offsets of its timestamps. The first timestamp is checked, and the others shift with it. */
   readonly size: number;
   readonly offsets: readonly [number, ...number[]];
-  /** A record that lies so far outside the times of both its neighbours is a stray. */
+  /** A record whose time is this far outside the times of both its neighbours is a stray. */
   readonly farUs: number;
-  /** So many records must have passed since the last stray, or the last jump of a year. */
+  /** A record is corrected only if this many records have passed since the last stray or the last jump of a year. */
   readonly calmMin: number;
 };
 
@@ -30,7 +30,7 @@ export const ROW_TIMES: Timed = {
 
 export type Timeline = {
   readonly timed: Timed;
-  /** Of the last record that was judged; NaN before the first. */
+  /** The time of the last record that was checked; NaN before the first. */
   lastUs: number;
   calm: number;
   strays: number;
@@ -44,7 +44,7 @@ export const newTimeline = (timed: Timed): Timeline => ({
 export const firstTimeOf = (us: number, nextUs: number, thirdUs: number): number =>
   Math.abs(us - nextUs) > YEAR_US && Math.abs(thirdUs - nextUs) <= YEAR_US ? nextUs : us;
 
-/** The same of any record. A single neighbour proves less than two, so the first and the last one must be a year away. */
+/** The time that a record should have. The first and last records have one neighbour only, so they must be a year off to be strays. */
 const believed = (line: Timeline, us: number, nextUs: number, thirdUs: number): number => {
   const { lastUs, calm, timed } = line;
   if (calm < timed.calmMin) return us;
@@ -56,8 +56,8 @@ const believed = (line: Timeline, us: number, nextUs: number, thirdUs: number): 
 };
 
 /**
- * Corrects the strays among `count` records, and says how many records it has judged. With `mayWait` that is one less where only
- * its successor can tell about the last one, which must then begin the next batch.
+ * Corrects the strays among `count` records, and returns how many records it has checked. With `mayWait`, the last record is left
+ * unchecked if the decision depends on its successor. That record must then begin the next batch.
  */
 export const correctStrays = (
   line: Timeline,
@@ -91,6 +91,6 @@ export const correctStrays = (
   return count;
 };
 
-/** For the log. */
+/** Describes the strays for the log. */
 export const straysIn = (strays: number, read: number, what: 'packets' | 'rows'): string =>
   `${strays} of ${read} ${what} have a timestamp far from those around them, and count at the time of their neighbours`;

@@ -4,7 +4,7 @@
  */
 import { lettersAt } from './letters.ts';
 
-/** Access points and switches of UniFi tell their controller how they are. */
+/** UniFi access points and switches report their status to their controller. */
 export const isInforming = (request: string, body: string): boolean =>
   body.startsWith('TNBU') && request.startsWith('POST /inform ');
 
@@ -12,7 +12,7 @@ const LINE_FEED = 0x0a;
 /** A line feed, a checksum, the length of the rest, and the kind of the message; a star says that it is encrypted (SIA DC-09). */
 const ALARM = /^\n[0-9A-F]{4}(0[0-9A-F]{3})"\*?(?:NULL|SIA-DCS|ADM-CID)"/;
 const ALARM_HEAD_BYTES = 20;
-/** Before what the length counts, and a carriage return behind it. */
+/** The bytes that the length field excludes: the prefix and the final carriage return. */
 const ALARM_FRAME_BYTES = 10;
 
 /** An alarm panel tests its line to the receiver of a security firm, or reports an event. */

@@ -3,16 +3,16 @@
  * has just come up asks once for each host. A switching loop or an attack tool exceeds both.
  */
 
-/** Mirror ports copy a broadcast several times, and who takes over an address announces that five times. */
+/** Mirror ports copy a broadcast several times, and a host that takes over an address announces it five times. */
 const REPEATS_MAX = 20;
-/** Of all hosts together: so many messages may come at once, and so many each second from then on. */
+/** The burst size and the sustained rate that are allowed for all hosts together. */
 const BURST_MAX = 4_096;
 const PER_SECOND_MAX = 300;
-/** Messages that are told apart within a second. Those that share a place take it from each other, and count as new. */
+/** Sets the size of the hash table of each second's messages. Colliding messages evict each other and count as new. */
 const PLACE_BITS = 10;
 
 export type ArpRates = {
-  /** Of each place: the hash of its message, and how often that has come in this second. */
+  /** For each slot, the hash of its message and how often that message was seen in this second. */
   readonly hashes: Int32Array;
   readonly repeats: Uint32Array;
   second: number;
@@ -27,7 +27,7 @@ export const newArpRates = (): ArpRates => ({
   level: 0,
 });
 
-/** Counts a message of `sender` about `other`, both addresses of IPv4, and says whether it is part of a storm. */
+/** Counts a message from `sender` about `other`, both IPv4 addresses, and returns whether it is part of a storm. */
 export const isOfStorm = (
   rates: ArpRates,
   sender: number,
@@ -35,7 +35,7 @@ export const isOfStorm = (
   timeUs: number,
 ): boolean => {
   const second = Math.floor(timeUs / 1e6);
-  // Packets of several interfaces overtake each other, and merged captures begin anew.
+  // Packets from several interfaces arrive slightly out of order, and time can jump back in merged captures.
   if (second > rates.second || second < rates.second - 1) {
     rates.level = Math.max(0, rates.level - Math.abs(second - rates.second) * PER_SECOND_MAX);
     rates.second = second;

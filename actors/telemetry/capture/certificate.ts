@@ -12,7 +12,7 @@ const MESSAGES_MAX = 4;
 const SEQUENCE = 0x30;
 const VERSION = 0xa0;
 
-/** Where the element of DER at `at` ends, and its value begins; both beyond the capture where that ended before. */
+/** Returns the value offset and the end of the DER element at `at`. Both lie past the capture if its header is cut off. */
 const elementAt = (
   view: DataView,
   at: number,
@@ -25,22 +25,22 @@ const elementAt = (
   return [at + 4, at + 4 + view.getUint16(at + 2)];
 };
 
-/** Programs for remote control have one for all who did not read their manual, and so has OpenSSL. */
+/** Default certificate names of remote access trojans and of OpenSSL. */
 const STOCK_NAMES =
   /(?:Async|Dc|Venom|Bit|Xeno|Pandora|Warzone) ?RAT|Quasar Server|Orcus Server|Cobalt ?Strike|Internet Widgits/i;
 const NAME_BYTES = 300;
 
-/** Bits of DOUBT for a certificate that vouches for itself under this name. */
+/** DOUBT bits for a self-signed certificate with this subject name. */
 export const doubtsOfSelfMade = (owner: string): number =>
   DOUBT.selfMade | (STOCK_NAMES.test(owner) ? DOUBT.stockName : 0);
 
-/** The names of issuer and owner, of which the capture must have kept all. */
+/** Compares the issuer with the subject. Both names must have been captured in full. */
 const doubtsOfNames = (view: DataView, at: number, end: number): number => {
   const [signed] = elementAt(view, at, end);
   let [next] = elementAt(view, signed, end);
   if (next >= end || view.getUint8(at) !== SEQUENCE) return 0;
   if (view.getUint8(next) === VERSION) next = elementAt(view, next, end)[1];
-  // Its number and the kind of its signature.
+  // Skip the serial number and the signature algorithm.
   next = elementAt(view, next, end)[1];
   const issuer = elementAt(view, next, end)[1];
   const validity = elementAt(view, issuer, end)[1];
@@ -54,12 +54,12 @@ const doubtsOfNames = (view: DataView, at: number, end: number): number => {
   return doubtsOfSelfMade(lettersAt(view, issuer, validity, NAME_BYTES));
 };
 
-/** Bits of DOUBT for the records at `at`, which begin with the hello of a server. */
+/** DOUBT bits for the TLS records at `at`, which begin with a ServerHello. */
 export const certificateDoubtsAt = (view: DataView, at: number, end: number): number => {
   let record = at;
   let message = at + 5;
   for (let i = 0; i < MESSAGES_MAX && message + HELLO_BYTES + 10 < end; i += 1) {
-    // Behind the lengths of all certificates and of the first.
+    // The first certificate follows the length of the chain and its own length.
     if (view.getUint8(message) === CERTIFICATE) return doubtsOfNames(view, message + 10, end);
     message += HELLO_BYTES + view.getUint8(message + 1) * 65_536 + view.getUint16(message + 2);
     const recordEnd = record + 5 + view.getUint16(record + 3);

@@ -19,6 +19,6 @@ const isDrawn = (own: string): boolean =>
   RUN.test(own) &&
   (own.match(VOWELS)?.length ?? 0) <= VOWELS_SHARE_MAX * own.length;
 
-/** Of the registered domain with these two labels: its own, and the last one. */
+/** `own` is the first label of the registered domain, and `ending` is its top-level domain. */
 export const isCheapName = (own: string, ending: string): boolean =>
   ENDINGS.has(ending) || isDrawn(own);

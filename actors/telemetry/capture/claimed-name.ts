@@ -17,15 +17,15 @@ const ANSWER = 0x80;
 const ERROR = 0x0f;
 const COMMAND = 0x78;
 const NAME_LETTERS = 64;
-/** A name of NetBIOS has 32 letters, of which the last two say what it is for: a machine, or its shares. */
+/** An encoded NetBIOS name has 32 letters. The last two give the service, such as workstation or file server. */
 const CODED_LETTERS = 30;
 const OF_MACHINE = /^(?:AA|CA)$/;
-/** Browsers ask for `wpad` to find a proxy, and no machine is called so: in both ways of writing. */
+/** Browsers look up `wpad` to find a proxy, and no machine has that name. These are its LLMNR and NetBIOS encodings. */
 const PROXY = ['wpad\0', `fhfaebee${'ca'.repeat(11)}`] as const;
 
 type Claim = { readonly hash: number; readonly isProxy: boolean };
 
-/** The name that the datagram at `at` claims; undefined where it asks, refuses, or speaks of something else. */
+/** The name that the datagram at `at` claims; undefined for queries, errors and other messages. */
 const claimAt = (view: DataView, at: number, end: number, port: number): Claim | undefined => {
   if (end - at < HEADER_BYTES + 4) return undefined;
   const [first, second] = [view.getUint8(at + 2), view.getUint8(at + 3)];

@@ -20,7 +20,7 @@ import { isArchive, putAnswerDoubts, putRequestDoubts } from './web-doubts.ts';
 
 const { offset: P } = PACKET;
 
-/** Of a web request or answer, so much is read; of a request with long cookies, all that a packet has. */
+/** How much of an HTTP request or response is read. A request with long cookies is read up to a full packet. */
 const HEAD_BYTES = 768;
 const LONG_HEAD_BYTES = 1_460;
 const headOf = (request: string): string => {
@@ -29,19 +29,19 @@ const headOf = (request: string): string => {
   return isCut ? request.slice(0, LONG_HEAD_BYTES) : head;
 };
 
-/** Some programs write the number of the server before the path, as only proxies need it. */
+/** Some clients put the server's IP address before the path, a form that only proxies need. */
 const REQUEST =
   /^(\w{3,9}) (?:http:\/\/[\d.]{7,15}(?::\d{1,5})?)?(\/[^ ?#\r]{0,400})([^ \r]{0,400})/;
-/** Behind `Host:`, or in the address that a program says it comes from; the capture may end in the last number. */
+/** An IPv4 address in the Host or Referer header. The capture may end within its last octet. */
 const NUMBERED =
   /\r\n(?:Host: |Referer: (?:https?:\/\/)?)(?:\d{1,3}\.){3}(?:\d{1,3}(?:[:/\r]|$)|$)/i;
 const HARMLESS =
   /(?:\/|\.(?:html?|jpe?g|png|gif|ico|bmp|svg|webp|txt|css|js|json|xml|mp3|mp4|woff2?))$/i;
 
-/** By their names: for Windows, for shells, and for the processors of small devices. */
+/** File extensions of Windows programs, shell scripts, and binaries for embedded processors. */
 const FETCHES = /\.(?:exe|dll|scr|ps1|vbs|hta|bat|sh|elf|arm\d?|mips|mpsl|x86)$/i;
 
-/** Pages that programs make, but for those that other pages talk with while somebody has them open. */
+/** Dynamic pages. TALKED_WITH excludes the endpoints that an open web page calls in the background. */
 const MADE_BY_PROGRAM = /\.(?:php\d?|aspx?|jsp|cgi)$/i;
 const TALKED_WITH = /ajax|chat|poll|live|heartbeat|rpc|api|cron|service|socket/i;
 
@@ -50,19 +50,19 @@ const TURNS_MIN = 3;
 const NUMBER = /^[0-9a-f]+$/i;
 const TURN = /[a-z](?=\d)|\d(?=[a-z])/gi;
 
-/** `/a8k2/?x=...`: a name that says nothing, and much to say. */
+/** A meaningless path with a long query, such as `/a8k2/?x=...`. */
 const OPAQUE = /^\/(?=[a-z]*\d)(?=\d*[a-z])[a-z0-9]{3,8}\/$/i;
 const OPAQUE_QUERY_MIN = 48;
 
-/** ... or the same of a program that does not say who it is. */
+/** A looser form of OPAQUE, which applies to requests without a User-Agent. */
 const OPAQUE_FOLDER = /^\/[a-z0-9]{2,8}\/$/i;
 const AGENT = /\r\nUser-Agent: *[^\r\n]/i;
 
-/** WinRM, with the first message of NTLM in base 64; whoever belongs to the domain has a ticket instead. */
+/** WinRM with a Base64 NTLM message. Domain members use a Kerberos ticket instead. */
 const REMOTE_SHELL =
   /^POST \/wsman[ ?][\s\S]{0,700}\r\nAuthorization: (?:Negotiate|NTLM) TlRMTVNTUA/i;
 
-/** Letters and digits that take turns, and are no number to the base of 16, as hashes are. */
+/** Whether letters and digits alternate in the word. Hexadecimal numbers, such as hashes, do not count. */
 const isMadeUp = (word: string): boolean =>
   word.length >= MADE_UP_LETTERS_MIN &&
   !NUMBER.test(word) &&
@@ -75,11 +75,11 @@ const ofRequest = (head: string, out: DataView, base: number): number => {
   const found = REQUEST.exec(head);
   if (found === null) return CLUE.asks;
   const [, method, path = '', query = ''] = found;
-  // Files are put (PUT) where their names are made up, too.
+  // PUT does not count, because ordinary uploads also go to random-looking names.
   const isSent = method === 'POST';
   const isReport = isSent && MADE_BY_PROGRAM.test(path) && !TALKED_WITH.test(path);
   const madeUp = path.split(/[^a-z0-9]+/i).some(isMadeUp);
-  // A made-up address is another with each query; an ordinary one is the same page.
+  // A random-looking path is a different URL with each query, while an ordinary path remains the same page.
   out.setUint32(base + P.domainHead, hashOfLetters(madeUp ? path + query : path), true);
   putRequestDoubts(head, isSent, HARMLESS.test(path), out, base);
   return (
@@ -108,7 +108,7 @@ const ofAnswer = (view: DataView, at: number, end: number, head: string): number
 const HANDSHAKE = 0x16;
 const CLIENT_HELLO = 1;
 const SERVER_HELLO = 2;
-/** Of a ServerHello with a key that was agreed before, by the curve of the new one (RFC 8446, 4.2.11). */
+/** The sizes of a ServerHello with a pre-shared key, one for each curve of the key share (RFC 8446, 4.2.11). */
 const RESUMED_BYTES: ReadonlySet<number> = new Set([128, 161]);
 
 const ofHandshake = (
@@ -127,35 +127,35 @@ const ofHandshake = (
   return RESUMED_BYTES.has(view.getUint16(at + 3)) ? CLUE.resumed : 0;
 };
 
-/** How a client of a chat introduces itself (RFC 2812, 3.1). */
+/** The registration of an IRC client (RFC 2812, 3.1). */
 const CHATS =
   /^(?:PASS [^ \r\n]{1,80}\r?\n)?(?:NICK [^ \r\n]{1,40}\r?\n|USER [^ \r\n]{1,40} [^ ]{1,80} [^ ]{1,80} :)/;
 const CHAT_BYTES = 240;
-/** Members of a herd are called by country, system and number: `[00|DEU|593171]`, `n{US|W7a}xkqwrzt`. People put no bars into brackets. */
+/** Bots are named by country, system and number: `[00|DEU|593171]`, `n{US|W7a}xkqwrzt`. People do not put bars inside brackets. */
 const NUMBERED_NICK = /(?:^|\n)NICK \S{0,3}[[{(][^\s\])}|]{1,12}\|/;
-/** `NICK`, `USER`, and `PASS` before both where the server wants a word. */
+/** `NICK`, `USER`, and `PASS`, which comes first if the server needs a password. */
 const CHAT_WORDS: ReadonlySet<number> = new Set([0x4e49434b, 0x55534552, 0x50415353]);
 
 /**
- * What the masters of bots write into a chat, or send as it is: `.advscan lsass 150 3 0`, `!udp 192.0.2.1 80 60`. People give
- * orders to programs in chats, too, but those have neither targets nor three numbers.
+ * Botnet commands, sent over IRC or on their own: `.advscan lsass 150 3 0`, `!udp 192.0.2.1 80 60`. People also send commands to
+ * harmless chat bots, but those commands contain neither a target nor three numbers.
  */
 const COMMANDS =
   /(?:^|(?:PRIVMSG|NOTICE|TOPIC|332)[^:\r\n]{1,120}:)[.!@*~$]{1,2}(?:\* ?)?[\w.]{2,24} (?:[^\r\n]{0,60} )?(?:https?:\/\/\S|\d{1,3}(?:\.\d{1,3}){3} \d|\d+ \d+ \d)/;
 const COMMAND_BYTES = 600;
-/** A line for the shell of a system, which no protocol begins with. */
+/** A shell command line. No protocol begins like this. */
 const SHELL_LINE =
   /^(?:cmd(?:\.exe)? \/[ck] |powershell(?:\.exe)? -|(?:curl|wget) [^\r\n]{0,80}https?:\/\/)/i;
 const SHELL_WORDS: ReadonlySet<number> = new Set(
   ['cmd ', 'cmd.', 'powe', 'Powe', 'curl', 'wget'].map(wordOf),
 );
-/** `:` begins the lines of a chat server, the others an order. */
+/** `:` begins a line from an IRC server, and the other characters begin a bot command. */
 const COMMAND_LETTERS: ReadonlySet<number> = new Set([...':.!@*~$'].map((c) => c.charCodeAt(0)));
 
-/** A server of files (rsync) wants a password. */
+/** An rsync server asks for a password. */
 const ASKS_WHO = '@RSYNCD: AUTHREQD';
 
-/** How the head of a mail begins, and what keyloggers write; by their first letters. */
+/** The first four characters of mail headers and keylogger reports. */
 const LETTERS: ReadonlySet<number> = new Set(
   ['Subj', 'From', 'Date', 'MIME', 'To: ', 'Time', 'Cont', '<htm', 'Mess', 'X-Ma', 'Repl'].map(
     wordOf,
@@ -169,39 +169,39 @@ const SYSTEM = /(?:os ?(?:full)? ?(?:name|version)|operating system|processor|cp
 const ofLetter = (text: string): number =>
   MACHINE.test(text) && OWNER.test(text) && SYSTEM.test(text) ? CLUE.tells : 0;
 
-/** The next piece of work for a host that mines coins, and what it hands in (Stratum). */
+/** Stratum messages: a new job for a cryptocurrency miner, or a result that the miner submits. */
 const MINES = /"method" ?: ?"(?:job|submit|mining\.(?:notify|set_difficulty|submit))"/;
 const HANDS_IN = /"method" ?: ?"(?:mining\.)?submit"/;
 const OBJECT_BEGINS = 0x7b22;
 
 /**
- * First words of mail, messages (AMQP, XMPP, STOMP), telephones (SIP), HTTP/2 without TLS (gRPC), and of people's clients of a chat, which
- * bots never say (IRCv3).
+ * The first bytes of SMTP, messaging protocols (AMQP, XMPP, STOMP), SIP, HTTP/2 without TLS (gRPC), and the IRCv3 capability
+ * negotiation, which people's chat clients use and bots do not.
  */
 const HELLOS: ReadonlySet<number> = new Set(
   ['EHLO', 'HELO', 'AMQP', '<str', '<?xm', 'STOM', 'REGI', 'INVI', 'PRI ', 'CAP '].map(wordOf),
 );
-/** Servers say their name with its domain, or a number; programs that send letters nobody wants make up a word. */
+/** Mail servers greet with a fully qualified name or an IP address, while spam bots make up a single word. */
 const GREETINGS: ReadonlySet<number> = new Set(['HELO', 'EHLO'].map(wordOf));
 const BARE_GREETING = /^.{4} [^.[\s]+\s/;
 const GREETING_BYTES = 80;
-/** ... of nets in which files are shared (BitTorrent, BEP 3; IPFS, multistream-select) ... */
+/** The first bytes of file-sharing protocols (BitTorrent, BEP 3; IPFS, multistream-select). */
 const SHARES: ReadonlySet<number> = new Set([0x13426974, 0x132f6d75]);
-/** ... and of a broker for small devices: a length, and the name of the protocol (MQTT 3.1.1, 3.1). */
+/** An MQTT CONNECT packet has a length and then the protocol name (MQTT 3.1.1, 3.1). */
 const MQTT = 0x4d515454;
 const isMqtt = (view: DataView, at: number, end: number): boolean =>
   view.getUint8(at) === 0x10 &&
   end - at >= 9 &&
   (view.getUint32(at + 4) === MQTT || view.getUint32(at + 5) === MQTT);
 
-/** A remote access that passes for the web (OpenVPN over TCP): a length, and the wish to begin. */
+/** OpenVPN over TCP, which can pass for web traffic, begins with a length and the opcode that starts a session. */
 const BEGINS_VPN = 0x38;
 const isVpn = (view: DataView, at: number, end: number): boolean =>
   view.getUint8(at + 2) === BEGINS_VPN && view.getUint16(at) === end - at - 2;
 
 /**
- * A program that draws on the screen of another machine begins with the order of its bytes, the version, and the key that its user
- * has there (X11). Where a screen is open to anybody, it has none.
+ * An X11 client begins with its byte order, the protocol version and its user's authorization. The authorization is missing if the
+ * display is open to everyone.
  */
 const SCREEN_VERSION = 11;
 const SCREEN_KEY_AT = 12;

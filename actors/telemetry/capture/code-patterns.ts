@@ -4,7 +4,7 @@
  */
 import type { Pattern } from './exploit-patterns.ts';
 
-/** Languages of servers, and the engines of their pages. */
+/** Server-side languages and template engines. */
 export const CODE_PATTERNS: readonly Pattern[] = [
   [
     'programs',
@@ -18,39 +18,39 @@ export const CODE_PATTERNS: readonly Pattern[] = [
     'programs',
     /__(?:globals|subclasses|builtins|import)__|\|attr\(["']_|\bos\.(?:popen|system)\(|registerundefinedfiltercallback|\|(?:filter|map)\(["'](?:system|exec|passthru)/,
   ],
-  // Whoever wants to know whether a template is run has it do a sum.
+  // Attackers probe for template injection with a multiplication.
   ['programs', /(?:[$#*@]?\{\{?|<%=?) {0,2}["']?\d{1,9}["']? ?\* ?["']?\d{1,9}["']? {0,2}[}%]/],
   ['programs', /\{\{ {0,2}(?:config|self|settings|request)(?:\.items|\.__|\.application| ?\}\})/],
-  // Objects that start something once they are unpacked (.NET, Java).
+  // Deserialization gadgets of .NET and Java.
   [
     'programs',
     /objectdataprovider|jdbcrowsetimpl|templatesimpl|badattributevalueexpexception|"@type" ?: ?"(?:com\.sun|java\.lang\.(?:class|autocloseable)|org\.apache)/,
   ],
-  // What a server puts into its pages itself: the output of a command, and parts of other sites.
+  // Server-side and edge-side includes, which insert command output or parts of other sites into a page.
   ['commands', /<!--#(?:exec|include) |<esi:(?:include|inline)\b|\{php\}/],
-  // A database that learns a new function, and work that is fetched from elsewhere.
+  // SQL that defines a new function, and jobs that are loaded from a remote URL.
   [
     'programs',
     /\bcreate alias \w{1,40} as\b|"appresource" ?: ?"https?:|hexasciiserializedmap|=aced0005/,
   ],
-  // Without blanks, or from one machine to another.
+  // Shell commands that avoid spaces or connect to another machine.
   [
     'commands',
     /\$\{?ifs\b|\/dev\/tcp\/[\w.]|\btelnetd -|\/bin\/(?:ba|da)?sh -[ci] |busybox (?:wget|tftp|chmod|telnetd)/,
   ],
 ];
 
-/** What tells of something that has happened, and may well have been an attack, is sent on by programs that keep watch. */
+/** Fields of log events. Monitoring tools forward such events, which may quote an attack. */
 const TOLD =
   /"(?:message|msg|logs?|@timestamp|events?|stack\w*|exception|user_?agent|headers|cells|snippet)" ?:/;
 const LINES = /\}\r?\n\{/;
 
-/** Whether a document is a log or a file of code: nobody runs what stands there. */
+/** Whether a document is a log or a source file, whose content the server does not execute. */
 export const isTold = (text: string): boolean => TOLD.test(text) || LINES.test(text);
 
-/** Of an address: pages that only programs of a system have, and letters that fill a buffer. */
+/** Patterns for URLs: paths of system programs, and padding that overflows a buffer. */
 export const PATH_PATTERNS: readonly Pattern[] = [
-  // A value between backticks, or behind what ends a command.
+  // A value in backticks or after a command separator.
   [
     'commands',
     /=`\w{1,12}[ /][^`&]{1,120}`|=[^&=]{0,24}(?:\|\||\xa6\xa6) ?(?:id|ls|dir|pwd)(?:[&;#]|$)|=[^&=]{0,24}[;|] ?echo \w/,
@@ -67,8 +67,8 @@ export const PATH_PATTERNS: readonly Pattern[] = [
 ];
 
 /**
- * Of an address, too: formats that have a program print its memory, or write to it; names that a server has shortened; and management
- * that loads its settings from elsewhere.
+ * More patterns for URLs: format strings that read or write memory, probes for short (8.3) file names, and management calls that load
+ * a remote configuration.
  */
 export const MEMORY_PATTERNS: readonly Pattern[] = [
   ['programs', /(?:%n){2}|(?:%[sxp]){4}/],
@@ -76,12 +76,12 @@ export const MEMORY_PATTERNS: readonly Pattern[] = [
   ['programs', /\/jolokia\/(?:exec|write)\/[^?]{0,200}(?:reloadbyurl|createjndi|\/https?:)/],
 ];
 
-/** A value that is nothing but a script for whoever looks at it. In posts and pages, more stands around. */
+/** A value that consists only of a cross-site script. Ordinary posts and pages have more text around a script. */
 const ALONE =
   /[?&][^=&]{1,64}=["'>/; -]{0,6}(?:<\/\w{1,10}>)?<[a-z]{1,10}\b[^&]{0,160}(?:alert|prompt|confirm|print)[(`]/;
 const TAKES = /[?&][^=&]{1,64}=["'>/; -]{0,6}<[a-z]{1,10}\b[^&]{0,160}document\.(?:cookie|domain)/;
 
-/** Of any field, whoever writes what he likes there. */
+/** Patterns that apply to every field, including free text. */
 export const ANYWHERE_PATTERNS: readonly Pattern[] = [
   ['scripts', ALONE],
   [
@@ -96,12 +96,12 @@ export const ANYWHERE_PATTERNS: readonly Pattern[] = [
     'programs',
     /[?&][^=&]{1,64}=(?:require\(["']child_process|\{\{[^&]{0,60}constructor|(?:[$#*@]?\{\{?|<%=?) ?\d{1,9} ?\* ?\d{1,9} ?[}%])/,
   ],
-  // A command in the language of a console (Groovy).
+  // A command for a Groovy script console.
   [
     'programs',
     /["'](?:id|whoami|cmd|sh|bash|ls|uname|cat|wget|curl|nc|ping|hostname|powershell|(?:ip|if)config)\b[^"']{0,200}["']\.execute\(\)/,
   ],
-  // A program that a database is to write into a site.
+  // SQL that writes a web shell to a file.
   ['programs', /<\?[^&]{1,120}into (?:out|dump)file/],
   ['scripts', TAKES],
   ['scripts', /<script src=["']?(?:https?:)?\/\/\d{1,3}\.\d{1,3}\./],

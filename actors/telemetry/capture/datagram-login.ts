@@ -15,15 +15,15 @@ const SIP_BYTES = 1_024;
 /** The answer to a challenge; the first request of a telephone has none, and is always refused. */
 const CREDENTIALS = /\r\n(?:Proxy-)?Authorization:[^\r\n]*\bresponse="?(\w{8,64})/i;
 const SIP_REFUSAL = /^SIP\/2\.0 40[1347] /;
-/** The password was right, and only the challenge too old (RFC 7616, 3.3): so it is for telephones and recorders that come again. */
+/** The password was right but the nonce had expired (RFC 7616, 3.3), which is normal for phones and recorders that reconnect. */
 export const STALE = /\bstale="?true/i;
 
 const AS_REQUEST = 0x6a;
 const ERROR = 0x7e;
 const ERROR_BYTES = 96;
-/** Of an error: its code, as the element [6] that is a number of one byte. */
+/** The prefix of a Kerberos error code: element [6], a one-byte integer. */
 const CODE = [0xa6, 0x03, 0x02, 0x01] as const;
-/** No such name, a name that is locked, and a wrong password. */
+/** Unknown principal, locked account, and wrong password. */
 const REFUSALS: ReadonlySet<number> = new Set([6, 18, 24]);
 
 /** Whether the Kerberos message at `at` refuses a name or a password. */
@@ -40,7 +40,7 @@ export const isRefusedTicket = (view: DataView, at: number, end: number): boolea
 
 const SEQUENCE = 0x30;
 const TEXT = 0x04;
-/** Up to the second version, the name of the community is the password of SNMP (RFC 1157, 4.1). */
+/** In SNMP versions 1 and 2, the community string is the password (RFC 1157, 4.1). */
 const communityAt = (view: DataView, at: number, end: number): number => {
   const lengthBytes = view.getUint8(at + 1) < 0x80 ? 1 : 1 + (view.getUint8(at + 1) & 0x7f);
   const nameAt = at + 1 + lengthBytes + 3;
@@ -48,15 +48,15 @@ const communityAt = (view: DataView, at: number, end: number): number => {
   return hashOfLetters(lettersAt(view, nameAt + 2, end, view.getUint8(nameAt + 1)));
 };
 
-/** RMCP, and behind it a session of the second version. */
+/** An RMCP header, followed by an IPMI 2.0 session header. */
 const BOARD_HEAD = 0x0600_ff07;
 const BOARD_SESSION = 0x06;
 const KIND_AT = 5;
 const BOARD_BYTES_MIN = 18;
-/** Client and board prove by turns that they know the password (RAKP). */
+/** The client and the BMC take turns to prove that they know the password (RAKP). */
 const PROOFS: ReadonlySet<number> = new Set([0x12, 0x14]);
 const ANSWERS: ReadonlySet<number> = new Set([0x13, 0x15]);
-/** No such name, and a proof that is wrong. */
+/** Unknown user name, and invalid integrity check value. */
 const BOARD_REFUSALS: ReadonlySet<number> = new Set([0x0d, 0x0f]);
 
 const boardLoginAt = (view: DataView, at: number, end: number): number => {
@@ -66,7 +66,7 @@ const boardLoginAt = (view: DataView, at: number, end: number): number => {
   return ANSWERS.has(kind) && BOARD_REFUSALS.has(view.getUint8(at + 17)) ? 1 : 0;
 };
 
-/** What the datagram at `at` tries, 1 where it refuses a login, and else 0. */
+/** Returns a hash of the login attempt in the datagram at `at`, 1 for a rejected login, and 0 otherwise. */
 export const datagramLoginAt = (view: DataView, at: number, end: number): number => {
   if (end - at < 8) return 0;
   const first = view.getUint8(at);

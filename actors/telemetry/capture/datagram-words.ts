@@ -6,18 +6,18 @@ import { DOUBT } from '#proto/doubts.ts';
 import { UNNUMBERED_STREAM } from '#proto/flow-batch.ts';
 
 const BYTES_MIN = 12;
-/** Below this port services are known by it. */
+/** Below this port, the port number identifies the service. */
 const PORT_MIN = 1_024;
 
-/** Somebody wants to store a file (RFC 1350, 5). */
+/** A TFTP write request (RFC 1350, 5). */
 const TFTP_PORT = 69;
 const PUTS_FILE = 2;
 
-/** Of STUN (RFC 8489, 5). */
+/** The magic cookie of STUN (RFC 8489, 5). */
 const COOKIE = 0x2112a442;
-/** Games that tell of themselves (Valve, Quake), by four bytes. */
+/** The first four bytes of game server queries (Valve, Quake). */
 const QUERY = 0xffffffff;
-/** BitTorrent asks for others in `d1:ad2:id20:` (BEP 5), and hands files over in packets with a type and a version (BEP 29). */
+/** BitTorrent DHT queries begin with `d1:ad2:id20:` (BEP 5), and uTP packets with a type and a version (BEP 29). */
 const BENCODED = 0x64313a;
 const UTP_TYPES_MAX = 0x41;
 /** eDonkey and Kademlia. */
@@ -27,7 +27,7 @@ const DTLS = 0x16fe;
 const RTP = 0x80;
 const QUIC_VERSIONS: ReadonlySet<number> = new Set([1, 0x6b3343cf]);
 
-/** Gnutella has a number of 16 bytes first, and the length of what follows at the end of its header (0.6, 2.2.1). */
+/** A Gnutella header begins with a 16-byte id and ends with the payload length (0.6, 2.2.1). */
 const GNUTELLA_BYTES = 23;
 const isGnutella = (view: DataView, at: number, end: number): boolean =>
   end - at >= GNUTELLA_BYTES && view.getUint32(at + 19, true) === end - at - GNUTELLA_BYTES;
@@ -52,15 +52,15 @@ const isTransportStream = (view: DataView, at: number, payloadBytes: number): bo
 /** A tunnel that carries a one-way stream is answered only by a keepalive every ten seconds. */
 const WIREGUARD_DATA = 0x04000000;
 
-/** The stream, whose identifier is at `streamAt`, in the upper half, which is never 0, and the datagram's number in the lower one. */
+/** Packs a nonzero hash of the stream id at `streamAt` into the upper 16 bits, and the sequence number into the lower 16. */
 const numberIn = (view: DataView, streamAt: number, number: number): number => {
   const stream = view.getUint16(streamAt) ^ view.getUint16(streamAt + 2);
   return (((stream | 0x8000) << 16) | number) >>> 0;
 };
 
 /**
- * Which stream a datagram of RTP (RFC 3550, 5.1) or WireGuard belongs to, and its number there; UNNUMBERED_STREAM of MPEG-TS;
- * 0 of anything else. The capture has kept its payload up to `end`.
+ * Returns the stream and sequence number of an RTP (RFC 3550, 5.1) or WireGuard datagram, UNNUMBERED_STREAM for MPEG-TS, and 0 for
+ * anything else. The payload was captured up to `end`.
  */
 export const streamNumberAt = (
   view: DataView,
@@ -75,7 +75,7 @@ export const streamNumberAt = (
   return (view.getUint8(at) & 0xc0) === RTP ? numberIn(view, at + 8, view.getUint16(at + 2)) : 0;
 };
 
-/** Bits of DOUBT for the datagram at `at`, between ports of which `lowerPort` is the lower one. */
+/** DOUBT bits for the datagram at `at`. `lowerPort` is the lower of its two ports. */
 export const datagramDoubtsAt = (
   view: DataView,
   at: number,

@@ -1,7 +1,7 @@
 /**
- * One IP datagram into one PACKET record. Lengths come from the IP headers, never from the captured
- * length, so a snap length loses nothing and Ethernet padding counts nothing. Whatever has a sound IP header reaches its
- * receiver, so it is a packet even where the header behind that one is broken.
+ * Parses one IP datagram into one PACKET record. Lengths come from the IP headers, never from the captured length, so neither the snap
+ * length nor Ethernet padding affects them. A datagram with a valid IP header reaches its destination, so it counts as a packet even
+ * if its transport header is broken.
  */
 import { PACKET, PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { isNamePort, putClaim } from './claimed-name.ts';
@@ -29,12 +29,12 @@ const EXTENSIONS_MAX = 16;
 
 export type DatagramOutcome = 'packet' | 'not-ip' | 'malformed';
 
-/** Where the upper layer lies and how long it is, and of a later fragment where it belongs in its datagram; reused. */
+/** The position and length of the upper layer. `from` is the offset of a later fragment. One object is reused for all packets. */
 type Upper = { protocol: number; at: number; bytes: number; marks: number; from: number };
 const upper: Upper = { protocol: 0, at: 0, bytes: 0, marks: 0, from: 0 };
 
 const headers = { identification: 0, fragment: 0, at: 0, endAt: 0 };
-/** Of the datagram that was read last. */
+/** The headers of the datagram that was read last. */
 export const lastHeaders: Headers = headers;
 
 const ADDRESS_V4_PREFIX_AT = 10;
@@ -52,7 +52,7 @@ const copyAddress6 = (out: DataView, to: number, frame: Frame, from: number): vo
   }
 };
 
-/** No line carries so little at once that a datagram is cut there; and no datagram is longer (RFC 791, 3.1). */
+/** No link has an MTU so small that it fragments below the first limit, and no datagram exceeds the second (RFC 791, 3.1). */
 const PART_BYTES_MIN = 200;
 const DATAGRAM_BYTES_MAX = 65_535;
 
@@ -61,7 +61,7 @@ const ipv4 = (frame: Frame, at: number, end: number, out: DataView, base: number
   const { view } = frame;
   const headerBytes = (view.getUint8(at) & 0x0f) * 4;
   let totalBytes = view.getUint16(at + 2, false);
-  // Segmentation offload leaves 0: the wire length is all there is to go by, as in tcpdump.
+  // Segmentation offload leaves the length at 0, so the wire length is used instead, as in tcpdump.
   if (totalBytes === 0) totalBytes = frame.originalBytes - (at - frame.at);
   if (headerBytes < 20 || totalBytes < headerBytes || totalBytes > 0xffff_ffff) return false;
   const fragment = view.getUint16(at + 6, false);
@@ -139,7 +139,7 @@ const ipv6 = (frame: Frame, at: number, end: number, out: DataView, base: number
   return true;
 };
 
-/** Of a header that does not fit its datagram nothing is believed but the ports, and nothing behind it is payload. */
+/** If a transport header does not fit its datagram, only the ports are trusted, and the packet has no payload. */
 const broken = (frame: Frame, end: number, out: DataView, base: number): void => {
   if (upper.bytes >= 4 && upper.at + 4 <= end) ports(frame, out, base);
   upper.marks |= PACKET_MARK.headerCut;
@@ -192,7 +192,7 @@ const isDns = (out: DataView, base: number): boolean =>
   out.getUint16(base + P.destinationPort, true) === DNS_PORT ||
   out.getUint16(base + P.sourcePort, true) === DNS_PORT;
 
-/** Mostly it is the service that has the lower port. */
+/** The server usually has the lower port. */
 const isAnswer = (out: DataView, base: number): boolean =>
   out.getUint16(base + P.sourcePort, true) < out.getUint16(base + P.destinationPort, true);
 
@@ -204,13 +204,13 @@ const isLogin = (out: DataView, base: number): boolean =>
   isLoginPort(out.getUint16(base + P.sourcePort, true));
 
 const DHCP_SERVER = 67;
-/** Where a BOOTP message has the hardware address (RFC 2131, figure 1), behind the header of UDP. */
+/** The offset of a BOOTP message's hardware address (RFC 2131, figure 1), from the start of the UDP header. */
 const HARDWARE_AT = 8 + 28;
 
 const dhcpClient = (view: DataView, at: number, end: number): number => {
   if (at + HARDWARE_AT + 6 > end || view.getUint16(at + 2, false) !== DHCP_SERVER) return 0;
   const low = view.getUint32(at + HARDWARE_AT + 2, false);
-  // Knuth's multiplier spreads addresses that count up; 0 is nobody.
+  // Knuth's multiplier spreads consecutive addresses. 0 is reserved for packets without a client.
   return Math.imul(low ^ view.getUint16(at + HARDWARE_AT, false), 0x9e3779b1) >>> 0 || 1;
 };
 
@@ -239,11 +239,11 @@ const udp = (frame: Frame, end: number, out: DataView, base: number): void => {
 };
 
 const ECHO_REQUESTS: ReadonlySet<number> = new Set([8, 128]);
-/** Programs that ping put the time, a number and an address first; so much behind them is a pattern. */
+/** Ping programs begin the payload with a time, a number and an address. The bytes after those are a fixed pattern. */
 const ECHO_FROM = 24;
 const ECHO_BYTES = 24;
 
-/** A hash of what a ping says, up to `end`; 0 where that is little. */
+/** A hash of the ping payload, which was captured up to `end`; 0 if the payload is too short. */
 const echoHash = (view: DataView, at: number, end: number): number => {
   const from = at + ECHO_FROM;
   return from + ECHO_BYTES > end ? 0 : hashOfLetters(lettersAt(view, from, end, ECHO_BYTES));
@@ -270,12 +270,12 @@ const upperLayer = (frame: Frame, end: number, out: DataView, base: number): voi
     case PROTOCOL.icmpv6:
       return icmp(frame, end, out, base);
     case PROTOCOL.sctp:
-      // Its header begins with the ports (RFC 9260, 3.1).
+      // The SCTP header begins with the ports (RFC 9260, 3.1).
       if (upper.at + 4 <= end) ports(frame, out, base);
   }
 };
 
-/** Reads the IP header at `at` into a record that was emptied; `upper` then says what follows. */
+/** Clears the record and reads the IP header at `at` into it. Afterwards `upper` describes the next layer. */
 const readHeader = (
   frame: Frame,
   at: number,
@@ -291,7 +291,7 @@ const readHeader = (
   return good ? 'packet' : 'malformed';
 };
 
-/** Tunnels in tunnels that are opened, at most. */
+/** The maximum depth of nested tunnels that are decapsulated. */
 const TUNNELS_MAX = 4;
 const REST = -11;
 
@@ -313,21 +313,21 @@ export const newTunnels = (trust: Trust): Tunnels => ({
 
 const fragmentKey = (frame: Frame, at: number, out: DataView, base: number): string => {
   const isV4 = (upper.marks & PACKET_MARK.ipv6) === 0;
-  // Of IPv6 the identification ends the fragment header, which comes right before the upper layer.
+  // In IPv6, the identification is the last field of the fragment header, which comes right before the upper layer.
   const [idAt, bytes] = isV4 ? [at + 4, 2] : [upper.at - 4, 4];
   const isThere = idAt + bytes <= frame.at + frame.captured;
   const id = !isThere ? 0 : isV4 ? frame.view.getUint16(idAt) : frame.view.getUint32(idAt);
   return `${id} ${out.getUint32(base + P.source + 12)} ${out.getUint32(base + P.destination + 12)}`;
 };
 
-/** A TCP header in several fragments is one attempt, which its first fragment stands for. `bytes`: of this fragment. */
+/** A TCP header split across fragments counts as one attempt, at its first fragment. `bytes` is the size of this fragment. */
 const heedSplitHeader = (split: Firsts, key: string, bytes: number): void => {
   if ((upper.marks & PACKET_MARK.laterFragment) !== 0) {
     if (continuesHeader(split, key, upper.from, bytes)) upper.marks |= PACKET_MARK.headerCut;
   } else if ((upper.marks & PACKET_MARK.headerCut) !== 0) noteFirst(split, key, bytes);
 };
 
-/** Where the datagram inside begins, or why there is none that counts instead of this one. */
+/** Returns the offset of the inner datagram, or a negative code that says why there is none. */
 const openTunnel = (
   frame: Frame,
   at: number,
@@ -354,8 +354,8 @@ const isTunnelled = (protocol: number): boolean =>
   protocol === PROTOCOL.udp || protocol === 4 || protocol === 41 || protocol === 47;
 
 /**
- * Reads the datagram at `at` of the frame, or the one inside it where it is a tunnel, into record `row` of `out`. Time,
- * number and file are the caller's to set.
+ * Reads the datagram at `at` into record `row` of `out`. For a tunnel, it reads the inner datagram instead. The caller sets the
+ * record's time, number and file.
  */
 export const readDatagram = (
   frame: Frame,

@@ -15,21 +15,21 @@ const RECEIVER = /(?:^|\r\n)To:[^\r\n]{0,200}?([^\s<>"@]{1,64}@[^\s<>"@]{1,80})/
 
 const DELIVERS: ReadonlySet<number> = new Set(['AUTH', 'auth', 'STOR', 'stor'].map(wordOf));
 
-/** Whether a line that begins with these four letters hands something over. */
+/** Whether these first four letters of a line are a login (AUTH) or an upload (STOR). */
 export const isDelivery = (word: number): boolean => DELIVERS.has(word);
 
-/** Of such a line. */
+/** DOUBT bits for an AUTH or STOR line. */
 export const doubtsOfDelivery = (line: string): number =>
   DOUBT.delivers | (LOOT.test(line) ? DOUBT.loot : 0) | (ARCHIVES.test(line) ? DOUBT.archive : 0);
 
-/** Whoever carries data off, or has a program do so, has one account that sends and receives. */
+/** Exfiltration by mail typically uses one account as both sender and recipient. */
 const isToItself = (text: string): boolean => {
   const [, sender = ''] = SENDER.exec(text) ?? [];
   const [, receiver] = RECEIVER.exec(text) ?? [];
   return sender.toLowerCase() === receiver?.toLowerCase();
 };
 
-/** Of the head of a mail. */
+/** DOUBT bits for the headers of a mail. */
 export const doubtsOfLetter = (text: string): number => {
   const titles = [...text.matchAll(TITLE)].map(([, title = '']) => title);
   return (

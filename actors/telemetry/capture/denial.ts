@@ -5,7 +5,7 @@
 import { lettersAt } from './letters.ts';
 
 const BYTES_MIN = 14;
-/** Longer answers are texts, in which somebody may tell of a login. */
+/** Longer responses are ordinary text, which may merely mention a login. */
 const BYTES_MAX = 320;
 
 const LOGIN = 'log[ -]?[io]n|passw(?:or)?d|user ?name|credentials?|authenticat(?:e|ed|ion)\\b';
@@ -15,17 +15,17 @@ const DENIAL = new RegExp(
   `\\b(?:${LOGIN})[^\\n]{0,48}\\b(?:${FAILS})\\b|\\b(?:${FAILS})\\b[^\\n]{0,32}\\b(?:${LOGIN})`,
   'i',
 );
-/** Whoever gets in, or is about to, may be told of others who did not; so may who reads a log, or a chat. */
+/** Login banners, logs and chats may mention other failed logins. */
 const TELLS_OF_OTHERS =
   /\b(?:last|since|attempts?|previous|monitored|logged|PRIVMSG|NOTICE|from \d)\b|\]: /i;
 
-/** What a database has stored may say anything: a value or a list of Redis, the rows of PostgreSQL, and those of MySQL. */
+/** Query results can contain any text: Redis values and lists, and PostgreSQL and MySQL rows. */
 const STORED = /^(?:[$*]\d{1,6}\r\n|[TD12]\0\0|[\s\S]\0\0[\s\S]{7,8}def)/;
 
-/** A mail is refused, for instance since the authentication of its domain has failed (RFC 5321, 4.2.2). Logins have other codes. */
+/** SMTP codes that reject a mail, for instance after failed domain authentication (RFC 5321, 4.2.2). Logins have other codes. */
 const OF_MAIL = /^(?:55\d|45[0-3]|421)[ -]/;
 
-/** A third of the bytes are letters, as far as every third one tells: of most answers no text needs to be made. */
+/** Samples every third byte to check that at least a third are letters. This avoids decoding most responses to text. */
 const isWordy = (view: DataView, at: number, end: number): boolean => {
   let letters = 0;
   for (let i = at; i < end; i += 3) {

@@ -28,13 +28,13 @@ const DROP_PLACES = `
   telegram.org discord.com discordapp.com webhook.site requestbin.net pipedream.net
 `;
 
-/** ... and in one line of a shell, without any account. */
+/** File drops that work from a single shell command, without an account. */
 const NAMELESS_PLACES = `
   transfer.sh file.io gofile.io anonfiles.com bayfiles.com catbox.moe temp.sh 0x0.st oshi.at
   filebin.net pixeldrain.com bashupload.com keep.sh uguu.se tmpfiles.org
   anonymfile.com anonfile.com dropmefiles.com qaz.im privatlab.com termbin.com
 `;
-/** Where those coins are mined that need no machines of their own. */
+/** Mining pools for coins that need no special hardware. */
 const MINES = `
   minexmr.com supportxmr.com nanopool.org moneroocean.stream hashvault.pro 2miners.com xmrpool.eu
   c3pool.com c3pool.org herominers.com unmineable.com monerohash.com crypto-pool.fr xmr.pt
@@ -44,8 +44,8 @@ const MINES = `
 `;
 
 /**
- * Makers whose programs call home by the clock wherever they run: systems, browsers, guards against malware, management and support of
- * machines. Chats and stores where strangers may leave something are not among them.
+ * Vendors whose software calls home periodically: operating systems, browsers, antivirus, device management and remote support. Chat
+ * and storage services to which anyone can upload are excluded.
  */
 const MAKERS = `
   microsoft.com windowsupdate.com windows.com windows.net live.com office.com office365.com msn.com
@@ -68,7 +68,7 @@ const MAKERS = `
 
 const wordsIn = (text: string): readonly string[] => text.trim().split(/\s+/);
 
-/** The first letters of a domain as the two numbers of a record (DOMAIN_LETTERS). */
+/** Packs the first twelve characters of a domain into the two numbers that a record stores (DOMAIN_LETTERS). */
 const packedOf = (domain: string): readonly [head: number, tail: number] => {
   const part = (from: number): number => {
     let number = 0;

@@ -1,24 +1,24 @@
 /**
- * Packets that the sensor hears more than once. A mirror of a whole VLAN copies them on their way in and on their way out, and
- * `tcpdump -i any` at each bridge and bond that they pass. Counted twice, a call is a flood and an answer has no question.
+ * Detects packets that the sensor captures more than once. A VLAN mirror copies them on ingress and egress, and `tcpdump -i any` at
+ * each bridge and bond. Counted twice, a call looks like a flood and a response looks unsolicited.
  *
- * Floods may consist of one packet over and over, and have to count in full. They differ from copies in that they go on: what comes
- * a fifth time, or again after more than a moment, has been sent again, and counts from then on. Nothing is left out before
- * the sensor has shown that it makes copies, so that the flows of a sound one are exactly those of other meters.
+ * A flood may repeat one packet, and must count in full. Unlike copies, it continues: a packet that is seen a fifth time, or again
+ * after more than a moment, was resent and counts from then on. Nothing is dropped until the sensor has proved to make copies, so the
+ * flows of a sensor without copies match those of other flow meters exactly.
  */
 import { PACKET, PACKET_MARK } from '#proto/flow-batch.ts';
 import type { Frame } from './framing.ts';
 
-/** In and out of two VLANs with a router between them. */
+/** A packet that is routed between two VLANs is seen entering and leaving each of them. */
 const HEARD_MAX = 4;
-/** Longer than a firewall needs to pass a packet on, and shorter than anybody waits before asking again. */
+/** Longer than a firewall needs to forward a packet, and shorter than any retransmission timeout. */
 const APART_MAX_US = 5_000;
-/** So long it is remembered that a sender repeats a packet. */
+/** How long a packet is remembered as one that its sender repeats. */
 const REPEATS_KEPT_US = 2_000_000;
-/** A slot holds the newest of the packets whose hashes lead there. Far fewer than 4,096 pass between two copies, even on a busy line. */
+/** Each slot holds the newest packet that hashes to it. Far fewer than 4,096 packets pass between two copies, even on a busy link. */
 const SLOT_BITS = 12;
 
-/** What the IP header of a packet says, and a router leaves as it is. */
+/** The values from the IP header that a router does not change. */
 export type Headers = {
   /** 0 in IPv6 without fragments. */
   readonly identification: number;
@@ -29,18 +29,18 @@ export type Headers = {
   readonly endAt: number;
 };
 
-/** So many copies show that the sensor makes them, where no more than QUIET_MAX_US pass from one to the next. */
+/** This many copies, each at most QUIET_MAX_US after the previous one, prove that the sensor duplicates packets. */
 const PROOFS_MIN = 16;
 const QUIET_MAX_US = 60_000_000;
 const TCP = 6;
 
 export type Recent = {
   readonly fingerprints: Int32Array;
-  /** When it was heard first; of one that its sender repeats, last. */
+  /** When the packet was first seen, or last seen if its sender repeats it. */
   readonly timesUs: Float64Array;
-  /** How often it was heard; HEARD_MAX + 1 where its sender repeats it, and 0 in an empty slot. */
+  /** How often the packet was seen; HEARD_MAX + 1 if its sender repeats it, and 0 in an empty slot. */
   readonly heard: Uint8Array;
-  /** Copies of packets that no sender repeats so soon, and when the last one was heard. */
+  /** The number of copies that cannot be retransmissions, and when the last one was seen. */
   proofs: number;
   proofUs: number;
 };
@@ -55,17 +55,17 @@ export const newRecent = (): Recent => ({
 
 const { offset: P, size: SIZE } = PACKET;
 
-/** Of each word of a record, the bits that a copy shares. */
+/** For each word of a record, a mask of the bits that are the same in every copy. */
 const SHARED_BITS = ((): Int32Array => {
   const bits = new Uint8Array(SIZE).fill(0xff);
   bits.fill(0, P.timeUs, P.timeUs + 8).fill(0, P.number, P.number + 8);
-  // A router counts the hops down, and only the first copy of a fragment is known to continue a header.
+  // A router decrements the TTL, and only the first copy of a fragment is recognised as continuing a header.
   bits[P.ttl] = 0;
   bits[P.marks] = ~PACKET_MARK.headerCut;
   return new Int32Array(bits.buffer);
 })();
 
-/** The header of TCP with its checksum and timestamps, or that of UDP with the counters of what it carries. */
+/** Covers a TCP header with its checksum and timestamps, or a UDP header and the counters at the start of its payload. */
 const UPPER_BYTES = 32;
 
 const stir = (hash: number, word: number): number =>
@@ -82,8 +82,8 @@ const hashOfHeaders = (frame: Frame, headers: Headers, records: DataView, row: n
 };
 
 /**
- * A record holds all that was read from the payload. So a harmless packet cannot make a harmful one with the same headers pass for
- * its copy.
+ * Adds the record to the hash. The record holds everything that was extracted from the payload, so a harmful packet cannot pass for a
+ * copy of a harmless packet with the same headers.
  */
 const withRecord = (ofHeaders: number, records: DataView, row: number): number => {
   let hash = ofHeaders;
@@ -93,14 +93,14 @@ const withRecord = (ofHeaders: number, records: DataView, row: number): number =
   return hash;
 };
 
-/** Notes the packet in hand; true where it came a moment ago, and its sender is not known to repeat it. */
+/** Records the current packet. Returns true if it was seen a moment ago and its sender is not known to repeat it. */
 const isHeardAgain = (
   { fingerprints, timesUs, heard }: Recent,
   frame: Frame,
   slot: number,
   fingerprint: number,
 ): boolean => {
-  // The queues of a network card do not keep the order of times.
+  // The queues of a network card can deliver packets out of time order.
   const apartUs = Math.abs(frame.timeUs - timesUs[slot]!);
   const times = heard[slot]!;
   const isKnown = times > 0 && fingerprints[slot] === fingerprint && apartUs <= REPEATS_KEPT_US;
@@ -125,10 +125,10 @@ export const isDuplicate = (
   if (Math.abs(frame.timeUs - recent.proofUs) > QUIET_MAX_US) recent.proofs = 0;
   const isCopying = recent.proofs >= PROOFS_MIN;
   const hash = hashOfHeaders(frame, headers, records, row);
-  // While nothing is left out the headers are enough, which spares a sound sensor most of the work.
+  // The headers are enough while nothing is dropped, which saves most of the work on a sensor without copies.
   const fingerprint = isCopying ? withRecord(hash, records, row) : hash;
   if (!isHeardAgain(recent, frame, hash >>> (32 - SLOT_BITS), fingerprint)) return false;
-  // Datagrams without a number may be alike by chance.
+  // Datagrams without an IP identification or a TCP sequence number may be identical by chance.
   if (headers.identification !== 0 || PACKET.get.protocol(records, row) === TCP) {
     recent.proofs += 1;
     recent.proofUs = frame.timeUs;

@@ -15,7 +15,7 @@ const batchOf = ({ count, bytes }: Batch): SourceBatch => ({
   ...{ shape: 'packets', count, packets: bytes },
 });
 
-/** What became of the packets that were read. */
+/** Summarises how many packets were read and why some were skipped. */
 export const accountOf = (counts: CaptureCounts): Account => {
   const { packets, notIp, unknown, unknownLink, encrypted, malformed } = counts;
   const why = reasonsOf([
@@ -27,7 +27,7 @@ export const accountOf = (counts: CaptureCounts): Account => {
   return { what: 'packets', read: packets, leftOut: notIp + malformed, why };
 };
 
-/** ARP and its like are in every capture; what could have been traffic is worth a word, as is a capture of little else. */
+/** Every capture has some non-IP packets, such as ARP. A warning is due if real traffic may be lost, or if half is skipped. */
 const isWorthAWord = ({ unknown, encrypted }: CaptureCounts, { read, leftOut }: Account): boolean =>
   unknown + encrypted > 0 || (leftOut > 0 && 2 * leftOut >= read);
 
@@ -60,7 +60,7 @@ const faultIn = (
   return damage ?? (head.length === 0 ? faultOf('pcap', head) : undefined);
 };
 
-/** Copies are no loss, so they are not part of the account. */
+/** Duplicates are not lost traffic, so they are not part of the account. */
 export const duplicatesIn = ({ duplicates, packets }: CaptureCounts): string =>
   `${duplicates} of ${packets} packets are duplicates and are skipped: ` +
   'the mirror port or the capture sees them at more than one place';

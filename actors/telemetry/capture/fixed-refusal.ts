@@ -1,6 +1,6 @@
 /** Recognises rejected logins in binary protocols whose rejection is always the same bytes. */
 
-/** Consoles of game servers (Source RCON): a message of ten bytes whose number is -1, behind an empty one or alone. */
+/** Source RCON (game server consoles) sends a ten-byte message with the id -1, either alone or after an empty message. */
 const CONSOLE_BYTES = 10;
 const ANSWER = 2;
 const isRefusedByConsole = (view: DataView, at: number, end: number): boolean =>
@@ -9,9 +9,9 @@ const isRefusedByConsole = (view: DataView, at: number, end: number): boolean =>
   view.getInt32(at + 4, true) === -1 &&
   view.getUint32(at + 8, true) === ANSWER;
 
-/** A proxy (RFC 1929, 2): anything but 0 lets nobody in. */
+/** The size of a SOCKS authentication reply (RFC 1929, 2). Any status other than 0 is a rejection. */
 export const SOCKS_BYTES = 2;
-/** A queue closes the connection (AMQP 0-9-1, class 10, method 50) with the code 403. */
+/** A message broker closes the connection (AMQP 0-9-1, class 10, method 50) with the code 403. */
 const CLOSE = 0x000a0032;
 const ACCESS_REFUSED = 403;
 

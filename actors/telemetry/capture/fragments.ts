@@ -1,11 +1,11 @@
-/** What is remembered of first fragments, so that the later ones of their datagram are not counted a second time. */
+/** Tracks first fragments, so that later fragments of the same datagram are not counted a second time. */
 import { renew } from '#proto/bounded-map.ts';
 
 /** More first fragments than are under way at once. */
 const FIRSTS_MAX = 1024;
 const TCP_HEADER_BYTES_MAX = 60;
 
-/** By what all fragments of a datagram share: how many of its bytes have come, one after the other. */
+/** Maps the key that a datagram's fragments share to the number of contiguous bytes received. */
 export type Firsts = Map<string, number>;
 
 export const noteFirst = (firsts: Firsts, key: string, bytes: number): void =>

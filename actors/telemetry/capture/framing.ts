@@ -1,12 +1,11 @@
 /**
- * Capture files as a stream of frames: libpcap (draft-ietf-opsawg-pcap: micro- and nanoseconds,
- * both byte orders) and pcapng (draft-ietf-opsawg-pcapng). Pull: append chunks, take frames until
- * it needs more.
+ * Splits capture files into frames. It reads libpcap (draft-ietf-opsawg-pcap: micro- and nanoseconds, both byte orders) and pcapng
+ * (draft-ietf-opsawg-pcapng). The caller appends chunks, and takes frames until `take` asks for more input.
  */
 import { pcapngFraming } from './pcapng.ts';
 import { type ByteQueue, byteQueue, unread } from './queue.ts';
 
-/** One captured frame: `captured` bytes of `view` from `at` on. Reused by the next one. */
+/** One captured frame: `captured` bytes of `view`, starting at `at`. The object is reused for the next frame. */
 export type Frame = {
   view: DataView;
   at: number;
@@ -35,7 +34,7 @@ export type Framing = {
   begins(): boolean;
 };
 
-/** Longest frame that is believed: MAXIMUM_SNAPLEN of libpcap. */
+/** The longest frame that is accepted, which is libpcap's MAXIMUM_SNAPLEN. */
 export const FRAME_BYTES_MAX = 262_144;
 const FILE_HEADER_BYTES = 24;
 const RECORD_HEADER_BYTES = 16;
@@ -59,7 +58,7 @@ const reversed = (word: number): number => {
   return view.getUint32(0, true);
 };
 
-/** By the first word, read as little-endian. */
+/** Keyed by the first four bytes of the file, read as little-endian. */
 const MAGICS: ReadonlyMap<number, Magic> = new Map(
   [
     { magic: 0xa1b2c3d4, nanos: false, headerBytes: RECORD_HEADER_BYTES },
@@ -100,10 +99,10 @@ const pcapFraming = (queue: ByteQueue, magic: Magic): ((frame: Frame) => Taken) 
 
 const SECTION_MAGIC = 0x0a0d0d0a;
 const BYTE_ORDER_MAGIC = 0x1a2b3c4d;
-/** Of libpcap's format since 1998. */
+/** The major version of the libpcap format since 1998. */
 const VERSION = 2;
 
-/** Whether a whole file header stands where a record should: `cat` has joined captures. */
+/** Whether a file header appears in place of a record, as in captures that were concatenated with `cat`. */
 const isJoined = (queue: ByteQueue): boolean | 'more' => {
   if (unread(queue) < 4) return false;
   const { view, start } = queue;
@@ -115,7 +114,7 @@ const isJoined = (queue: ByteQueue): boolean | 'more' => {
   return [true, false].some((little) => view.getUint32(start + 8, little) === BYTE_ORDER_MAGIC);
 };
 
-/** Begins with the first bytes of a file, which say what it is. */
+/** Creates a parser that detects the format from the first bytes of the file. */
 export const framing = (): Framing => {
   const queue = byteQueue();
   let take: ((frame: Frame) => Taken | 'nothing') | undefined;

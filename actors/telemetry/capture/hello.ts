@@ -4,20 +4,20 @@ import { DOUBT } from '#proto/doubts.ts';
 import { PACKET } from '#proto/flow-batch.ts';
 import { kindOfServer } from './server-name.ts';
 
-/** Behind the headers of the record and of the message, the version and the random bytes. */
+/** The session id follows the record header, the message header, the version and the random bytes. */
 const SESSION_AT = 5 + 4 + 2 + 32;
 const SERVER_NAME = 0;
 /** Which protocols the client speaks over TLS (RFC 7301, 3.1). */
 const PROTOCOLS = 16;
 const EXTENSIONS_MAX = 64;
 
-/** Chrome and Safari put a number first that means nothing (RFC 8701), Firefox the shortest key; libraries the longest, or old ones. */
+/** The first cipher suite is GREASE (RFC 8701) in Chrome and Safari, AES-128 in Firefox, and AES-256 or an old one in libraries. */
 const MEANS_NOTHING = 0x0a0a;
 const SHORTEST_KEY = 0x1301;
 const NEWEST_KEYS = 0x13;
 const KEYS_MAX = 64;
 
-/** Whether no browser offers these keys; captures that keep 140 bytes have most of them. */
+/** Whether the cipher suites are unlike those of any browser. A snap length of 140 bytes keeps most of the list. */
 const isToolAt = (view: DataView, at: number, end: number): boolean => {
   const sessionAt = at + SESSION_AT;
   if (sessionAt >= end) return false;
@@ -43,7 +43,7 @@ const extensionsAt = (view: DataView, at: number, end: number): number => {
   return next + 1 + view.getUint8(next);
 };
 
-/** The clues of the ClientHello at `at`, of which the capture kept the bytes up to `end`; its doubts go into the record at `base`. */
+/** Returns the clues of the ClientHello at `at`, captured up to `end`, and writes its doubts into the record at `base`. */
 export const helloAt = (
   view: DataView,
   at: number,
@@ -58,7 +58,7 @@ export const helloAt = (
   if (doubts !== 0) out.setUint32(base + PACKET.offset.doubts, doubts, true);
   if (helloEnd > end) return CLUE.hello;
   let next = extensionsAt(view, at, helloEnd);
-  // Without any extension there is no name either.
+  // Skip the length of the extensions. A hello without extensions has no server name either.
   next += 2;
   let isNameless = true;
   let isBlunt = true;

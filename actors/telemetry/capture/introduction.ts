@@ -4,27 +4,27 @@
  */
 import { isPrinted, lettersAt } from './letters.ts';
 
-/** A list of names, with that of the system in full among them. */
+/** A delimited list that contains the full name of the operating system. */
 const LISTED = /\|>?(?:Microsoft )?Win(?:dows)? ?(?:XP|Vista|7|8|10|11|Server)\b[^|\r\n]{0,40}\|/;
 const LISTED_BY_AGENT =
   /\r\nUser-Agent:[^\r\n]{0,200}\\(?:Microsoft )?Windows ?(?:XP|Vista|7|8|10|11|Server)\b[^\\\r\n]{0,40}\\/i;
-/** Behind the name of a browser: a machine, and the number that Windows gave its disk. */
+/** A machine name and a Windows volume serial number, appended to a browser's user agent. */
 const NUMBERED_BY_AGENT = /\r\nUser-Agent:[^\r\n]{0,300}::[\w-]{1,15}_[0-9A-F]{7,8}::/i;
 
-/** Programs tell each other which system they run on; who asks for rights and guards as well wants to stay. */
+/** Ordinary programs report their operating system too, but only malware adds its privileges or the installed antivirus. */
 const SYSTEM = /(?:^|[^a-z])os["']?[=:]/i;
 const RIGHTS =
   /(?:^|[^a-z])(?:priv(?:ileges?|ilege_key)?|rights|is_?admin|avname|anti_?virus)["']?[=:]/i;
 const MESSAGE_BYTES_MAX = 500;
 const LINE_ENDS = 0x0d0a;
 
-/** Of the head of a web request. */
+/** Whether the headers of an HTTP request contain a system report. */
 export const isIntroducedIn = (head: string): boolean =>
   (head.includes('|') && LISTED.test(head)) ||
   (head.includes('\\') && LISTED_BY_AGENT.test(head)) ||
   (head.includes('::') && NUMBERED_BY_AGENT.test(head));
 
-/** Of a message in no known protocol, which has 8 bytes at least. */
+/** Whether a message in an unknown protocol is a system report. The message must have at least 8 bytes. */
 export const isIntroducedAt = (view: DataView, at: number, end: number): boolean => {
   if (end - at > MESSAGE_BYTES_MAX) return false;
   const begins = isPrinted(view.getUint8(at)) && isPrinted(view.getUint8(at + 1));

@@ -15,10 +15,10 @@ const SHELLS = intrusionCode('shells');
 const LDAP_MESSAGE = 0x30;
 const LDAP_BYTES = 320;
 const LDAP_BYTES_MIN = 40;
-/** Attribute of an entry that has its client load a class from elsewhere (RFC 2713, 3.4). */
+/** The LDAP attribute that makes a client load a remote Java class (RFC 2713, 3.4). */
 const CODE_BASE = 'javaCodeBase';
 
-/** How the command line of a system greets, by its first four letters. */
+/** Shell banners, keyed by their first four characters. */
 const GREETINGS: ReadonlyMap<number, RegExp> = new Map(
   [
     ['Micr', /^Microsoft Windows \[/],
@@ -33,7 +33,7 @@ const GREETING_BYTES = 64;
 
 const TPKT = 3;
 const PROGRAMS = intrusionCode('programs');
-/** What is the same up to here is one attempt. */
+/** Payloads that agree in this many leading bytes count as one attempt. */
 const PRINT_BYTES = 40;
 
 const note = (

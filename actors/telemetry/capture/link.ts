@@ -4,11 +4,11 @@
  */
 import type { Frame } from './framing.ts';
 
-/** Instead of an offset: why there is none. */
+/** Negative codes that are returned instead of an offset, and say why there is no datagram. */
 export const NONE = {
   /** The frame holds something else: ARP, LLDP, spanning tree ... */
   notIp: -1,
-  /** It ends within its link header. */
+  /** The frame ends within its link header. */
   cut: -2,
   unknownLink: -3,
   /** A protected frame of a wireless network. */
@@ -22,7 +22,7 @@ const ETHERTYPE = { ipv4: 0x0800, ipv6: 0x86dd, pppoe: 0x8864 } as const;
 const ETHERTYPE_MIN = 0x0600;
 const isVlan = (type: number): boolean => type === 0x8100 || type === 0x88a8 || type === 0x9100;
 const isMpls = (type: number): boolean => type === 0x8847 || type === 0x8848;
-/** Tags of switches, from their EtherType to the next one. */
+/** The sizes of switch tags, measured from their EtherType to the next EtherType. */
 const TAG_BYTES: ReadonlyMap<number, number> = new Map([
   [0x8926, 6], // VN-Tag
   [0x892f, 6], // HSR (IEC 62439-3)
@@ -39,10 +39,10 @@ const isIp = (frame: Frame, at: number): boolean => {
   return version === 4 || version === 6;
 };
 
-/** IP begins at `at`, whatever it turns out to be. */
+/** Takes `at` as the start of the IP header, without checking its content. */
 const ip: Layer = (_, at, end) => (at < end ? at : NONE.cut);
 
-/** IP behind an EtherType at `at` and any number of VLAN tags; nothing else, so that no frame is opened without end. */
+/** Finds IP after the EtherType at `at` and any VLAN tags. No other encapsulation is followed, which bounds the recursion. */
 const ipBehindTags: Layer = (frame, at, end) => {
   for (let next = at; next + 2 <= end; next += 4) {
     const type = frame.view.getUint16(next, false);
@@ -52,7 +52,7 @@ const ipBehindTags: Layer = (frame, at, end) => {
   return NONE.cut;
 };
 
-/** RFC 3032: labels up to the one that says it is the last; then IP, or the Ethernet of a pseudowire (RFC 4448). */
+/** RFC 3032: labels up to the bottom of the stack, followed by IP or by the Ethernet frame of a pseudowire (RFC 4448). */
 const mpls: Layer = (frame, at, end) => {
   let next = at;
   for (;;) {
@@ -66,7 +66,7 @@ const mpls: Layer = (frame, at, end) => {
   return ipBehindTags(frame, next + (hasControlWord ? 16 : 12), end);
 };
 
-/** RFC 1661: the protocol, one byte where it is odd, behind an address and a control field that may be left out. */
+/** RFC 1661: optional address and control fields, then the protocol, which has only one byte if that byte is odd. */
 export const ppp: Layer = (frame, at, end) => {
   let next = at;
   if (next + 2 > end) return NONE.cut;
@@ -95,7 +95,7 @@ const llc: Layer = (frame, at, end) => {
   return saps === 0xaaaa ? ipBehindTags(frame, at + 6, end) : NONE.notIp;
 };
 
-/** The datagram behind an EtherType that stands elsewhere: what it names begins at `at`. */
+/** Finds the datagram when the EtherType has already been read. Its payload begins at `at`. */
 export const ethertype = (frame: Frame, type: number, at: number, end: number): number => {
   if (type === ETHERTYPE.ipv4 || type === ETHERTYPE.ipv6) return ip(frame, at, end);
   if (isVlan(type)) return afterEtherType(frame, at + 2, end);
@@ -185,25 +185,25 @@ const wifi: Layer = (frame, at, end) => {
   return llc(frame, at + bytes, end);
 };
 
-/** Radiotap: what the receiver noted, its length in the third and fourth byte. */
+/** Radiotap: a header of receiver metadata, with its length in the third and fourth bytes. */
 const radiotap: Layer = (frame, at, end) =>
   at + 4 > end ? NONE.cut : wifi(frame, at + frame.view.getUint16(at + 2, true), end);
 
 const PPI = 192;
 const PKTAP = 258;
 
-/** What a header has named as the link type behind it; none of those headers again, so that no frame is opened without end. */
+/** Follows the link type that a PPI or PKTAP header names. Nesting of those two is refused, which bounds the recursion. */
 const named = (frame: Frame, link: number, at: number, end: number): number =>
   link === PPI || link === PKTAP ? NONE.notIp : datagramIn(frame, link, at, end);
 
-/** Per-Packet Information, of older receivers of wireless networks. */
+/** Per-Packet Information, which older wireless capture devices write. */
 const ppi: Layer = (frame, at, end) => {
   if (at + 8 > end) return NONE.cut;
   const next = at + frame.view.getUint16(at + 2, true);
   return named(frame, frame.view.getUint32(at + 4, true), next, end);
 };
 
-/** macOS: a header that names its own length, too. */
+/** The packet tap of macOS. Like PPI, its header gives its own length and the inner link type. */
 const pktap: Layer = (frame, at, end) => {
   if (at + 12 > end) return NONE.cut;
   const next = at + frame.view.getUint32(at, true);

@@ -14,12 +14,12 @@ const ODDITIES = intrusionCode('oddities');
 /** A browser's headers and a short form behind them. */
 const REQUEST_BYTES = 1_460;
 
-/** Not passengers, passports, and what is passed or bypassed. */
+/** Matches the names of password fields, but not words such as passenger, passport, passed or bypass. */
 const HAS_PASSWORD = /(?<!by|com|over)pass(?!enger|port|age|ive|ed\b|thr)|pwd|psw/i;
 const FIELD = /([\w.%[\]-]{1,60})=([^&\s]{1,128})/g;
 const OF_LOGIN = /pass|pwd|psw|user|login|^log$|name|mail|uid|usr/i;
 
-/** The texts of a document that calls a method (XML-RPC) or is an object (JSON), as far as it may have a password. */
+/** Patterns that extract string values from XML-RPC calls and JSON objects, which may contain a password. */
 const CALL = /^(?:<\?xml[^>]{0,80}>\s{0,4})?<methodCall>/;
 const CALL_VALUE = /<(?:value|string)>([^<]{1,128})</g;
 const OBJECT_VALUE = /"([\w.-]{1,60})"\s{0,4}:\s{0,4}"([^"]{1,128})"/g;
@@ -36,16 +36,16 @@ const ofDocument = (body: string): number => {
   return hasPassword ? hashOfLetters(fields.map(([, , value]) => value).join('&')) : 0;
 };
 
-/** A proxy wants them in a header. Those that change with each request (NTLM, Digest) tell of no guess. */
+/** Basic credentials for a proxy. NTLM and Digest values change with each request, so they do not reveal guessing. */
 const FOR_PROXY = '\r\nProxy-Authorization: Basic ';
 
-/** ... and a page in another one (RFC 7617): whoever has the right ones gets it, and no form. */
+/** Basic credentials for a page (RFC 7617). If they are right, the response is the page itself and not a login form. */
 const FOR_PAGE = /\r\nAuthorization: Basic ([\w+/]{4,200})/i;
 
-/** Others change with each request, even where the password is the same; and headers may end in another segment. */
+/** These schemes change with each request even for the same password. The login is then unknown, as with cut-off headers. */
 const CHANGES = /\r\nAuthorization: (?:Digest|NTLM|Negotiate) /i;
 
-/** A token that has run out is refused, however long the headers are, and nobody has guessed it. */
+/** A rejected bearer token has expired and was not guessed, so it never counts as a login, even with cut-off headers. */
 const HAS_TOKEN = /\r\nAuthorization: Bearer /i;
 
 const ofHeader = (request: string): number => {
@@ -74,7 +74,7 @@ const ofForm = (request: string): number => {
   return isCall ? ofDocument(request.slice(bodyAt + 4)) : credentialsOf(formOf(request));
 };
 
-/** What stands in the address, and in the body. */
+/** Joins the query string and the body of a request. */
 const formOf = (request: string): string => {
   const lineEnd = request.indexOf('\r\n');
   const bodyAt = request.indexOf('\r\n\r\n');
@@ -95,23 +95,23 @@ const credentialsOf = (form: string): number => {
 };
 
 /**
- * A page for people, where somebody who got in is mostly sent on; and the way back to the login. Some have a look there whether the
- * browser has kept its session.
+ * Signs of a rejection: an HTML page, since a successful login usually redirects, or a redirect back to the login. A redirect that
+ * carries a session or token does not count, because some sites use it to check that the browser has kept its session.
  */
 const PAGE = /^HTTP\/1\.[01] (?:200|400|403|422) .*\r\nContent-Type: text\/html/is;
 const BACK =
   /^HTTP\/1\.[01] 30[1237] .*\r\nLocation: [^\r]*(?:log-?in|log-?on|sign-?in|fail|error|denied)(?![^\r]*(?:session|ticket|token|code)=)/is;
 
-/** A proxy that does not know somebody. */
+/** A proxy rejects the credentials. */
 const UNKNOWN = /^HTTP\/1\.[01] 407 /;
 
-/** To programs it is said in words. */
+/** APIs report a rejection in a JSON or XML body. */
 const DOCUMENT =
   /^HTTP\/1\.[01] (?:200|400|403|422) .*\r\nContent-Type: [a-z]{4,12}\/(?:json|xml)/is;
 const FAULT =
   /<fault>|<name>faultCode<|"(?:error|errors|message|msg|detail|status|success|reason)"\s?:\s?(?:false|"[^"]{0,60}(?:invalid|incorrect|wrong|fail|denied|credential|unauthori|not match))/i;
 
-/** ... or in plain ones. */
+/** Some servers report a rejection in plain text. */
 const TEXT = /^HTTP\/1\.[01] (?:200|400|403|422) .*\r\nContent-Type: text\/plain/is;
 const REFUSED =
   /\b(?:invalid|incorrect|wrong|bad|unknown) (?:user|pass|login|cred)|\b(?:login|password|auth\w*) (?:failed|incorrect|denied)|\baccess denied\b/i;
@@ -128,7 +128,7 @@ const keepsOut = (answer: string): boolean => {
 const SENT_ON =
   /^HTTP\/1\.[01] 30[1237] .*\r\nLocation: (?:https?:\/\/[^/\r]{1,100}\/|\/)?([^\r:]{0,90})/is;
 
-/** Some servers send everybody back to the page of the form, and say there who got in: the request that a form there would make. */
+/** Some servers always redirect back to the form and show the result there. Returns the hash of a POST to the redirect target. */
 const formAt = (answer: string): number => {
   const [, path] = SENT_ON.exec(answer) ?? [];
   return path === undefined ? 0 : hashOfLine(`POST /${path} HTTP/1.1`);
@@ -146,7 +146,7 @@ const isForm = (view: DataView, at: number, end: number): boolean => {
 const OBJECT_BEGINS = 0x7b22;
 const MARKUP_BEGINS: ReadonlySet<number> = new Set([0x3c3f, 0x3c6d]);
 
-/** ... or is an object or a call (`{"`, `<?`, `<m`). */
+/** Whether a segment begins like a JSON object or an XML-RPC call (`{"`, `<?`, `<m`). */
 const isDocument = (view: DataView, at: number, end: number): boolean => {
   if (end - at < FORM_BYTES_MIN) return false;
   const first = view.getUint16(at);
@@ -154,8 +154,8 @@ const isDocument = (view: DataView, at: number, end: number): boolean => {
 };
 
 /**
- * A password in plain text (RFC 959, 1939, 4954, 9051, 4643, Redis), or in letters that stand for bytes: its refusal is heard, unless
- * nothing but the client was captured.
+ * A password in plain text (RFC 959, 1939, 4954, 9051, 4643, Redis) or in Base64. Its rejection is visible too, unless only the
+ * client's side was captured.
  */
 const PASSWORD =
   /^(?:PASS|AUTHINFO PASS|AUTH PLAIN|AUTH(?! (?:TLS|SSL|GSSAPI|KERBEROS))|\w{1,12} LOGIN|\w{1,12} AUTHENTICATE PLAIN) ([^\r\n]{3,100})\r?\n/i;
@@ -175,7 +175,7 @@ const isLine = (view: DataView, at: number, end: number): boolean =>
   end - at <= LINE_BYTES_MAX &&
   view.getUint8(end - 1) === LINE_END;
 
-/** A client of a queue says who it is (AMQP 0-9-1, class 10, method 11). */
+/** An AMQP client sends its credentials (AMQP 0-9-1, class 10, method 11). */
 const STARTS = 0x000a_000b;
 const isQueueLogin = (view: DataView, at: number, end: number): boolean =>
   end - at >= 16 && view.getUint8(at) === 1 && view.getUint32(at + 7) === STARTS;
@@ -192,7 +192,7 @@ const hashAt = (view: DataView, at: number, end: number, speech: number, text: s
   return ofBody(ofDocument(lettersAt(view, at, end, REQUEST_BYTES)));
 };
 
-/** Writes who logs in with the payload at `at`, or whether it refuses somebody, into the record at `base`. */
+/** Writes a hash of the credentials in the payload at `at`, or 1 for a rejection, into the record at `base`. */
 export const putLogin = (
   view: DataView,
   at: number,
@@ -202,7 +202,7 @@ export const putLogin = (
   base: number,
   text: string = webTextAt(view, at, end, speech),
 ): void => {
-  // Whoever tries to break in by a login form does not guess, but some who guess say by which program.
+  // An exploit against a login form is not a guess. Oddities still count, because some guessing tools identify themselves.
   const intrusion = out.getUint8(base + P.intrusion);
   if (intrusion !== 0 && intrusion !== ODDITIES) return;
   const hash = hashAt(view, at, end, speech, text);

@@ -6,14 +6,14 @@ const { offset: P } = PACKET;
 
 const HEADER_BYTES = 12;
 const POINTER = 0xc0;
-/** Behind the name of a record: its type, class, time to live and length. */
+/** The fields after a record's name: type, class, time to live and length. */
 const RECORD_BYTES = 10;
 const A = 1;
 const AAAA = 28;
-/** Names that lead to other names come before addresses. */
+/** Leaves room for the CNAME records that come before the addresses. */
 const RECORDS_MAX = 12;
 
-/** Where a name ends that may point to another one; `end` where it does not end. */
+/** Returns the end of a name, which may be compressed, or `end` if the name is cut off. */
 const nameEnd = (view: DataView, at: number, end: number): number => {
   for (let next = at; next < end; next += 1 + view.getUint8(next)) {
     const bytes = view.getUint8(next);
@@ -23,7 +23,7 @@ const nameEnd = (view: DataView, at: number, end: number): number => {
   return end;
 };
 
-/** Writes the networks into the record at `base`; `at`: a message about one name. */
+/** Writes the networks into the record at `base`. `at` is the start of a DNS message with one question. */
 export const putNamedAddresses = (
   view: DataView,
   at: number,

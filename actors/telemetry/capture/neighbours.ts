@@ -18,19 +18,19 @@ const BROADCAST = 0xffff_ffff;
 const HEAD = 0x0001_0800;
 const LENGTHS = 0x0604;
 const MESSAGE_BYTES = 28;
-/** Behind the longest head of a frame with tags. */
+/** The ARP message starts within this many bytes, which covers the longest link header with tags. */
 const BEGINS_BEFORE = 40;
 const ASKS = 1;
 const ANSWERS = 2;
 const SENDER_AT = 14;
 const WANTED_AT = 24;
 
-/** A router asks for whom others look for; so nobody is counted who asks for few within a minute. */
+/** Routers send requests on behalf of other hosts, so a few unanswered requests within a minute do not count. */
 const WITHIN_US = 60e6;
 const WANTED_MIN = 40;
 /**
- * ... and nobody who is looked for by others, as routers are, unless he goes through a whole network: they answer him alone, so that a
- * recorder elsewhere hears only questions.
+ * A host that many others ask for is probably a router, and counts only if it sweeps a whole network. Replies to it are unicast, so a
+ * sensor elsewhere sees only its requests.
  */
 const OF_ROUTER_MIN = 200;
 const SEEKERS_MIN = 5;
@@ -40,7 +40,7 @@ const ASKERS_MAX = 256;
 type Asker = {
   sinceUs: number;
   readonly wanted: Set<number>;
-  /** Hosts that have asked for him, up to SEEKERS_MIN. */
+  /** Hosts that have asked for this host, up to SEEKERS_MIN. */
   readonly seekers: Set<number>;
 };
 /** By address, the least recent first. */
@@ -79,9 +79,9 @@ type Message = {
   readonly timeUs: number;
 };
 
-/** Counts the message, and says whether it is part of a search. */
+/** Counts the message, and returns whether it is part of a sweep. */
 const isOfSearch = (askers: Askers, { isAsked, sender, other, timeUs }: Message): boolean => {
-  // A host that has no address yet, or tells of its own.
+  // Ignore address probes and gratuitous ARP.
   if (sender === 0 || sender === other) return false;
   const asker = askerAt(askers, isAsked ? sender : other, timeUs);
   if (!isAsked) asker.wanted.delete(sender);
@@ -100,7 +100,7 @@ const putPacket = (out: DataView, base: number, source: number, destination: num
   out.setUint8(base + P.protocol, ARP_PROTOCOL);
 };
 
-/** Writes the question or answer in the frame as a packet into record `row`; false where it is left out. */
+/** Writes the frame's ARP request or reply as a packet into record `row`. Returns false if the frame is skipped. */
 export const readNeighbour = (
   { askers, rates }: Neighbours,
   frame: Frame,
@@ -117,7 +117,7 @@ export const readNeighbour = (
   const base = row * SIZE;
   if (isOfSearch(askers, { isAsked: operation === ASKS, sender, other, timeUs })) {
     putPacket(out, base, sender, other);
-    // Of an address of the Internet, anybody may look for any part.
+    // Only private addresses count, because anyone on the Internet can cause requests for public ones.
     if (isPrivateAt(out, base + P.destination) && isPrivateAt(out, base + P.source)) return true;
   }
   if (!isOfStorm(rates, sender, other, timeUs)) return false;

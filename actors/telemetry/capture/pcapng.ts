@@ -61,7 +61,7 @@ const microseconds = (high: number, low: number, { ticksPerSecond, offsetSeconds
   return Number((ticks * 1_000_000n) / ticksPerSecond) + offsetUs;
 };
 
-/** Where a packet block keeps things, in bytes from its start. */
+/** Field offsets from the start of a packet block. */
 type Shape = { readonly data: number; readonly captured: number; readonly original: number };
 const ENHANCED: Shape = { data: 28, captured: 20, original: 24 };
 

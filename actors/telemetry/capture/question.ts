@@ -16,18 +16,18 @@ const NO_SUCH_NAME = 3;
 
 /** Types by which clients find hosts, mail and services: A, NS, CNAME, SOA, PTR, MX, AAAA, SRV, DS, SVCB, HTTPS. */
 const USUAL: ReadonlySet<number> = new Set([1, 2, 5, 6, 12, 15, 28, 33, 43, 64, 65]);
-/** Below these, names are registered under many countries. */
+/** Second-level labels under which many countries register domains. */
 const SHARED = new Set(['ac', 'co', 'com', 'edu', 'go', 'gov', 'ne', 'net', 'or', 'org']);
 
-/** Whether names are registered below the country that follows, as in `co.uk`. */
+/** Whether the label is a public second-level domain, such as the `co` of `co.uk`. */
 export const isSharedEnding = (label: string): boolean => label.length <= 3 && SHARED.has(label);
 
 const lower = (byte: number): number => (byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte);
 
-/** Where the labels of a name begin: the last three, the newest first. Reused, since a flood has many. */
+/** The offsets of the last three labels of a name. The object is reused, because a flood has many names. */
 const labels = { count: 0, last: 0, second: 0, third: 0 };
 
-/** Offset of the byte that ends the name; -1 where it is none, or the capture ended within it. */
+/** Returns the offset of the byte that ends the name, or -1 if the name is invalid or cut off. */
 const walk = (view: DataView, at: number, end: number): number => {
   labels.count = 0;
   for (let next = at; next < end && next - at < NAME_BYTES_MAX; ) {
@@ -51,7 +51,7 @@ const textOf = (view: DataView, at: number): string => {
   return text;
 };
 
-/** The last label of a registered name has no digits, but for those in other scripts. */
+/** A real top-level domain is short and has no digits, unless it is internationalised (`xn--`). */
 const TOP_BYTES_MAX = 18;
 
 const isRegistered = (view: DataView): boolean => {
@@ -65,7 +65,7 @@ const isRegistered = (view: DataView): boolean => {
   return true;
 };
 
-/** `nameEnd`: where nobody has registered anything, all of it is below the root. */
+/** Returns the offset of the registered domain, or `nameEnd` if the top-level domain cannot be a real one. */
 const domainAt = (view: DataView, nameEnd: number): number => {
   const { count, second, third } = labels;
   if (!isRegistered(view)) return nameEnd;
@@ -75,7 +75,7 @@ const domainAt = (view: DataView, nameEnd: number): number => {
 
 const DOT = DOMAIN_LETTERS.indexOf('.') + 1;
 const DASH = DOMAIN_LETTERS.indexOf('-') + 1;
-/** By byte; what is not in the alphabet reads as a dash. */
+/** Maps each byte to its digit. Bytes outside the alphabet map to the dash. */
 const DIGITS = Uint8Array.from(
   { length: 256 },
   (_, byte) => DOMAIN_LETTERS.indexOf(String.fromCharCode(lower(byte))) + 1 || DASH,
@@ -105,13 +105,13 @@ const isArpa = (view: DataView): boolean =>
 
 const ADDRESSES: ReadonlySet<number> = new Set([1, 28]);
 
-/** Only answers are asked what a name has cost. */
+/** Only responses to address queries are checked for throwaway domains. */
 const costOf = (view: DataView, domain: number, type: number, question: number): number => {
   if ((question & QUESTION.answer) === 0 || !ADDRESSES.has(type)) return 0;
   return isCheapName(textOf(view, domain), textOf(view, labels.last)) ? QUESTION.cheap : 0;
 };
 
-/** Writes what the message at `at` asks into the record at `base`; what is no question leaves nothing there. */
+/** Writes the question of the message at `at` into the record at `base`. Writes nothing if there is no usable question. */
 export const putQuestion = (
   view: DataView,
   at: number,
@@ -122,7 +122,7 @@ export const putQuestion = (
   const nameAt = at + HEADER_BYTES;
   if (nameAt > end || view.getUint16(at + 4) !== 1) return;
   const nameEnd = walk(view, nameAt, end);
-  // A single label belongs to the own network, and addresses are looked up by number.
+  // Skip single labels, which belong to the local network, and reverse lookups.
   if (nameEnd < 0 || labels.count < 2 || isArpa(view)) return;
   const domain = domainAt(view, nameEnd);
   const flags = view.getUint16(at + 2);

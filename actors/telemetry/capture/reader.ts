@@ -1,7 +1,4 @@
-/**
- * Chunks of one capture file in, batches of PACKET records out, with a count of everything that was
- * there.
- */
+/** Turns the chunks of one capture file into batches of PACKET records, and counts every frame. */
 import { PACKET } from '#proto/flow-batch.ts';
 import { correctStrays, newTimeline, PACKET_TIMES, YEAR_US } from '../stray-times.ts';
 import { lastHeaders, newTunnels, readDatagram, type Tunnels } from './datagram.ts';
@@ -15,17 +12,17 @@ import { trustIn } from './tunnel.ts';
 export type CaptureCounts = {
   /** Packets in the file, as any reader of captures counts them. */
   packets: number;
-  /** Not IP (ARP, LLDP ...), or nothing that can be read as such: the next two. */
+  /** Frames that are not IP (ARP, LLDP ...), including those counted in `unknown` and `encrypted`. */
   notIp: number;
-  /** Of notIp: frames of a link type that is not known, and the last of these types; -1 = none. */
+  /** The number of frames with an unknown link type, and the last such type (-1 if there was none). */
   unknown: number;
   unknownLink: number;
-  /** Of notIp: frames that a wireless network has encrypted. */
+  /** Encrypted wireless frames. */
   encrypted: number;
   malformed: number;
-  /** Copies of packets that have counted (duplicates.ts). */
+  /** Copies of packets that were already counted (duplicates.ts). */
   duplicates: number;
-  /** Tunnels that were not opened, since anybody may have written them (tunnel.ts); they count as they are. */
+  /** Tunnel packets that were not decapsulated because they could be forged (tunnel.ts). They count as ordinary packets. */
   closedTunnels: number;
   /** Packets that got the time of their neighbours (stray-times.ts). */
   strayTimes: number;
@@ -42,7 +39,7 @@ export type CaptureReader = {
   readonly counts: CaptureCounts;
   /** Full batches that these bytes completed. */
   push(chunk: Uint8Array): Batch[];
-  /** Takes a frame that is in no file; a batch that it completed. */
+  /** Takes a frame from a live capture, and returns the batch if that frame filled it. */
   see(frame: Frame): Batch | undefined;
   /** The last, shorter batch, if any; and whether the file ended within a record. */
   end(): { readonly batch: Batch | undefined; readonly truncated: boolean };
@@ -83,7 +80,7 @@ const newMemory = (tunnelsFrom: readonly string[]): Memory => ({
   recent: newRecent(),
 });
 
-/** Writes record `row`; DUPLICATE or one of NONE where that record is not to be kept, and else 0. */
+/** Writes record `row`. Returns 0 if the record is to be kept, and otherwise DUPLICATE or one of NONE. */
 const readFrame = (
   frame: Frame,
   view: DataView,

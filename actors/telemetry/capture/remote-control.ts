@@ -10,17 +10,17 @@ import { RPC_5_0, SMB1, SMB2, SMB2_COMMAND_AT, SMB2_CONTROL, SMB2_WRITE } from '
 const REQUEST = 0;
 const BIND = 11;
 const ALTER_CONTEXT = 14;
-/** Behind the header and the sizes of a bind, and behind the tower's own header in a question to the endpoint mapper. */
+/** The offsets of the interface UUID in a bind, and in the tower of an endpoint mapper request. */
 const BOUND_AT = 32;
 const WANTED_AT = 61;
 const OPERATION_AT = 22;
 const FLAGS_AT = 3;
-/** The call is for an object, as all of DCOM are. */
+/** The flag of a call on an object, which all DCOM calls have. */
 const IS_OBJECT = 0x80;
 
 const bytes = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 
-/** The first bytes of the interfaces as they travel: as many as short captures have of them. */
+/** The first bytes of the interface UUIDs in wire order, as many as captures with a short snap length keep. */
 const INTERFACES: readonly (readonly [Buffer, number])[] = [
   // Services (MS-SCMR), tasks (MS-TSCH) of two kinds.
   [bytes('81bb7a36 4498f135 ad3298f0'), CLUE.services | CLUE.bindsServices],
@@ -39,11 +39,11 @@ const interfaceAt = (view: DataView, at: number, end: number): number => {
   return INTERFACES.find(([name]) => name.equals(seen))?.[1] ?? 0;
 };
 
-/** Of IWbemServices: what puts a class or an object there, and what runs a method. Other interfaces of WMI have less than 8. */
+/** IWbemServices operations that store a class or instance, and that run a method. Other WMI interfaces have fewer than 8. */
 const LEAVES: ReadonlySet<number> = new Set([8, 9, 14, 15]);
 const RUNS: ReadonlySet<number> = new Set([24, 25]);
 
-/** RCreateServiceW and its like; SchRpcRegisterTask. Whoever asks the endpoint mapper calls its third operation. */
+/** The operation numbers of RCreateServiceW and its variants, of SchRpcRegisterTask, and of the endpoint mapper's ept_map. */
 const ADDS_SERVICE: ReadonlySet<number> = new Set([12, 24, 44, 45, 60]);
 const ADDS_TASK = 1;
 const MAPS = 3;
@@ -64,13 +64,13 @@ const ofCall = (view: DataView, at: number, end: number): number => {
 
 const SMB2_CREATE = 5;
 const SMB2_NAME_AT = 124;
-/** Pipes to the services and the tasks, as SMB names them. */
+/** The named pipes of the service manager and the task scheduler. */
 const PIPES = ['svcctl', 'atsvc'].map((name) => Buffer.from(name, 'utf16le'));
 
-/** ... and what they stand for, in the same order. */
+/** The clues for PIPES, in the same order. */
 const OF_PIPES = [CLUE.services | CLUE.bindsServices, CLUE.services | CLUE.bindsTasks] as const;
 
-/** A pipe that is opened (MS-SMB2, 2.2.13), where the capture kept its name. */
+/** The clues of a request that opens a pipe (MS-SMB2, 2.2.13), if its name was captured. */
 const ofPipe = (view: DataView, at: number, end: number): number => {
   const nameAt = at + SMB2_NAME_AT;
   if (nameAt >= end) return 0;
@@ -79,7 +79,7 @@ const ofPipe = (view: DataView, at: number, end: number): number => {
 };
 
 const SMB2_TREE = 3;
-/** Behind the NetBIOS length and the header: fixed parts of the messages, and what they carry (MS-SMB2, 2.2.9, 2.2.21, 2.2.31). */
+/** The data offsets, after the NetBIOS length, the header and each message's fixed part (MS-SMB2, 2.2.9, 2.2.21, 2.2.31). */
 const CARRIED_AT: ReadonlyMap<number, number> = new Map([
   [SMB2_WRITE, 4 + 64 + 48],
   [SMB2_CONTROL, 4 + 64 + 56],
@@ -88,18 +88,18 @@ const TREE_AT = 4 + 64 + 8;
 const TREE_BYTES_MAX = 200;
 const ADMIN_SHARE = /\\(?:ADMIN|[C-Z])\$\0*$/i;
 
-/** The share that somebody wants: only the name of the last part counts, in letters of two bytes. */
+/** Checks whether a tree connect is for an administrative share. Only the last part of the UTF-16 path matters. */
 const ofTree = (view: DataView, at: number, end: number): number => {
   if (at + TREE_AT >= end) return 0;
   const letters = lettersAt(view, at + TREE_AT, end, TREE_BYTES_MAX).replaceAll('\0', '');
   return ADMIN_SHARE.test(letters) ? CLUE.adminShare : 0;
 };
 
-/** Of version 1: what opens a file, and what carries calls to a pipe (MS-CIFS, 2.2.2.1). */
+/** The SMB1 commands that open a file, and that carry RPC calls to a pipe (MS-CIFS, 2.2.2.1). */
 const SMB1_CREATE = 0xa2;
 const SMB1_CARRIES: ReadonlySet<number> = new Set([0x25, 0x2f]);
 const SMB1_BYTES = 180;
-/** A whole call, in the byte order of Windows. */
+/** The header of an unfragmented little-endian RPC request. */
 const CALL = Buffer.from('0500000310000000', 'hex');
 
 const ofOldShare = (view: DataView, at: number, end: number): number => {

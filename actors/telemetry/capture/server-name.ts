@@ -8,7 +8,7 @@ import { kindOfName } from './domain-kinds.ts';
 import { lettersAt } from './letters.ts';
 import { isSharedEnding } from './question.ts';
 
-/** Behind the lengths of the list and of the name, and its type. */
+/** The name follows the list length, the name type and the name length. */
 const NAME_AT = 5;
 const NAME_BYTES_MAX = 255;
 
@@ -23,6 +23,6 @@ export const kindOfServerName = (name: string): number => {
   return kindOfName(domain.join('.')) | cheap;
 };
 
-/** The same for the extension with its value at `at`. */
+/** Like `kindOfServerName`, for the SNI extension whose value is at `at`. */
 export const kindOfServer = (view: DataView, at: number, end: number): number =>
   kindOfServerName(lettersAt(view, at + NAME_AT, end, NAME_BYTES_MAX));

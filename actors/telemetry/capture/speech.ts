@@ -20,14 +20,14 @@ const TPKT = 0x03;
  */
 const REFUSALS =
   /^(?:535[ -]|-WRONGPASS|(?:HTTP|RTSP)\/1\.[01] 401|@ERROR: auth|<failure xmlns=|48[12] Auth|:\S{1,25} 464 |error id=520 |I HATE YOU\n|\( failure \( \d|[\r\n\0]*(?:% ?)?(?:Login (?:incorrect|failed|invalid)|Authentication failed|Access denied|Bad password|(?:Incorrect|Invalid|Wrong) (?:login|password|user)|Password incorrect))/i;
-/** The same servers say so of any command: that TLS is not there, or a mailbox. Their words may tell that it was a login. */
+/** Generic errors, which may also mean that TLS or a mailbox is unavailable. OF_LOGIN checks whether the text is about a login. */
 const ERROR = /^(?:(?:430|53[04])[ -]|-ERR|[\w.]{1,12} NO )/;
 const OF_LOGIN =
   /\[AUTH|(?:log-?[io]n|auth\w*|password) (?:fail|incorrect|auth|error|unsucc)|(?:invalid|bad|wrong|incorrect) (?:log|user|pass|cred)|cannot log|access denied|^530 permission/i;
 const ERROR_BYTES = 80;
-/** The headers with which a web server asks for a password. */
+/** Enough bytes for the headers of an HTTP authentication challenge. */
 const CHALLENGE_BYTES = 768;
-/** Not those that ask for patience: whoever comes too often asks for the right thing. */
+/** Excludes authentication challenges, timeouts and rate limits, none of which means that the request itself was wrong. */
 const WEB_ERROR = /^HTTP\/1\.[01] (?:4(?!01|07|08|29)|501|505)/;
 const REQUEST =
   /^(?:GET|POST|HEAD|PUT|DELETE|OPTIONS|PATCH|CONNECT|TRACE|PROPFIND|SEARCH|REPORT|MKCOL|COPY|MOVE) /;
@@ -61,7 +61,7 @@ const bindResultAt = (view: DataView, at: number, end: number): number => {
   return view.getUint8(resultAt + 2);
 };
 
-/** Answers of MongoDB, by their operation; a refusal says so in words. */
+/** The opcodes of MongoDB replies. A rejected login is recognised by its error text. */
 const MONGO: ReadonlySet<number> = new Set([1, 2013]);
 const isRefusedByMongo = (view: DataView, at: number, end: number): boolean =>
   end - at >= 36 &&
@@ -77,17 +77,17 @@ const isRefusedByOracle = (view: DataView, at: number, end: number): boolean =>
   view.getUint8(at + 4) === ORACLE_DATA &&
   lettersAt(view, at, end, ORACLE_BYTES).includes('ORA-01017');
 
-/** Its code is not of the class of logins: a server that stops says so to every connection, and one that starts to every attempt. */
+/** A SQLSTATE outside the authentication class 28. A server that is stopping or starting sends such errors to every client. */
 const OTHER_FATE = /\0C(?!28)[\dA-Z]{2}/;
 
 const NO_PASSWORD = 'password: NO)';
 
-/** The last words with which MySQL refuses a check of its health. */
+/** Whether MySQL rejected a login without a password, as health checks send it. */
 const lacksPassword = (view: DataView, at: number, end: number): boolean =>
   end - at > NO_PASSWORD.length &&
   text(view, end - NO_PASSWORD.length, NO_PASSWORD.length) === NO_PASSWORD;
 
-/** Refusals of services that speak no text. */
+/** Recognises rejected logins in binary protocols. */
 const isBinaryRefusal = (view: DataView, at: number, end: number): boolean => {
   const bytes = Math.min(WORDS_BYTES, end - at);
   if (bytes >= 7 && view.getUint8(at + 4) === 0xff && view.getUint8(at + 3) <= 2) {
@@ -97,7 +97,7 @@ const isBinaryRefusal = (view: DataView, at: number, end: number): boolean => {
   if (bytes >= 16 && view.getUint32(at + 4) === SMB2) {
     return SMB_REFUSALS.has(view.getUint32(at + 12, true));
   }
-  // The first version has it right behind the command (MS-CIFS 2.2.3.1).
+  // In SMB1, the status directly follows the command (MS-CIFS 2.2.3.1).
   if (bytes >= 13 && view.getUint32(at + 4) === SMB1) {
     return SMB_REFUSALS.has(view.getUint32(at + 9, true));
   }
@@ -128,13 +128,13 @@ const isDesktop = (view: DataView, at: number, bytes: number): boolean =>
   view.getUint8(at + 5) === CONNECTION_REQUEST &&
   (view.getUint8(at + 11) === 0x43 || view.getUint8(at + 11) === 0x01);
 
-/** Windows says `\x0eSwarm protocol` before machines hand each other parts of an update: the first byte, and the first twelve. */
+/** Windows peers send `\x0eSwarm protocol` before they share updates. These are its first byte and its first twelve bytes. */
 const UPDATES_FIRST = 0x0e;
 const UPDATES = [0x0e537761, 0x726d2070, 0x726f746f];
 const sharesUpdates = (view: DataView, at: number, bytes: number): boolean =>
   bytes >= 4 * UPDATES.length && UPDATES.every((word, i) => view.getUint32(at + 4 * i) === word);
 
-/** Whether four bytes can begin a line, or the line ends before the prompt of a terminal: of a download hardly any do. */
+/** Whether four bytes look like text, or like the line breaks before a terminal prompt. Binary downloads rarely do. */
 const isText = (view: DataView, at: number): boolean => {
   for (let i = at; i < at + 4; i += 1) {
     const byte = view.getUint8(i);
@@ -144,7 +144,7 @@ const isText = (view: DataView, at: number): boolean => {
   return true;
 };
 
-/** Nothing but line ends and zeros: no service begins so, and text would be made of it in vain. */
+/** Whether there are only line breaks and zeros. No protocol begins like that, so decoding the text would be wasted work. */
 const isBlank = (view: DataView, at: number, bytes: number): boolean => {
   for (let i = at; i < at + bytes; i += 1) {
     const byte = view.getUint8(i);
@@ -167,7 +167,7 @@ export const speechAt = (view: DataView, at: number, end: number): number => {
   }
   if (isBinaryRefusal(view, at, end)) return SPEECH.refusal;
   if (first === BER.sequence && bindResultAt(view, at, at + bytes) === 0) return SPEECH.welcome;
-  // Over TCP a message of Kerberos has its length before it.
+  // Over TCP, a Kerberos message is prefixed with its length.
   if (first === 0 && isRefusedTicket(view, at + 4, end)) return SPEECH.refusal;
   if (isRefusedByMongo(view, at, end) || isRefusedByOracle(view, at, end)) return SPEECH.refusal;
   if (first === UPDATES_FIRST && sharesUpdates(view, at, bytes)) return SPEECH.updates;
@@ -183,7 +183,7 @@ export const speechAt = (view: DataView, at: number, end: number): number => {
     return OF_LOGIN.test(lettersAt(view, at, end, ERROR_BYTES)) ? SPEECH.refusal : SPEECH.error;
   }
   if (WEB_ERROR.test(words)) return SPEECH.webError;
-  // Cameras ask for a password as web servers do (RFC 7826, 19).
+  // Cameras use RTSP, which authenticates like HTTP (RFC 7826, 19).
   if (words.startsWith('HTTP/1.') || words.startsWith('RTSP/1.0 2')) return SPEECH.webAnswer;
   if (words.startsWith('RFB 0')) return SPEECH.desktop;
   return REQUEST.test(words) ? SPEECH.webRequest : SPEECH.other;
@@ -192,14 +192,14 @@ export const speechAt = (view: DataView, at: number, end: number): number => {
 const LINE_BYTES = 96;
 const LINE_END = 0x0d;
 
-/** By byte, 1 for what numbers are written with, to the base of 16 as well. */
+/** A lookup table with 1 for each hexadecimal digit. */
 const OF_NUMBERS = Uint8Array.from({ length: 256 }, (_, byte) =>
   Number(/[\da-f]/i.test(String.fromCharCode(byte))),
 );
 
 /**
- * A hash of the first line at `at`, or of its beginning; never 0. Lines that differ by a number alone have the same: whoever looks for
- * something tries words, and a page has pictures by the hundred.
+ * Hashes the start of the first line at `at`; never 0. Lines that differ only in numbers get the same hash, because a scanner tries
+ * different words, while an ordinary page can have hundreds of numbered images.
  */
 export const lineHash = (view: DataView, at: number, end: number): number => {
   let hash = 0x811c9dc5;
@@ -212,6 +212,6 @@ export const lineHash = (view: DataView, at: number, end: number): number => {
   return hash >>> 0 || 1;
 };
 
-/** The same of a line without its end. */
+/** Like `lineHash`, for a string without its line ending. */
 export const hashOfLine = (line: string): number =>
   hashOfLetters(line.slice(0, LINE_BYTES).replace(/[\da-f]/gi, ''));

@@ -4,7 +4,7 @@
  */
 import { isPrinted } from './letters.ts';
 
-/** Those that grew out of Gh0st: five letters, two lengths below 64 KB and 16 MB, and what was packed by zlib. */
+/** The Gh0st family: a five-letter name, two lengths below 64 KB and 16 MB, and zlib data. */
 const NAME_LETTERS = 5;
 const PACKED_AT = 13;
 const isPackedOrder = (view: DataView, at: number, end: number): boolean => {
@@ -14,7 +14,7 @@ const isPackedOrder = (view: DataView, at: number, end: number): boolean => {
   return true;
 };
 
-/** ... of which some have names of other lengths; there the first length is that of the whole message. */
+/** Some Gh0st variants have names of other lengths. For those, the first length field must equal the size of the message. */
 const NAME_LETTERS_MIN = 3;
 const NAME_LETTERS_MAX = 16;
 const isNamedOrder = (view: DataView, at: number, end: number): boolean => {
@@ -26,12 +26,12 @@ const isNamedOrder = (view: DataView, at: number, end: number): boolean => {
   return false;
 };
 
-/** Remcos has a number of its own first, and the length of the rest. */
+/** Remcos begins with a magic number and the length of the rest. */
 const REMCOS = 0x2404ff00;
 const isRemcos = (view: DataView, at: number, end: number): boolean =>
   view.getUint32(at) === REMCOS && view.getUint32(at + 4, true) === end - at - 8;
 
-/** njRAT, XWorm and their like write the length in digits, a zero behind it, and exactly as many bytes. */
+/** njRAT, XWorm and similar trojans send a decimal length, a zero byte, and exactly that many bytes. */
 const DIGITS_MAX = 7;
 const COUNTED_BYTES_MIN = 8;
 const isCounted = (view: DataView, at: number, end: number): boolean => {
@@ -54,7 +54,7 @@ const isSummed = (view: DataView, at: number, end: number): boolean => {
   return length > 0 && random > 0 && (length + random) >>> 0 === view.getUint32(at + 16, true);
 };
 
-/** Whether the message at `at`, which has 8 bytes at least and of which the capture kept those up to `end`, has one of these forms. */
+/** Whether the message at `at`, captured up to `end`, has one of these formats. It must have at least 8 bytes. */
 export const isStockFrame = (view: DataView, at: number, end: number): boolean =>
   isPackedOrder(view, at, end) ||
   isNamedOrder(view, at, end) ||

@@ -1,32 +1,31 @@
 /**
- * Datagrams that travel inside datagrams: mirrored traffic and overlay networks. What counts is the traffic inside, as
- * in Zeek and Suricata; the outer packets only say which sensor it was sent to.
+ * Decapsulates mirrored traffic and overlay networks. The inner traffic is analysed, as in Zeek and Suricata, because the outer
+ * packets only show which sensor it was sent to.
  *
- * Anybody on the Internet can write such a packet, and what it claims inside would be evidence against whomever it
- * names. So a tunnel is opened where its sender has an address that the Internet does not route, or one that the
- * settings name.
+ * Anyone on the Internet can forge a tunnel packet, and its inner addresses would become evidence against innocent hosts. A tunnel is
+ * therefore decapsulated only if its sender's address is not globally routable or is listed in the configuration.
  */
 import { type Cidr, contains, parseCidr, parseIp } from '#proto/ip.ts';
 import type { Frame } from './framing.ts';
 import { ethernet, ethertype, NONE, ppp } from './link.ts';
 
-/** Instead of an offset: it is an ordinary datagram. */
+/** Returned instead of an offset for an ordinary datagram. */
 export const NO_TUNNEL = -10;
 
 const PROTOCOL = { ipv4: 4, udp: 17, ipv6: 41, gre: 47 } as const;
-/** Numbers of IANA, and what Linux (VXLAN) and MikroTik (TZSP) use. */
+/** The ports that IANA has assigned, and those that Linux (VXLAN) and MikroTik (TZSP) use. */
 const PORT = { gtp: 2152, vxlan: 4789, geneve: 6081, vxlanOfLinux: 8472, tzsp: 37_008 } as const;
 const ETHERNET_INSIDE = 0x6558;
-/** The smallest of them has so many bytes in front of what it carries. */
+/** The size of the smallest UDP tunnel header. */
 const HEADER_BYTES = 8;
-/** Smaller numbers are lengths, and no kinds of what is inside. */
+/** Smaller values are lengths, not EtherTypes. */
 const ETHERTYPE_MIN = 0x0600;
 const ERSPAN = { two: 0x88be, three: 0x22eb } as const;
 const PPP_INSIDE = 0x880b;
 
 type Opener = (frame: Frame, at: number, end: number) => number;
 
-/** RFC 7348; byte 0 has the bit that says that there is a network identifier, the last byte is reserved. */
+/** RFC 7348: byte 0 has the flag for a valid network identifier, and the last byte is reserved. */
 const vxlan: Opener = (frame, at, end) => {
   if (at + 8 > end) return NONE.cut;
   const { view } = frame;
@@ -63,7 +62,7 @@ const gtp: Opener = (frame, at, end) => {
   return next < end ? next : NONE.cut;
 };
 
-/** TaZmen Sniffer Protocol: version, type, what is inside (1: Ethernet), tags up to the one that ends them. */
+/** TaZmen Sniffer Protocol: version, type, inner protocol (1 is Ethernet), and tags up to the end tag. */
 const tzsp: Opener = (frame, at, end) => {
   if (at + 5 > end) return NONE.cut;
   const { view } = frame;
@@ -86,19 +85,19 @@ const gre: Opener = (frame, at, end) => {
   const has = (bit: number): number => ((flags & bit) === 0 ? 0 : 4);
   const next = at + 4 + Math.max(has(0x8000), has(0x4000)) + has(0x2000) + has(0x1000);
   if (type === PPP_INSIDE) {
-    // What PPP has encrypted or compressed counts as the tunnel that it is.
+    // Encrypted or compressed PPP counts as an ordinary GRE packet.
     const inside = ppp(frame, next + has(0x80), end);
     return inside < 0 ? NO_TUNNEL : inside;
   }
   if (type === ETHERNET_INSIDE) return ethernet(frame, next, end);
-  // Without a sequence number it is the first version, which has no header.
+  // Without a sequence number this is ERSPAN type I, which has no header.
   if (type === ERSPAN.two) return ethernet(frame, next + has(0x1000) * 2, end);
   if (type === ERSPAN.three) {
     if (next + 12 > end) return NONE.cut;
     const hasMore = (frame.view.getUint8(next + 11) & 1) === 1;
     return ethernet(frame, next + (hasMore ? 20 : 12), end);
   }
-  // What carries nothing that is known counts as the tunnel that it is: else a flood of it would be seen by nobody.
+  // An unknown payload counts as an ordinary GRE packet. Otherwise a flood of such packets would go unnoticed.
   const inside = ethertype(frame, type, next, end);
   return inside < 0 && inside !== NONE.cut ? NO_TUNNEL : inside;
 };
@@ -119,13 +118,11 @@ const openerOf = (port: number): Opener | undefined => {
   }
 };
 
-/**
- * Where the datagram inside begins, one of NONE, or NO_TUNNEL; `at` is that of the layer above IP.
- */
+/** Returns the offset of the inner datagram, one of NONE, or NO_TUNNEL. `at` is the offset of the layer above IP. */
 export const insideOf = (frame: Frame, protocol: number, at: number, end: number): number => {
   if (protocol === PROTOCOL.udp) {
     if (at + 8 > end) return NO_TUNNEL;
-    // A scanner asks these ports, too, and mostly has nothing to say.
+    // Scanners probe these ports too, usually with an empty payload.
     const bytes = frame.view.getUint16(at + 4, false);
     if (bytes > 0 && bytes < 8 + HEADER_BYTES) return NO_TUNNEL;
     const opener = openerOf(frame.view.getUint16(at + 2, false));
@@ -150,7 +147,7 @@ const networkOf = (text: string): Cidr => {
   return network;
 };
 
-/** Whether tunnels of this sender are opened; remembers the last one, as most come in long runs. */
+/** Whether this sender's tunnels are decapsulated. The last result is cached, because senders mostly come in long runs. */
 export type Trust = (sender: Uint8Array) => boolean;
 
 export const trustIn = (named: readonly string[]): Trust => {

@@ -11,28 +11,28 @@ const { offset: P } = PACKET;
 
 const AGENT = /\r\nUser-Agent: *([^\r\n]*)/i;
 const LANGUAGE = /\r\nAccept-Language:/i;
-/** As nearly all write it, which is found much sooner. */
+/** The usual spellings, which a plain string search finds much faster than a regular expression. */
 const AGENT_USUAL = '\r\nUser-Agent: ';
 const LANGUAGE_USUAL = '\r\nAccept-Language:';
-/** Types of requests that say what the bytes are: proofs of certificates, times, names, calls of programs, packed text. */
+/** Content types and encodings that explain a binary body: OCSP, timestamps, DNS, RPC formats, media and compressed text. */
 const KNOWN_BYTES =
   /\r\nContent-(?:Type: *(?:application\/(?:ocsp|timestamp|dns|grpc|x-?protobuf|x-amf|vnd\.|soap|ipp|zip|pdf|msgpack|bond|mapi)|image|audio|video|multipart)|Encoding: *(?:gzip|deflate|br|zstd))/i;
 /** How archives begin: zip, gzip, 7z, rar, bzip2, xz. */
 const ARCHIVES = ['PK\x03\x04', '\x1f\x8b\x08', '7z\xbc\xaf', 'Rar!', 'BZh', '\xfd7zXZ'];
-/** Tools of the command line, and what programs say that were not told to say anything else. */
+/** The user agents of command-line tools, and the default agents of HTTP libraries. */
 const TOOL =
   /^(?:curl|Wget|python|Go-http|okhttp|Java\/|libwww|WinHTTP|PowerShell|aria2|axios|node|Ruby|PHP|AutoIt|NSIS|rclone|Microsoft-WebDAV|davfs)|WindowsPowerShell/i;
-/** What programs of makers tell their servers (JSON). */
+/** A JSON body, as legitimate software sends it to its vendor. */
 const OBJECT = /^\s*[{[]/;
 const STATED = /\r\nContent-Type: *application\/(?:json|x-amf|soap|vnd\.)/i;
-/** Programs of makers and hobbyists have a name of their own; bots write there what they know of a machine. */
+/** Legitimate programs send their own name as the user agent, while bots send a list of details about the machine. */
 const OWN_NAME = /^(?!Mozilla)[^|<>]{3,}$/i;
 const CODED_RUN = /[A-Za-z0-9+/_%-]{40,}/;
 const BODY_BYTES = 96;
 const BODY_BYTES_MIN = 16;
 const BYTES_SHARE_MIN = 1 / 8;
 
-/** Whether a good part of it is no text of any alphabet that the web uses. */
+/** Whether a significant share of the body is not printable ASCII. */
 const isBytes = (body: string): boolean => {
   let others = 0;
   for (let i = 0; i < body.length; i += 1) {
@@ -42,42 +42,42 @@ const isBytes = (body: string): boolean => {
   return others > 0 && others >= BYTES_SHARE_MIN * body.length;
 };
 
-/** Letters that stand for bytes, and nothing that separates words or names fields. */
+/** Base64 or percent-encoded data, without word separators or meaningful field names. */
 const LETTERS_ONLY =
   /^(?:[A-Za-z0-9+/_-]{40,}={0,2}|(?:%[0-9A-F]{2}){12,}.*|[a-z0-9]{1,6}=[A-Za-z0-9+/_%-]{40,}.*)[\r\n]*$/i;
 const HAS_BOTH = /(?=.*[a-z])(?=.*[A-Z])(?=.*\d)|%/;
 const isCoded = (body: string): boolean => LETTERS_ONLY.test(body) && HAS_BOTH.test(body);
 
-/** One number to the base of 16 that is longer than any hash; proofs of a download have one, too, but in the answer. */
+/** A single hexadecimal number that is longer than a hash. Download signatures look the same, but appear in responses. */
 const LONG_NUMBER = /^(?:\w{1,8}=)?(?:[0-9A-F]{80,}|[0-9a-f]{80,})$/;
 
-/** A length, and the word by which Havoc knows its own messages. */
+/** The magic number of the Havoc framework, which follows a length field. */
 const STOCK_WORD = '\xde\xad\xbe\xef';
 const STOCK_WORD_AT = 4;
 
-/** How stealers and bots name a machine in their forms, and how Windows does where nobody has given it a name. */
+/** The machine id fields in the forms of stealers and bots, and the default host names of Windows. */
 const NUMBERS_MACHINE =
   /\b(?:hwid|HWID|machine_?[iI]d|bot_?[iI]d)\b|\b(?:DESKTOP|LAPTOP|WIN)-[A-Z0-9]{7,11}\b/;
-/** Forms of several parts have the file behind a few lines of their own. */
+/** In a multipart form, the file follows the headers of its part. */
 const hasPackedPart = (text: string): boolean => {
   const at = text.lastIndexOf('\r\n\r\n');
   return at >= 0 && beginsWith(text.slice(at + 4, at + 12), ARCHIVES);
 };
 
-/** What systems say that show a folder of a server as one of their own (RFC 4918). */
+/** The user agents of WebDAV clients that mount a remote folder as a drive (RFC 4918). */
 const DRIVE = /^(?:Microsoft-WebDAV|davfs)/;
 
 const ANY_BYTES = /\r\nContent-Type: *application\/octet-stream/i;
 
 const CODED_COOKIE = /\r\nCookie: *(?:[^\r\n]{0,300}[=; ])?[A-Za-z0-9+/_%-]{80,}/i;
 
-/** A shell inside of a conversation that began as one of the web (RFC 6455). */
+/** A Chisel tunnel, which runs SSH inside a WebSocket (RFC 6455). */
 const SHELL_INSIDE = /\r\nSec-WebSocket-Protocol: *chisel/i;
 
 const CODED_ADDRESS = /[A-Za-z0-9+_%=-]{200,}/;
 const CODED_ADDRESS_MIN = 200;
 
-/** The address of the request carries more than any that leads somewhere. */
+/** Whether the URL carries more encoded data than an ordinary link does. */
 const isTellingByAsking = (text: string): boolean => {
   const end = text.indexOf(' ', text.indexOf(' ') + 1);
   const address = end < 0 ? text : text.slice(0, end);
@@ -98,7 +98,7 @@ const agentIn = (text: string): string => {
 
 const hasLanguage = (text: string): boolean => text.includes(LANGUAGE_USUAL) || LANGUAGE.test(text);
 
-/** What it asks for and brings can be read. */
+/** Whether both the query and the body are readable text. */
 const isPlain = (text: string, body: string): boolean => {
   const [line = ''] = text.split(' HTTP/', 1);
   const asked = line.indexOf('?');
@@ -107,7 +107,7 @@ const isPlain = (text: string, body: string): boolean => {
   );
 };
 
-/** Of a request whose beginning is `text`; `isHarmless`: by its name it is for no program. */
+/** Writes the doubts of the request that begins with `text`. `isHarmless` means that its path looks like static content. */
 export const putRequestDoubts = (
   text: string,
   isSent: boolean,
@@ -118,7 +118,7 @@ export const putRequestDoubts = (
   const isWhole = text.includes('\r\n\r\n');
   const agent = agentIn(text);
   const isBrowser = agent.startsWith('Mozilla/');
-  // Files are put (PUT), and asked for by what stands in a body; only forms and calls have to be read.
+  // PUT uploads and the bodies of other methods may be binary. Only POST bodies are expected to be readable.
   const brought = bodyIn(text);
   const body = isSent ? brought : '';
   const isSealedBody =
@@ -128,7 +128,7 @@ export const putRequestDoubts = (
     !isInforming(text, body);
   const pretends = isWhole && isBrowser && !hasLanguage(text);
   const isScripted = TOOL.test(agent);
-  // Browsers get their cookies from the server; who is none has written it himself. Some are longer than a packet.
+  // Browsers get their cookies from the server, while other clients make them up. Some cookies are longer than a packet.
   const isNoBrowser = (isWhole && (pretends || agent === '')) || (isBrowser && isScripted);
   const isSealed = isSealedBody || (isNoBrowser && CODED_COOKIE.test(text));
   const isNumbering = isSent && NUMBERS_MACHINE.test(text);
@@ -155,13 +155,13 @@ export const putRequestDoubts = (
 
 const TYPE = /\r\nContent-Type: *([a-z]+)\/([a-z+.-]+)/i;
 const PACKED = /\r\n(?:Content|Transfer)-Encoding:/i;
-/** GIF, PNG, JPEG, RIFF, BMP, icons, TIFF, and drawings that are text. */
+/** The magic numbers of GIF, PNG, JPEG, RIFF, BMP, icons and TIFF, and the start of SVG. */
 const PICTURES = [
   ...['GIF8', '\x89PNG', '\xff\xd8', 'RIFF', 'BM', '\0\0\x01\0', '\0\0\x02\0', 'II*', 'MM\0*'],
   ...['<', '\n<', '\r\n<'],
 ];
 
-/** The same of what goes over a line without any protocol, by its first four bytes. */
+/** Recognises an archive that is sent over raw TCP by its first four bytes. */
 export const isArchive = (word: number): boolean =>
   word === 0x504b0304 || word >>> 8 === 0x1f8b08 || word === 0x377abcaf || word === 0x52617221;
 
@@ -180,7 +180,7 @@ const isMasked = (head: string): boolean => {
 /** `X-Sinkhole: ...`, `Server: sinkhole`, or a page that says so. */
 const SINKHOLE = /\r\n(?:X-Sinkhole|Server: *[^\r\n]{0,40}sinkhole)|<title>[^<]{0,40}sinkhole/i;
 
-/** Of an answer whose beginning is `head`, errors included. */
+/** Writes the doubts of the response that begins with `head`, which may be an error response. */
 export const putAnswerDoubts = (head: string, out: DataView, base: number): void => {
   const doubts =
     (isMasked(head) ? DOUBT.masked : 0) | (beginsWith(bodyIn(head), ARCHIVES) ? DOUBT.archive : 0);

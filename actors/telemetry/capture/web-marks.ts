@@ -5,19 +5,19 @@
 import { PACKET_MARK, SPEECH } from '#proto/flow-batch.ts';
 import { lettersAt, webTextAt } from './letters.ts';
 
-/** It is for the home page: floods add something made up to it, so that no cache has it. */
+/** A request for the home page. Floods add a random query to bypass caches. */
 const HOME_PAGE = /^(?:GET|HEAD) \/[ ?]/;
 
 const REQUEST_BYTES = 1_460;
 const ANSWER_BYTES = 512;
 
-/** So many parts of one file are made by the server, and wanted by nobody (CVE-2011-3192). */
+/** A Range header with this many parts is costly for the server, and no real client needs it (CVE-2011-3192). */
 const PARTS = /\nrange: ?bytes=(?:\d{0,9}-\d{0,9},){40}/i;
-/** Slashes that it has to count (CVE-1999-0107). */
+/** A long run of slashes, which is costly for the server to process (CVE-1999-0107). */
 const SLASHES = /^\w{3,7} \/{200}/;
 const LINES_MIN = 16;
 
-/** One header again and again (CVE-1999-1199): the last whole lines of what is there are the same. */
+/** Detects a header that is repeated many times (CVE-1999-1199): the last complete lines are all the same. */
 const isRepeated = (text: string): boolean => {
   let end = text.lastIndexOf('\r\n');
   while (end > 1 && text[end - 1] === '\n') end -= 2;
@@ -30,12 +30,12 @@ const isRepeated = (text: string): boolean => {
   return line.length > 2;
 };
 
-/** What a proxy adds (RFC 7239, 5, and what was usual before): it asks for many, and keeps pictures itself. */
+/** Headers that a proxy adds (RFC 7239, 5, and older conventions). A proxy serves many clients, and caches images itself. */
 const PASSED_ON = /\n(?:x-forwarded-for|forwarded|via|cf-connecting-ip|x-real-ip):/i;
-/** A page for people; what is on it is asked for next. */
+/** An HTML page, whose assets a browser requests next. */
 const PAGE = /\r\ncontent-type: ?text\/html/i;
 
-/** A header by itself: browsers send all of a request at once. */
+/** A segment with a single header. Browsers send all headers at once. */
 const HEADER = /^[a-z][\w-]{0,40}: ?[^\r\n]{0,80}\r\n$/i;
 const HEADER_BYTES_MAX = 124;
 const CR = 0x0d;
@@ -50,7 +50,7 @@ const BODY_LENGTH = /\r\ncontent-length: *(\d{1,15})/i;
 /** Whether the server has to wait for more after a segment of `bytes` that begins a request with `text`. */
 export const isUnfinished = (text: string, bytes: number): boolean => {
   const headEnd = text.indexOf('\r\n\r\n');
-  // Of a head with long cookies, the end is not read.
+  // If long cookies fill the inspected text, the end of the headers may lie beyond it.
   if (headEnd < 0) return text.length < REQUEST_BYTES;
   const length = BODY_LENGTH.exec(text);
   return length !== null && length.index < headEnd && Number(length[1]) > bytes - headEnd - 4;

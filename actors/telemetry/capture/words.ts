@@ -8,7 +8,7 @@ import { webMarksAt } from './web-marks.ts';
 
 const { offset: P } = PACKET;
 
-/** Writes it into the record at `base`, and returns bits of PACKET_MARK. The payload is at `at`, was kept up to `end`, and has the `text` of `webTextAt`. */
+/** Writes the findings into the record at `base`, and returns PACKET_MARK bits. `text` is `webTextAt` of the bytes `at` to `end`. */
 export const putWords = (
   view: DataView,
   at: number,

@@ -16,16 +16,16 @@ import { W, type WaitingFlows, waitingFlows } from './waiting-flows.ts';
 
 export type Conversations = {
   /**
-   * `delayed`: it is taken, but those of its time have left already. Left out are `late`: that was too long ago; `full`: too many
-   * wait; `repeated`: the exporter has told it before.
+   * `delayed` means that the flow is accepted, although the flows of its second have already left. A flow is dropped if it is `late`
+   * (far too old), if the table is `full`, or if it is `repeated` (the exporter has sent it before).
    */
   put(record: FlowRecord, exporter: Exporter): 'taken' | 'delayed' | 'late' | 'full' | 'repeated';
-  /** Shows those whose time has come, at most so many, and says how many. A record is good until the next one is shown. */
+  /** Passes up to `countMax` due flows to `see`, and returns their number. Each record is valid until the next one is passed. */
   take(nowUs: number, countMax: number, see: (record: FlowRecord) => void): number;
   waiting(): number;
-  /** How long flows wait after their last packets by now, s. */
+  /** How long flows currently wait after their last packet, in seconds. */
   waitS(): number;
-  /** Flows that have been merged into what another exporter told of them, since this was last asked. */
+  /** The number of flows that were merged with another exporter's record since the last call. */
   merges(): number;
 };
 
@@ -33,20 +33,20 @@ export type Conversations = {
 type Sought = {
   readonly record: FlowRecord;
   readonly exporter: Exporter;
-  /** Among the flows of this exporter, or among those of all others. */
+  /** Whether to search this exporter's flows, or those of all other exporters. */
   readonly isOwn: boolean;
   /** The same for both directions. */
   readonly hash: number;
 };
 
-/** The second with which it leaves if it is told in time. Errors of ICMP come behind all flows that can have caused them. */
+/** The second in which a flow leaves if it is exported in time. ICMP errors leave after all flows that may have caused them. */
 const secondOf = (record: FlowRecord): number =>
   Math.floor(record.lastUs / 1e6) + (isControlReport(record) ? 1 : 0);
 
-/** An exporter that keeps flows for minutes keeps open connections for an hour. */
+/** An exporter that delays flows by minutes also holds back open connections for an hour. */
 const LONG_DELAY_S = 120;
 
-/** Attackers choose addresses and ports, and must not know which of them have the same hash. No result depends on it. */
+/** The seed is random so that attackers cannot choose addresses and ports that collide. No result depends on it. */
 const SEED = randomInt(2 ** 30);
 
 const hashOfEnd = (addresses: Uint8Array, from: number, port: number): number => {
@@ -60,7 +60,7 @@ const hashOf = ({ addresses, sourcePort, destinationPort, protocol }: FlowRecord
   return Math.imul(ends ^ protocol, 0x9e3779b1);
 };
 
-/** Whether both are of one conversation. Single packets are put together by their direction. */
+/** Whether two records belong to one conversation. Packet samples match only if they have the same direction. */
 const isSame = (one: FlowRecord, other: FlowRecord): boolean => {
   const isAligned = isFromLower(one) === isFromLower(other);
   if (one.protocol !== other.protocol) return false;
@@ -73,7 +73,7 @@ const isSame = (one: FlowRecord, other: FlowRecord): boolean => {
   return true;
 };
 
-/** Of each conversation, the newest flow that each exporter has told. */
+/** An index of each exporter's newest flow for each conversation. */
 const newestOf = (flows: WaitingFlows, waitingMax: number) => {
   const index = slotIndex<Sought>(
     waitingMax,
@@ -81,7 +81,7 @@ const newestOf = (flows: WaitingFlows, waitingMax: number) => {
       (flows.exporter(slot).name === exporter.name) === isOwn && isSame(flows.record(slot), record),
   );
   return {
-    /** The slot of another record of its conversation, or NONE. */
+    /** Returns the slot of another record of the same conversation, or NONE. */
     find: (sought: Sought): number => index.find(sought.hash, sought),
     add: (slot: number, hash: number): void => {
       flows.set(slot, W.hash, hash);
@@ -96,10 +96,10 @@ const newestOf = (flows: WaitingFlows, waitingMax: number) => {
   };
 };
 
-/** One for each direction. More are a flood of one packet, each of which ends its flow. */
+/** One duplicate is expected for each direction. More are a flood of identical packets, each of which ends its own flow. */
 const REPEATS_MAX = 2;
 
-/** False where the flow in `slot` has been repeated as often as it may. */
+/** Counts a duplicate of the flow in `slot`. Returns false if that flow has already reached REPEATS_MAX. */
 const countRepeat = (flows: WaitingFlows, slot: number): boolean => {
   const repeats = flows.get(slot, W.repeats);
   if (repeats >= REPEATS_MAX) return false;
@@ -118,7 +118,7 @@ type Waiting = {
   waitS: number;
   /** The first second that has not left. */
   next: number;
-  /** The exporter that has told all flows so far; none once there are several. */
+  /** The only exporter seen so far: '' before the first flow, and undefined once there are several. */
   only: string | undefined;
 };
 
@@ -129,7 +129,7 @@ const queue = ({ flows, bySecond }: Waiting, slot: number, second: number): void
   else same.push(slot);
 };
 
-/** Adds it to the record in `slot`, where both are one flow; undefined where it is another one. */
+/** Merges the record into the one in `slot`. Returns undefined if they are different flows. */
 const join = (all: Waiting, slot: number, record: FlowRecord): 'taken' | 'repeated' | undefined => {
   const { flows } = all;
   const known = flows.record(slot);
@@ -143,7 +143,7 @@ const join = (all: Waiting, slot: number, record: FlowRecord): 'taken' | 'repeat
   return 'taken';
 };
 
-/** The table writes the next record that is asked for over this one. */
+/** The table reuses one record object, so a record must be copied before the next one is read. */
 const copyOf = (record: FlowRecord): FlowRecord => ({
   ...record,
   addresses: record.addresses.slice(),
@@ -151,7 +151,7 @@ const copyOf = (record: FlowRecord): FlowRecord => ({
   backward: record.backward && { ...record.backward },
 });
 
-/** Whether another exporter has told the flow in `slot` as well: then its record stands for both, and leaves in its own time. */
+/** Merges the flow in `slot` into another exporter's record of it, which leaves at its own time. Returns false if there is none. */
 const handOver = ({ flows, newest }: Waiting, slot: number): boolean => {
   const own = flows.record(slot);
   // Samples of two routers are different packets.
@@ -167,7 +167,7 @@ const handOver = ({ flows, newest }: Waiting, slot: number): boolean => {
   return true;
 };
 
-/** False where it has become part of another flow. */
+/** Removes the flow and passes it to `see`. Returns false if it was merged into another flow instead. */
 const leave = (all: Waiting, slot: number, see: (record: FlowRecord) => void): boolean => {
   const { flows, newest } = all;
   const isMerged = all.only === undefined && handOver(all, slot);
@@ -208,10 +208,10 @@ const take = (
   return taken;
 };
 
-/** A late flow waits so long at least: exporters look through their caches every few seconds, and its other direction may come then. */
+/** The minimum wait of a late flow. Exporters scan their caches every few seconds, and may send the other direction then. */
 const MEETING_S = 6;
 
-/** `waitS`: so long a flow waits after its last packet, or longer where exporters need that. */
+/** A flow waits `waitS` seconds after its last packet, or longer if the exporters are slower. */
 export const conversations = (waitS: number, waitingMax: number): Conversations => {
   const flows = waitingFlows();
   const newest = newestOf(flows, waitingMax);
@@ -245,7 +245,7 @@ export const conversations = (waitS: number, waitingMax: number): Conversations 
       all.waitS = told.waitAt(nowS);
       const due = nowS - all.waitS;
       if (delayOf(due, all.next) !== undefined) return take(all, due, countMax, see);
-      // Our clock was set back so far that every new flow would be too late: those of the old time leave, and it begins anew.
+      // Our clock was set back so far that every new flow would be too late. Flush all waiting flows and restart at the new time.
       const taken = take(all, Number.POSITIVE_INFINITY, countMax, see);
       if (taken < countMax) all.next = due;
       return taken;

@@ -7,12 +7,12 @@ import { newSequence, type Sequence } from './sequence.ts';
 import { newTemplates, type Templates } from './templates.ts';
 import type { Totals } from './total-counts.ts';
 
-/** Of connections that both sides took part in: how often both directions were told, and how often one alone. */
+/** Counts how many answered connections an exporter reported in both directions, and how many in only one. */
 export type Sight = {
   both: number;
   one: number;
   isOneWayTold?: boolean;
-  /** Which flags of TCP it tells: those of all packets of a flow, of its first one, or none. */
+  /** Which TCP flags the exporter sends: those of all packets of a flow, those of the first packet, or none. */
   flags?: 'all' | 'first' | 'none' | undefined;
 };
 
@@ -20,7 +20,7 @@ export type Exporter = { readonly name: string; readonly sight: Sight };
 
 /** An exporter with what its domains have in common. */
 type Device = Exporter & {
-  /** By the numbers of samplers. Line cards name those that the processor of their router announces, in a domain of its own. */
+  /** Sampling rates by sampler id. Line cards refer to samplers that the route processor announces in its own domain. */
   readonly samplings: Map<number, number>;
   readonly domains: Map<string, Domain>;
 };
@@ -28,7 +28,7 @@ type Device = Exporter & {
 /** Records that came before their template, as they were in their packet. */
 export type Unread = { readonly id: number; readonly bytes: Uint8Array; readonly clock: Clock };
 
-/** When a packet was sent, by the exporter's clock and since its start, and what has to be added for ours. */
+/** When a packet was sent, by the exporter's clock and by its uptime, and the offset that converts that time to our clock. */
 export type Clock = {
   readonly sentUs: number;
   readonly uptimeMs: number | undefined;
@@ -40,21 +40,21 @@ export type Domain = {
   readonly name: string;
   readonly sender: Sender;
   readonly protocol: string;
-  /** As the exporter numbers it. */
+  /** The exporter's id for this domain. */
   readonly id: number;
   templates: Templates;
   readonly sequence: Sequence;
-  /** One packet of so many, by the number of the sampler; 0 is the one that has none. */
+  /** Sampling rates (one packet in N) by sampler id. The key 0 stands for a sampler without an id. */
   readonly samplings: Map<number, number>;
   readonly scale: Scale;
   unread: Unread[];
-  /** Of its last packet. */
+  /** The clock of the domain's last packet. */
   clock: Clock | undefined;
-  /** When the exporter started, where it says so by an option. */
+  /** The exporter's boot time, if an options record gave it. */
   bootUs: number | undefined;
   isClockTold: boolean;
   isSamplingTold: boolean;
-  /** The newest flows of TCP, as far back as none had a flag. */
+  /** The number of consecutive recent TCP flows without any flag. */
   flagless: number;
   /** Records that count zero packets; undefined once one has counted more. */
   empty: number | undefined;
@@ -62,7 +62,7 @@ export type Domain = {
   isOfUlogd: boolean;
 };
 
-/** Of all exporters, and of one: a router that sends from ever new ports displaces only its own. */
+/** The limits for all exporters together and for each one. A router that keeps changing ports evicts only its own domains. */
 const DOMAINS_MAX = 1_024;
 const OWN_DOMAINS_MAX = 256;
 const SAMPLERS_MAX = 64;
@@ -72,11 +72,11 @@ const UNREAD_BYTES_MAX = 4 << 20;
 export type Domains = {
   readonly exporters: Map<string, Device>;
   readonly byName: Map<string, Domain>;
-  /** Of the packet before: mostly the next one is of the same. */
+  /** The domain of the previous packet, cached because the next packet usually has the same one. */
   newest: Domain | undefined;
   unreadBytes: number;
   readonly totals: Totals;
-  /** Hears of so many sets whose template will not come any more. */
+  /** Called with the number of sets that are discarded because their template has not arrived. */
   readonly giveUp: (sets: number, domain: Domain) => void;
 };
 export const newDomains = (giveUp: Domains['giveUp']): Domains => ({
@@ -88,7 +88,7 @@ export const newDomains = (giveUp: Domains['giveUp']): Domains => ({
   totals: new Map(),
 });
 
-/** The entry of `key`, now the newest of the map; the oldest goes where there are more than `max`. */
+/** Gets or creates the entry for `key` and makes it the newest. The oldest entry is evicted if there are more than `max`. */
 const renewed = <T>(
   map: Map<string, T>,
   key: string,
@@ -119,7 +119,7 @@ const forgetDomain = (domains: Domains, domain: Domain | undefined): void => {
 
 export type Sender = { readonly address: string; readonly port: number };
 
-/** Domain `id` of the exporter at `sender`. A router that starts anew sends from another port: then it has no templates yet. */
+/** Returns domain `id` of the exporter at `sender`. A restarted router uses another port, so it starts without templates. */
 export const domainOf = (
   domains: Domains,
   sender: Sender,
@@ -175,7 +175,7 @@ export const setSampling = (domain: Domain, sampler: number, every: number): voi
   }
 };
 
-/** Of a record that does not name its sampler: that of the domain, or the only one there is. */
+/** Returns a sampler's rate. A record that names no sampler gets the domain's rate, or that of the domain's only sampler. */
 export const samplingOf = (
   { samplings, exporter }: Domain,
   sampler: number | undefined,

@@ -1,15 +1,15 @@
 /**
- * The information elements that tell something of a flow, by their numbers at IANA; those of NetFlow v9 (RFC 3954) are the
+ * The information elements that describe a flow, by their IANA numbers. The field types of NetFlow v9 (RFC 3954) are the
  * same up to 127. Everything else in a record is skipped by its length.
  */
 import { isV4 } from '#proto/ip.ts';
 import { ADDRESSES_BYTES } from './record.ts';
 
-/** Places of the numbers of a record; NaN where it does not have them. */
+/** Indexes into `Cells.numbers`. Values that a record lacks are NaN. */
 export const N = {
   bytes: 0,
   packets: 1,
-  /** Behind the router: where nothing better is said. */
+  /** Egress counts, which are used if the record has no others. */
   otherBytes: 2,
   otherPackets: 3,
   flags: 4,
@@ -31,27 +31,27 @@ export const N = {
   backPackets: 17,
   backFlags: 18,
   samplingInterval: 19,
-  /** Packets left out after each interval, where intervals have more than one. */
+  /** The packets skipped after each sampling interval, which may itself span several packets. */
   samplingSpace: 20,
   sampler: 21,
-  /** Where a NAT has sent it on to: an address of IPv4, and a port. */
+  /** The destination IPv4 address and port after NAT. */
   translatedAddress: 22,
   translatedPort: 23,
-  /** Of firewalls: bytes without any headers, what has happened to a connection, and when, in microseconds since 1970. */
+  /** Firewall fields: payload bytes without headers, the connection event, and its time in microseconds since 1970. */
   payloadBytes: 24,
   backPayloadBytes: 25,
   event: 26,
   eventUs: 27,
-  /** Addresses of IPv4; of those of IPv6, which stand in `addresses`, whether they are other than zero. */
+  /** The IPv4 addresses. IPv6 addresses are stored in `addresses`, and their numbers here only say whether they are nonzero. */
   source4: 28,
   destination4: 29,
   source6: 30,
   destination6: 31,
-  /** So many packets are chosen of so many, or each with this chance. */
+  /** Sampling as `size` packets out of `population`, or as a probability for each packet. */
   samplingSize: 32,
   samplingPopulation: 33,
   samplingProbability: 34,
-  /** Since the flow began, and not since its last record (total-counts.ts). */
+  /** Counts since the start of the flow, not since its last record (total-counts.ts). */
   totalBytes: 35,
   totalPackets: 36,
   backTotalBytes: 37,
@@ -59,7 +59,7 @@ export const N = {
 } as const;
 const NUMBERS = Object.keys(N).length;
 
-/** What one record says. All fields are views of `memory`, which one copy clears. */
+/** The decoded values of one record. All fields are views of `memory`, so a single copy resets them. */
 export type Cells = {
   readonly memory: Uint8Array;
   readonly numbers: Float64Array;
@@ -86,7 +86,7 @@ const putAddress4 = (addresses: DataView, from: number, address: number): void =
   addresses.setUint32(from + 12, address);
 };
 
-/** A template may have both families in any order, the one that does not count being 0. */
+/** A template may have both address families, in any order. The unused family is all zeros. */
 export const chooseFamily = ({ numbers, addressView }: Cells): void => {
   const source = numbers[N.source4]!;
   const destination = numbers[N.destination4]!;
@@ -95,14 +95,14 @@ export const chooseFamily = ({ numbers, addressView }: Cells): void => {
   putAddress4(addressView, 16, destination);
 };
 
-/** Records of switches may have the addresses of Ethernet alone, and aggregated ones a single end. */
+/** Records from switches may have only MAC addresses, and aggregated records only one endpoint. */
 export const hasBothEnds = ({ numbers }: Cells): boolean =>
   (numbers[N.source4]! >= 0 || numbers[N.source6]! >= 0) &&
   (numbers[N.destination4]! >= 0 || numbers[N.destination6]! >= 0);
 
 /**
- * A router that is the NAT names each packet as it came in, so answers go to its public address and belong to no question. The
- * source before the translation and the destination after it are the two real ends, in both directions.
+ * A NAT router reports each packet as it arrived, so responses go to its public address and match no request. In both directions, the
+ * real endpoints are the source before translation and the destination after it.
  */
 export const translate = ({ numbers, addresses, addressView }: Cells): void => {
   const address = numbers[N.translatedAddress]!;
@@ -171,7 +171,7 @@ const alternative =
     if (length >= 1 && length <= 8) numbers[place] ||= unsigned(view, at, length);
   };
 
-/** Half of an ICMP type and code that come apart. */
+/** Reads an ICMP type or code that is sent as a separate field. */
 const icmpPart =
   (scale: number): Put =>
   ({ numbers }, view, at, length) => {
@@ -236,7 +236,7 @@ const ELEMENTS: ReadonlyMap<number, Put> = new Map([
   [323, number(N.eventUs, 1e3)],
 ]);
 
-/** The same elements of the other direction have this enterprise number (RFC 5103). */
+/** The enterprise number of the elements for the reverse direction (RFC 5103). */
 const REVERSE = 29_305;
 const REVERSED: ReadonlyMap<number, Put> = new Map([
   [1, number(N.backBytes)],
@@ -246,7 +246,7 @@ const REVERSED: ReadonlyMap<number, Put> = new Map([
   [86, number(N.backTotalPackets)],
 ]);
 
-/** How a field is read; undefined where it says nothing that we need. `enterprise` 0 is IANA. */
+/** Returns the decoder for a field, or undefined if the field is not needed. `enterprise` 0 is IANA. */
 export const elementOf = (id: number, enterprise: number): Put | undefined => {
   if (enterprise === 0) return ELEMENTS.get(id);
   return enterprise === REVERSE ? REVERSED.get(id) : undefined;

@@ -4,26 +4,26 @@ import { type Cells, N } from './elements.ts';
 import { ipHeaderBytes, TCP_HEADER_BYTES, UDP_HEADER_BYTES } from './headers.ts';
 
 const TCP = 6;
-/** Of `firewallEvent` at IANA. */
+/** Values of IANA's `firewallEvent` element. */
 const [DELETED, DENIED, UPDATED] = [2, 3, 5];
 
 const orElse = (numbers: Float64Array, place: number, value: number): void => {
   if (Number.isNaN(numbers[place])) numbers[place] = value;
 };
 
-/** An event that tells of no traffic, such as the beginning of a connection, need not count anything. */
+/** Whether the event reports no traffic, such as the creation of a connection. Such an event needs no counts. */
 export const isMereEvent = ({ numbers }: Cells): boolean => {
   const event = numbers[N.event]!;
   return !Number.isNaN(event) && event !== DELETED && event !== UPDATED;
 };
 
-/** Fills in what a flow has and an event leaves out. Headers are taken to be without options. */
+/** Fills in the flow fields that an event lacks. Headers are assumed to have no options. */
 export const completeEvent = ({ numbers, addresses }: Cells): void => {
   const isCounted =
     !Number.isNaN(numbers[N.otherPackets]) || !Number.isNaN(numbers[N.totalPackets]);
   const isDenied = numbers[N.event] === DENIED && !isCounted;
   if (isDenied) {
-    // One packet came, and nothing was answered.
+    // A denied connection is one packet without a response.
     orElse(numbers, N.packets, 1);
     for (const place of [N.payloadBytes, N.backPayloadBytes, N.backPackets])
       orElse(numbers, place, 0);

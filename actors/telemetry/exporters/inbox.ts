@@ -4,22 +4,22 @@
  */
 
 export type Inbox<P> = {
-  /** `bytes`: how much of the bound it takes. */
+  /** `bytes` is the amount that the packet counts against the size limit. */
   put(packet: P, bytes: number, atMs: number): void;
-  /** When the oldest one came that has not been read, Unix ms; undefined where none waits. */
+  /** The arrival time of the oldest undecoded packet in Unix ms; undefined if the inbox is empty. */
   oldestMs(): number | undefined;
-  /** Reads all that wait, at once. */
+  /** Decodes all waiting packets immediately. */
   empty(): void;
 };
 
-/** While others come, so few are read in a turn of the event loop, which takes 32 from the kernel in the same time. */
+/** While packets keep arriving, only a few are decoded in each turn of the event loop, which receives up to 32 per turn. */
 const READ_BESIDE = 4;
 const READ_ALONE = 32;
 
-/** Beyond `bytesMax` each packet is read when it comes, and the kernel keeps the next ones as long as it can. */
+/** Above `bytesMax`, packets are decoded as fast as they are received, and the kernel buffers the rest as long as it can. */
 export const inboxOf = <P>(read: (packet: P, atMs: number) => void, bytesMax: number): Inbox<P> => {
   const waiting: { readonly packet: P; readonly bytes: number; readonly atMs: number }[] = [];
-  /** Of `waiting`, those that have been read. */
+  /** How many entries of `waiting` have been decoded. */
   let done = 0;
   let bytes = 0;
   let isAlone = true;
@@ -34,7 +34,7 @@ export const inboxOf = <P>(read: (packet: P, atMs: number) => void, bytesMax: nu
     const last = Math.min(waiting.length, done + (isAlone ? READ_ALONE : READ_BESIDE));
     while (done < last) readNext();
     isAlone = true;
-    // What was read is let go of now and then: to move the rest each time would cost more than to read it.
+    // Decoded packets are removed in bulk, because shifting the array each time would cost more than decoding.
     if (done === waiting.length || done > 1_024) {
       waiting.splice(0, done);
       done = 0;

@@ -18,8 +18,8 @@ export const isFromLower = ({ addresses, sourcePort, destinationPort }: FlowReco
 const isPing = ({ protocol, icmpType }: FlowRecord): boolean => isEchoRequest(protocol, icmpType);
 
 /**
- * Whether `one` began. Routers count milliseconds, within which many answers come; and of a connection that was cut into
- * several records the later ones have no beginning. Then it is the one that talks to the lower port, where services are.
+ * Whether `one` opened the conversation. Times often cannot decide this: many responses arrive within the same millisecond, and later
+ * records of a long connection lack its start. The initiator is then the side that sends to the lower port.
  */
 const isInitiator = (one: FlowRecord, other: FlowRecord, skewUs: number): boolean => {
   if (hasNoFlags(one) && isRefusal(one, other) !== isRefusal(other, one))
@@ -29,7 +29,7 @@ const isInitiator = (one: FlowRecord, other: FlowRecord, skewUs: number): boolea
     if (has(one, TCP_FLAG.syn) !== has(other, TCP_FLAG.syn)) return has(one, TCP_FLAG.syn);
   }
   if (isPing(one) !== isPing(other)) return isPing(one);
-  // Without flags any record may be a later one, but two ports of clients tell still less than times do.
+  // Without flags, any record may be from mid-connection. If both ports are high, times are still the better evidence.
   const areBothHigh = Math.min(one.sourcePort, one.destinationPort) >= CLIENT_PORT_FROM;
   const isMiddle =
     one.protocol === TCP && !has(one, TCP_FLAG.syn) && !(areBothHigh && hasNoFlags(one));
@@ -38,7 +38,7 @@ const isInitiator = (one: FlowRecord, other: FlowRecord, skewUs: number): boolea
   return one.destinationPort <= other.destinationPort;
 };
 
-/** `skewUs`: by so much the clocks of both may differ. */
+/** `skewUs` is how much the clocks of the two records may differ. */
 const joined = (one: FlowRecord, other: FlowRecord, skewUs: number): FlowRecord => {
   const [initiator, responder] = isInitiator(one, other, skewUs) ? [one, other] : [other, one];
   return {
@@ -51,7 +51,7 @@ const joined = (one: FlowRecord, other: FlowRecord, skewUs: number): FlowRecord 
   };
 };
 
-/** Packets of one flow and direction are put together for so long: a download is one flow, and not thousands. */
+/** Samples of one flow and direction are summed for this long, so that a download does not become thousands of flows. */
 const SAMPLES_US = 5e6;
 
 const summed = (one: FlowRecord, other: FlowRecord): FlowRecord => ({
@@ -64,7 +64,7 @@ const summed = (one: FlowRecord, other: FlowRecord): FlowRecord => ({
   },
 });
 
-/** Both as one: two directions of a connection, or two packets of one direction; undefined where they are two flows. */
+/** Combines the two directions of a connection, or two samples of one direction. Returns undefined for separate flows. */
 export const together = (one: FlowRecord, other: FlowRecord): FlowRecord | undefined => {
   if (other.isSample !== true) {
     const isHalves = one.backward === undefined && other.backward === undefined;
@@ -73,10 +73,10 @@ export const together = (one: FlowRecord, other: FlowRecord): FlowRecord | undef
   return other.lastUs - one.firstUs < SAMPLES_US ? summed(one, other) : undefined;
 };
 
-/** A packet passes a router within so long. */
+/** The longest time that a packet takes to pass through a router. */
 const PASSING_US = 10_000;
 
-/** A router that counts packets where they come in and where they leave tells each direction twice. */
+/** A router that meters on both ingress and egress exports each direction twice. */
 export const isRepeated = (known: FlowRecord, told: FlowRecord): boolean => {
   if (told.isSample === true) return false;
   const way = isFromLower(known) === isFromLower(told) ? known.forward : known.backward;
@@ -85,15 +85,15 @@ export const isRepeated = (known: FlowRecord, told: FlowRecord): boolean => {
   return told.firstUs >= known.firstUs - PASSING_US && told.lastUs <= known.lastUs + PASSING_US;
 };
 
-/** Clocks of routers that are set by the network differ by less, and version 9 tells whole seconds. */
+/** Synchronised router clocks differ by less than this, even though NetFlow v9 gives only whole seconds. */
 const SKEW_US = 2e6;
 
 const packetsOf = ({ forward, backward }: FlowRecord): number =>
   forward.packets + (backward?.packets ?? 0);
 
 /**
- * What two routers have told of one conversation, as one flow; undefined where it was at different times. Routers on one path tell
- * the same, and the one that has seen more counts. Where answers take another way than questions, each tells one direction.
+ * Merges two routers' records of one conversation, or returns undefined if their times do not overlap. Routers on one path report the
+ * same traffic, and the record with more packets wins. With asymmetric routing, each reports one direction.
  */
 export const merged = (one: FlowRecord, other: FlowRecord): FlowRecord | undefined => {
   if (one.firstUs > other.lastUs + SKEW_US || other.firstUs > one.lastUs + SKEW_US)

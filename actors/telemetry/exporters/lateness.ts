@@ -6,31 +6,31 @@
 /** Covers the inactive timeouts of routers, which go up to a minute. */
 const MIXED_S_MAX = 75;
 /**
- * Covers softflowd and pmacct, which take five minutes and look once a minute. Flows wait so long only where hardly any is told
- * sooner: whoever leaves connections idle must not be able to delay everything else.
+ * Covers softflowd and pmacct, which expire flows after five minutes and check once a minute. Flows wait this long only if hardly any
+ * are exported sooner, so that an attacker cannot delay all detection by leaving connections idle.
  */
 const SLOW_S_MAX = 420;
-/** So few flows are not waited for, and take a later turn. */
+/** The slowest flows, up to this share, do not extend the wait. They are moved to a later second instead. */
 const SHARE_MIN = 0.05;
-/** Fewer say nothing of an exporter. */
+/** Fewer late flows than this are no evidence of a slow exporter. */
 const FLOWS_MIN = 16;
 /** Exporters count in whole seconds, and look through their caches only now and then. */
 const MARGIN_S = 2;
-/** What was told before counts half after so long. */
+/** The weight of past observations halves after this time. */
 const HALF_LIFE_S = 120;
-/** A wait that was needed stays for so long: in a flood of resets, which are told at once, all other flows are few. */
+/** A longer wait is kept for this time. Otherwise a flood of resets, which are exported at once, would shorten it. */
 const KEPT_S = 600;
 
 export type Lateness = {
-  /** A flow has just been told whose last packet was in this second. */
+  /** Records the arrival of a flow whose last packet was in this second. */
   note(second: number): void;
-  /** How long flows wait at this time, s. */
+  /** How long flows wait at this time, in seconds. */
   waitAt(nowS: number): number;
 };
 
 const sumOf = (counts: Float64Array): number => counts.reduce((sum, count) => sum + count, 0);
 
-/** The seconds within which nearly all of these flows were told. */
+/** The delay in seconds within which nearly all of these flows were exported. */
 const coveringOf = (counts: Float64Array): number => {
   const spared = Math.max(FLOWS_MIN, SHARE_MIN * sumOf(counts));
   let later = 0;
@@ -41,9 +41,9 @@ const coveringOf = (counts: Float64Array): number => {
   return 0;
 };
 
-/** `leastS`: the wait of the settings. */
+/** `leastS` is the configured wait, which is the minimum. */
 export const lateness = (leastS: number): Lateness => {
-  /** Flows by the seconds after which they were told. */
+  /** A histogram of export delays in seconds. */
   const counts = new Float64Array(SLOW_S_MAX + 1);
   const soon = counts.subarray(0, MIXED_S_MAX + 1);
   let clockS = 0;

@@ -21,7 +21,7 @@ export const CUT_OFF =
 export const NO_TEMPLATE =
   'records whose template has not arrived are skipped: configure the exporter to send its templates every minute';
 
-/** Of what `recordOf` has refused. */
+/** Explains why `recordOf` rejected a record. */
 export const whyRefused = ({ firstUs, lastUs, protocol }: Said, untilUs: number): string => {
   if (lastUs > untilUs) return ENDS_AHEAD;
   if (!(firstUs > 0 && firstUs <= lastUs)) return ENDS_FIRST;

@@ -16,7 +16,7 @@ import type { FlowRecord } from './record.ts';
 import { recordWriter } from './rows.ts';
 import { tellsOneWay } from './sight.ts';
 
-/** What the kernel keeps while we work, where its own limit allows so much. */
+/** The requested size of the socket's receive buffer. The kernel may cap it. */
 const KERNEL_BYTES = 4 << 20;
 
 const networkOf = (text: string): Cidr => {
@@ -24,12 +24,12 @@ const networkOf = (text: string): Cidr => {
   return address === undefined ? parseCidr(text)! : hostCidr(address);
 };
 
-/** Packets that wait to be read: of 20,000 flows a second those of a minute and a half. */
+/** The limit for undecoded packets. It holds a minute and a half at 20,000 flows a second. */
 const INBOX_BYTES_MAX = 64 << 20;
-/** What a packet takes beside its content. */
+/** The memory overhead of each packet. */
 const PACKET_BYTES = 256;
 
-/** Lines of the log: the first ones of each text, and then every thousandth. */
+/** Logs the first few occurrences of each warning, and then every thousandth. */
 const sayingOf = (report: Reporter) => {
   const counts = new Map<string, number>();
   return (text: string, about: string): void => {
@@ -42,7 +42,7 @@ const sayingOf = (report: Reporter) => {
 
 type Packet = { readonly bytes: Uint8Array; readonly sender: Sender };
 
-/** Outlives a reading: templates come only now and then, and are good for the next one as well. */
+/** The collector outlives a reading, because templates are sent rarely and the next reading needs them too. */
 export type Collector = {
   readonly inbox: Inbox<Packet>;
   readonly waiting: Conversations;
@@ -95,7 +95,7 @@ const SLOW =
 const receiving = (source: ExporterConfig, { inbox, report, now }: Collector) => {
   const allowed = source.from.map(networkOf);
   const say = sayingOf(report);
-  /** Of the packet before: mostly the next one is from there, too. */
+  /** The sender of the previous packet, cached because the next packet usually has the same one. */
   let newest = { text: '', sender: { address: '', port: 0 } };
   const senderOf = (text: string, port: number): Sender | undefined => {
     if (text === newest.text && port === newest.sender.port) return newest.sender;
@@ -121,7 +121,7 @@ const DROPPED =
   'the kernel had no room for packets of exporters, and their flows are lost: this machine is too busy to take them in time';
 const DROPS_EVERY_MS = 1_000;
 
-/** Says what the kernel has dropped; returns how to end that. */
+/** Reports kernel drops periodically. Returns a function that stops the reporting. */
 const heedDrops = (socket: AddressInfo, report: Reporter): (() => void) => {
   const say = sayingOf(report);
   const about = `${socket.address} port ${socket.port}`;
@@ -164,7 +164,7 @@ const open = (source: ExporterConfig, collector: Collector) => {
   return { fault: () => fault, close };
 };
 
-/** The log says when flows wait so many times as long as it has said before. */
+/** A warning is logged each time the wait has grown by this factor. */
 const WAIT_GROWTH_TOLD = 1.25;
 
 /** Never ends. */
@@ -193,7 +193,7 @@ export const exporterReading = (
       tellWait();
       const fault = socket.fault();
       if (fault !== undefined) throw new Error(fault);
-      // What waits to be read may tell the other directions of flows that would leave now.
+      // Undecoded packets may hold the other direction of flows that are due, so time advances only to the oldest such packet.
       if (waiting.take((inbox.oldestMs() ?? now()) * 1e3, batchMax, put) > 0) break;
       await pause(batchDelayMs, closed.signal);
     }
@@ -208,7 +208,7 @@ export const exporterReading = (
       closed.abort();
       socket.close();
     },
-    // Their other directions may not have been exported yet, and without those they would look unanswered.
+    // Waiting flows are dropped. Their other directions may not have been exported yet, so they would look unanswered.
     abandon: () => {
       inbox.empty();
       const flows = waiting.waiting();

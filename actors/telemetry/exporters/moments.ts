@@ -2,19 +2,19 @@
 import type { Clock } from './domain.ts';
 import { N } from './elements.ts';
 
-/** Version 9 and IPFIX say whole seconds; beyond this a clock is wrong, and ours counts. */
+/** NetFlow v9 and IPFIX give whole seconds. Beyond this offset the exporter's clock is wrong, and ours is used. */
 const OFF_MAX_US = 5e6;
 
-/** The difference of two clocks seems to vary by a second that is cut off, and by the time that a packet takes. */
+/** The measured clock offset varies by the truncated fraction of a second, and by the packet's transit time. */
 const OFF_JITTER_US = 2e6;
 
-/** `known` as long as what is measured anew agrees with it so well. */
+/** Keeps `known` as long as the new measurement is within `jitter` of it. */
 const steady = (known: number | undefined, measured: number, jitter: number): number =>
   known !== undefined && Math.abs(measured - known) < jitter ? known : measured;
 
 /**
- * The clock of a packet that came at `nowUs`; its head is complete. It goes on from that of the packet `before`: by whole seconds
- * alone, the flows of two packets would move against each other, and an answer could come before its question.
+ * The clock of a packet that arrived at `nowUs` with a complete header. It continues the previous packet's clock, `before`. With whole
+ * seconds alone, the flows of two packets would shift against each other, and a response could precede its request.
  */
 export const clockOf = (
   view: DataView,
@@ -31,10 +31,10 @@ export const clockOf = (
   return { sentUs, uptimeMs, offUs: Math.abs(off) > OFF_MAX_US ? off : 0 };
 };
 
-/** By our clock, until when a flow can have been that is told with this one. */
+/** The latest time, by our clock, at which a flow in this packet can have ended. */
 export const untilOf = ({ sentUs, offUs }: Clock): number => sentUs + offUs + OFF_MAX_US;
 
-/** What the exporter's uptime was `then`, as a time; uptimes go round after 49 days. */
+/** Converts the exporter's uptime `then` to an absolute time. Uptimes wrap around after 49 days. */
 export const sinceStart = ({ sentUs, uptimeMs = 0 }: Clock, then: number): number =>
   sentUs - ((uptimeMs - then) | 0) * 1e3;
 
@@ -46,7 +46,7 @@ type Times = {
   readonly isTimeUnknown: boolean;
 };
 
-/** One of the ways in which a moment is said, NaN where none of them is. `start`: of the exporter, NaN where that is not known. */
+/** Returns a time from whichever encoding the record uses, or NaN. `start` is the exporter's boot time, or NaN if unknown. */
 const momentOf = (
   absoluteUs: number,
   agoUs: number,
@@ -58,12 +58,12 @@ const momentOf = (
   if (!Number.isNaN(agoUs)) return clock.sentUs - agoUs;
   if (Number.isNaN(uptime)) return Number.NaN;
   if (clock.uptimeMs !== undefined) return sinceStart(clock, uptime);
-  // IPFIX counts from the start in 32 bits as well: the round that is closest to the packet is meant.
+  // IPFIX uptimes also wrap at 32 bits, so choose the period that is closest to the export time.
   const us = start + uptime * 1e3;
   return us + Math.round((clock.sentUs - us) / ROUND_US) * ROUND_US;
 };
 
-/** Times of the first and last packet of a record. Without any, the flow was when it was told. */
+/** The times of a record's first and last packet. A record without times gets its export time. */
 export const timesOf = (numbers: Float64Array, clock: Clock, bootUs: number | undefined): Times => {
   const { sentUs, offUs } = clock;
   const start = Number.isNaN(numbers[N.bootUs]) ? (bootUs ?? Number.NaN) : numbers[N.bootUs]!;
@@ -74,7 +74,7 @@ export const timesOf = (numbers: Float64Array, clock: Clock, bootUs: number | un
   if (!Number.isNaN(first) && !Number.isNaN(last)) {
     return { firstUs: first + offUs, lastUs: last + offUs, isTimeUnknown: false };
   }
-  // How long it took is known even where the start of the exporter is not.
+  // The duration is known even if the exporter's boot time is not.
   const tookMs = lastUptime - firstUptime;
   const lastUs = (Number.isNaN(last) ? sentUs : last) + offUs;
   return { firstUs: lastUs - (tookMs > 0 ? tookMs * 1e3 : 0), lastUs, isTimeUnknown: true };

@@ -29,9 +29,9 @@ import { sinceLast } from './total-counts.ts';
 import { ULOGD, withoutAnswer } from './ulogd.ts';
 import { version5 } from './version5.ts';
 
-/** Counters, and what a person should read; `about` is the domain or the sender. */
+/** Receives the decoder's flows, counters and warnings. `about` names the domain or the sender. */
 export type Told = {
-  /** The addresses of the record are good until the next one. */
+  /** The record's addresses are valid only until the next record. */
   readonly flow: (record: FlowRecord, domain: Domain) => void;
   readonly count: (name: Counter, value: number) => void;
   readonly say: (text: string, about: string) => void;
@@ -42,9 +42,9 @@ export type Counter =
   /** Missing by sequence numbers: packets of v9 and sFlow, records of v5 and IPFIX. */
   | 'exporter_packets_lost'
   | 'exporter_records_lost'
-  /** No flow can be like that. */
+  /** Records with missing or impossible values. */
   | 'exporter_records_malformed'
-  /** Samples of sFlow without a packet of IP that can be read. */
+  /** sFlow samples without a readable IP packet. */
   | 'exporter_samples_skipped'
   /** Sets of records whose template never came. */
   | 'exporter_sets_unread';
@@ -63,10 +63,10 @@ type Message = {
 const said = (value: number | undefined): number | undefined =>
   value === undefined || Number.isNaN(value) ? undefined : value;
 
-/** undefined where packets or bytes were not said. */
+/** Returns undefined if the packet or byte count is missing. */
 const wayOf = (packets: number, bytes: number, flags: number): Way | undefined => {
   if (Number.isNaN(packets) || Number.isNaN(bytes)) return undefined;
-  // The ninth bit, and what stands before it in two bytes, is nothing of ours.
+  // Only the low eight bits of the two-byte flags field are used.
   return { packets, bytes, flags: Number.isNaN(flags) ? undefined : flags & 0xff };
 };
 
@@ -81,14 +81,14 @@ const leaveOut = (why: string, domain: Domain, told: Told): void => {
   told.say(why, domain.name);
 };
 
-/** Undefined where no flow can be like that, which is counted and said. */
+/** Validates a flow. An impossible flow is counted and logged, and gives undefined. */
 const checked = (flow: Said, clock: Clock, domain: Domain, told: Told): FlowRecord | undefined => {
   const record = recordOf(flow, untilOf(clock));
   if (record === undefined) leaveOut(whyRefused(flow, untilOf(clock)), domain, told);
   return record;
 };
 
-/** The first of two numbers that was said. */
+/** Returns the first number, or the second if the first is missing. */
 const either = (one: number, other: number): number => (Number.isNaN(one) ? other : one);
 
 const turned = (addresses: Uint8Array): Uint8Array =>
@@ -96,7 +96,7 @@ const turned = (addresses: Uint8Array): Uint8Array =>
 
 const EMPTY_RUN = 100;
 
-/** Single records without packets are usual. An exporter that sends nothing else does not count at all. */
+/** Occasional records with zero packets are normal. An exporter that sends nothing else has accounting turned off. */
 const noteCount = (packets: number, { domain, cells, told }: Message): void => {
   if (domain.empty === undefined || isMereEvent(cells)) return;
   domain.empty = packets > 0 ? undefined : domain.empty + 1;
@@ -104,8 +104,8 @@ const noteCount = (packets: number, { domain, cells, told }: Message): void => {
 };
 
 /**
- * Tells the flow in the cells. Records without packets are of connections that have just begun, and are told again. Some exporters sort
- * the ends: then all of it may have gone backward.
+ * Emits the flow in the cells. Records with zero packets are skipped: they describe new connections, which are exported again later.
+ * Some exporters sort the endpoints, so all traffic may be in the reverse direction.
  */
 const flowFrom = (message: Message, { isOfUlogd }: Template): void => {
   const { domains, domain, clock, cells, told } = message;
@@ -154,7 +154,7 @@ const flowFrom = (message: Message, { isOfUlogd }: Template): void => {
     isTotal && whole !== undefined && !Number.isNaN(began)
       ? sinceLast(domains.totals, `${domain.name} ${began}`, whole)
       : whole;
-  // Open vSwitch is known by its way to say times. Equal counts of other exporters are a flood of equal flows.
+  // Open vSwitch is recognised by its relative times. From other exporters, equal counts mean a flood of identical flows.
   const mayBeScaled = !Number.isNaN(numbers[N.firstAgoUs]);
   if (record === undefined) return;
   if (isOfUlogd && !domain.isOfUlogd) told.say(ULOGD, domain.name);
@@ -164,12 +164,12 @@ const flowFrom = (message: Message, { isOfUlogd }: Template): void => {
 };
 
 const TCP = 6;
-/** No network has so many flows of TCP in a row without any flag. */
+/** No real network has this many consecutive TCP flows without any flag. */
 const FLAGLESS_RUN = 1_000;
 const FLAGLESS =
   'an exporter sends no TCP flags, so they are inferred from packet sizes: configure it to send them (tcpControlBits) if it can';
 
-/** Tells a flow, and of each domain that it samples, or leaves out the flags. */
+/** Emits a flow, and warns if its domain samples packets or omits TCP flags. */
 const tell = (record: FlowRecord, domain: Domain, told: Told): void => {
   if (record.protocol === TCP) {
     domain.flagless = record.forward.flags ? 0 : domain.flagless + 1;
@@ -183,7 +183,7 @@ const tell = (record: FlowRecord, domain: Domain, told: Told): void => {
   told.flow(record, domain);
 };
 
-/** Reads the records of a set; how many there were. */
+/** Reads the records of a set, and returns their number. */
 const readSet = (
   message: Message,
   template: Template,
@@ -209,7 +209,7 @@ const readSet = (
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
-/** Records that waited for this template; their packets were counted when they came. */
+/** Reads the records that waited for this template. Their packets were already counted on arrival. */
 const readWaiting = (message: Message, id: number): void => {
   const template = message.domain.templates.byId.get(id);
   if (template === undefined) return;
@@ -218,7 +218,7 @@ const readWaiting = (message: Message, id: number): void => {
   }
 };
 
-/** Reads all sets; the number of records among them, undefined where some could not be read, false where malformed. */
+/** Reads all sets. Returns the number of records, undefined if a template was missing, or false if the packet is malformed. */
 const readSets = (
   message: Message,
   packet: Uint8Array,
@@ -256,7 +256,7 @@ const readSets = (
   return isSound && records;
 };
 
-/** Uptime that goes back by more than packets overtake each other is a new start: its templates are others. */
+/** If the uptime goes back further than reordering can explain, the exporter has restarted and its templates are obsolete. */
 const BACK_MS = 10_000;
 
 const noteStart = (domains: Domains, domain: Domain, uptimeMs: number, told: Told): void => {
@@ -295,7 +295,7 @@ type Version = keyof typeof PROTOCOLS;
 
 const isVersion = (version: number): version is Version => version in PROTOCOLS;
 
-/** What every packet needs; `fault` says why one is malformed. */
+/** The decoder state that all packets share. */
 type Reading = {
   readonly domains: Domains;
   readonly cells: Cells;
@@ -304,7 +304,7 @@ type Reading = {
 };
 type Fault = string | undefined;
 
-/** The flows of a packet whose head is complete, of any version but sFlow. */
+/** Reads the flows of a NetFlow or IPFIX packet whose header is complete. */
 const readFlows = (
   { domains, cells, told }: Reading,
   packet: Uint8Array,

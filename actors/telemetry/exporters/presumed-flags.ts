@@ -14,7 +14,7 @@ const { syn: SYN, ack: ACK, psh: PSH, rst: RST } = TCP_FLAG;
 export const hasNoFlags = ({ protocol, forward, backward }: FlowRecord): boolean =>
   protocol === TCP && !forward.flags && !backward?.flags;
 
-/** One direction, with the bytes behind the headers of IP. */
+/** The counts of one direction, without the bytes of IP headers. */
 type Sizes = { readonly packets: number; readonly bytes: number };
 
 const sizesOf = ({ addresses }: FlowRecord, { packets, bytes }: Way = NOTHING_SENT): Sizes => ({
@@ -24,11 +24,11 @@ const sizesOf = ({ addresses }: FlowRecord, { packets, bytes }: Way = NOTHING_SE
 
 const areAll = ({ packets, bytes }: Sizes, each: number): boolean => bytes === packets * each;
 
-/** Headers alone, and all alike: they may be one SYN, sent again. */
+/** Whether the sizes fit identical packets without payload, such as a retransmitted SYN. */
 const isRepeated = ({ packets, bytes }: Sizes): boolean =>
   bytes <= packets * TCP_HEADER_BYTES.offering && bytes % (4 * packets) === 0;
 
-/** Headers do not add up to that: each is a multiple of 4 bytes, and behind the first all have timestamps or none, but for a reset. */
+/** Detects payload. Headers are multiples of 4 bytes, and after the SYN either all or none have timestamps, except for a reset. */
 const hasWords = ({ packets, bytes }: Sizes): boolean => {
   const { least, usual, offering } = TCP_HEADER_BYTES;
   if (bytes % 4 !== 0 || bytes > (packets - 1) * usual + offering) return true;
@@ -41,8 +41,8 @@ const isRefused = (asked: Sizes, answer: Sizes): boolean =>
   (answer.packets === asked.packets || !areAll(asked, TCP_HEADER_BYTES.least));
 
 /**
- * Whether `answer` is a reset of `asked`; both are one direction. A server that answers a forged SYN without options looks the same
- * with the ends changed, so whoever asks must be at the port of a client.
+ * Whether `answer` is a reset of `asked`; each record has one direction. A server that answers a forged SYN without options looks the
+ * same with the endpoints swapped, so `asked` must come from a client port.
  */
 export const isRefusal = (asked: FlowRecord, answer: FlowRecord): boolean =>
   asked.sourcePort >= CLIENT_PORT_FROM &&
@@ -50,35 +50,35 @@ export const isRefusal = (asked: FlowRecord, answer: FlowRecord): boolean =>
 
 type Flags = readonly [forward: number, backward: number];
 
-/** Of a conversation that goes on. */
+/** The flags of a conversation that is already established. */
 const flagsOfRest = (there: Sizes, back: Sizes): Flags => [
   hasWords(there) ? ACK | PSH : ACK,
   hasWords(back) ? ACK | PSH : ACK,
 ];
 
-/** A handshake, and one segment more of the client. */
+/** The client's two handshake packets, and one more segment. */
 const BEGINNING_PACKETS = 3;
 
 const flagsOfUnanswered = ({ sourcePort, destinationPort }: FlowRecord, there: Sizes): number => {
   const [rest] = flagsOfRest(there, NOTHING_SENT);
-  // Nobody says so much without an answer: this is one half of a connection.
+  // A host does not send this much without a response, so this is one half of an established connection.
   if (there.packets >= BEGINNING_PACKETS && hasWords(there) && !isRepeated(there))
     return SYN | rest;
   // Servers reset clients that are idle, and repeat their last segment to those that are gone.
   if (sourcePort < CLIENT_PORT_FROM && destinationPort >= CLIENT_PORT_FROM) return rest;
-  // So many segments that are all alike acknowledge a download, unless they have the options of a SYN.
+  // Many identical segments are the acknowledgements of a download, unless they have the options of a SYN.
   const isPlain = areAll(there, TCP_HEADER_BYTES.least) || areAll(there, TCP_HEADER_BYTES.usual);
   if (isPlain && there.packets > SEGMENT_REPEATS_MAX) return rest;
   if (isRepeated(there)) return SYN;
   return there.packets > BEGINNING_PACKETS ? SYN | rest : rest;
 };
 
-/** Of a conversation that was not told before. It may have begun before the node did. */
+/** The flags of a conversation that has not been exported before. It may have begun before this node started. */
 const flagsOfNew = (record: FlowRecord, there: Sizes, back: Sizes): Flags => {
   if (back.packets === 0) return [flagsOfUnanswered(record, there), 0];
   if (isRefused(there, back)) return [SYN, RST | ACK];
   const rest = flagsOfRest(there, back);
-  // Two that ask each other whether they are still there send the same, and a SYN has other options than the segments behind it.
+  // Equal sizes in both directions are keepalives, because a SYN has different options from later segments.
   if (areAll(there, TCP_HEADER_BYTES.usual) && areAll(back, TCP_HEADER_BYTES.usual)) return rest;
   const isAsking =
     isRepeated(there) && (there.packets === 1 || !areAll(there, TCP_HEADER_BYTES.least));
@@ -88,10 +88,10 @@ const flagsOfNew = (record: FlowRecord, there: Sizes, back: Sizes): Flags => {
   return [SYN | rest[0], SYN | rest[1]];
 };
 
-/** Connections that are remembered, 4 MiB; the one that shares its place with a newer one is forgotten. */
+/** The table of known connections takes 4 MiB. On a collision, the older connection is forgotten. */
 const KNOWN_BITS = 20;
 
-/** The same for both directions. It has no seed, so that the same flows are judged alike each time. */
+/** A hash that is the same for both directions. It has no seed, so that results are reproducible. */
 const nameOf = ({ addresses, sourcePort, destinationPort }: FlowRecord): number => {
   let [one, other] = [sourcePort, destinationPort];
   for (let i = 0; i < 16; i += 1) {
@@ -101,20 +101,20 @@ const nameOf = ({ addresses, sourcePort, destinationPort }: FlowRecord): number 
   return Math.imul(one + other, 0x85ebca6b) | 1;
 };
 
-/** A server that was asked sends nothing but its SYN until the client has acknowledged that. So where it sent more, flags are missing. */
+/** A server sends only its SYN until the client acknowledges it. If it sent more, the client's later flags are missing. */
 const lacksLaterFlags = (record: FlowRecord): boolean => {
   if (!asks(record) || record.forward.packets < 2) return false;
   const { packets, bytes } = sizesOf(record, record.backward);
   return ((record.backward?.flags ?? 0) & SYN) !== 0 && bytes > packets * TCP_HEADER_BYTES.most;
 };
 
-/** What the flow shows of its exporter; undefined where it could be of any. */
+/** Infers from a flow which flags its exporter sends; undefined if the flow is inconclusive. */
 const habitOf = (record: FlowRecord): Sight['flags'] => {
   if (!hasNoFlags(record)) {
     if (lacksLaterFlags(record)) return 'first';
     return has(record, SYN) && has(record, ACK) && has(record, PSH) ? 'all' : undefined;
   }
-  // Some scanners send no flag at all, but nobody answers or talks like that.
+  // Some scanners send packets without flags, but real responses and data always have flags.
   const { forward, backward } = record;
   const isTalk = forward.packets > BEGINNING_PACKETS && hasWords(sizesOf(record, forward));
   return isTalk || (backward?.packets ?? 0) > 0 ? 'none' : undefined;
@@ -131,24 +131,24 @@ const withFlags = (record: FlowRecord, [there, back]: Flags): FlowRecord => {
   };
 };
 
-/** Adds those of later packets. */
+/** Adds the inferred flags of the packets after the first. */
 const withLaterFlags = (record: FlowRecord): FlowRecord => {
   const { forward, backward } = record;
   const isAccepted = asks(record) && ((backward?.flags ?? 0) & SYN) !== 0;
   if (!isAccepted || forward.packets === 1) return record;
   const [there, back] = [sizesOf(record, forward), sizesOf(record, backward)];
   const [flags, backFlags] = flagsOfNew(record, there, back);
-  // Its SYN shows that the server has not refused.
+  // The server's SYN shows that it did not refuse the connection.
   return withFlags(record, [flags, backFlags & ~RST]);
 };
 
-/** Gives each flow its flags where its exporter tells none or only the first ones, and leaves all others as they are. */
+/** Infers the flags of flows whose exporter sends none, or only those of the first packet. Other flows are unchanged. */
 export const flagPresumer = (): ((record: FlowRecord, sight: Sight) => FlowRecord) => {
   let known: Int32Array | undefined;
   return (record, sight) => {
     const { protocol, sampling, forward, backward } = record;
     if (protocol !== TCP || sampling > 1) return record;
-    // Later fragments have neither ports nor flags, whoever tells of them.
+    // Later fragments have neither ports nor flags, regardless of the exporter.
     if (record.sourcePort === 0 && record.destinationPort === 0) {
       return { ...record, forward: { ...forward, flags: forward.flags ?? 0 } };
     }

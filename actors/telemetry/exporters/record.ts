@@ -1,27 +1,27 @@
 /** A flow record, independent of the export protocol. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 
-/** What went one way. */
+/** The traffic in one direction. */
 export type Way = {
   readonly packets: number;
   /** IP headers included. */
   readonly bytes: number;
   /** All TCP flags that were seen, bits of TCP_FLAG; undefined where the exporter does not say. */
   readonly flags: number | undefined;
-  /** Without any headers; where the source does not say, it is derived from the bytes. */
+  /** Bytes without any headers. If the source does not report them, they are derived from `bytes`. */
   readonly payloadBytes?: number;
 };
 
 export const NOTHING_SENT: Way = { packets: 0, bytes: 0, flags: 0 };
 
-/** A question to a name server (DNS), as FLOW has it. */
+/** A DNS query, in the form that FLOW stores. */
 export type Question = {
   readonly domainHead: number;
   readonly domainTail: number;
   readonly nameHash: number;
   readonly nameBytes: number;
   readonly isUnusual: boolean;
-  /** An answer has said that there is no such name. The log of a resolver may tell that lines later, or never. */
+  /** The response was NXDOMAIN. A resolver's log may report that several lines later, or never. */
   isLost: boolean;
 };
 
@@ -46,42 +46,42 @@ export type FlowRecord = {
   /** Time of the first and last packet, whole microseconds since 1970. */
   readonly firstUs: number;
   readonly lastUs: number;
-  /** The exporter does not say when: both are when it told. */
+  /** The exporter did not give both times, so they are estimated, by default from the export time. */
   readonly isTimeUnknown: boolean;
   /**
-   * One packet of so many was looked at. What is counted is those: a single one that was met by chance stands for a thousand
-   * only on average, and would be a flood.
+   * The sampling rate: one packet in this many was sampled. Counts are not scaled up, because one sampled packet represents a thousand
+   * only on average, and scaling would make it look like a flood.
    */
   readonly sampling: number;
-  /** One packet of a flow, and more of them may come. */
+  /** The record is one sampled packet of a flow, and more samples may follow. */
   readonly isSample?: boolean;
-  /** The flags of which the source tells whether they were seen, bits of TCP_FLAG; without it all of them. */
+  /** The TCP_FLAG bits that the source is able to report; all of them by default. */
   readonly flagsTold?: number | undefined;
-  /** Its exporter tells none: they follow from the sizes of its packets. */
+  /** The flags were inferred from packet sizes, because the exporter does not send them. */
   readonly areFlagsPresumed?: boolean | undefined;
   readonly forward: Way;
-  /** Where one record tells of both directions (RFC 5103). */
+  /** Present if the record covers both directions (RFC 5103). */
   readonly backward?: Way | undefined;
-  /** A log tells it, when it is over. */
+  /** The flow comes from a log, which records it after it has ended. */
   readonly isLogged?: boolean | undefined;
-  /** Its exporter has told it minutes after its last packet. */
+  /** The flow was exported minutes after its last packet. */
   readonly isToldLate?: boolean | undefined;
-  /** That log has recognised SSH in it, at whatever port. */
+  /** The log identified the flow as SSH, on any port. */
   readonly isShell?: boolean | undefined;
-  /** Of a log of names: packets and bytes are then what it takes at least to ask and to answer. */
+  /** Set for entries of a DNS log. The packet and byte counts are then the minimum for a query and its response. */
   readonly question?: Question | undefined;
-  /** The same of a log of web requests or logins. */
+  /** Set for logged web requests and logins, whose counts are also minimums. */
   readonly exchange?: Exchange | undefined;
 };
 
-/** It tells of something that was said in a flow, and not of the flow. */
+/** Whether the record describes one message within a flow, and not the whole flow. */
 export const isExcerpt = ({ question, exchange }: FlowRecord): boolean =>
   question !== undefined || exchange !== undefined;
 
 export const has = ({ forward }: FlowRecord, flag: number): boolean =>
   ((forward.flags ?? 0) & flag) !== 0;
 
-/** It asked for a connection; an answer to that has an ACK as well. */
+/** Whether the source requested a connection with a SYN. A response to a SYN has an ACK as well. */
 export const asks = (record: FlowRecord): boolean =>
   has(record, TCP_FLAG.syn) && !has(record, TCP_FLAG.ack);
 
@@ -90,11 +90,11 @@ export const ADDRESSES_BYTES = 32;
 const ICMP: ReadonlySet<number> = new Set([1, 58]);
 const PACKETS_MAX = 0xffff_ffff;
 
-/** It says that a packet could not be delivered (RFC 792, RFC 4443). */
+/** Whether the flow is an ICMP error about an undeliverable packet (RFC 792, RFC 4443). */
 export const isControlReport = ({ protocol, icmpType }: FlowRecord): boolean =>
   protocol === 1 ? icmpType === 3 || icmpType === 11 : protocol === 58 && icmpType < 128;
 
-/** What a record says, NaN or undefined where it does not. */
+/** The unvalidated values of a record. Missing values are NaN or undefined. */
 export type Said = {
   readonly addresses: Uint8Array;
   readonly sourcePort: number;
@@ -106,7 +106,7 @@ export type Said = {
   readonly lastUs: number;
   readonly isTimeUnknown: boolean;
   readonly sampling: number;
-  /** One packet of a flow, and more of them may come. */
+  /** The record is one sampled packet of a flow, and more samples may follow. */
   readonly isSample?: boolean;
   readonly flagsTold?: number;
   readonly areFlagsPresumed?: boolean | undefined;
@@ -124,8 +124,8 @@ const isPossible = ({ packets, bytes }: Way): boolean =>
 const isWithin = (value: number, max: number): boolean => !(value > max);
 
 /**
- * The record of what was said, with the same addresses in memory; undefined where no flow can be like that. It cannot have ended
- * after `untilUs`, when it was told.
+ * Validates the values and builds a record that shares their address memory. Returns undefined for an impossible flow, such as one
+ * that ends after its export time, `untilUs`.
  */
 export const recordOf = (said: Said, untilUs: number): FlowRecord | undefined => {
   const { firstUs, lastUs, protocol, sourcePort, destinationPort, forward, backward } = said;

@@ -1,6 +1,6 @@
 /**
- * Flow records as rows of the shape that tables of flows have. An exporter measures less than CICFlowMeter: what it cannot
- * say is NaN in the vector, and the row is marked, so that engines that need it abstain.
+ * Converts flow records to the rows of a flow table. An exporter measures less than CICFlowMeter. Missing features are NaN in the
+ * vector, and the row is marked so that engines that need them abstain.
  */
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
@@ -32,15 +32,15 @@ type Sizes = { readonly header: number; readonly payload: number };
 const UNKNOWN: Sizes = { header: Number.NaN, payload: Number.NaN };
 
 /**
- * How the bytes behind the IP headers divide. Headers of TCP have 20 bytes, 32 with timestamps, and up to 60 at a SYN. Who
- * writes data marks its end with PSH (RFC 9293, 3.9.1.2): without it, what headers can explain is headers. What they might
- * just explain stays open.
+ * Splits the bytes after the IP headers into transport headers and payload. TCP headers have 20 bytes, 32 with timestamps, and up to
+ * 60 in a SYN. Senders mark the end of data with PSH (RFC 9293, 3.9.1.2), so without PSH, bytes that usual headers can explain count
+ * as headers. If only unusually large headers could explain them, the split is unknown.
  */
 const sizesOf = (way: Way, protocol: number, eachIpHeader: number): Sizes => {
   const { packets, bytes, flags } = way;
   const rest = bytes - packets * eachIpHeader;
   if (rest < 0) return UNKNOWN;
-  // More than there is was counted by sequence numbers, of packets that nobody saw.
+  // A payload above the total was derived from sequence numbers, and includes packets that were not seen.
   const said = way.payloadBytes;
   if (said !== undefined && said <= rest) return { header: rest - said, payload: said };
   if (protocol === UDP) {
@@ -70,14 +70,14 @@ const FLAGS = [
   { feature: F.cwe_flag_count, flag: TCP_FLAG.cwr },
 ] as const;
 
-/** Of all packets of a direction together it is told whether one had a flag: so it counts once for each direction, at least. */
+/** Exporters report only whether any packet of a direction had a flag, so it counts once per direction, as a lower bound. */
 const putFlags = (vectors: Float32Array, o: number, record: FlowRecord): void => {
   const { protocol, sampling, forward, backward, flagsTold = 0xff } = record;
   if (protocol !== TCP) {
     for (let k = 0; k < FLAGS.length; k += 1) vectors[o + FLAGS[k]!.feature] = 0;
     return;
   }
-  // Of a sample nobody knows what the other packets had.
+  // With sampling, the flags of the other packets are unknown.
   if (sampling > 1 || forward.flags === undefined) return;
   const back = backward?.flags ?? 0;
   for (const { feature, flag } of FLAGS) {
@@ -181,7 +181,7 @@ const putColumns = (
   const { set, size, offset } = FLOW;
   const { addresses, forward, backward } = record;
   const o = row * FEATURE_COUNT;
-  // The destination stands right behind the source.
+  // The destination directly follows the source.
   columns.set(addresses, row * size + offset.source);
   set.firstUs(view, row, record.firstUs);
   set.lastUs(view, row, record.lastUs);
@@ -207,13 +207,13 @@ const putColumns = (
 };
 
 export type RecordWriter = {
-  /** Writes the next row. `number`: of the record, counted since the source was opened. */
+  /** Writes the next row. `number` is the record's position, counted since the source was opened. */
   put(record: FlowRecord, number: number): void;
-  /** What was put since the last time. */
+  /** Returns the rows that were written since the last call. */
   take(): RowBatch;
 };
 
-/** Rows are written into the same memory again and again, and leave it as copies of their own size. */
+/** Rows are written into a reused buffer, and each batch is returned as a copy of the exact size. */
 export const recordWriter = (countMax: number): RecordWriter => {
   const vectors = new Float32Array(countMax * FEATURE_COUNT).fill(Number.NaN);
   const columns = new Uint8Array(countMax * FLOW.size);
@@ -241,7 +241,7 @@ export const recordWriter = (countMax: number): RecordWriter => {
   };
 };
 
-/** `number`: of the first of them, counted since the source was opened. */
+/** `number` is the position of the first record, counted since the source was opened. */
 export const rowsOf = (records: readonly FlowRecord[], number: number): RowBatch => {
   const writer = recordWriter(records.length);
   for (const [index, record] of records.entries()) writer.put(record, number + index);

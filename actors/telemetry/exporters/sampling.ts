@@ -4,7 +4,7 @@ import { N } from './elements.ts';
 const ifPossible = (every: number): number | undefined =>
   every >= 1 && Number.isFinite(every) ? every : undefined;
 
-/** Undefined where it does not say. A template may have the fields of several ways, those that are not used being 0. */
+/** Returns undefined if the record gives no rate. A template may have the fields of several methods, with the unused ones at 0. */
 export const samplingIn = (numbers: Float64Array): number | undefined => {
   const interval = numbers[N.samplingInterval]!;
   return (

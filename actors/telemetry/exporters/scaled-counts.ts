@@ -5,14 +5,14 @@
 import type { FlowRecord, Way } from './record.ts';
 
 export type Scale = {
-  /** The greatest one of all counts so far; 0 before the first. */
+  /** The greatest common divisor of all packet counts so far; 0 before the first. */
   divisor: number;
-  /** A record has had several packets in no time at all, so the divisor is no accident. */
+  /** A record had several packets but zero duration, which shows that the divisor is no coincidence. */
   isShown: boolean;
 };
 export const newScale = (): Scale => ({ divisor: 0, isShown: false });
 
-/** Flows of two or four packets often follow each other, and so small a factor makes no flood. */
+/** Runs of flows with two or four packets are common, and such a small factor cannot fake a flood. */
 const DIVISOR_MIN = 8;
 
 const divisorOf = (one: number, other: number): number =>
@@ -24,7 +24,7 @@ const divided = (way: Way, by: number): Way => ({
   bytes: Math.round(way.bytes / by),
 });
 
-/** The record with what its exporter has really seen. One count without the divisor shows for good that nothing is multiplied. */
+/** Restores the counts that the exporter really saw. One count that does not share the divisor turns this off permanently. */
 export const unscaled = (scale: Scale, record: FlowRecord): FlowRecord => {
   if (scale.divisor === 1 || record.sampling > 1) return record;
   const { forward, backward, firstUs, lastUs } = record;

@@ -1,29 +1,29 @@
 /** Counts lost packets or records, by the sequence numbers of one observation domain. */
 
-/** So many are missing among the numbers from `from` up to, but without, `to`. */
+/** `missing` counts the missing sequence numbers from `from` (inclusive) to `to` (exclusive). */
 type Gap = { readonly from: number; readonly to: number; missing: number; readonly atUs: number };
 
 export type Sequence = {
-  /** Number and count of the last packet; undefined where the next one proves nothing. */
+  /** The sequence number and count of the last packet; undefined if the next packet cannot be checked against it. */
   last: { readonly number: number; readonly count: number } | undefined;
-  /** Numbers include the records of their own packet, as those of softflowd do, against RFC 7011. */
+  /** Whether sequence numbers include the records of their own packet, as softflowd's do, contrary to RFC 7011. */
   isInclusive: boolean;
-  /** Those that are still waited for, the oldest first. */
+  /** Gaps that may still be filled, oldest first. */
   readonly gaps: Gap[];
 };
 export const newSequence = (): Sequence => ({ last: undefined, isInclusive: false, gaps: [] });
 
-/** Further away than this it is no loss: the exporter began anew, or was silenced. */
+/** A larger jump does not count as loss: the exporter has restarted or was cut off. */
 const JUMP_MAX = 1_000_000;
-/** What another packet overtook is not far behind. */
+/** A reordered packet is at most this far behind. */
 const OVERTAKEN_MAX = 64;
-/** A missing packet is waited for so long, and in so many gaps at once. */
+/** How long a missing packet is waited for, and how many gaps are tracked at once. */
 const OVERTAKEN_US = 1e6;
 const GAPS_MAX = 16;
 
 /**
- * How many are missing before the packet `number` with so many of them; `restarted` where it is far behind. `count`
- * undefined: not known.
+ * Returns how many packets or records are missing before sequence number `number`, or `restarted` if that number is far behind.
+ * `count` is how many this packet accounts for, or undefined if that is unknown.
  */
 export const follow = (
   sequence: Sequence,
@@ -36,7 +36,7 @@ export const follow = (
     sequence.last = next;
     return 0;
   }
-  // Numbers go round at 2^32.
+  // Sequence numbers wrap around at 2^32.
   const step = (number - last.number) | 0;
   if (step === last.count) sequence.isInclusive = false;
   else if (step === count) sequence.isInclusive = true;
@@ -45,7 +45,7 @@ export const follow = (
   if (step <= 0 && step >= -OVERTAKEN_MAX && step !== last.count) return 0;
   sequence.last = next;
   if (step < 0) return 'restarted';
-  // A step may be short: softflowd does not count its records of options.
+  // The step may be too small, because softflowd does not count its options records.
   return ahead > JUMP_MAX ? 0 : Math.max(0, ahead);
 };
 
@@ -56,7 +56,7 @@ const fillsGap = ({ gaps }: Sequence, number: number, count: number): boolean =>
   return gap !== undefined;
 };
 
-/** As `follow`, but what is missing may still come: the packet that came at `nowUs` has overtaken it, perhaps. */
+/** Like `follow`, but records a gap instead of a loss, because the missing packets may only have been reordered. */
 export const noteNumber = (
   sequence: Sequence,
   number: number,
@@ -73,7 +73,7 @@ export const noteNumber = (
   return undefined;
 };
 
-/** How many are given up by now. */
+/** Removes the expired gaps, and returns how many packets or records were still missing in them. */
 export const takeLost = ({ gaps }: Sequence, nowUs: number): number => {
   let lost = 0;
   for (let gap = gaps[0]; gap !== undefined; gap = gaps[0]) {

@@ -30,7 +30,7 @@ export const datagramOf = (view: DataView): Datagram | undefined => {
   return { agent, sequence: view.getUint32(at + 4, false), at: at + 16 };
 };
 
-/** Formats of samples by their number, and where their sampling rate and their records stand. */
+/** For each sample format, the offsets of the sampling rate and of the records. */
 const SAMPLES: { readonly [format: number]: { readonly rate: number; readonly records: number } } =
   {
     1: { rate: 8, records: 32 },
@@ -38,14 +38,14 @@ const SAMPLES: { readonly [format: number]: { readonly rate: number; readonly re
   };
 const RECORD = { frame: 1, ip4: 3, ip6: 4 } as const;
 const LINK = { ethernet: 1, ip: 101 } as const;
-/** What a frame is, by sFlow's own numbers. */
+/** Maps sFlow's header protocols to link types. */
 const LINKS: { readonly [protocol: number]: number } = {
   1: LINK.ethernet,
   11: LINK.ip,
   12: LINK.ip,
 };
 
-/** Each with its length, up to `end`; false where one is longer than what there is. */
+/** Visits each length-prefixed block up to `end`. Returns false if a block overruns `end` or `see` rejects it. */
 const eachBlock = (
   view: DataView,
   from: number,
@@ -124,18 +124,18 @@ export type SampleReader = (
   view: DataView,
   from: number,
   nowUs: number,
-  /** Undefined for a sample that shows no packet of IP, or too little of it. */
+  /** The record is undefined if the sample has no IP packet, or too little of one. */
   tell: (record: FlowRecord | undefined) => void,
 ) => boolean;
 
-/** Tells the packets of a datagram; false where it is malformed, those before the fault being told. Counters are passed over. */
+/** Emits a datagram's packet samples, and skips counters. If it is malformed, returns false after emitting the earlier samples. */
 export const sampleReader = (): SampleReader => {
   const frame = newFrame();
   const tunnels = newTunnels(trustIn([]));
-  /** Of the newest sample. */
+  /** The PACKET record of the latest sample. */
   const packet = new Uint8Array(PACKET.size);
   const fields = recordsOf(packet);
-  // Both stand side by side.
+  // The source and destination addresses are adjacent.
   const from = PACKET.offset.source;
   const addresses = packet.subarray(from, from + ADDRESSES_BYTES);
   const fromFrame = (view: DataView, at: number, end: number, way: Way): FlowRecord | undefined => {

@@ -6,12 +6,12 @@ import { type FlowRecord, has, NOTHING_SENT } from './record.ts';
 
 const TCP = 6;
 
-/** As many connections tell whether an exporter sees both directions, and a twentieth may be lost or take another way. */
+/** This many connections show whether an exporter sees both directions. A twentieth may be lost or routed another way. */
 const SIGHT_MIN = 32;
 const SIGHT_MAX = 1_024;
 const BOTH_SHARE_MIN = 0.95;
 
-/** Its sender has had an answer, whether or not that was told: he acknowledges something, and does not just repeat one segment. */
+/** Whether the sender must have had a response, exported or not: it acknowledges data and does not just repeat one segment. */
 const wasAnswered = (record: FlowRecord): boolean => {
   const { flags, packets } = record.forward;
   if (record.protocol !== TCP) return false;
@@ -20,7 +20,7 @@ const wasAnswered = (record: FlowRecord): boolean => {
   return has(record, TCP_FLAG.ack) && (hasSpoken || packets > SEGMENT_REPEATS_MAX);
 };
 
-/** Who has sent a SYN and gone on got an answer between, so the router must have seen one if it sees answers at all. */
+/** A host that continued after its SYN got a response, which the router must have seen if it sees responses at all. */
 export const learnSight = (sight: Sight, record: FlowRecord): void => {
   if (record.sampling > 1 || !has(record, TCP_FLAG.syn) || !wasAnswered(record)) return;
   if (record.backward === undefined) sight.one += 1;
@@ -33,11 +33,11 @@ export const learnSight = (sight: Sight, record: FlowRecord): void => {
 const seesBoth = ({ both, one }: Sight): boolean =>
   both + one >= SIGHT_MIN && both >= BOTH_SHARE_MIN * (both + one);
 
-/** It has told so many connections that no accident of its start is the cause. */
+/** Whether the exporter has reported too many one-way connections for its startup to be the cause. */
 export const tellsOneWay = (sight: Sight): boolean =>
   sight.one >= SIGHT_MAX / 4 && !seesBoth(sight);
 
-/** A flow without the other direction had no answer, if its exporter tells answers; else that is not known. */
+/** Marks a one-way flow as unanswered if its exporter sees both directions. Otherwise the other direction stays unknown. */
 export const finished = (record: FlowRecord, sight: Sight): FlowRecord => {
   if (record.backward !== undefined || record.sampling > 1) return record;
   return wasAnswered(record) || !seesBoth(sight) ? record : { ...record, backward: NOTHING_SENT };

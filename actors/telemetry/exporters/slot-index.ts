@@ -1,16 +1,16 @@
 /**
- * Finds slots by a hash, with open addressing and linear probing (Knuth, The Art of Computer Programming 3, 6.4). Hashes stand
- * beside their slots, so that a search reads one line of the processor's cache, and no record but the right one.
+ * Finds slots by hash, with open addressing and linear probing (Knuth, The Art of Computer Programming 3, 6.4). Hashes are stored next
+ * to their slots, so a search reads one cache line and only the matching record.
  */
 
-/** Instead of a slot. */
+/** Returned when no slot matches. */
 export const NONE = -1;
 
 export type SlotIndex<K> = {
   /** The slot of this hash that holds `key`, or NONE. */
   find(hash: number, key: K): number;
   add(hash: number, slot: number): void;
-  /** The slot has been added with this hash. */
+  /** The slot must have been added with this hash. */
   remove(hash: number, slot: number): void;
 };
 
@@ -45,7 +45,7 @@ export const slotIndex = <K>(
       for (; words[gap + 1] !== slot + 1; gap = after(gap)) {
         if (words[gap + 1] === 0) throw new Error(`slot ${slot} is not in the index`);
       }
-      // Entries that are only found by way of this one move up.
+      // Shift back the entries whose probe sequence passes through the gap.
       for (let at = after(gap); words[at + 1] !== 0; at = after(at)) {
         if (((at - homeOf(words[at]!)) & mask) < ((at - gap) & mask)) continue;
         words[gap] = words[at]!;

@@ -1,21 +1,21 @@
-/** Templates of one observation domain: which fields its records have. Whatever a sender announces, they stay bounded. */
+/** The templates of one observation domain, which define the fields of its records. Their number and size are bounded. */
 import { type Cells, clearCells, elementOf, type Put } from './elements.ts';
 import { isOfUlogd } from './ulogd.ts';
 
 type Field = { readonly put: Put | undefined; readonly length: number };
 export type Template = {
   readonly fields: readonly Field[];
-  /** Shortest record; what is left of a set below it is padding. */
+  /** The size of the shortest record. A shorter remainder of a set is padding. */
   readonly bytesMin: number;
-  /** Its records tell of the exporter, not of flows. */
+  /** Whether its records describe the exporter instead of flows. */
   readonly isOptions: boolean;
   readonly isOfUlogd: boolean;
 };
 
-/** A length that each record says for itself (RFC 7011, 7). H3C uses it in NetFlow v9 as well. */
+/** Marks a variable-length field (RFC 7011, 7). H3C uses it in NetFlow v9 as well. */
 const VARIABLE = 0xffff;
 const ENTERPRISE_BIT = 0x8000;
-/** Routers have a few templates of a few dozen fields. Open vSwitch announces 89, of which 1,800 fields are kept. */
+/** Routers have a few templates with a few dozen fields. Open vSwitch announces 89 templates, which leave 1,800 fields to store. */
 const FIELDS_MAX = 256;
 const TEMPLATES_MAX = 256;
 const ALL_FIELDS_MAX = 4_096;
@@ -29,7 +29,7 @@ export const forget = (templates: Templates, id: number): void => {
   templates.byId.delete(id);
 };
 
-/** Takes the place of one with the same number. The oldest ones give way. */
+/** Stores a template, replacing any with the same id. The oldest templates are evicted beyond the limits. */
 const remember = (templates: Templates, id: number, template: Template): void => {
   forget(templates, id);
   templates.byId.set(id, template);
@@ -40,7 +40,7 @@ const remember = (templates: Templates, id: number, template: Template): void =>
   }
 };
 
-/** The fields at `at`, and where they end; undefined where they are cut off, or no record could be made of them. */
+/** Parses the fields at `at`. Returns undefined if they are cut off or cannot describe a record. */
 const fieldsAt = (view: DataView, at: number, end: number, count: number, isIpfix: boolean) => {
   if (count > FIELDS_MAX) return undefined;
   const fields: Field[] = [];
@@ -65,13 +65,11 @@ const fieldsAt = (view: DataView, at: number, end: number, count: number, isIpfi
   return bytesMin === 0 ? undefined : { fields, ids, bytesMin, next };
 };
 
-/**
- * Scopes of NetFlow v9 say where an option holds (system, interface ...) by numbers of their own, which are no elements.
- */
+/** NetFlow v9 scope fields (system, interface ...) have their own numbering, so they must not be read as elements. */
 const withoutScopes = (fields: readonly Field[], scopes: number): readonly Field[] =>
   fields.map((field, index) => (index < scopes ? { ...field, put: undefined } : field));
 
-/** Neighbours that say nothing of ours are skipped as one field, unless one of them has a variable length. */
+/** Merges adjacent unused fields so that they are skipped in one step, unless one has a variable length. */
 const compacted = (fields: readonly Field[]): readonly Field[] => {
   const kept: Field[] = [];
   for (const field of fields) {
@@ -96,8 +94,8 @@ const headAt = (view: DataView, at: number, isOptions: boolean, isIpfix: boolean
 };
 
 /**
- * Learns the templates of a set; false where it is malformed, what stood before the fault being kept. `learned` gets the
- * number of each new one.
+ * Stores the templates of a set, and calls `learned` with the id of each. Returns false if the set is malformed, in which case the
+ * templates before the error are kept.
  */
 export const learnTemplates = (
   templates: Templates,
@@ -108,7 +106,7 @@ export const learnTemplates = (
   learned: (id: number) => void,
 ): boolean => {
   let at = from;
-  // Less than a head is padding, and so are zeros.
+  // Zeros, and a remainder shorter than a header, are padding.
   while (end - at >= 4) {
     if (view.getUint16(at, false) === 0) return true;
     const isWithdrawal = isIpfix && view.getUint16(at + 2, false) === 0;
@@ -117,7 +115,7 @@ export const learnTemplates = (
     if (isWithdrawal) {
       const id = view.getUint16(at, false);
       const all = [...templates.byId].filter(([, known]) => known.isOptions === isOptions);
-      // The number of the set itself stands for all templates of its kind.
+      // Withdrawing the id of the set itself withdraws all templates of that kind.
       const gone = id < FIRST_DATA_SET ? all.map(([known]) => known) : [id];
       for (const known of gone) forget(templates, known);
       at += 4;
@@ -136,7 +134,7 @@ export const learnTemplates = (
   return true;
 };
 
-/** Reads the record at `at` into `cells`; where the next one begins, or -1 where it is cut off. */
+/** Reads the record at `at` into `cells`. Returns the offset of the next record, or -1 if this one is cut off. */
 export const readRecord = (
   template: Template,
   view: DataView,

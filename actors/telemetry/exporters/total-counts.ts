@@ -11,7 +11,7 @@ import type { FlowRecord, Way } from './record.ts';
 export type Totals = Map<string, Pick<FlowRecord, 'lastUs' | 'forward' | 'backward'>>;
 
 const FLOWS_MAX = 65_536;
-/** No exporter tells a flow so early that is still going on. The short flows of a flood therefore take no room. */
+/** No exporter reports an active flow this early, so shorter flows, such as those of a flood, need not be stored. */
 const LONG_US = 1e6;
 
 const added = (now: Way, before: Way): Way => ({
@@ -30,8 +30,8 @@ const turned = (record: FlowRecord, forward: Way, backward: Way): FlowRecord => 
 });
 
 /**
- * What a record adds to the one before; undefined where that is nothing. `origin` names the domain and the flow's beginning in the
- * exporter's own time, which no correction of its clock moves. Counts that have become smaller are those of another flow.
+ * Returns what a record adds to the previous one, or undefined if it adds nothing. `origin` names the domain and the flow's start in
+ * the exporter's own time, which clock corrections do not change. Counts that have decreased belong to a new flow.
  */
 export const sinceLast = (
   totals: Totals,

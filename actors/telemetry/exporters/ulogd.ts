@@ -7,7 +7,7 @@ import type { FlowRecord } from './record.ts';
 
 const TCP = 6;
 
-/** Its only template, by which it is recognised. */
+/** The only template of ulogd, which identifies it. */
 const ELEMENTS = [8, 12, 86, 85, 150, 151, 7, 11, 4, 95];
 
 export const isOfUlogd = (ids: readonly number[]): boolean =>
@@ -18,15 +18,15 @@ export const ULOGD =
   'Set send_template="always", and accept_src_filter=0.0.0.0/1,128.0.0.0/1,::1/128, or it exports IPv6 connections under wrong IPv4 addresses';
 
 /**
- * By the packets of an attempt, the most bytes of TCP that they have. Two are a SYN and its answer, with the options of Linux at most.
- * Three are a SYN, its answer and a reset, with no option but the segment size: health checks end like that too, but offer more.
+ * The maximum TCP bytes of a connection attempt, by packet count. Two packets are a SYN and its response, with at most the options of
+ * Linux. Three add a reset and have only the MSS option: health checks end the same way, but send more options.
  */
 const ATTEMPT_BYTES_MAX: ReadonlyMap<number, number> = new Map([
   [2, 80],
   [3, 72],
 ]);
 
-/** An attempt that led to no connection keeps only its SYN. With the answer added, its size would be that of a connection's middle. */
+/** Reduces a failed attempt to its SYN. With the response included, its size would look like mid-connection traffic. */
 export const withoutAnswer = (record: FlowRecord): FlowRecord => {
   const { packets, bytes } = record.forward;
   const headerBytes = ipHeaderBytes(true);

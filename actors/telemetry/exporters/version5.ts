@@ -15,7 +15,7 @@ const addressesAt = (view: DataView, at: number): Uint8Array => {
   return addresses;
 };
 
-/** Tells each record of a packet whose head is complete, and returns their number; undefined where it is not as long as its records. */
+/** Emits the records of a packet with a complete header. Returns their number, or undefined if the packet's length is wrong. */
 export const version5 = (
   view: DataView,
   clock: Clock,

@@ -5,7 +5,7 @@
 import type { Exporter } from './domain.ts';
 import { ADDRESSES_BYTES, type FlowRecord, type Way } from './record.ts';
 
-/** A row is two lines of the processor's cache: first the numbers of 8 bytes, then those of 4, then the addresses. */
+/** A row takes two cache lines: the 8-byte numbers, then the 4-byte numbers, then the addresses. */
 const ROW_BYTES = 128;
 const [DOUBLES, WORDS] = [ROW_BYTES / 8, ROW_BYTES / 4];
 const D = {
@@ -17,20 +17,20 @@ const D = {
   backPackets: 5,
   backBytes: 6,
 } as const;
-/** The first ones are for whoever keeps the records. */
+/** The 32-bit fields that the table's user manages through `get` and `set`. */
 export const W = {
-  /** Of its last packet: it leaves with this one, and has moved on from those before. */
+  /** The second in which the flow leaves. Its queue entries for earlier seconds are stale. */
   second: 14,
   /** The same for both directions. */
   hash: 15,
   isNewest: 16,
-  /** Records that were left out since they told it again. */
+  /** How many duplicate records of this flow were dropped. */
   repeats: 17,
 } as const;
 const PORTS = 18;
 /** Protocol, ICMP type and code, and MARK, a byte each. */
 const KIND = 19;
-/** Of both directions, 16 bits each. */
+/** The TCP flags of both directions, 16 bits each. */
 const FLAGS = 20;
 const ADDRESSES = 21;
 const ADDRESSES_WORDS = ADDRESSES_BYTES / 4;
@@ -79,7 +79,7 @@ const putRecord = ({ doubles, words, bytes }: Block, row: number, record: FlowRe
 };
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
-/** The record that was asked for last, written over by the next one. */
+/** Reusable objects for the record that was read last. The next read overwrites them. */
 type Newest = {
   readonly record: Mutable<FlowRecord>;
   readonly forward: Mutable<Way>;
@@ -89,7 +89,7 @@ type Newest = {
 };
 
 const newNewest = (): Newest => {
-  // V8 lays out all objects of this shape alike. If it learns only later that these are doubles, it converts each new one.
+  // NaN makes V8 store these fields as doubles from the start. Otherwise it converts each new object of this shape.
   const forward: Way = { packets: Number.NaN, bytes: Number.NaN, flags: undefined };
   const addressWords = new Uint32Array(ADDRESSES_WORDS);
   return {
@@ -145,10 +145,7 @@ const readRecord = (
 export type WaitingFlows = {
   /** The slot of a new record, with 0 in `isNewest` and `repeats`. */
   add(record: FlowRecord, exporter: Exporter): number;
-  /**
-   * The record in a slot, as an exporter may have told it: without what only logs say. It is the same object each time, and
-   * good until the next call.
-   */
+  /** Returns the record in a slot, without the fields that only logs provide. The object is reused, and valid until the next call. */
   record(slot: number): FlowRecord;
   replace(slot: number, record: FlowRecord): void;
   exporter(slot: number): Exporter;

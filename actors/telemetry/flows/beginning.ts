@@ -1,4 +1,4 @@
-/** The first lines of a table wait here until its header and the survey of its rows have said how to read them. */
+/** Buffers the first lines of a table until its header and a survey of its rows show how to read them. */
 import { cellsIn, isNoRow, type Layout, layoutOf } from './layout.ts';
 import { type Notation, type Survey, surveyOf } from './survey.ts';
 import type { DateOrder } from './times.ts';
@@ -12,13 +12,13 @@ export type Beginning = {
   /** Why the table cannot be read, once that is known. */
   fault(): string | undefined;
   layout(): Layout | undefined;
-  /** Once it is known how to read the table. */
+  /** The layout and notation, once both are known. */
   table(): Table | undefined;
   /** The rows that have waited. */
   rows(): readonly string[];
 };
 
-/** Characters of rows that wait at most; what is open then is refused. */
+/** The most characters that are buffered. A table that is still ambiguous by then is rejected. */
 const WAITING_MAX = 1 << 24;
 
 export const beginningOf = (dates: DateOrder | undefined): Beginning => {

@@ -9,7 +9,7 @@ const skipSpaces = (line: string, from: number): number => {
   return at;
 };
 
-/** None where a quoted cell does not end as one. Spaces around quotes belong to no cell. */
+/** Splits a line into cells. Returns no cells if a quoted cell is malformed. Spaces around quotes are dropped. */
 export const cellsOf = (line: string, separator = ','): string[] => {
   if (!line.includes('"')) return line.split(separator);
   const cells: string[] = [];
@@ -69,7 +69,7 @@ const put4 = (text: string, out: Uint8Array, at: number): boolean => {
   return part === 3 && digits > 0;
 };
 
-/** Writes the 16 bytes of an address (IPv4 as ::ffff:a.b.c.d); false where the text is none. */
+/** Writes the 16 bytes of an address (IPv4 as ::ffff:a.b.c.d). Returns false if the text is not an address. */
 export const putAddress = (text: string, out: Uint8Array): boolean => {
   out.fill(0);
   if (!text.includes(':')) {
@@ -100,7 +100,7 @@ export const putAddress = (text: string, out: Uint8Array): boolean => {
   });
 };
 
-/** Writes addresses as `putAddress` does, at `at`. Most rows have the same ones as the row before. */
+/** Like `putAddress`, but writes at `at` and caches the last address, because most rows repeat the previous row's. */
 export const addressWriter = (): ((text: string, out: Uint8Array, at: number) => boolean) => {
   const bytes = new Uint8Array(16);
   let newest: string | undefined;

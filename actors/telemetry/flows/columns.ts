@@ -1,7 +1,7 @@
 /**
- * Which column of a flow file is which feature. CICFlowMeter has named its columns in several ways
- * (V3 of CIC-IDS2017, V4 of CSE-CIC-IDS2018, the corrected edition, the Python ports); names are
- * compared without case, spaces and punctuation, so only real differences stand here.
+ * Maps the columns of a flow file to features. CICFlowMeter has named its columns in several ways (V3 of CIC-IDS2017, V4 of
+ * CSE-CIC-IDS2018, the corrected edition, the Python ports). Names are compared without case, spaces and punctuation, so only names
+ * that differ in other ways are listed.
  */
 import { FEATURE_COUNT, FEATURE_NAMES, type FeatureName } from '#proto/flow-batch.ts';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -71,7 +71,7 @@ const SIDE = {
   label: ['label', 'attack', 'class'],
 } as const;
 
-/** Filebeat and Logstash add when they read a row. That is its time only if it has no other. */
+/** Filebeat and Logstash add the time at which they read a row. It is used only if the row has no other timestamp. */
 const SHIPPED_AT = '@timestamp';
 
 /** Index of the column of each feature, and of the side columns; -1 where a file has none. */
@@ -84,18 +84,18 @@ export type Columns = {
   readonly count: number;
 };
 
-/** What editions for machine learning leave out, and no engine needs: the rest says enough. */
+/** Optional columns: machine-learning editions of the data sets omit them, and the engines can do without them. */
 const SPARED: ReadonlySet<FeatureName> = new Set(['src_port', 'protocol']);
 
 const KNOWN: ReadonlySet<string> = new Set(
   FEATURE_NAMES.flatMap((name) => [name, ...(ALIASES[name] ?? [])]).map(normalised),
 );
 
-/** How many of these are names of features. */
+/** Counts the distinct feature names in a header. */
 export const knownIn = (header: readonly string[]): number =>
   new Set(header.map(normalised).filter((name) => KNOWN.has(name))).size;
 
-/** The columns by a file's header; the error names every feature that has none. */
+/** Finds the columns in a file's header. The error lists the missing features. */
 export const columnsOf = (header: readonly string[]): Result<Columns, string> => {
   const places = new Map<string, number>();
   header.forEach((name, index) => {
@@ -128,12 +128,12 @@ export const columnsOf = (header: readonly string[]): Result<Columns, string> =>
     destination: place(SIDE.destination),
     timestamp: timestamp === -1 ? (places.get(SHIPPED_AT) ?? -1) : timestamp,
     label: place(SIDE.label),
-    // Behind the last name there may be a separator.
+    // The header may end with a separator.
     count: header.findLastIndex((name) => name.trim() !== '') + 1,
   });
 };
 
-/** What is missing of a table that can be read, and where the same flows are found with it; undefined where all is there. */
+/** Describes the optional columns that a table lacks, and which editions have them. Returns undefined if none is missing. */
 export const lackOf = ({
   features,
   source,

@@ -1,7 +1,7 @@
 import { layoutOf } from './layout.ts';
 import { lineReader } from './lines.ts';
 
-/** Why a file that begins so is no table of flows. */
+/** Explains why a file with these first bytes is not a flow table. */
 export const headerFault = (head: Uint8Array): string | undefined => {
   const lines = lineReader();
   const whole = lines.push(head);

@@ -12,13 +12,13 @@ export type Layout = {
   /** What separates the cells of a line; undefined where each line is a JSON object with these keys. */
   readonly separator: string | undefined;
   readonly keys: readonly string[];
-  /** The line itself: some tables repeat it. */
+  /** The header line, kept because some tables repeat it. */
   readonly header: string;
 };
 
 /** Titles, notes and empty lines that may stand above the header. */
 export const LINES_ABOVE_MAX = 32;
-/** A line that names so many columns of flows is the header, even where others are missing. */
+/** A line with this many feature names is the header, even if other features are missing. */
 const HEADER_NAMES_MIN = 20;
 
 const isBlank = (line: string): boolean => /^[\s,;|"]*$/.test(line);
@@ -49,7 +49,7 @@ const best = (line: string) =>
     return { separator, keys, known: knownIn(keys), header: line };
   }).reduce((a, b) => (b.known > a.known ? b : a));
 
-/** undefined: the header may still come. `isAll`: there are no more lines. */
+/** Returns undefined if the header may still follow. `isAll` means that there are no more lines. */
 export const layoutOf = (
   lines: readonly string[],
   isAll: boolean,
@@ -57,7 +57,7 @@ export const layoutOf = (
   const filled = lines.filter((line) => !isBlank(line));
   const first = filled[0]?.trimStart() ?? '';
   if (first.startsWith('[')) return err('it is one JSON array: write a line for each object');
-  // The first object may be torn.
+  // The first object may be truncated.
   const objects = filled
     .slice(0, LINES_ABOVE_MAX)
     .filter((line) => line.trimStart().startsWith('{'));
@@ -73,7 +73,7 @@ export const layoutOf = (
   return columns.ok ? ok({ ...found, columns: columns.value }) : columns;
 };
 
-/** The cells of a line in the order of the header; none where it is no row. */
+/** The cells of a line in header order, or no cells if the line cannot be parsed. */
 export const cellsIn = (line: string, { separator, keys }: Layout): string[] => {
   if (line.length > LINE_BYTES_MAX) return [];
   if (separator !== undefined) return cellsOf(line, separator);
@@ -81,6 +81,6 @@ export const cellsIn = (line: string, { separator, keys }: Layout): string[] => 
   return object === undefined ? [] : keys.map((key) => textOfValue(object[key] ?? ''));
 };
 
-/** Neither a row nor malformed: nothing in it, or the header once more. */
+/** Whether the line is blank or repeats the header. Such a line counts neither as a row nor as malformed. */
 export const isNoRow = (line: string, layout: Layout): boolean =>
   line === layout.header || isBlank(line);

@@ -1,18 +1,18 @@
-/** Chunks of bytes in, whole lines out: any encoding of proto/text.ts, and lines that end in \n, \r\n or \r. */
+/** Splits chunks of bytes into lines. It handles every encoding of proto/text.ts, and the line endings \n, \r\n and \r. */
 import { TextDecoder } from 'node:util';
 import { encodingOf } from '#proto/text.ts';
 
 export type LineReader = {
   push(chunk: Uint8Array): string[];
-  /** What stands behind the last end of a line, if anything. */
+  /** Returns the text after the last line ending, if there is any. */
   end(): string[];
-  /** Characters of a line that has not ended yet. */
+  /** The length of the unfinished line, in characters. */
   open(): number;
-  /** Forgets all but the last so many of them. */
+  /** Keeps only the last `length` characters of the unfinished line. */
   shorten(length: number): void;
   /**
-   * The same line by line. Of UTF-8, `see` gets each whole line first, where it stands between two places; those that it does
-   * not take become text.
+   * Like `push`, but with callbacks. For UTF-8, `see` first gets each complete line as a byte range. Lines that it declines are
+   * decoded and passed to `take`.
    */
   read(
     chunk: Uint8Array,
@@ -43,7 +43,7 @@ export const lineReader = (): LineReader => {
     push,
     read: (chunk, see, take) => {
       const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);
-      // The first chunk says how it is encoded, and the first line may have begun in the one before.
+      // The first chunk determines the encoding, and the first line of a chunk may have begun in the previous chunk.
       let from = decoder?.encoding === 'utf-8' ? bytes.indexOf(LF) + 1 : bytes.length;
       push(chunk.subarray(0, from)).forEach(take);
       for (let next = bytes.indexOf(LF, from); next !== -1; next = bytes.indexOf(LF, from)) {

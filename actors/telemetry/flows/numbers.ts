@@ -1,10 +1,10 @@
 /**
- * Numbers as programs and spreadsheets write them. Whether 1.234 is more than a thousand is not in the cell: all numbers
- * of a table are looked at, and one that can be read in one way only decides for the others.
+ * Parses numbers as programs and spreadsheets write them. A single cell does not show whether 1.234 is more than a thousand, so the
+ * table's numbers are surveyed, and the unambiguous ones decide for the rest.
  */
 import { err, ok, type Result } from '#proto/result.ts';
 
-/** What stands before the fraction. */
+/** The decimal separator. */
 export type Decimal = '.' | ',';
 
 export type NumberEvidence = { point: number; comma: number; openPoint: number; openComma: number };
@@ -12,7 +12,7 @@ export const noNumberEvidence = (): NumberEvidence => ({
   ...{ point: 0, comma: 0, openPoint: 0, openComma: 0 },
 });
 
-/** One to three digits, none of them a leading zero, and three behind: a fraction, or thousands. */
+/** An ambiguous number: one to three digits without a leading zero, then three that may be a fraction or a thousands group. */
 const OPEN = /^[-+]?[1-9]\d{0,2}[.,]\d{3}$/;
 
 const count = (seen: NumberEvidence, mark: Decimal): void => {
@@ -34,7 +34,7 @@ export const seeNumber = (seen: NumberEvidence, text: string): void => {
 
 export const isDecided = ({ point, comma }: NumberEvidence): boolean => point + comma > 0;
 
-/** `damagedMax`: so many cells may contradict the others, and their rows are then left out. */
+/** Up to `damagedMax` cells may contradict the others. Their rows are then skipped. */
 export const decimalOf = (seen: NumberEvidence, damagedMax = 0): Result<Decimal, string> => {
   if (seen.point > 0 && seen.comma > 0) {
     if (seen.point > damagedMax !== seen.comma > damagedMax)
@@ -50,7 +50,7 @@ export const decimalOf = (seen: NumberEvidence, damagedMax = 0): Result<Decimal,
 
 const SPACES = /[\s\u00a0\u202f']/g;
 
-/** The number, or NaN; groups of thousands and the minus sign of typesetters are understood. */
+/** Parses a number, or returns NaN. Thousands separators and the Unicode minus sign are accepted. */
 export const numberOf = (text: string, decimal: Decimal): number => {
   if (decimal === '.') {
     const value = Number(text);

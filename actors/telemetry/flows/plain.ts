@@ -1,7 +1,7 @@
 /**
- * Lines as nearly all tables have them: numbers with decimal points, and no quotes. Their numbers are read in one pass and
- * without a string for each: nearly half of the time that a table takes is spent here. What is written in any other way is
- * left to `numbers.ts`, which knows every form.
+ * The fast path for plain lines, which nearly all tables have: numbers with decimal points, and no quotes. Numbers are parsed in one
+ * pass without creating strings, because nearly half of the time for a table is spent here. Other lines fall back to `numbers.ts`,
+ * which handles every form.
  */
 import { FEATURE_COUNT } from '#proto/flow-batch.ts';
 import type { Layout } from './layout.ts';
@@ -9,11 +9,11 @@ import type { Notation } from './survey.ts';
 import { RATES, TIMES } from './units.ts';
 
 export type PlainLines = {
-  /** Fills in the numbers of a line that is plain, and `texts`; false where it is not, or where a number is none. */
+  /** Fills in `vector` and `texts` from a plain line. Returns false if the line is not plain or has an invalid number. */
   read(line: string, vector: Float32Array): boolean;
-  /** The same of a line that begins at `from` and ends before `to`, where a byte stands that belongs to no line. */
+  /** Like `read`, for the bytes from `from` up to `to`. The byte at `to` must not belong to any line. */
   readAt(bytes: Buffer, from: number, to: number, vector: Float32Array): boolean;
-  /** Of the newest line, the cells that are no numbers, by their columns. */
+  /** The text cells of the last line, by column. */
   readonly texts: readonly string[];
 };
 
@@ -29,7 +29,7 @@ const SINGLE_MAX = 1e38;
 const scaled = (digits: number, exponent: number): number =>
   exponent === 0 ? digits : exponent < 0 ? digits / POWERS[-exponent]! : digits * POWERS[exponent]!;
 
-/** What a column holds that is no feature. */
+/** The kinds of columns that are not features. */
 const [IGNORED, TEXT] = [-1, -2];
 
 const kindsOf = ({ columns }: Layout): Int16Array | undefined => {
@@ -40,14 +40,14 @@ const kindsOf = ({ columns }: Layout): Int16Array | undefined => {
   }
   for (const [feature, column] of columns.features.entries()) {
     if (column === -1) continue;
-    // A column that says two things is read as text, twice.
+    // A column that serves two purposes needs the general parser.
     if (kinds[column] !== IGNORED) return undefined;
     kinds[column] = feature;
   }
   return kinds;
 };
 
-/** The power of ten behind an E that stands at `from`; `end` gets the place behind it. NaN where there is none. */
+/** Parses the exponent after the E at `from`, and stores the offset after it in `end`. Returns NaN if it has no digits. */
 const powerAt = (view: DataView, from: number, end: Int32Array): number => {
   const sign = view.getUint8(from + 1);
   const isNegative = sign === 0x2d;
@@ -64,32 +64,32 @@ const powerAt = (view: DataView, from: number, end: Int32Array): number => {
   return isNegative ? -value : value;
 };
 
-/** Digits are read four at a time, as one word of the machine: `CHARS` takes the characters off them, `BEYOND` finds what is none. */
+/** Digits are read four at a time, as a 32-bit word. XOR with `CHARS` gives their values, and adding `BEYOND` flags non-digits. */
 const WORD = 4;
 const CHARS = 0x30303030;
 const BEYOND = 0x76767676;
 const HIGH_BITS = 0x80808080 | 0;
 
-/** Of a word without its characters, how many digits it begins with. */
+/** Counts the leading digits of a word that has been XORed with `CHARS`. */
 const digitsIn = (word: number): number => {
   const others = ((word + BEYOND) | word) & HIGH_BITS;
   return others === 0 ? WORD : (31 - Math.clz32(others & -others)) >> 3;
 };
 
-/** The number that the first `count` digits of the word are, of which there is one at least. */
+/** The value of the word's first `count` digits. `count` must be at least 1. */
 const wholeOf = (word: number, count: number): number => {
   const digits = word << (8 * (WORD - count));
   const pairs = Math.imul(digits, 10) + (digits >>> 8);
   return (pairs & 0xff) * 100 + ((pairs >>> 16) & 0xff);
 };
 
-/** A double holds every integer with another word of digits than this has. */
+/** Below this value, four more digits still fit exactly into a double. */
 const DIGITS_ENOUGH = 1e11;
 const WHOLE_PLACES_MAX = 15;
 
 /**
- * The number that begins at `from`, times `unit`, as exactly as a Float32 tells it; NaN where it is none, or where that takes
- * more than its first digits. `end` gets the place behind it. Three bytes more than the line must be there.
+ * Parses the number at `from`, times `unit`, to Float32 precision, and stores the offset after it in `end`. Returns NaN if it is
+ * invalid or its leading digits do not determine the result. The buffer must extend three bytes past the line.
  */
 const numberAt = (view: DataView, from: number, unit: number, end: Int32Array): number => {
   const isNegative = view.getUint8(from) === 0x2d;
@@ -131,18 +131,18 @@ const numberAt = (view: DataView, from: number, unit: number, end: Int32Array): 
   if (places === 0 || !(exponent > -23 && exponent < 23)) return Number.NaN;
   const value = scaled(digits, exponent) * unit;
   if (value > SINGLE_MAX) return Number.NaN;
-  // What was left out decides how it is rounded.
+  // Give up if the dropped digits could change the rounding.
   if (isCut && Math.fround(value) !== Math.fround(scaled(digits + 1, exponent) * unit)) {
     return Number.NaN;
   }
   return isNegative && value > 0 ? -value : value;
 };
 
-/** ASCII without quotes and what may end a line. */
+/** Whether the byte is ASCII, and neither a quote nor a control character other than tab. */
 const isPlain = (byte: number): boolean =>
   byte !== 0x22 && byte < 0x80 && (byte >= 0x20 || byte === 0x09);
 
-/** Many rows have the same address or label as the one before: it is a string already. */
+/** Many rows repeat the previous row's address or label, whose string can then be reused. */
 const isTextAt = (text: string, bytes: Uint8Array, from: number, to: number): boolean => {
   if (text.length !== to - from) return false;
   for (let i = 0; i < text.length; i += 1) if (text.charCodeAt(i) !== bytes[from + i]) return false;
@@ -151,7 +151,7 @@ const isTextAt = (text: string, bytes: Uint8Array, from: number, to: number): bo
 
 /** How the lines of one table are read. */
 type Plan = {
-  /** Of each column its feature, or what else it is. */
+  /** For each column, its feature index, IGNORED or TEXT. */
   readonly kinds: Int16Array;
   /** What the numbers of each feature are multiplied by. */
   readonly units: Float64Array;
@@ -162,7 +162,7 @@ type Plan = {
   readonly end: Int32Array;
 };
 
-/** Reads cells up to the one that ends at `to`, where a mark stands. */
+/** Reads the cells up to `to`, where the caller has placed a separator. */
 const readCells = (
   { kinds, units, mark, texts, end }: Plan,
   bytes: Buffer,
@@ -211,7 +211,7 @@ const readCells = (
 const viewOf = ({ buffer, byteOffset, byteLength }: Buffer): DataView =>
   new DataView(buffer, byteOffset, byteLength);
 
-/** undefined for tables that are written in another way throughout. */
+/** Returns undefined if the table's format rules out the fast path. */
 export const plainLines = (layout: Layout, notation: Notation): PlainLines | undefined => {
   const { separator, columns } = layout;
   const kinds = kindsOf(layout);
@@ -223,9 +223,9 @@ export const plainLines = (layout: Layout, notation: Notation): PlainLines | und
   const texts = Array.from(kinds, () => '');
   const plan: Plan = { kinds, units, mark, texts, end: new Int32Array(1) };
   const isLacking = columns.features.includes(-1);
-  // Of a character beyond ASCII there are up to three bytes, and one more word ends the line.
+  // A non-ASCII character takes up to three bytes, and one more word is needed after the line.
   const own = Buffer.alloc(3 * CHARS_MAX + WORD);
-  /** Lines stand in the same bytes until the next ones have been read. */
+  /** Consecutive lines share a buffer, so its view is cached. */
   let newest: Buffer = own;
   let viewOfNewest = viewOf(own);
 

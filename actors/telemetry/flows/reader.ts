@@ -1,4 +1,4 @@
-/** Chunks of one flow file in, batches of vectors and FLOW records out. Labels go aside, never into a vector. */
+/** Turns the chunks of one flow file into batches of vectors and FLOW records. Labels are kept apart, never in a vector. */
 import { recordsOf } from '#proto/flow-batch.ts';
 import { correctStrays, newTimeline, ROW_TIMES } from '../stray-times.ts';
 import { beginningOf, type Table } from './beginning.ts';
@@ -20,7 +20,7 @@ export type FlowReader = {
   end(): RowBatch[];
   /** Why the file cannot be read, once that is known. */
   fault(): string | undefined;
-  /** Once the header has been read. */
+  /** The layout, once the header has been read. */
   layout(): Layout | undefined;
   /** Rows that got the time of their neighbours (stray-times.ts). */
   strayTimes(): number;
@@ -44,7 +44,7 @@ const linesOf = (
     return true;
   };
   return {
-    /** Nearly all lines are plain, and need not become text; false where this one must. */
+    /** Parses a plain line directly from its bytes, which works for nearly all lines. Returns false if it must be decoded. */
     putBytes: (bytes: Buffer, from: number, to: number): boolean =>
       isPut((vector) => plain!.readAt(bytes, from, to, vector)),
     put: (line: string): void => {
@@ -58,7 +58,7 @@ const linesOf = (
   };
 };
 
-/** `onMalformed` hears of each row that is left out, by its number from 1, and why. */
+/** `onMalformed` is called for each skipped row, with its number (from 1) and the reason. */
 export const flowReader = (
   fileIndex: number,
   batchMax: number,
@@ -90,7 +90,7 @@ export const flowReader = (
     } else table?.put(line);
     cutFull(batches);
   };
-  /** Once the beginning has said how, the rows that waited are read, too. */
+  /** Reads the buffered rows as soon as the layout and notation are known. */
   const begin = (batches: RowBatch[]): void => {
     const found = beginning.table();
     if (found === undefined) return;
@@ -108,7 +108,7 @@ export const flowReader = (
       };
       lines.read(chunk, see, (line) => take(line, batches));
       if (lines.open() <= LINE_BYTES_MAX * 16) return batches;
-      // A "line" without end must not grow without bound. Behind a header it is a row, and stays too long to be read.
+      // An endless line must not grow without bound. After the header, it is cut to a length that is still rejected as a row.
       if (beginning.layout() === undefined) endless = 'a line is longer than 1 MiB';
       else lines.shorten(LINE_BYTES_MAX * 2);
       return batches;

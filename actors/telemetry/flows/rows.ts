@@ -1,4 +1,4 @@
-/** Rows of text cells, whatever they come from, as vectors and FLOW records. Labels go aside, never into a vector. */
+/** Converts rows of text cells from any source to vectors and FLOW records. Labels are kept apart, never in a vector. */
 import {
   CLOSE_REASONS,
   F,
@@ -60,7 +60,7 @@ const implausible = (v: Float32Array): string | undefined => {
     if (!(value >= 0 && value <= max && Number.isInteger(value)))
       return `${name} cannot be ${value}`;
   }
-  // Its end would move the clock of the engines.
+  // The end time of such a flow would push the engines' clock far ahead.
   const durationUs = at(v, F.flow_duration);
   return durationUs > YEAR_US ? `flow_duration cannot be ${durationUs}` : undefined;
 };
@@ -72,7 +72,7 @@ type Writer = {
   count: number;
 };
 
-/** What a row is put together in, before it is known to be one. */
+/** Scratch space in which a row is assembled before it is known to be valid. */
 const newRow = () => ({
   vector: new Float32Array(FEATURE_COUNT),
   putSource: addressWriter(),
@@ -98,7 +98,7 @@ const shown = (text: string): string =>
 
 const PROTOCOLS: { readonly [name: string]: number } = { icmp: 1, tcp: 6, udp: 17, icmpv6: 58 };
 
-/** Without a column for it: what has flags or a window is TCP. */
+/** Infers the protocol for tables without that column: a flow with flags or a window is TCP. */
 const protocolIn = (v: Float32Array): number => {
   const flags = [F.fin_flag_cnt, F.syn_flag_cnt, F.rst_flag_cnt, F.psh_flag_cnt, F.ack_flag_cnt];
   return at(v, F.init_fwd_win_byts) > 0 || flags.some((flag) => at(v, flag) > 0) ? TCP : UDP;
@@ -113,7 +113,7 @@ const featureOf = (text: string, index: number, notation: Notation): number => {
   return value;
 };
 
-/** Fills in the 79 numbers of a row; says which of them is none. */
+/** Fills in the 79 features of a row. Returns an error that names the first invalid one. */
 const putVector = (
   cells: readonly string[],
   columns: Columns,
@@ -135,7 +135,7 @@ const putVector = (
   return undefined;
 };
 
-/** Adds what the numbers of a row say without a column; says why they cannot be those of a flow. */
+/** Infers a missing protocol, and returns an error if the values are impossible for a flow. */
 const faultIn = (
   vector: Float32Array,
   columns: Columns,
@@ -146,7 +146,7 @@ const faultIn = (
   return implausible(vector);
 };
 
-/** Address and time of a row where the file has them; says what is none. */
+/** Writes a row's addresses and time, if the file has them. Returns an error if one is invalid. */
 const putSides = (
   cells: readonly string[],
   columns: Columns,
@@ -203,7 +203,7 @@ const labelIndex = (labels: LabelTable, label: string): number => {
 
 type RowPosition = { readonly fileIndex: number; readonly number: number };
 
-/** Writes a row behind those of `writer`; says why where it is malformed. `fill` puts in its numbers, or says the same. */
+/** Appends a row to `writer`, or returns why it is malformed. `fill` writes the row's features, or returns such an error. */
 const putRow = (
   writer: Writer,
   made: Row,
@@ -235,8 +235,7 @@ const putRow = (
 
 export type RowWriter = {
   /**
-   * `number`: of the row in its file or table, from 1. Where the row is malformed nothing is written, and the answer says
-   * why.
+   * `number` is the row's position in its file or table, from 1. For a malformed row, nothing is written and the reason is returned.
    */
   put(
     cells: readonly string[],
@@ -244,7 +243,7 @@ export type RowWriter = {
     number: number,
     notation?: Notation,
   ): string | undefined;
-  /** The same of a line that is plain; false where it is not, or is malformed: its cells say why. */
+  /** Like `put`, for a plain line. Returns false if the line is not plain or is malformed; `put` then gives the reason. */
   putPlain(
     read: (vector: Float32Array) => boolean,
     plain: PlainLines,
@@ -254,7 +253,7 @@ export type RowWriter = {
   ): boolean;
   isFull(): boolean;
   isEmpty(): boolean;
-  /** What was put since the last time. */
+  /** Returns the rows that were written since the last call. */
   take(): RowBatch;
 };
 

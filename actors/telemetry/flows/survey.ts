@@ -1,6 +1,6 @@
 /**
- * What can only be said of a whole table: how its numbers and dates are written, and in which unit its times are. Rows
- * wait until enough of them have been seen; what stays open then is refused by name, never guessed row by row.
+ * Determines the properties of a whole table: its number format, date order and time unit. Rows wait until enough have been seen.
+ * Anything that is still ambiguous then causes an error that names it, and is never guessed row by row.
  */
 import { F } from '#proto/flow-batch.ts';
 import { ok, type Result } from '#proto/result.ts';
@@ -26,11 +26,11 @@ export type Notation = {
 /** As CICFlowMeter writes its tables. */
 export const ITS_OWN_NOTATION: Notation = { decimal: '.', dates: 'day-first', unit: MICROSECONDS };
 
-/** So many rows with a duration tell its unit. */
+/** This many rows with a duration are enough to determine the time unit. */
 const UNIT_ROWS = 100;
-/** Nothing new is expected of the numbers after so many rows. */
+/** After this many rows, no further evidence about the numbers is expected. */
 const ROWS_ENOUGH = 1_000;
-/** So many rows may have a number that is written in another way than all others. */
+/** This share of the rows may have a number in a different format from the rest. */
 const DAMAGED_SHARE = 0.1;
 
 export type Survey = {
@@ -40,13 +40,13 @@ export type Survey = {
   notation(): Result<Notation, string>;
 };
 
-/** What the unit needs of a row. */
+/** The features that are needed to determine the time unit. */
 const NEEDED = [F.flow_duration, F.tot_fwd_pkts, F.tot_bwd_pkts, F.flow_pkts_s];
 
 export const surveyOf = (columns: Columns, given?: DateOrder): Survey => {
   const [numbers, dates, units] = [noNumberEvidence(), noDateEvidence(), noUnitEvidence()];
   const hasTimes = columns.timestamp !== -1;
-  /** Rows whose unit can be told once it is known how numbers are written. */
+  /** Rows that are kept for the unit check until the number format is known. */
   const early: string[][] = [];
   const vector = new Float64Array(columns.features.length);
   const weigh = (cells: readonly string[], decimal: Decimal): void => {
@@ -62,7 +62,7 @@ export const surveyOf = (columns: Columns, given?: DateOrder): Survey => {
   };
   return {
     see: (cells) => {
-      // The cells of a torn row are not in their columns.
+      // The cells of a truncated row do not line up with the columns.
       if (!hasAll(cells, columns.count)) return;
       rows += 1;
       if (!isDecided(numbers) || rows <= UNIT_ROWS) {

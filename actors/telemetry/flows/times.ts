@@ -1,6 +1,6 @@
 /**
- * Points in time as programs and spreadsheets write them. Whether 5/7/2017 is in May or in July is not in the cell: the
- * whole column is looked at, and a day beyond 12 decides. CICFlowMeter itself writes two digits each, day first.
+ * Parses timestamps as programs and spreadsheets write them. A single cell does not show whether 5/7/2017 is in May or July, so the
+ * column is surveyed, and a day above 12 decides. CICFlowMeter itself writes two digits each, day first.
  */
 import { err, ok, type Result } from '#proto/result.ts';
 
@@ -12,7 +12,7 @@ const NAMED =
   /^(?:(\d{1,2})[ /-]([a-z]{3})[a-z]*\.?,?[ /-](\d{2,4})|([a-z]{3})[a-z]*\.? (\d{1,2}),? (\d{4}))/i;
 const CLOCK =
   /^[ T,:]*(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?\s*(?:([ap])\.?\s?m\.?)?\s*(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?$/i;
-/** With a number of digits between these, or those of a year, a month and so on, it is something else. */
+/** A Unix time in s, ms, us or ns. Other digit counts, and compact dates such as 201707141505, do not match. */
 const EPOCH = /^(?!(?:19|20)\d{10}$)(?:\d{9,10}|\d{12,13}|\d{15,16}|\d{18,19})(?:\.\d+)?$/;
 /** 20170714150502 and 20170714T1505. */
 const COMPACT = /^(\d{4})(\d\d)(\d\d)[T ]?(\d\d)(\d\d)(\d\d)?/;
@@ -58,7 +58,7 @@ const numericDate = (text: string, order: DateOrder): Dated | undefined => {
   return { date: { year: fullYear(third!), month: Number(month), day: Number(day) }, rest };
 };
 
-/** Microseconds of the day, less those of the zone; NaN where it is no time. */
+/** Microseconds since midnight, minus the zone offset; NaN if the text is not a time. */
 const clockUs = (text: string): number => {
   if (text === '') return 0;
   const match = CLOCK.exec(text);
@@ -91,17 +91,17 @@ const midnightUs = ({ year, month, day }: Numbers): number => {
   return isReal ? date.getTime() * 1000 : Number.NaN;
 };
 
-/** Two digits as a number; NaN where there are others. */
+/** Parses two digits; NaN if either character is not a digit. */
 const pairAt = (text: string, at: number): number => {
   const tens = text.charCodeAt(at) - 0x30;
   const ones = text.charCodeAt(at + 1) - 0x30;
   return tens >= 0 && tens <= 9 && ones >= 0 && ones <= 9 ? tens * 10 + ones : Number.NaN;
 };
 
-/** Rows of a table are mostly of one day. */
+/** Caches the last date, because most rows of a table are from the same day. */
 const newest = { date: '', midnightUs: Number.NaN };
 
-/** As ISO 8601 and most programs write it, without a zone: 2017-07-14 15:05:02.25; NaN for everything else. */
+/** The fast path for the common ISO 8601 form without a zone, 2017-07-14 15:05:02.25; NaN for everything else. */
 const isoUs = (text: string): number => {
   const [dash, gap, colon] = [text.charCodeAt(4), text.charCodeAt(10), text.charCodeAt(13)];
   if (dash !== 0x2d || (gap !== 0x20 && gap !== 0x54) || colon !== 0x3a) return Number.NaN;
@@ -125,7 +125,7 @@ const isoUs = (text: string): number => {
   return newest.midnightUs + ((hours * 60 + minutes) * 60 + seconds) * 1e6 + fraction;
 };
 
-/** Dates of other programs, put into the forms above. */
+/** Parses compact dates, ctime dates and dates with a weekday. */
 const otherDate = (text: string): Dated | undefined => {
   const match = COMPACT.exec(text);
   if (match === null) return namedDate(text.replace(WEEKDAY, '').replace(CTIME, '$1, $3 $2'));
@@ -134,10 +134,10 @@ const otherDate = (text: string): Dated | undefined => {
   return { date, rest: `${hour}:${minute}:${second}${text.slice(all.length)}` };
 };
 
-/** 57:44.8, ########, 1.5E+15: spreadsheets save what they show, and that was not all. */
+/** Spreadsheets save cells as they display them, which can lose the date: 57:44.8, ########, 1.5E+15. */
 const SHORTENED = /^(?:#+|\d{1,2}:\d\d(?::\d\d)?(?:[.,]\d+)?(?: [ap]m)?|\d+[.,]\d+e\+\d+)$/i;
 
-/** Why a cell in which `timeOf` finds nothing may be as it is, to be said behind it; '' where nobody knows. */
+/** A hint to append to the error for a cell that `timeOf` cannot parse; '' if the cause is unknown. */
 export const lossOf = (cell: string): string =>
   SHORTENED.test(cell.trim())
     ? ', which has lost its date: let the spreadsheet show the whole column before it saves it'
@@ -150,7 +150,7 @@ export const timeOf = (cell: string, order: DateOrder = 'day-first'): number => 
   const text = cell.trim().replace(/[\u00a0\u202f]/g, ' ');
   if (EPOCH.test(text)) return fromEpoch(text);
   if (SERIAL.test(text)) {
-    // Spreadsheets count milliseconds; what is left is the rounding of their fractions.
+    // Spreadsheets have millisecond precision, so anything finer is rounding error.
     return Math.round((Number(text.replace(',', '.')) - SERIAL_OF_1970) * DAY_MS) * 1000;
   }
   const dated = numericDate(text, order) ?? namedDate(text) ?? otherDate(text);
@@ -162,7 +162,7 @@ export const noDateEvidence = (): DateEvidence => ({
   ...{ dayFirst: '', monthFirst: '', open: '', clear: false },
 });
 
-/** Keeps an example of each reading that the column has. */
+/** Keeps an example of each date order that occurs in the column. */
 export const seeDate = (seen: DateEvidence, cell: string): void => {
   const text = cell.trim();
   const [, first = '', separator, second = ''] = DATE.exec(text) ?? [];
@@ -179,7 +179,7 @@ export const seeDate = (seen: DateEvidence, cell: string): void => {
 export const isOrderKnown = (seen: DateEvidence): boolean =>
   seen.dayFirst !== '' || seen.monthFirst !== '' || (seen.clear && seen.open === '');
 
-/** `given`: what the settings say; it decides where the column does not. */
+/** `given` is the configured order, which applies if the column is ambiguous. */
 export const dateOrderOf = (
   seen: DateEvidence,
   given: DateOrder | undefined,

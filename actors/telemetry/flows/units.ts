@@ -1,6 +1,6 @@
 /**
- * The unit of a table's times. CICFlowMeter writes microseconds; ports of it write seconds under the same names. Packets
- * a second times the duration must give the packets, so the rows themselves tell.
+ * Detects the unit of a table's times. CICFlowMeter writes microseconds, and its ports write seconds under the same column names. The
+ * rows reveal the unit, because the packet rate times the duration must equal the packet count.
  */
 import { F, FEATURE_NAMES } from '#proto/flow-batch.ts';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -12,7 +12,7 @@ export const TIMES: ReadonlySet<number> = new Set(
   ),
 );
 
-/** What is divided by the duration: without one it is no number, and 0 here as in flows of our own. */
+/** Features that are divided by the duration. For a duration of zero they are set to 0, as our own flow meter does. */
 export const RATES: ReadonlySet<number> = new Set([
   F.flow_byts_s,
   F.flow_pkts_s,
@@ -30,7 +30,7 @@ const UNITS = [
 /** Rates and durations are rounded where they are written. */
 const TOLERANCE = 0.02;
 
-/** Index in UNITS of the unit in which this row adds up; -1 where it does in none. */
+/** The index in UNITS of the unit that makes this row consistent, or -1 if none does. */
 const unitIn = (vector: ArrayLike<number>): number => {
   const duration = vector[F.flow_duration] ?? 0;
   const packets = (vector[F.tot_fwd_pkts] ?? 0) + (vector[F.tot_bwd_pkts] ?? 0);
@@ -39,7 +39,7 @@ const unitIn = (vector: ArrayLike<number>): number => {
   return UNITS.findIndex(({ us }) => Math.abs((duration * us) / 1e6 / seconds - 1) < TOLERANCE);
 };
 
-/** Rows that add up in each unit, and all that have a duration. */
+/** The number of rows that are consistent with each unit, and the number of all rows with a duration. */
 export type UnitEvidence = { readonly votes: number[]; rows: number };
 export const noUnitEvidence = (): UnitEvidence => ({ votes: UNITS.map(() => 0), rows: 0 });
 
@@ -50,11 +50,11 @@ export const seeUnit = (seen: UnitEvidence, vector: ArrayLike<number>): void => 
   if (unit !== -1) seen.votes[unit]! += 1;
 };
 
-/** Microseconds of the unit, and whether the rows have told it: then one that adds up in another is not believed. */
+/** The unit in microseconds, and whether the rows revealed it. If they did, rows in another unit are rejected. */
 export type Unit = { readonly us: number; readonly isTold: boolean };
 export const MICROSECONDS: Unit = { us: 1, isTold: false };
 
-/** Fewer rows than this share are chance. */
+/** Up to this share of the rows may match a unit by chance. */
 const CHANCE = 0.1;
 
 export const unitOf = ({ votes, rows }: UnitEvidence): Result<Unit, string> => {
@@ -66,6 +66,6 @@ export const unitOf = ({ votes, rows }: UnitEvidence): Result<Unit, string> => {
   return ok(told[0] === undefined ? MICROSECONDS : { us: told[0].us, isTold: true });
 };
 
-/** A row, its times turned into microseconds, that only adds up in another unit than its table. */
+/** Whether a row, after conversion to microseconds, is consistent only with a different unit from its table's. */
 export const isForeign = (vector: ArrayLike<number>, unit: Unit): boolean =>
   unit.isTold && unitIn(vector) > 0;

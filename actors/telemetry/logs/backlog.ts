@@ -5,10 +5,10 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type { LogPlace, LogPosition } from './rotation.ts';
 
-/** The place of a byte of one file. */
+/** Converts a byte offset in one file to a `LogPlace`. */
 export type PlaceAt = (offset: number) => LogPlace | undefined;
 
-/** Where a line begins. `untilUs`: it is no flow, and is needed until the flows of that time are judged. */
+/** The start of a line. `untilUs` is set for a line that is not a flow, but is needed until the flows of that time are analysed. */
 export type Waiting = {
   readonly placeAt: PlaceAt;
   readonly offset: number;
@@ -18,9 +18,9 @@ export type Waiting = {
 export type Backlog = {
   /** Lines that this run has read, over all files: the number of the next one. */
   lines: number;
-  /** By their numbers, the oldest first. */
+  /** The waiting lines by line number, oldest first. */
   readonly waiting: Map<number, Waiting>;
-  /** What the last run had read of them, with a bit for each line that waited then. */
+  /** The lines that the previous run had read, with a bit set for each line that was still waiting. */
   earlier: { readonly lines: number; readonly newestUs: number; readonly waited: Uint8Array };
 };
 
@@ -43,16 +43,16 @@ const hasWaited = ({ earlier }: Backlog, line: number): boolean =>
   (((earlier.waited[line >>> 3] ?? 0) >>> (line & 7)) & 1) === 1;
 
 /**
- * Whether the last run was done with this line. A flow that ended after all that it had seen stands in another file than was
- * read then: somebody has removed one.
+ * Whether the previous run finished this line. A flow that is newer than everything that run saw must come from a different file,
+ * which happens if a rotated file was removed.
  */
 export const isDone = (backlog: Backlog, line: number, lastUs: number): boolean =>
   line < backlog.earlier.lines && lastUs <= backlog.earlier.newestUs && !hasWaited(backlog, line);
 
-/** Times of flows, Unix us: the newest that was judged, and one that no flow has passed that was read. */
+/** In Unix us: the time of the newest analysed flow, and an upper bound on the times of all flows read. */
 export type Clock = { readonly judgedUs: number; readonly newestUs: number };
 
-/** Where the next run goes on. `end`: behind the last line that was read. */
+/** The position at which the next run resumes. `end` is the place after the last line read. */
 export const positionOf = (
   backlog: Backlog,
   end: LogPlace | undefined,

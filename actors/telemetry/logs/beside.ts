@@ -8,7 +8,7 @@ import { type Following, follow, type Log, logOf } from './following.ts';
 import type { LogLine } from './lines.ts';
 import type { LogPositions } from './rotation.ts';
 
-/** Their places in the position, and what Zeek calls them. */
+/** Each companion log's key in the saved position, and its name in Zeek. */
 const BESIDE = [
   ['names', 'dns'],
   ['tls', 'ssl'],
@@ -18,16 +18,16 @@ const BESIDE = [
 export type Beside = {
   readonly key: (typeof BESIDE)[number][0];
   readonly log: Log;
-  /** Reads what happened until then, as far as it is written. */
+  /** Reads the entries up to `untilUs`, as far as they have been written. */
   catchUp(untilUs: number): Promise<void>;
   close(): Promise<unknown>;
 };
 
 const beside = (entries: Entries, key: Beside['key'], log: Log, how: Following): Beside => {
-  // Whoever asks has waited already.
+  // No polling delay is needed, because the caller has already waited.
   const news = follow(log, { ...how, everyMs: 0 });
   let lines: Iterator<LogLine> = [].values();
-  /** The first one that happened later. */
+  /** The first entry after the requested time, kept for the next call. */
   let ahead: Entry | undefined;
   const catchUp = async (untilUs: number): Promise<void> => {
     while (ahead === undefined || ahead.lastUs <= untilUs) {
@@ -43,7 +43,7 @@ const beside = (entries: Entries, key: Beside['key'], log: Log, how: Following):
   return { key, log, catchUp, close: () => news.return() };
 };
 
-/** The logs beside conn.log, whatever else stands in their names; other logs have none. */
+/** Finds the companions of conn.log by replacing `conn` in its file name. Other logs have no companions. */
 export const besidesOf = (
   entries: Entries,
   from: LogPositions | undefined,

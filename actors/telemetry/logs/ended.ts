@@ -14,7 +14,7 @@ async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
   }
 }
 
-/** Whether it will not grow, since it was rotated, packed or written by an editor, or because nobody wants to wait. */
+/** Whether the file is read only once: it was rotated, compressed or re-encoded by an editor, or `follow` is off. */
 export const isEnded = ({ file, isCurrent }: Piece, follow: boolean): boolean =>
   !isCurrent ||
   !follow ||

@@ -1,4 +1,4 @@
-/** Lines of logs become flows that wait for their turn, and handshakes that wait for their flows. */
+/** Turns log lines into flows, which wait to be put in time order, and TLS handshakes, which wait for their flows. */
 import { countReason, type Reasons } from '../account.ts';
 import type { LogConfig } from '../config.ts';
 import type { FlowRecord } from '../exporters/record.ts';
@@ -17,7 +17,7 @@ export type LoggedFlow = Pick<FlowRecord, 'lastUs' | 'isLogged'> & {
   readonly line: number;
 };
 
-/** Since the last rotation: all lines, those that tell of no flow, and those that could not be used. */
+/** Line counts since the last rotation: all lines, lines that are not flows, and unusable lines. */
 export type Counts = { lines: number; other: number; malformed: number };
 
 /** What the logs that are read together have in common. */
@@ -45,7 +45,7 @@ const leaveOut = ({ counts, reasons, report }: Entries, log: Log, why: string): 
 
 export type Entry = LoggedFlow | TlsHandshake;
 
-/** What the next line tells; undefined where that is nothing of use, or the last run has judged it. */
+/** Parses the next line. Returns undefined if it has nothing usable, or if the previous run has already analysed it. */
 export const read = (entries: Entries, log: Log, { text, end }: LogLine): Entry | undefined => {
   const { counts, source } = entries;
   const { backlog, placeAt, end: offset } = log;
@@ -57,7 +57,7 @@ export const read = (entries: Entries, log: Log, { text, end }: LogLine): Entry 
   if (!isOld) counts.lines += 1;
   if (isTlsHandshake(told)) {
     if (!isOld) counts.other += 1;
-    // A restart reads it again while flows of its time wait. Without flows nothing would ever let go of it.
+    // A restart must reread the handshake while flows of its time wait. Only flows release it, so the backlog needs a limit.
     const hasRoom = backlog.waiting.size < 2 * source.flowsMax;
     if (hasRoom) backlog.waiting.set(line, { placeAt, offset, untilUs: told.lastUs });
     return told;
@@ -72,7 +72,7 @@ export const read = (entries: Entries, log: Log, { text, end }: LogLine): Entry 
   return undefined;
 };
 
-/** It has been judged, or never will be. */
+/** Removes a flow from the backlog once it has been analysed or dropped. */
 export const release = ({ log, line }: LoggedFlow): void => void log.backlog.waiting.delete(line);
 
 export const put = (entries: Entries, entry: Entry): void => {

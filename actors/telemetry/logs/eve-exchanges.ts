@@ -18,13 +18,13 @@ const partiesOf = (event: Fields, client: 'src' | 'dest' = 'src'): Parties => ({
   atUs: microsecondsOf(event.timestamp),
 });
 
-/** Those that `dump-all-headers` and `custom` add. */
+/** The headers that Suricata's `dump-all-headers` and `custom` options add. */
 const listed = (headers: unknown): Headers =>
   Array.isArray(headers) ? headers.map(fieldsOf).map(({ name, value }) => [name, value]) : [];
 
 const webOf = (event: Fields): Told => {
   const http = partOf(event, 'http');
-  // What is asked in one connection of HTTP/2 is not counted in captures either: its clients ask for far more at once.
+  // HTTP/2 requests are not counted in captures either, because their clients send far more requests at once.
   if (http.http2 !== undefined) return 'other';
   return webRequestOf(partiesOf(event), {
     method: http.http_method,
@@ -46,7 +46,7 @@ const webOf = (event: Fields): Told => {
   });
 };
 
-/** `password`: where the log has it in plain text. Nothing but its hash is kept. */
+/** `password` is given if the log has it in plain text. Only its hash is kept. */
 const loginOf = (parties: Parties, isRefused: boolean, password?: unknown): Told =>
   exchangeOf(parties, {
     bits: EXCHANGE.login | (isRefused ? EXCHANGE.refusedLogin : 0),
@@ -81,12 +81,12 @@ const mqttOf = (event: Fields): Told => {
   return loginOf(partiesOf(event), MQTT_REFUSALS.has(partOf(mqtt, 'connack').return_code));
 };
 
-/** No such name, a name that is locked, and a wrong password (RFC 4120, 7.5.9). */
+/** Unknown principal, locked account, and wrong password (RFC 4120, 7.5.9). */
 const KERBEROS_REFUSALS: ReadonlySet<unknown> = new Set([
   ...['KDC_ERR_C_PRINCIPAL_UNKNOWN', 'KDC_ERR_CLIENT_REVOKED', 'KDC_ERR_PREAUTH_FAILED'],
 ]);
 
-/** Over UDP the event names the sender of the answer first, and over TCP the client. */
+/** The event's source is the server for UDP, and the client for TCP. */
 const kerberosOf = (event: Fields): Told => {
   if (!KERBEROS_REFUSALS.has(partOf(event, 'krb5').error_code)) return 'other';
   const isOfServer = numberOf(event.src_port) === KERBEROS_PORT;

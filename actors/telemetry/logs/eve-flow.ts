@@ -1,4 +1,4 @@
-/** An event of type `flow` in Suricata's log. Its counters and flags say less than they seem to, and are put right here. */
+/** Parses Suricata's `flow` events, and corrects their counters and flags where they are misleading. */
 
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { textOfValue } from '#proto/text.ts';
@@ -19,7 +19,7 @@ const TCP = 6;
 const { syn: SYN, ack: ACK, psh: PSH, rst: RST } = TCP_FLAG;
 const ETHERNET_BYTES = 14;
 const VLAN_BYTES = 4;
-/** A datagram has no less: the headers of IPv4 and UDP. */
+/** The smallest datagram, which has only the IPv4 and UDP headers. */
 const IP_BYTES_MIN = 28;
 
 export const fieldsOf = (value: unknown): Fields =>
@@ -40,7 +40,7 @@ const wayOf = (event: Fields, to: 'server' | 'client'): Way => {
   const flow = partOf(event, 'flow');
   const packets = numberOf(flow[`pkts_to${to}`]);
   const frames = numberOf(flow[`bytes_to${to}`]);
-  // Suricata counts whole frames. Interfaces without Ethernet have none, which shows where too little would be left.
+  // Suricata counts whole frames. If subtracting the Ethernet headers leaves too little, the interface has no such headers.
   const vlans = Array.isArray(event.vlan) ? event.vlan.length : 0;
   const bytes = frames - packets * (ETHERNET_BYTES + VLAN_BYTES * vlans);
   return {
@@ -52,13 +52,13 @@ const wayOf = (event: Fields, to: 'server' | 'client'): Way => {
 
 type Ends = { readonly client: End; readonly server: End };
 
-/** Suricata counts errors of ICMP as answers of the flow that they are about, which stays `new` all the same. */
+/** Suricata counts ICMP errors as responses of the flow that caused them, but leaves that flow in the state `new`. */
 const hasOnlyErrors = (event: Fields, protocol: number, { client, server }: Ends): boolean => {
   if (protocol !== TCP) return partOf(event, 'flow').state === 'new';
   return server.sent.flags === 0 && ((client.sent.flags ?? 0) & (SYN | ACK)) === SYN;
 };
 
-/** Behind the header of IP: a reset with the padding of a short frame, and a header with timestamps. */
+/** Sizes after the IP header: a reset with Ethernet padding, and a TCP header with timestamps. */
 const TCP_BYTES = { bare: 26, usual: TCP_HEADER_BYTES.usual } as const;
 
 const hasAtMost = ({ address, sent }: End, each: number): boolean =>
@@ -73,8 +73,8 @@ const goingOn = (end: End): End =>
   withFlags(end, hasAtMost(end, TCP_BYTES.usual) ? ACK : ACK | PSH);
 
 /**
- * Suricata follows TCP from a SYN on, and tells no flags of anything else: of connections that are older than it is or have paused
- * for long, of those whose client it does not hear, and of scans. Its client is whoever sent the first packet that it saw.
+ * Suricata tracks TCP only from a SYN. It reports no flags for scans, or for connections that began before it started, were long idle,
+ * or whose client it cannot see. It takes the sender of the first packet that it saw for the client.
  */
 const unfollowed = ({ client, server }: Ends): Ends => {
   if (server.sent.packets === 0) return { client: goingOn(client), server };

@@ -15,10 +15,10 @@ import {
 import { questionOf } from './names.ts';
 import { tlsHandshakeOf } from './tls.ts';
 
-/** Until version 2 an answer had one event for each of its records. */
+/** Before version 2, an answer had one event for each of its records. */
 const VERSION_MIN = 2;
 
-/** Only answers: they have the question as well, and say whether the name exists. Version 3 has the questions in a list. */
+/** Only responses are used, because they include the query and show whether the name exists. Version 3 has a list of queries. */
 const nameOf = (event: Fields): Told => {
   const dns = partOf(event, 'dns');
   const isAnswer = dns.type === 'answer' || dns.type === 'response';
@@ -34,7 +34,7 @@ const nameOf = (event: Fields): Told => {
   });
 };
 
-/** Without `extended: yes` an event has no version, and no name whether the client has said one or not. */
+/** Without `extended: yes`, an event has no version and no SNI, even if the client sent one. */
 const handshakeOf = (event: Fields): Told => {
   const tls = partOf(event, 'tls');
   if (tls.version === undefined && tls.sni === undefined) return 'other';
@@ -68,7 +68,7 @@ export const eveFormat = (): LogFormat => {
       if (event.event_type === undefined) {
         return { fault: 'it has no event_type: give the log eve.json of Suricata' };
       }
-      // Only packets of a file have numbers.
+      // Only packets from a capture file have a `pcap_cnt`.
       isOfCapture ||= event.pcap_cnt !== undefined;
       return eveEventOf(event);
     },

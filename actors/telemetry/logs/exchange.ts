@@ -1,4 +1,4 @@
-/** A request and its answer become a record of their own, which waits for its turn as flows do. */
+/** A request and its response become a separate record, which is put in time order like a flow. */
 import { type Exchange, recordOf } from '../exporters/record.ts';
 import { addressesOf, type Endpoint, numberOf, type Told, timeFault } from './format.ts';
 
@@ -6,12 +6,12 @@ export type Parties = {
   readonly client: Endpoint;
   readonly server: Endpoint;
   readonly protocol: number;
-  /** As it stands in the log, for a fault. */
+  /** The original timestamp, for error messages. */
   readonly time: unknown;
   readonly atUs: number;
 };
 
-/** What it takes at least to ask and to answer: one packet with the headers of IPv4 and UDP. */
+/** The minimum for a request or a response: one packet with IPv4 and UDP headers. */
 const ONE_PACKET = { packets: 1, bytes: 28, flags: undefined } as const;
 
 export const exchangeOf = (parties: Parties, exchange: Exchange): Told => {

@@ -25,12 +25,12 @@ const FORMATS = { zeek: zeekFormat, eve: eveFormat, dns: resolverFormat } as con
 export type Log = {
   readonly path: string;
   readonly backlog: Backlog;
-  /** Of the file that is read. */
+  /** The parser for the current file. */
   format: LogFormat;
   placeAt: PlaceAt;
-  /** Behind its last line that was read. */
+  /** The offset after the last line that was read from the current file. */
   end: number;
-  /** That file is the log itself, and will not grow: nothing comes behind it. */
+  /** The current file is the log itself and will not grow, so nothing follows it. */
   isLast: boolean;
 };
 
@@ -51,7 +51,7 @@ export type Following = {
   readonly source: LogConfig;
   readonly report: Reporter;
   readonly signal: AbortSignal;
-  /** Between two looks at a log that has nothing new. */
+  /** The polling interval while the log has no new data. */
   readonly everyMs: number;
   /** Unix ms. */
   readonly now: () => number;
@@ -72,7 +72,7 @@ async function* whole(log: Log, piece: Piece, head: Uint8Array): AsyncGenerator<
   yield { kind: 'fileEnd', fault: file.fault() };
 }
 
-/** `before`: the place that has led to this file, which holds until the file has a beginning. */
+/** Follows a growing file. `before` is the place that led to it, and remains the position while the file is empty. */
 async function* written(
   log: Log,
   piece: Piece,
@@ -85,13 +85,13 @@ async function* written(
     yield chunk === 'quiet' ? { kind: 'quiet' } : { kind: 'lines', lines: lines.push(chunk) };
   }
   if (how.signal.aborted) return;
-  // A copy of a log that was emptied has its last line whole.
+  // If the log was truncated, its unfinished last line is complete in the rotated copy.
   if (!file.isEmptied()) yield { kind: 'lines', lines: lines.rest() };
   log.placeAt = (offset) => file.place(offset, !file.isEmptied()) ?? before;
   yield { kind: 'fileEnd' };
 }
 
-/** Goes to the place where the piece begins to be read. What stands before it may describe the lines to come. */
+/** Starts reading a piece at its offset. The file's header is parsed too, because it may describe the later lines. */
 const enter = (
   log: Log,
   piece: Piece,
@@ -110,7 +110,7 @@ const enter = (
 const GONE =
   'the log was rotated, and the file in which reading had stopped is no longer beside it: the rest of that file is not read';
 
-/** Whoever takes lines moves `log.end` behind each, and takes all of them before he asks for more. */
+/** The caller must advance `log.end` after each line, and consume all lines before it asks for more. */
 export async function* follow(log: Log, how: Following): AsyncGenerator<News, void, void> {
   const { source, report, signal, everyMs } = how;
   let isToldLost = false;

@@ -1,4 +1,4 @@
-/** What every format of log has in common: lines in, flows out. */
+/** Types and helpers that all log formats share for turning lines into flows. */
 
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
@@ -18,19 +18,19 @@ export type TlsHandshake = {
   readonly context: number;
 };
 
-/** A line becomes a flow or a handshake, or is passed over: as one that tells of something else, or for a fault that can be told. */
+/** The result of parsing a line: a flow, a handshake, `other` for an irrelevant line, or the reason why it is unusable. */
 export type Told = FlowRecord | TlsHandshake | 'other' | { readonly fault: string };
 
 export type LogFormat = {
-  /** The next line, without its end. */
+  /** Parses the next line, given without its line ending. */
   line(text: string): Told;
-  /** A line of the file's beginning, where reading goes on behind it: only what it says of the lines to come counts. */
+  /** Takes a line from the top of a file that is resumed further down. Only its description of later lines is used. */
   header(text: string): void;
-  /** What to do where a log tells of other things alone. */
+  /** The advice to give if a log contains no flows. */
   readonly remedy?: string;
   /** Lines of the next file may refer to those of this one. */
   readonly outlastsFile?: boolean;
-  /** The lines so far show that its program has read a capture, and tells flows whenever it finds the time. */
+  /** Whether the lines so far show that the writer was reading a capture file, and so logs flows in no particular order. */
   isUnordered?(): boolean;
 };
 
@@ -40,7 +40,7 @@ export const isFlow = (told: Told): told is FlowRecord =>
 export const isTlsHandshake = (told: object | 'other'): told is TlsHandshake =>
   typeof told === 'object' && 'ends' in told;
 
-/** The text of others may be long; the log shows its beginning. */
+/** Quotes the start of an untrusted value, which may be long, for a log message. */
 export const quoted = (value: unknown): string =>
   value === undefined || value === null
     ? 'nothing'
@@ -50,7 +50,7 @@ export const timeFault = (time: unknown): Told => ({
   fault: `its time is ${quoted(time)}, which cannot be read`,
 });
 
-/** The object in a line; undefined where it is none, or cut off. */
+/** Parses a line as a JSON object. Returns undefined if it is something else or is cut off. */
 export const objectIn = (text: string): Fields | undefined => {
   try {
     const value: unknown = JSON.parse(text);
@@ -60,7 +60,7 @@ export const objectIn = (text: string): Fields | undefined => {
   }
 };
 
-/** `\x09` and the like stand for the character. */
+/** Decodes escapes such as `\x09`. */
 export const unescaped = (text: string): string =>
   text.replace(/\\x([0-9a-f]{2})/gi, (_, code: string) =>
     String.fromCharCode(Number.parseInt(code, 16)),
@@ -74,17 +74,17 @@ export type End = Endpoint & { readonly sent: Way };
 export type Connection = {
   readonly client: End;
   readonly server: End;
-  /** By its name or number. */
+  /** The protocol's name or number. */
   readonly protocol: unknown;
-  /** Type * 256 + code, NaN without. */
+  /** The ICMP type * 256 + code, or NaN. */
   readonly icmp: number;
-  /** As it stands in the log, for a fault. */
+  /** The original timestamp, for error messages. */
   readonly time: unknown;
   readonly firstUs: number;
   readonly lastUs: number;
   readonly flagsTold?: number;
   readonly areFlagsPresumed?: boolean;
-  /** The protocols that were recognised in it, with commas between them. */
+  /** The application protocols that were detected, separated by commas. */
   readonly services: unknown;
 };
 
@@ -94,7 +94,7 @@ const PROTOCOLS: { readonly [name: string]: number } = {
 };
 const ICMP6 = 58;
 
-/** `address`: of either end, since ICMP has another number over IPv6. */
+/** `address` is that of either endpoint. It is needed because ICMP has a different number over IPv6. */
 export const protocolOf = (protocol: unknown, address: unknown): number => {
   const number = numberOf(protocol);
   const known = Number.isNaN(number)
@@ -123,7 +123,7 @@ export const flowOf = (connection: Connection): Told => {
   if (Number.isNaN(protocol)) {
     return { fault: `its protocol is ${quoted(connection.protocol)}, which is not known` };
   }
-  // Where the client was never seen, or has only refused what it had not asked for, the other one began as far as anybody knows.
+  // If the logged client sent nothing, or only reset unsolicited packets, the other side counts as the initiator.
   const hasRefused = client.sent.flags === TCP_FLAG.rst && server.sent.packets > 0;
   const isTurned = (client.sent.packets === 0 || hasRefused) && isSaid(server.sent);
   const [from, to] = isTurned ? [server, client] : [client, server];
@@ -149,7 +149,7 @@ export const flowOf = (connection: Connection): Told => {
 };
 
 const ISO = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:[.,](\d{1,9}))?\s*(Z|[+-]\d\d:?\d\d)$/i;
-/** Seconds since 1970 have ten digits until the year 2286; what has more counts milliseconds. */
+/** Unix seconds have ten digits until the year 2286, so values above this limit are milliseconds. */
 const SECONDS_MAX = 1e11;
 
 /** Whole microseconds since 1970, from seconds, milliseconds or ISO 8601 with its zone; NaN for anything else. */
@@ -166,7 +166,7 @@ export const microsecondsOf = (time: unknown): number => {
   return Math.round(number * (number > SECONDS_MAX ? 1e3 : 1e6));
 };
 
-/** Of decimal digits alone; NaN for all else: '', '0x1f' and what is below zero are no counts. */
+/** Parses a non-negative decimal number. Anything else, such as '' or '0x1f', gives NaN. */
 export const numberOf = (value: unknown): number => {
   if (typeof value === 'number') return value >= 0 && value < Infinity ? value : Number.NaN;
   return typeof value === 'string' && /^\d+(\.\d+)?$/.test(value) ? Number(value) : Number.NaN;

@@ -7,11 +7,11 @@ const CHUNK_BYTES = 1 << 18;
 const HEAD_BYTES = 1 << 10;
 
 export type Growing = {
-  /** `quiet`: nothing new is there, and it will be looked again. Ends once the log goes on in another file, and when it is closed. */
+  /** Yields `quiet` when a poll finds no new data. Ends when the log is rotated or the reading is closed. */
   chunks(): AsyncGenerator<Uint8Array | 'quiet', void, void>;
-  /** Undefined while it is empty: every file begins so. */
+  /** Returns undefined while the file is empty, because an empty file cannot be identified. */
   place(offset: number, isDone: boolean): LogPlace | undefined;
-  /** Somebody has emptied it: a copy may have what was not read yet. */
+  /** Whether the file was truncated. A rotated copy may hold the unread part. */
   isEmptied(): boolean;
 };
 

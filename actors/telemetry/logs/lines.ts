@@ -1,22 +1,22 @@
 /** Splits the chunks of a log into lines, each with the offset of its end. An unfinished line is kept until it is complete. */
 import { LINE_BYTES_MAX } from '../flows/cells.ts';
 
-/** Events of Suricata have up to some hundred KiB, with what was in their packets. */
+/** Suricata events that include packet contents can have several hundred KiB. */
 const LOG_LINE_BYTES_MAX = 16 * LINE_BYTES_MAX;
 const LF = 0x0a;
 const CR = 0x0d;
 const NOTHING = Buffer.alloc(0);
 
 export type LogLine = {
-  /** Without its end; undefined where it was longer than 1 MiB. */
+  /** The line without its ending; undefined if it was longer than 1 MiB. */
   readonly text: string | undefined;
-  /** The byte behind it. */
+  /** The offset after the line. */
   readonly end: number;
 };
 
 export type LogLines = {
   push(chunk: Uint8Array): Generator<LogLine, void, void>;
-  /** What stands behind the last end of a line, once nothing more can come. */
+  /** Yields the unterminated last line. Call it only when no more data can arrive. */
   rest(): Generator<LogLine, void, void>;
 };
 
@@ -25,7 +25,7 @@ const textOf = (line: Uint8Array): string => {
   return text.replace(/^\uFEFF/, '');
 };
 
-/** Where each line of a chunk ends, at \n or \r; \r\n ends an empty one as well. */
+/** Yields the offset of each \n and \r in a chunk, so \r\n produces an extra empty line. */
 function* endsIn(chunk: Uint8Array): Generator<number, void, void> {
   const next = (byte: number, from: number): number => {
     const at = chunk.indexOf(byte, from);
@@ -63,7 +63,7 @@ export const logLines = (from: number): LogLines => {
         yield { text: line.text, end };
       }
       const left = chunk.subarray(at);
-      // Of a line that is too long already only the length is kept.
+      // Once a line is too long, only its length is kept.
       if (openBytes + left.length <= LOG_LINE_BYTES_MAX) open.push(Buffer.from(left));
       else open = [];
       openBytes += left.length;

@@ -17,17 +17,17 @@ export type Asked = {
   /** A log may name the server first, as the sender of the answer. */
   readonly ends: readonly [Endpoint, Endpoint];
   readonly protocol: unknown;
-  /** As it stands in the log, for a fault. */
+  /** The original timestamp, for error messages. */
   readonly time: unknown;
   readonly firstUs: number;
   readonly lastUs: number;
   readonly name: unknown;
-  /** By its number, or by its name as Suricata writes it. */
+  /** The record type as a number, or as the name that Suricata writes. */
   readonly type: unknown;
   readonly isLost: boolean;
 };
 
-/** Types by their names, as far as they are usual (see `putQuestion`): all others are unusual, whatever their number. */
+/** The usual record types by name (see `putQuestion`). All others count as unusual, so their numbers do not matter. */
 const TYPES: ReadonlyMap<unknown, number> = new Map([
   ...([
     ['A', 1],
@@ -49,7 +49,7 @@ const RESERVED = 0;
 
 const HEADER_BYTES = 12;
 const LABEL_BYTES_MAX = 63;
-/** A name has up to 255 bytes (RFC 1035, 2.3.4), of which the length of a label and the end of the name are two. */
+/** A name has up to 255 bytes (RFC 1035, 2.3.4), including the label's length byte and the terminating zero. */
 const NAME_END_MAX = HEADER_BYTES + 253;
 /** Headers of IPv4 and UDP. */
 const DATAGRAM_BYTES = 28;
@@ -60,7 +60,7 @@ const message = Buffer.alloc(512);
 const view = new DataView(message.buffer, message.byteOffset, message.length);
 const packet = new DataView(new ArrayBuffer(PACKET.size));
 
-/** Writes the question into `message`; its length, or undefined where no name can be like that. */
+/** Writes the question into `message`. Returns the message length, or undefined if the name is invalid. */
 const write = (name: string, type: unknown, isLost: boolean): number | undefined => {
   const labels = name.replace(/\.$/, '').split('.').map(unescaped);
   message.fill(0, 0, HEADER_BYTES);
@@ -77,7 +77,7 @@ const write = (name: string, type: unknown, isLost: boolean): number | undefined
   message[at] = 0;
   at += 1;
   const number = numberOf(type);
-  // What the log does not say is cut off.
+  // If the log gives no type, the message ends before that field.
   if (type === undefined) return at;
   view.setUint16(at, Number.isNaN(number) ? (TYPES.get(type) ?? RESERVED) : number);
   return at + 4;
@@ -85,7 +85,7 @@ const write = (name: string, type: unknown, isLost: boolean): number | undefined
 
 const { offset: P } = PACKET;
 
-/** Undefined where the name says nothing of a domain: one of the own network, or an address that is looked up. */
+/** Returns undefined for names without a registered domain: local names and reverse lookups. */
 const questionIn = (bytes: number): Question | undefined => {
   packet.setUint16(P.question, 0, true);
   putQuestion(view, 0, bytes, packet, 0);
@@ -101,7 +101,7 @@ const questionIn = (bytes: number): Question | undefined => {
   };
 };
 
-/** `other`: it is not about a domain, or was not asked at the port of name servers, as in the own network (mDNS). */
+/** Returns `other` if the query is not about a domain, or was not sent to port 53, as with mDNS. */
 export const questionOf = (asked: Asked): Told => {
   const { name, type, isLost, firstUs, lastUs, time } = asked;
   const [client, server] =

@@ -6,39 +6,39 @@
 import { delayOf } from '#proto/late-flows.ts';
 import type { FlowRecord } from '../exporters/record.ts';
 
-/** End of a flow, Unix us. One of a log may be told minutes later, and takes a later turn then. */
+/** `lastUs` is the end of a flow, in Unix us. A logged flow may arrive minutes late, and is then moved to a later second. */
 type Timed = { readonly lastUs: number; readonly isLogged?: boolean | undefined };
 
 export type Order<T extends Timed = FlowRecord> = {
-  /** `late`: those of its time have left already, and it cannot take a later turn. */
+  /** Returns `late` if the flows of that second have already left, and this flow cannot be moved to a later second. */
   put(record: T): 'taken' | 'late';
-  /** Those whose time has come, at most so many; `quietUs`: so long nothing new has been told. */
+  /** Returns up to `countMax` flows that are due. `quietUs` is how long no new flow has arrived. */
   take(countMax: number, quietUs?: number): readonly T[];
   /** End of the newest flow, Unix us. */
   newestUs(): number;
 };
 
-/** So many in a row that lie so far back are another time: logs of several days put together, or a clock that was wrong. */
+/** This many consecutive flows this far in the past mean that time has jumped: logs were concatenated, or a clock was wrong. */
 const BACK_S = 3_600;
 const BACK_RUN = 64;
-/** A clock that was set back by less shows in flows that are all too late, while their time goes on for so many seconds. */
+/** A smaller jump back is recognised when all flows are too late while their times advance over this many seconds. */
 const BACK_TICKS = 60;
 
 const secondOf = ({ lastUs }: Timed): number => Math.floor(lastUs / 1e6);
 
-/** `waitS`: after its last packet, until when a flow may be told. Beyond `waitingMax` the oldest leave early. */
+/** A flow may arrive up to `waitS` after its last packet. If more than `waitingMax` flows wait, the oldest leave early. */
 export const orderOf = <T extends Timed = FlowRecord>(
   waitS: number,
   waitingMax: number,
 ): Order<T> => {
   const bySecond = new Map<number, T[]>();
   let waiting = 0;
-  /** The newest second that was told. */
+  /** The newest second seen so far. */
   let newest = 0;
   /** The first second that has not left. */
   let next = 0;
   let backRun = 0;
-  /** Of the flows in a row that are too late: their newest second, and how often that has moved on. */
+  /** For the current run of flows that are too late: their newest second, and how often it has advanced. */
   const tooLate = { second: 0, ticks: 0 };
   const isSetBack = (second: number): boolean => {
     backRun = second < newest - BACK_S ? backRun + 1 : 0;
@@ -46,7 +46,7 @@ export const orderOf = <T extends Timed = FlowRecord>(
     else if (second > tooLate.second) [tooLate.second, tooLate.ticks] = [second, tooLate.ticks + 1];
     return backRun >= BACK_RUN || tooLate.ticks > BACK_TICKS;
   };
-  /** What was left of the time before another one began. */
+  /** The flows that were still waiting when time jumped back. */
   let leaving: T[] = [];
   const beginAt = (second: number): void => {
     const seconds = [...bySecond.keys()].sort((a, b) => a - b);

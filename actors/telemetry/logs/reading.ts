@@ -24,17 +24,17 @@ type Work = {
   readonly batchMax: number;
   /** Unix ms. */
   readonly now: () => number;
-  /** Batches that have gone on and are not judged yet, the oldest first. */
+  /** Batches that have been emitted but not analysed yet, oldest first. */
   readonly out: (readonly LoggedFlow[])[];
-  /** Flows that have gone on. */
+  /** The number of flows emitted. */
   told: number;
-  /** The end of the newest one that was judged, Unix us. */
+  /** The end of the newest analysed flow, in Unix us. */
   judgedUs: number;
-  /** When the last one was read. */
+  /** When the last flow was read. */
   newsMs: number;
-  /** The log has been read to an end behind which nothing comes. */
+  /** The log has been read completely and will not grow. */
   isOver: boolean;
-  /** The node has warned that no line so far tells of a flow. */
+  /** Whether the warning that the log has no flows so far has been logged. */
   isLackTold: boolean;
 };
 
@@ -48,7 +48,7 @@ const stepOf = (work: Work, flows: readonly LoggedFlow[]): Step => {
   return { batch, fileEnd: false };
 };
 
-/** Those that may go on after so much time without news. */
+/** Yields the flows that are due after `quietUs` without new flows. */
 function* due(work: Work, quietUs: number): Generator<Step, void, void> {
   for (;;) {
     const flows = work.entries.order.take(work.batchMax, quietUs);
@@ -57,11 +57,11 @@ function* due(work: Work, quietUs: number): Generator<Step, void, void> {
   }
 }
 
-/** Of the time of so old a log nothing is still to come, unless somebody is just writing it. */
+/** If the newest flow is this old, no earlier flows are expected, unless the log is being written right now. */
 const OLD_US = 600e6;
 const WRITTEN_US = 3e6;
 
-/** Flows go on only where too many wait. */
+/** With this quiet time, flows leave only if too many are waiting. */
 const HELD_US = Number.NEGATIVE_INFINITY;
 
 const isUnordered = ({ log }: Work): boolean => log.format.isUnordered?.() === true;
@@ -74,13 +74,13 @@ const quietUs = (work: Work): number => {
   return sinceUs > OLD_US && newsUs > WRITTEN_US ? sinceUs : newsUs;
 };
 
-/** Why nothing came of a file without a wrong line. */
+/** Explains why a file without malformed lines produced no flows. */
 const lackOf = ({ lines, other }: Counts, { isLast, format }: Log): string | undefined => {
   if (lines === 0) return isLast ? 'it is empty' : undefined;
   return lines === other ? format.remedy : undefined;
 };
 
-/** A log that grows may not end for a week, so it is also judged whenever it has been read to its present end. */
+/** A growing log may not end for a week, so the check for missing flows also runs whenever reading catches up. */
 const tellLack = (work: Work): void => {
   const { entries, log } = work;
   const { counts, flows, report } = entries;
@@ -91,7 +91,7 @@ const tellLack = (work: Work): void => {
   report.log('warn', `${log.path}: so far ${lack}`, { lines: counts.lines });
 };
 
-/** Tells what became of the file that has ended, and counts anew for the next one. */
+/** Reports the account of the file that has ended, and resets the counts for the next file. */
 const accountFor = ({ entries, log }: Work, fault: string | undefined): Account => {
   const { counts, reasons, report } = entries;
   const lack = lackOf(counts, log);
@@ -113,10 +113,10 @@ const catchUp = async ({ besides }: Work, untilUs: number): Promise<void> => {
   for (const beside of besides) await beside.catchUp(untilUs);
 };
 
-/** The logs beside are read up to here whenever connections have gone on by so much. */
+/** The companion logs catch up each time the connection log has advanced by this much. */
 const APART_US = 30e6;
 
-/** Reads what has come. `isAll`: also the names and handshakes of which no connection is known yet. */
+/** Reads the new lines. With `isAll`, the companion logs are read to their end, even past the newest connection. */
 const take = async (work: Work, lines: Iterable<LogLine>, isAll: boolean): Promise<void> => {
   const { entries, log } = work;
   const { counts, order, report } = entries;
@@ -136,7 +136,7 @@ const take = async (work: Work, lines: Iterable<LogLine>, isAll: boolean): Promi
   if (entries.flows > before.flows) work.newsMs = work.now();
 };
 
-/** What is read once begins anew with the next run, as captures do. */
+/** A log that is read once starts from the beginning in the next run, as captures do. */
 const BEGINNING: TableMark = { rows: 0 };
 
 async function* endOfFile(work: Work, fault: string | undefined): AsyncGenerator<Step> {
@@ -170,7 +170,7 @@ async function* steps(work: Work, how: Following): AsyncGenerator<Step> {
         await take(work, news.lines, false);
         yield* due(work, isUnordered(work) ? HELD_US : 0);
       } else {
-        // Names that were read far ahead of their connections would make all of those late.
+        // Reading DNS entries far ahead of a missing connection log would make all its connections late.
         if (!isMissing) await take(work, [], true);
         tellLack(work);
         yield* due(work, quietUs(work));
@@ -181,7 +181,7 @@ async function* steps(work: Work, how: Following): AsyncGenerator<Step> {
   }
 }
 
-/** Behind everything that was judged. A log that is read once has no position of its own: after a crash it gives the same again. */
+/** The position after all analysed flows. A log that is read once saves no progress, so it is repeated after a crash. */
 const markOf = (work: Work, from: TableMark): TableMark => {
   const { log, besides, entries, judgedUs } = work;
   if (work.isOver) return BEGINNING;
@@ -194,7 +194,7 @@ const markOf = (work: Work, from: TableMark): TableMark => {
   return { after: JSON.stringify({ ...own, ...others }), rows: from.rows + work.told };
 };
 
-/** Reads on behind `mark`. After its last step, and once it is closed, nothing comes any more. */
+/** Resumes reading after `mark`. After the last step or after `close`, `next` never resolves. */
 export const logReading = (
   source: LogConfig,
   mark: TableMark,

@@ -10,17 +10,17 @@ import { byName, codeOf, describeFile, firstBytes, openBytes, type SourceFile } 
 import { familyOf } from '../inspect.ts';
 
 const place = z.strictObject({
-  /** How the file began: a hash of so many of its first bytes. */
+  /** The file is identified by `head`, the hash of its first `headBytes` bytes. */
   headBytes: z.int().min(0),
   head: z.string(),
-  /** Everything before this byte of it, unpacked, has been read. */
+  /** Everything before this offset in the decompressed file has been read. */
   offset: z.int().min(0),
-  /** Nothing will be added to it: what comes next stands in another file. */
+  /** The file is finished, and reading continues in the next file. */
   isDone: z.boolean(),
 });
 export type LogPlace = z.output<typeof place>;
 
-/** Where a run goes on, and what the last one had read behind that place: see backlog.ts. */
+/** Where a run resumes, and which lines the previous run had read beyond that place (backlog.ts). */
 const position = place.extend({
   ahead: z
     .strictObject({ lines: z.int().min(0), newestUs: z.number(), waited: z.base64() })
@@ -32,7 +32,7 @@ export const placeIn = ({ headBytes, head, offset, isDone }: LogPosition): LogPl
   ...{ headBytes, head, offset, isDone },
 });
 
-/** Of a log that is read together with others beside it, the positions in those as well. */
+/** The position in a log, together with the positions in its companion logs. */
 const schema = position.extend({
   names: position.optional(),
   tls: position.optional(),
@@ -40,7 +40,7 @@ const schema = position.extend({
 });
 export type LogPositions = z.output<typeof schema>;
 
-/** Behind the head of a log of Zeek, which names the time at which it was opened. */
+/** Long enough to cover the header of a Zeek log, which includes the time at which it was opened. */
 const HEAD_BYTES_MAX = 1_024;
 
 export const placeOf = (head: Uint8Array, offset: number, isDone = false): LogPlace => {
@@ -52,7 +52,7 @@ export const placeOf = (head: Uint8Array, offset: number, isDone = false): LogPl
 export const parsePositions = (text: string | undefined): LogPositions | undefined =>
   text === undefined ? undefined : schema.parse(JSON.parse(text));
 
-/** Whether a file that begins so is the one of `place`. */
+/** Whether the file with these first bytes is the one that `place` refers to. */
 export const isPlaceIn = (place: LogPlace, head: Uint8Array): boolean =>
   head.length >= place.headBytes &&
   placeOf(head.subarray(0, place.headBytes), 0).head === place.head;
@@ -60,14 +60,14 @@ export const isPlaceIn = (place: LogPlace, head: Uint8Array): boolean =>
 export type Piece = {
   readonly file: SourceFile;
   readonly offset: number;
-  /** It is the log itself, and may grow. */
+  /** Whether this is the live log, which may grow, and not a rotated file. */
   readonly isCurrent: boolean;
 };
 
-/** More than the lines at the top of a log of Zeek. */
+/** More than the header lines of a Zeek log. */
 const STREAMED_HEAD_BYTES = 1 << 14;
 
-/** How a file begins, unpacked. Only a stream tells that of xz, and of what is damaged further on. */
+/** The first decompressed bytes of a file. Damaged files and xz files must be streamed to get them. */
 export const headOf = async (file: SourceFile): Promise<Uint8Array> => {
   const known = firstBytes(file);
   if (known !== undefined) return known;
@@ -86,7 +86,7 @@ const fileAt = (file: string): SourceFile | undefined => {
   return stat?.isFile() === true ? describeFile(file, stat) : undefined;
 };
 
-/** Rotation adds numbers and dates to a name. Those that the log has itself tell it from its neighbours: eve-eth0.json, 10.0.0.1.log. */
+/** Rotation adds numbers and dates to a name. Numbers in the log's own name (eve-eth0.json, 10.0.0.1.log) must still match. */
 const isNamedAfter = (name: string): ((other: string) => boolean) => {
   const stem = path.parse(name).name;
   const own = /\d/.test(stem) ? new RegExp(`(?<!\\d)${RegExp.escape(stem)}(?!\\d)`) : undefined;
@@ -95,7 +95,7 @@ const isNamedAfter = (name: string): ((other: string) => boolean) => {
 
 const PACKED = /\.(?:gz|zst|xz)$/;
 
-/** Rotated files of this log that are still in its folder, the newest first. A packed one is not whole while its original is there. */
+/** The rotated files in the log's folder, newest first. A compressed file is incomplete while its original still exists. */
 const rotatedOf = (log: string): readonly SourceFile[] => {
   const [folder, name] = [path.dirname(log), path.basename(log)];
   if (!existsSync(folder)) return [];
@@ -107,8 +107,8 @@ const rotatedOf = (log: string): readonly SourceFile[] => {
 };
 
 /**
- * What to read next, behind `place`; undefined where the log is not there (yet). `isLost`: the file of `place` is gone, and
- * what came behind it there with it.
+ * Finds the piece to read after `place`; undefined if the log does not exist. `isLost` means that the file of `place` is gone,
+ * together with its unread lines.
  */
 export const pieceAfter = async (
   log: string,
@@ -121,11 +121,11 @@ export const pieceAfter = async (
     return { piece: { file, offset: place.offset, isCurrent: true }, isLost: false };
   }
   let next: Piece | undefined = current;
-  // Of several copies the newest counts: behind an older one, the next file would be the same again.
+  // If there are several copies, use the newest. After an older copy, the next file would repeat the same content.
   for (const one of rotatedOf(log)) {
     const piece = { file: one, offset: 0, isCurrent: false };
     const head = await headOf(one);
-    // An empty file has no beginning by which it could be known again.
+    // An empty file has no first bytes that could identify it.
     if (head.length === 0) continue;
     if (isPlaceIn(place, head)) {
       return { piece: place.isDone ? next : { ...piece, offset: place.offset }, isLost: false };
@@ -135,7 +135,7 @@ export const pieceAfter = async (
   return { piece: current, isLost: !place.isDone };
 };
 
-/** Why this cannot be a log that is read; one that is not there yet may come. */
+/** Explains why this path cannot be read as a log. A missing file is no error, because it may appear later. */
 export const logFault = (log: string): string | undefined => {
   const file = path.resolve(log);
   try {

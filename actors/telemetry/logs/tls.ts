@@ -19,21 +19,21 @@ import {
   timeFault,
 } from './format.ts';
 
-/** What a line says; each is undefined where it does not. */
+/** The fields of a logged handshake. Missing fields are undefined. */
 export type Greeting = {
   readonly client: Endpoint;
   readonly server: Endpoint;
-  /** As it stands in the log, for a fault. */
+  /** The original timestamp, for error messages. */
   readonly time: unknown;
   readonly atUs: number;
-  /** By which the client has called the server. */
+  /** The server name (SNI) that the client sent. */
   readonly name: unknown;
   readonly isResumed: boolean;
-  /** TLS 1.3 hides them, and a resumed conversation has none. */
+  /** The length of the certificate chain. TLS 1.3 hides the chain, and a resumed session has none. */
   readonly certificates: number | undefined;
   readonly subject: unknown;
   readonly issuer: unknown;
-  /** What the program that writes has found, where it checks certificates. */
+  /** The result of certificate validation, if the logging program performs it. */
   readonly trust?: 'trusted' | 'self-signed' | undefined;
   /** Fingerprints of the client: JA4, and JA3 before it is hashed. */
   readonly ja4: unknown;
@@ -45,7 +45,7 @@ const endsOf = (source: Uint8Array, destination: Uint8Array, from: number, to: n
 
 /** JA4 begins with version, name, two counts and the first protocol that the client offers (ALPN), or 00. */
 const JA4_WITHOUT_PROTOCOLS = /^t\w\w[di]\d{4}00_/;
-/** JA3 has version, ciphers and then the extensions, of which 16 offers protocols. */
+/** JA3 lists the version, the ciphers and the extensions. Extension 16 is ALPN. */
 const JA3 = /^\d+,[\d-]*,([\d-]*),/;
 
 const isBlunt = ({ ja4, ja3 }: Greeting): boolean => {
@@ -64,7 +64,7 @@ export const tlsHandshakeOf = (greeting: Greeting): Told => {
   const isNamed = typeof name === 'string' && name !== '';
   const kind = isNamed ? kindOfServerName(name) : 0;
   const owner = typeof subject === 'string' ? subject : undefined;
-  // The own authority of a company may be trusted, and vouch for itself.
+  // A company's own certificate authority can be both self-signed and trusted.
   const isDoubted = trust !== 'trusted';
   const isSelfMade = trust === 'self-signed' || (isDoubted && !!owner && owner === issuer);
   const isLone = isSelfMade || (isDoubted && greeting.certificates === 1);
@@ -84,10 +84,10 @@ export const tlsHandshakeOf = (greeting: Greeting): Told => {
   };
 };
 
-/** Handshakes by their ends, the oldest first. */
+/** Handshakes keyed by their endpoints, oldest first. */
 export type TlsHandshakes = Map<string, TlsHandshake>;
 
-/** Beyond `waitingMax` the oldest gives way: its connection is told without it. */
+/** Beyond `waitingMax`, the oldest handshake is evicted, and its connection is analysed without it. */
 export const awaitConnection = (
   waiting: TlsHandshakes,
   handshake: TlsHandshake,
@@ -98,7 +98,7 @@ const TCP = 6;
 /** The times of two logs are rounded differently. */
 const SLACK_US = 1e6;
 
-/** Adds to so many rows of FLOW how they began, and counts for how many that was known. */
+/** Adds the matching handshake's clues to each of `count` FLOW rows, and counts the matches. */
 export const addTlsHandshakes = (
   waiting: TlsHandshakes,
   columns: Uint8Array,
@@ -114,7 +114,7 @@ export const addTlsHandshakes = (
     const ends = endsOf(address.source(view, row), address.destination(view, row), from, to);
     const handshake = waiting.get(ends);
     if (handshake === undefined) continue;
-    // Clients use their ports again.
+    // Clients reuse their ports, so the times must match too.
     if (handshake.lastUs < get.firstUs(view, row) - SLACK_US) continue;
     if (handshake.lastUs > get.lastUs(view, row) + SLACK_US) continue;
     waiting.delete(ends);

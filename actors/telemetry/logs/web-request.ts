@@ -11,7 +11,7 @@ import { putWords } from '../capture/words.ts';
 import { exchangeOf, type Parties } from './exchange.ts';
 import { numberOf, type Told } from './format.ts';
 
-/** Names and values; those that are no text are left out. */
+/** Header names and values. Entries that are not strings are ignored. */
 export type Headers = readonly (readonly [name: unknown, value: unknown])[];
 
 export type WebRequest = {
@@ -21,7 +21,7 @@ export type WebRequest = {
   /** Undefined where no answer came. */
   readonly status: unknown;
   readonly answerHeaders: Headers;
-  /** Of the body. */
+  /** The size of the response body. */
   readonly answerBytes: unknown;
 };
 
@@ -33,7 +33,7 @@ const packet = new DataView(record.buffer);
 const percentEncoded = (letter: string): string =>
   `%${letter.charCodeAt(0).toString(16).padStart(2, '0')}`;
 
-/** Logs have decoded what would end a line, or a word of the first one. */
+/** Logs contain decoded line breaks and spaces. They are encoded again so that they do not split a header or the request line. */
 const inLine = (text: string): string =>
   text.slice(0, REQUEST_BYTES).replace(/[\r\n]/g, percentEncoded);
 const inWord = (text: string): string => inLine(text).replaceAll(' ', '%20');
@@ -48,7 +48,7 @@ const headOf = (first: string, headers: Headers): string => {
   return `${head}\r\n`;
 };
 
-/** The fields of PACKET that tell of its words. */
+/** The PACKET fields that are derived from the payload. */
 type Words = {
   readonly [field in 'speech' | 'marks' | 'nameHash' | 'clientHash' | 'intrusion']: number;
 };
@@ -69,7 +69,7 @@ const wordsOf = (head: string): Words => {
 
 const bit = (is: boolean, bits: number): number => (is ? bits : 0);
 
-/** `login`: the hash of what the request has brought, or 0. */
+/** `login` is the hash of the request's credentials, or 0. */
 const bitsOf = (request: Words, answer: Words, login: number): number => {
   const isBack = answer.nameHash !== 0 && answer.nameHash === request.nameHash;
   const isForm = login !== 0 && (login & LOGIN_IN_HEADER) === 0;
@@ -85,7 +85,7 @@ const bitsOf = (request: Words, answer: Words, login: number): number => {
   );
 };
 
-/** `other`: the program that writes has not seen the request, or its method is none of the web. */
+/** Returns `other` if the logging program did not see the request, or if the method is not a known HTTP method. */
 export const webRequestOf = (parties: Parties, told: WebRequest): Told => {
   const { method, target, status } = told;
   if (typeof method !== 'string' || typeof target !== 'string') return 'other';
@@ -93,9 +93,9 @@ export const webRequestOf = (parties: Parties, told: WebRequest): Told => {
   if (request.speech !== SPEECH.webRequest) return 'other';
   const code = numberOf(status);
   const answer = code > 0 ? wordsOf(headOf(`HTTP/1.1 ${code} -`, told.answerHeaders)) : NO_WORDS;
-  // A challenge (NTLM, Digest) is refused once before each login that is right, and only its connection shows what follows.
+  // NTLM and Digest get one rejection before every successful login, and only the whole connection shows the outcome.
   const login = request.clientHash === UNKNOWN_LOGIN ? 0 : request.clientHash;
-  // Others have bodies, or come from the many clients of a proxy: the same address says nothing of them.
+  // A repeated URL means nothing for requests that have bodies, or that come from the many clients of a proxy.
   const isPlain = method === 'GET' && (request.marks & PACKET_MARK.passedOn) === 0;
   return exchangeOf(parties, {
     bits: withIntrusionCode(bitsOf(request, answer, login), request.intrusion),

@@ -1,6 +1,6 @@
 /**
- * Zeek's conn.log, dns.log, ssl.log and http.log: one connection, question, handshake or request a line, as text in columns that `#` lines above
- * describe, or as JSON (docs.zeek.org, main.zeek of base/protocols/conn, dns, ssl and http).
+ * Parses Zeek's conn.log, dns.log, ssl.log and http.log. Each line is one connection, query, handshake or request, as JSON or as
+ * columns that `#` header lines describe (docs.zeek.org, main.zeek of base/protocols/conn, dns, ssl and http).
  */
 
 import { TCP_FLAG } from '#proto/flow-batch.ts';
@@ -24,7 +24,7 @@ import { webRequestOf } from './web-request.ts';
 
 const NO_SUCH_NAME = 3;
 
-/** What each letter of `history` proves: data and the answer to a SYN always come with an ACK. */
+/** The flags that each letter of `history` implies. Data and the response to a SYN always carry an ACK. */
 const LETTERS: { readonly [letter: string]: number } = {
   s: TCP_FLAG.syn,
   q: TCP_FLAG.syn,
@@ -69,7 +69,7 @@ const connectionOf = (fields: Fields): Told => {
     client: endOf(fields, 'orig'),
     server: endOf(fields, 'resp'),
     protocol: fields.ip_proto ?? fields.proto,
-    // Type and code stand where others have their ports.
+    // For ICMP, the port fields hold the type and the code.
     icmp: numberOf(fields['id.orig_p']) * 256 + numberOf(fields['id.resp_p']),
     time: fields.ts,
     firstUs,
@@ -80,7 +80,7 @@ const connectionOf = (fields: Fields): Told => {
   });
 };
 
-/** Without an answer nobody knows whether the name exists. */
+/** Unanswered queries are skipped, because they do not show whether the name exists. */
 const nameOf = (fields: Fields): Told => {
   if (fields.rcode === undefined && fields.rcode_name === undefined) return 'other';
   const firstUs = microsecondsOf(fields.ts);
@@ -94,20 +94,20 @@ const nameOf = (fields: Fields): Told => {
   });
 };
 
-/** A list has commas in columns. */
+/** In the column format, a list is a comma-separated string. */
 const lengthOf = (list: unknown): number | undefined => {
   if (Array.isArray(list)) return list.length;
   return typeof list === 'string' ? list.split(',').length : undefined;
 };
 
-/** In the words of OpenSSL, which has a hyphen since its version 3. */
+/** OpenSSL's validation results. Since version 3, it spells "self-signed" with a hyphen. */
 const TRUST: ReadonlyMap<unknown, Greeting['trust']> = new Map([
   ['ok', 'trusted'],
   ['self signed certificate', 'self-signed'],
   ['self-signed certificate', 'self-signed'],
 ]);
 
-/** Where the hello of the client (C) was not seen, nobody knows whether it had a name. */
+/** A handshake whose ClientHello (C) was not seen is skipped, because it is unknown whether it had a server name. */
 const handshakeOf = (fields: Fields): Told => {
   const { ssl_history: history, resumed } = fields;
   if (typeof history === 'string' && !history.includes('C')) return 'other';
@@ -122,7 +122,7 @@ const handshakeOf = (fields: Fields): Told => {
   });
 };
 
-/** Columns write `\x09` for what cannot be printed, and JSON does so for what is no UTF-8. */
+/** Zeek writes escapes such as `\x09` for unprintable bytes in columns, and for invalid UTF-8 in JSON. */
 const textOf = (value: unknown): string | undefined =>
   typeof value === 'string' ? unescaped(value) : undefined;
 
@@ -164,7 +164,7 @@ const LOGS: ReadonlyMap<string, (fields: Fields) => Told> = new Map([
   ['http', requestOf],
 ]);
 
-/** What is read of them; the other columns are passed over. */
+/** The columns that are used. All others are skipped. */
 const READ: ReadonlySet<string> = new Set([
   ...['ts', 'duration', 'proto', 'ip_proto', 'history', 'service'],
   ...['id.orig_h', 'id.orig_p', 'id.resp_h', 'id.resp_p'],
@@ -176,7 +176,7 @@ const READ: ReadonlySet<string> = new Set([
   ...['status_code', 'response_body_len', 'resp_mime_types'],
 ]);
 
-/** Of JSON that does not say of which log it is; every line of the others has one of these fields. */
+/** Determines which log a JSON line belongs to. Without `_path`, each log except conn has a field that identifies it. */
 const pathOf = (fields: Fields): string => {
   if (fields._path !== undefined) return textOfValue(fields._path);
   if (fields.trans_id !== undefined) return 'dns';
@@ -184,7 +184,7 @@ const pathOf = (fields: Fields): string => {
   return fields.established === undefined ? 'conn' : 'ssl';
 };
 
-/** A line of JSON that has been parsed. */
+/** Converts a JSON line that has already been parsed. */
 export const zeekLineOf = (fields: Fields): Told => LOGS.get(pathOf(fields))?.(fields) ?? 'other';
 
 export const zeekFormat = (): LogFormat => {
@@ -197,7 +197,7 @@ export const zeekFormat = (): LogFormat => {
 
   const header = (text: string): void => {
     if (!text.startsWith('#')) return;
-    // This line alone cannot use the separator that it tells.
+    // This line defines the separator, so it is the only one that cannot use it.
     const told = /^#separator\s+(\S+)/.exec(text)?.[1];
     if (told !== undefined) {
       separator = unescaped(told);
@@ -217,7 +217,7 @@ export const zeekFormat = (): LogFormat => {
       return { fault: 'no #fields line precedes it: give the log as Zeek writes it' };
     }
     const told = LOGS.get(path);
-    // Another log is refused line by line, and the node's log says which it is.
+    // Each line of an unsupported log is rejected, with an error that names that log.
     if (told === undefined) return { fault: `it is of ${path}.log: give Zeek's conn.log` };
     const cells = text.split(separator);
     if (cells.length < names.length) {

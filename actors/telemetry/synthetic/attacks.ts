@@ -18,14 +18,14 @@ export const LABELS = [
 
 export type Attack = 'port_scan' | 'brute_force' | 'http_flood' | 'syn_flood';
 
-/** Order of a round, and how long after the round's begin each starts, in seconds. */
+/** The attacks of a round, and when each starts, in seconds from the start of the round. */
 export const ROUND: readonly { readonly attack: Attack; readonly afterS: number }[] = [
   { attack: 'port_scan', afterS: 0 },
   { attack: 'brute_force', afterS: 5 },
   { attack: 'http_flood', afterS: 16 },
   { attack: 'syn_flood', afterS: 24 },
 ];
-/** From the begin of a round to the end of its last attack, s. */
+/** The seconds from the start of a round to the end of its last attack. */
 export const ROUND_S = 29;
 
 const TARGET_PORTS_OPEN = [22, 80, 443] as const;
@@ -33,10 +33,7 @@ const target = (rng: Random): Host => host(10, 0, 0, rng.between(10, 29));
 const port = (rng: Random): number => rng.between(32_768, 60_999);
 const attacker = (rng: Random): Host => host(203, 0, 113, rng.between(2, 250));
 
-/**
- * connect() to port after port of one host: refused where nothing listens, opened and reset where
- * it does.
- */
+/** A connect() scan of one host. Closed ports refuse the connection, and connections to open ports are reset. */
 const portScan = (rng: Random, startUs: number, label: number): Planned[] => {
   const from = attacker(rng);
   const server = target(rng);

@@ -60,7 +60,7 @@ const web = (rng: Random, ends: Ends, atUs: number, encrypted: boolean): Planned
   return session.packets;
 };
 
-/** Mail, a shell, a share: few turns, small ones. */
+/** A few short exchanges, as with mail, a file share or a database. */
 const dialogue = (rng: Random, ends: Ends, atUs: number): Planned[] => {
   const session = tcp(rng, ends, atUs, roundTripUs(rng), BENIGN);
   session.open();

@@ -1,4 +1,4 @@
-/** Endless made-up traffic as PACKET records, a function of the seed and of time alone. */
+/** Generates endless synthetic traffic as PACKET records. The output depends only on the seed and the time. */
 import { PACKET } from '#proto/flow-batch.ts';
 import type { SyntheticConfig } from '../config.ts';
 import { attackPackets, ROUND, ROUND_S } from './attacks.ts';
@@ -7,7 +7,7 @@ import { type Random, random } from './random.ts';
 import type { Planned } from './session.ts';
 
 export type Generator = {
-  /** Packets due until `untilUs`, at most `countMax`; fewer than that means that all were given. */
+  /** Returns up to `countMax` packets that are due by `untilUs`. A smaller count means that no more are due. */
   take(untilUs: number, countMax: number): { readonly count: number; readonly bytes: Uint8Array };
 };
 
@@ -71,7 +71,7 @@ const write = (view: DataView, row: number, packet: Planned, number: number): vo
 
 type Plan = { nextVisitUs: number; round: number; nextAttack: number };
 
-/** Where the next attack of the plan stands in time, microseconds. */
+/** The start time of the next planned attack, in microseconds. */
 const attackAtUs = (config: SyntheticConfig, startUs: number, plan: Plan): number => {
   const roundS = config.attackDelayS + plan.round * (ROUND_S + config.attackPauseS);
   return startUs + (roundS + (ROUND[plan.nextAttack]?.afterS ?? 0)) * 1e6;

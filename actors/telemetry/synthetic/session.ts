@@ -1,7 +1,4 @@
-/**
- * Conversations as lists of packets, with sequence numbers that hold: what a capture of real ones
- * would show.
- */
+/** Builds conversations as lists of packets with consistent sequence numbers, as a real capture would show them. */
 import { TCP_FLAG } from '#proto/flow-batch.ts';
 import type { Random } from './random.ts';
 
@@ -40,7 +37,7 @@ export type Planned = {
   readonly label: number;
 };
 
-/** What the two sides of a connection say in turn: bytes of payload, and the pause before. */
+/** One message of a connection: its direction, its payload size, and the pause before it. */
 export type Turn = { readonly forward: boolean; readonly bytes: number; readonly pauseUs: number };
 
 export type Tcp = {
@@ -56,7 +53,7 @@ export type Tcp = {
   readonly packets: Planned[];
 };
 
-/** What both sides of a connection know of it: time, next sequence numbers, hops. */
+/** The state of a connection: its current time, the next sequence numbers and the client's TTL. */
 type Line = {
   readonly ends: Ends;
   readonly label: number;

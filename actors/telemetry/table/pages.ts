@@ -17,17 +17,17 @@ export type Page = {
 };
 
 export type Pages = {
-  /** At most `rowsMax` rows behind `after`; waits for a server that is away. undefined: closed meanwhile. */
+  /** Fetches up to `rowsMax` rows after the key `after`, and waits out server outages. Returns undefined if closed meanwhile. */
   fetch(after: string | undefined, rowsMax: number): Promise<Page | undefined>;
   close(): void;
 };
 
 const RETRY_FIRST_MS = 100;
 const RETRY_LAST_MS = 10_000;
-/** A long outage is said again after so many attempts. */
+/** During a long outage, the warning is repeated after this many attempts. */
 const SAID_EVERY = 30;
 
-/** Every type as the text that the server sends. */
+/** Keeps every value as the text that the server sends. */
 const TEXTS: pg.CustomTypesConfig = { getTypeParser: () => (value: unknown) => value };
 
 /** There is no rollback, because a connection is closed after any failure. */
@@ -41,7 +41,7 @@ const read = async (
   return result;
 };
 
-/** Without an index a page is a scan of the table; with equal keys rows would be left out. */
+/** Requires a unique index on the key. Without an index each page scans the table, and duplicate keys would skip rows. */
 const checkKey = async (client: pg.Client, source: PostgresConfig): Promise<void> => {
   const { text, values } = keyQuestion(source);
   const { rows } = await read(client, { text, values: [...values] });
@@ -75,13 +75,13 @@ const connect = async (
   }
 };
 
-/** Reading takes less than the tables of our own do. */
+/** Reading a flow table needs fewer privileges than our own tables do, so the advice differs. */
 const remediesOf = ({ table }: PostgresConfig): Remedies => ({
   '42501': `the user lacks a right: grant SELECT on ${table}, and USAGE on its schema`,
   '3F000': `the schema does not exist: correct the name of the table, ${table}`,
 });
 
-/** Throws where the columns are not those of flows: nothing is read, and nothing skipped, until they are. */
+/** Throws if the columns are not those of a flow table. No row is read or skipped until that is fixed. */
 const headerReader = ({ table, key }: PostgresConfig) => {
   let names = '';
   let header: Pick<Page, 'columns' | 'keyAt'> | undefined;

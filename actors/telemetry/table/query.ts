@@ -4,7 +4,7 @@
  */
 export type TablePlace = { readonly table: string; readonly key: string };
 
-/** A name of the configuration, whose schema lets nothing through that a quote could not hold. */
+/** Quotes a configured identifier. The configuration schema allows no characters that would need escaping. */
 const quoted = (name: string): string =>
   name
     .split('.')
@@ -13,7 +13,7 @@ const quoted = (name: string): string =>
 
 export type Question = { readonly text: string; readonly values: readonly (string | number)[] };
 
-/** The next rows behind the key `after` (its text; undefined: from the first row on). */
+/** Selects the rows after the key `after`, which is given as text. If it is undefined, the page starts at the first row. */
 export const pageOf = (
   { table, key }: TablePlace,
   after: string | undefined,

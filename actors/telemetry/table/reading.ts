@@ -23,13 +23,13 @@ type Segment = {
   /** Rows of this segment so far. */
   taken: number;
   malformed: number;
-  /** As the first rows tell it. */
+  /** The notation that was detected in the first page. */
   notation: Notation | undefined;
 };
 
 const EMPTY: readonly (string | null)[] = [];
 
-/** Rows that no vector can be made of are counted and skipped; the key goes on over them. */
+/** Malformed rows are counted and skipped, and the position advances past them. */
 const putRow = (segment: Segment, page: Page, row: number): void => {
   const { source, writer, report } = segment;
   const cells = page.rows[row] ?? EMPTY;
@@ -52,7 +52,7 @@ const putRow = (segment: Segment, page: Page, row: number): void => {
   });
 };
 
-/** Throws where the table contradicts itself. */
+/** Throws if the rows use inconsistent notations. */
 const notationOf = ({ rows, columns }: Page, { table }: PostgresConfig): Notation | undefined => {
   if (rows.length === 0) return undefined;
   const survey = surveyOf(columns, 'day-first');
@@ -90,7 +90,7 @@ async function* steps(segment: Segment): AsyncGenerator<Step, void, void> {
     const isFull = page.rows.length === asked.rows;
     const left = rowsMax - segment.taken - page.rows.length;
     const last = page.rows.at(-1)?.[page.keyAt] ?? undefined;
-    // The next page is on its way while this one is worked on.
+    // Fetch the next page while this one is processed.
     const ahead = isFull && left > 0 ? ask(last, left) : undefined;
     for (let row = 0; row < page.rows.length; row++) {
       putRow(segment, page, row);
@@ -109,7 +109,7 @@ async function* steps(segment: Segment): AsyncGenerator<Step, void, void> {
   }
 }
 
-/** Reads on behind `mark`. After its last step, and once it is closed, nothing comes any more. */
+/** Resumes reading after `mark`. After the last step or after `close`, `next` never resolves. */
 export const tableReading = (
   source: PostgresConfig,
   mark: TableMark,
@@ -125,7 +125,7 @@ export const tableReading = (
     ...{ taken: 0, malformed: 0, notation: undefined },
   };
   const reading = steps(segment);
-  /** Behind each batch of a stream that is not judged yet, the oldest first. */
+  /** The position after each batch that has not been analysed yet, oldest first. */
   const out: TableMark[] = [];
   let judged = mark;
   const stream: Reading['stream'] = {

@@ -7,7 +7,7 @@ import type { Reporter } from '../step.ts';
 
 const AT = 'telemetry.source';
 
-/** Nothing is written, so the topic need not accept records of any size. */
+/** Nothing is written, so the topic's record size limit does not matter. */
 const LIMITS = { recordBytesMax: 0, deliveryMs: 4_000, requestMs: 10_000 } as const;
 
 export const openTopic = (
@@ -21,7 +21,7 @@ export const openTopic = (
     ...{ brokers, topics: [topic], clientId: 'cybermesh', groupPrefix: '', create: undefined },
     ...{ tls: tlsOf(AT, tls), sasl: saslOf(AT, sasl, process.env), now },
     say: (level, text, fields) => report.log(level, text, fields as never),
-    // Nobody waits for news: the topic is looked at again and again.
+    // The topic is polled, so no notification is needed.
     appended: () => undefined,
     ends: (_topic, told) => ends(told),
   });

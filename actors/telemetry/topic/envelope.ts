@@ -1,9 +1,9 @@
-/** Shippers put the line of a log into an object of their own, beside the names of host and file. */
+/** Log shippers wrap each line in their own object, together with the host and file names. */
 import { type Fields, objectIn } from '../logs/format.ts';
 
 /**
- * Where they put it, as text or parsed: Filebeat, Logstash and Vector in `message`, rsyslog in `msg`, and Filebeat's JSON parser in
- * `json`. No other text is parsed, because a stranger may have chosen it, as he does a user agent.
+ * The fields that hold the line, as text or parsed: `message` (Filebeat, Logstash, Vector), `msg` (rsyslog) and `json` (Filebeat's
+ * JSON parser). No other field is parsed, because an attacker may control its text, as with a user agent.
  */
 const LINE_FIELDS = ['json', 'message', 'msg'] as const;
 
@@ -11,7 +11,7 @@ const isObject = (value: unknown): value is Fields => typeof value === 'object' 
 
 export type Content = { readonly fields: Fields } | { readonly fault: string };
 
-/** What the record wraps; undefined where it is no envelope. */
+/** Unwraps a record. Returns undefined if it is not an envelope. */
 export const contentOf = (record: Fields): Content | undefined => {
   const name = LINE_FIELDS.find((one) => record[one] !== undefined);
   if (name !== undefined) {

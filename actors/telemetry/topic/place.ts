@@ -9,7 +9,7 @@ const offset = z.int().min(-1);
 const schema = z.strictObject({
   /** The first record that was never read. */
   next: z.array(offset),
-  /** Runs of earlier ones, first and last, that have not gone on. */
+  /** Inclusive ranges of earlier offsets that have not been analysed yet. */
   left: z.array(z.array(z.tuple([offset, offset]))),
 });
 export type TopicPlace = z.output<typeof schema>;
@@ -32,13 +32,13 @@ export const topicPlaceOf = (
   open: readonly ReadonlySet<number>[],
 ): TopicPlace => ({ next: [...next], left: next.map((_, part) => runsOf(open[part] ?? [])) });
 
-/** Where reading goes on; none: where the group stands. */
+/** The offsets at which reading resumes. If the list is empty, the consumer group's offsets apply. */
 export const startsOf = ({ next, left }: TopicPlace): readonly number[] =>
   next.map((end, part) => left[part]?.[0]?.[0] ?? end);
 
 /**
- * `place` with what an earlier run had read behind it, which this one has not come to yet. `anew`: partitions of which that says
- * nothing any more.
+ * Extends a position with what an earlier run had read beyond it, and this run has not reached yet. `anew` lists the partitions that
+ * were recreated, for which the earlier position is void.
  */
 export const withEarlier = (
   { next, left }: TopicPlace,
@@ -58,7 +58,7 @@ export const withEarlier = (
   return place;
 };
 
-/** A restart asks this of each record that it reads again, and a busy topic has tens of thousands of runs. */
+/** A binary search, because a restart checks every record that it rereads, and a busy topic has tens of thousands of ranges. */
 const isIn = (runs: TopicPlace['left'][number], at: number): boolean => {
   let [low, high] = [0, runs.length];
   while (low < high) {

@@ -31,26 +31,26 @@ type Work = {
   readonly report: Reporter;
   readonly order: Order<Placed>;
   readonly handshakes: TlsHandshakes;
-  /** Flows of each partition that wait for earlier ones of the others. */
+  /** For each partition, the flows that wait for earlier flows from other partitions. */
   readonly queues: Placed[][];
-  /** Ends of the partitions, as brokers told them last. */
+  /** The end offsets of the partitions, as the brokers last reported them. */
   ends: readonly number[];
-  /** Read and not judged yet, by partition. */
+  /** For each partition, the offsets that have been read but not analysed. */
   readonly open: Set<number>[];
-  /** Batches that have gone on, the oldest first. */
+  /** Batches that have been emitted but not analysed yet, oldest first. */
   readonly out: (readonly Placed[])[];
   readonly reasons: Reasons;
-  /** Where the last run stopped, and the partitions for which that says nothing: they were made anew. */
+  /** Where the previous run stopped. `anew` lists the partitions that were recreated since, for which `from` is void. */
   readonly from: TopicPlace;
   readonly anew: Set<number>;
   next: readonly number[];
   /** Records before `from` and those of this run. */
   rows: number;
-  /** Records of this run that tell of something else; undefined once a flow has come, or the node has warned that none does. */
+  /** The number of non-flow records in this run; undefined once a flow has arrived or the warning has been logged. */
   others: number | undefined;
 };
 
-/** More than one answer of the brokers has: what they sent together is merged together. */
+/** Larger than any fetch response, so that records that arrive together are merged together. */
 const RECORDS_MAX = 100_000;
 
 const LATE = 'a flow arrived too long after its last packet: raise source.waitS';
@@ -74,7 +74,7 @@ const tellLack = (work: Work): void => {
   report.log('warn', NO_FLOWS, { topic: source.topic, records: others });
 };
 
-/** The earliest go first, unless a partition may still have earlier ones. `isAll`: too many wait for that. */
+/** Merges the queues by time, and stops if a partition may still have earlier flows. `isAll` overrides that when too many wait. */
 const merge = (work: Work, isAll: boolean): void => {
   const { queues, order, next, ends } = work;
   const isAtEnd = (partition: number): boolean => next[partition]! >= (ends[partition] ?? Infinity);
@@ -139,7 +139,7 @@ const stepOf = ({ handshakes, report }: Work, rows: readonly Placed[]): Step => 
   return { batch, fileEnd: false };
 };
 
-/** A bus is told to make its topics; here they are those of somebody else. */
+/** Replaces the bus driver's advice to create the topic, because this topic belongs to another system. */
 const opened = async (open: () => Promise<Bus>): Promise<Bus> => {
   try {
     return await open();
@@ -162,7 +162,7 @@ async function* steps(
   const { topic, group } = source;
   const driver = await connect();
   let newsMs = now();
-  /** Since the last news, as far as it was looked for any. */
+  /** The time from the last new record to the latest successful fetch. */
   let quietMs = 0;
   let positions = startsOf(work.from);
   while (!signal.aborted) {
@@ -186,10 +186,10 @@ async function* steps(
   }
 }
 
-/** `ends`: called with the end of each partition whenever brokers have told it. */
+/** `ends` is called with the end offset of each partition whenever the brokers report them. */
 export type Connect = (ends: (ends: readonly number[]) => void) => Promise<Bus>;
 
-/** Reads on behind `mark`, or where the group stands. `open`: gives the connection, which is this reading's own. */
+/** Resumes after `mark`, or at the consumer group's offsets. `open` creates a connection that this reading owns. */
 export const topicReading = (
   source: TopicConfig,
   mark: TableMark,
@@ -237,7 +237,7 @@ export const topicReading = (
     },
     close: async () => {
       closed.abort();
-      // Whoever reads has heard why there is no connection.
+      // A failure to connect has already been reported through `next`.
       await (await bus?.catch(() => undefined))?.close();
     },
   };

@@ -1,6 +1,6 @@
 /**
- * Records of a topic as flows: JSON objects with the columns of CICFlowMeter, or lines of Zeek and Suricata, each told by
- * what it has, bare or in the envelope of a shipper.
+ * Converts the records of a topic to flows. A record is a JSON object with the columns of CICFlowMeter, or a line of Zeek or Suricata,
+ * possibly in a log shipper's envelope. Its format is recognised by its fields.
  */
 
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';
@@ -26,7 +26,7 @@ import { contentOf } from './envelope.ts';
 
 export type TopicRecord = {
   readonly text: string;
-  /** When it was written, ms: the time of a flow that does not say its own. */
+  /** When the record was written, in ms. This is used for flows without their own timestamp. */
   readonly toldMs: number;
   readonly partition: number;
   readonly offset: number;
@@ -37,12 +37,12 @@ export type TopicRow = RowBatch & { readonly lastUs: number; readonly isLogged?:
 
 type Read = TopicRow | TlsHandshake | 'other' | { readonly fault: string };
 
-/** Programs that write records leave out what they do not know; so many different headers are remembered. */
+/** Producers omit unknown fields, so the keys vary between records. This many different key lists are cached. */
 const HEADERS_MAX = 64;
 
 const put = (row: RowBatch, { partition, offset, toldMs }: TopicRecord): TopicRow => {
   const view = new DataView(row.columns.buffer, row.columns.byteOffset, row.columns.byteLength);
-  // By which `explain` names the record.
+  // `explain` identifies the record by these two fields.
   FLOW.set.fileIndex(view, 0, partition);
   FLOW.set.originNumber(view, 0, offset);
   if ((FLOW.get.marks(view, 0) & FLOW_MARK.timeUnknown) !== 0) {
@@ -52,12 +52,12 @@ const put = (row: RowBatch, { partition, offset, toldMs }: TopicRecord): TopicRo
   return { ...row, lastUs: FLOW.get.lastUs(view, 0) };
 };
 
-/** Flows of other programs have a few columns of CICFlowMeter, such as ports and protocol. */
+/** Other flow formats share a few columns with CICFlowMeter, such as the ports and the protocol. */
 const COLUMNS_MIN = 8;
 
 type Header = Result<Columns, string> | 'none';
 
-/** Its reader gives undefined for a record that is no row of such a table at all. */
+/** The returned reader gives undefined for a record that is not a CICFlowMeter row at all. */
 const tableReader = (dates: DateOrder | undefined) => {
   const headers = new Map<string, Header>();
   const writer = rowWriter(0, 1, []);
@@ -105,7 +105,7 @@ export const recordReader = (dates: DateOrder | undefined): ((record: TopicRecor
   };
   return (record) => {
     const { text } = record;
-    // Who empties a key writes a record without a value.
+    // A tombstone, which deletes a key, has no value.
     if (text.trim() === '') return 'other';
     if (text.length > LINE_BYTES_MAX) return { fault: 'it is longer than 64 KiB' };
     const fields = objectIn(text);

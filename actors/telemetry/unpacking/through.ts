@@ -1,12 +1,12 @@
-/** Chunks through a stream that transforms them. */
+/** Pipes chunks through a transform stream. */
 import { type Duplex, pipeline, Readable } from 'node:stream';
 
 export type Chunks = AsyncIterable<Uint8Array>;
 
-/** What comes out; fails as either of them does, after all that came before. */
+/** Returns the transformed chunks. An error of the source or the transform is thrown after the output that preceded it. */
 export const through = (chunks: Chunks, transform: Duplex): Chunks => {
   const source = Readable.from(chunks, { objectMode: false });
-  // The iteration over the transform meets the same error.
+  // The error is ignored here, because iterating over the transform throws it too.
   pipeline(source, transform, () => undefined);
   return transform;
 };

@@ -5,7 +5,7 @@ import { type Chunks, through } from './through.ts';
 
 export type Packing = 'gzip' | 'zstd' | 'xz';
 
-/** Enough to know every packer. */
+/** Enough bytes to recognise every compression format. */
 export const PACKING_BYTES = 6;
 const CHUNK_BYTES = 1 << 18;
 
@@ -29,7 +29,7 @@ async function* unpackXz(chunks: Chunks): AsyncGenerator<Uint8Array, void, void>
   }
 }
 
-/** Throws what the packer's library throws, once everything before the fault has been handed out. */
+/** Throws the decompressor's error after yielding everything that came before it. */
 export const unpack = async function* (
   chunks: Chunks,
   packing: Packing | undefined,
@@ -48,7 +48,7 @@ export const unpack = async function* (
   }
 };
 
-/** What the beginning of a file unpacks to, at once; undefined where that takes a stream, as it does to get past damage. */
+/** Decompresses the start of a file synchronously. Returns undefined if that needs a stream, as for xz or damaged data. */
 export const unpackHead = (head: Uint8Array): Uint8Array | undefined => {
   const packing = packingOf(head);
   if (packing === undefined) return head;
@@ -58,15 +58,15 @@ export const unpackHead = (head: Uint8Array): Uint8Array | undefined => {
       ? gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH })
       : zstdDecompressSync(head, { finishFlush: constants.ZSTD_e_flush });
   } catch {
-    // The stream hands out what comes before the damage, and whoever reads it says so.
+    // Streaming yields the data before the damage, and its reader reports the error.
     return undefined;
   }
 };
 
-/** What the library for xz says where its input ends within a stream (XZ_BUF_ERROR). */
+/** The xz library's error for truncated input (XZ_BUF_ERROR). */
 const XZ_ENDS = /error code 8$/;
 
-/** A fault of unpacking in words; undefined for any other. */
+/** Describes a decompression error. Returns undefined for other errors. */
 export const unpackingFault = (packing: Packing | undefined, code: string): string | undefined => {
   if (packing === undefined) return undefined;
   if (code === 'Z_BUF_ERROR' || XZ_ENDS.test(code)) return `the ${packing} stream ends early`;

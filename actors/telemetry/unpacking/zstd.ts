@@ -11,7 +11,7 @@ const RLE_BLOCK = 1;
 const DICTIONARY_BYTES = [0, 1, 2, 4];
 const SIZE_BYTES = [0, 2, 4, 8];
 
-/** Takes bytes off chunks in the sizes that a format asks for. */
+/** Reads pieces of a requested size from a stream of chunks. */
 const cursorOf = (chunks: Chunks) => {
   const source = chunks[Symbol.asyncIterator]();
   let held: Uint8Array = new Uint8Array(0);
@@ -30,7 +30,7 @@ const cursorOf = (chunks: Chunks) => {
     held = held.subarray(taken.length);
     return taken;
   };
-  /** So many bytes; fewer at the end. */
+  /** Reads `count` bytes, or fewer at the end of the input. */
   const exactly = async (count: number): Promise<Buffer> => {
     const parts: Uint8Array[] = [];
     for (let left = count; left > 0; ) {
@@ -74,7 +74,7 @@ async function* frameOf(cursor: Cursor, magic: Buffer): AsyncGenerator<Uint8Arra
   if ((flags & 0x04) !== 0) yield* run(cursor, 4);
 }
 
-/** Fails as the decoder of Node does; what came before is handed out. */
+/** Throws the errors of Node's decoder, after yielding the data that came before them. */
 export async function* unpackZstd(chunks: Chunks): AsyncGenerator<Uint8Array, void, void> {
   const cursor = cursorOf(chunks);
   for (;;) {

@@ -13,11 +13,11 @@ import { stampOf, stampReader } from './stamp.ts';
 
 /** BIND writes a name twice, with up to four characters for each of its 255 bytes. */
 const LINE_LETTERS_MAX = 4_096;
-/** Names whose answers are waited for, and questions for each. Beyond these, the oldest stay without an answer. */
+/** The limits on names that await an answer, and on queries per name. Beyond them, the oldest stay unanswered. */
 const NAMES_MAX = 8_192;
 const ALIKE_MAX = 32;
 
-/** The address that is none (RFC 4291, 2.5.2), as in tables without addresses. */
+/** The unspecified address (RFC 4291, 2.5.2), as in tables without addresses. */
 const UNTOLD = '::';
 const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
 
@@ -45,9 +45,9 @@ const toldOf = (query: Query, time: string, atUs: number, isLost: boolean): Told
 };
 
 type Open = {
-  /** By the keys of their answers, the newest last; undefined for one that was of no use. */
+  /** Pending queries by the key of their answer, newest last. An unusable query is stored as undefined. */
   readonly questions: Map<string, (Question | undefined)[]>;
-  /** The line before was an alias, in the answer for this key. */
+  /** Set if the previous line was a CNAME in the answer for this key. */
   alias: { readonly key: string; readonly process: string } | undefined;
 };
 
@@ -57,7 +57,7 @@ const expect = ({ questions }: Open, key: string, told: Told): void => {
   renew(questions, key, alike, NAMES_MAX);
 };
 
-/** Whether the newest question that waited has got this answer. */
+/** Applies an answer to the newest pending query for `key`. Returns false if there is none. */
 const answerOne = ({ questions }: Open, key: string, isLost: boolean): boolean => {
   const alike = questions.get(key);
   if (alike === undefined) return false;

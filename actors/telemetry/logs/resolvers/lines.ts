@@ -1,6 +1,6 @@
 /**
- * What the lines of dnsmasq, Unbound, BIND and CoreDNS say behind their time. Strangers choose names, and in syslog they choose parts of other
- * programs' lines as well: so each pattern holds from the first character to the last, and nothing is searched for within a line.
+ * Parses the text after the timestamp in lines of dnsmasq, Unbound, BIND and CoreDNS. Attackers control the queried names, and in
+ * syslog also parts of other programs' lines. Each pattern must therefore match the whole line, never a part of it.
  */
 
 export type Query = {
@@ -9,22 +9,22 @@ export type Query = {
   readonly port?: string | undefined;
   readonly server?: string | undefined;
   readonly isTcp?: boolean;
-  /** With `\x2e` and the like for odd characters; undefined where the program has kept it to itself. */
+  /** Special characters are escaped like `\x2e`. The name is undefined if the resolver did not log it. */
   readonly name: string | undefined;
   readonly type: string;
 };
 
 export type Said =
-  /** `key`: by which its answer is known; undefined where none is ever logged. */
+  /** `key` matches the query with its answer, and is undefined if the resolver never logs answers. */
   | { readonly kind: 'query'; readonly query: Query; readonly key: string | undefined }
-  /** It repeats one question. `key`: undefined where the question has no line of its own. */
+  /** An answer that repeats its query. `key` is undefined if the query has no line of its own. */
   | {
       readonly kind: 'reply';
       readonly query: Query;
       readonly key: string | undefined;
       readonly isLost: boolean;
     }
-  /** One record of dnsmasq's, for all who wait for that name. Behind an alias, that process goes on with the name that it stands for. */
+  /** A dnsmasq record, which answers all pending queries for its name. After a CNAME, the same process logs the target name. */
   | {
       readonly kind: 'record';
       readonly key: string;
@@ -32,20 +32,20 @@ export type Said =
       readonly is: 'alias' | 'lost' | 'found';
     };
 
-/** Syslog puts a host before the program, and that of BusyBox a facility as well. Neither ends in a colon, as programs do. */
+/** Syslog puts a host before the program name, and BusyBox adds a facility. Unlike the program name, neither ends in a colon. */
 const HOST = String.raw`(?:[\w.:-]*\w ){0,2}`;
 const ADDRESS = String.raw`[\da-f.:]+`;
 const SCOPE = String.raw`(?:%[\w.-]+)?`;
 const NO_SUCH_NAME = 'NXDOMAIN';
 
-/** A type that a program has no name for: `TYPE65`, `type=65`. */
+/** Extracts the number of a type for which the resolver has no name: `TYPE65`, `type=65`. */
 const typeOf = (type: string): string => type.replace(/^type=?(?=\d+$)/i, '');
 
 /** With `log-queries=extra`, a number and the client's port come first. */
 const DNSMASQ = new RegExp(
   String.raw`^${HOST}dnsmasq(?<process>\[\d+\])?: (?:(?<protocol>UDP|TCP) )?(?:\d+ ${ADDRESS}/(?<port>\d+) )?(?<words>.*)$`,
 );
-/** Names may have spaces, so the client is what stands last. */
+/** Names may contain spaces, so the client is taken from the end of the line. */
 const DNSMASQ_QUERY = new RegExp(
   String.raw`^query\[(?<type>[\w=-]+)\] (?<name>.+) from (?<client>${ADDRESS})$`,
 );
@@ -69,7 +69,7 @@ const dnsmasq = (text: string): Said | undefined => {
   return { kind: 'query', query, key };
 };
 
-/** What systemd takes from standard error has the beginning of Unbound's own file behind that of the journal. */
+/** Lines that systemd captures from standard error have Unbound's own prefix after the journal's prefix. */
 const UNBOUND = new RegExp(
   String.raw`^${HOST}(?:unbound(?:\[\d+\])?: (?:\[\d{10}\] unbound)?|unbound)\[\d+:[\da-f]+\] (?:info|query|reply): ` +
     String.raw`(?<client>${ADDRESS}) (?<name>\S+) (?<type>[\w-]+) IN(?: (?<code>\w+) \d+\.\d+ [01] \d+(?: .*)?)?$`,
@@ -84,14 +84,14 @@ const unbound = (text: string): Said | undefined => {
   return { kind: 'reply', query, key, isLost: code === NO_SUCH_NAME };
 };
 
-/** Only with `+`: the client wants the name looked up. Other resolvers ask without it, for zones that this server has itself. */
+/** Matches only recursive queries (`+`). Other resolvers send non-recursive queries for this server's own zones. */
 const BIND = new RegExp(
   String.raw`^(?:${HOST}named(?:\[\d+\])?: )?(?:queries: )?(?:info: )?client (?:@0x[\da-f]+ )?` +
     String.raw`(?<client>${ADDRESS})${SCOPE}#(?<port>\d+)(?:/key \S+)? \(\S+\): (?:view [^:]+: )?` +
     String.raw`query: (?<name>\S+) IN (?<type>[\w-]+) \+(?<flags>\S*) \((?<server>${ADDRESS})${SCOPE}\)(?: \[ECS \S+\])?$`,
 );
 
-/** From the escapes of zone files (RFC 1035, 5.1): `\032` and `\.`. */
+/** Converts zone file escapes (RFC 1035, 5.1), such as `\032` and `\.`, to hexadecimal escapes. */
 const fromZoneText = (name: string): string =>
   name.replace(/\\(\d{3}|.)/g, (_, code: string) => {
     const byte = code.length === 3 ? Number(code) : code.charCodeAt(0);

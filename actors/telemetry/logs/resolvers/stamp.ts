@@ -2,7 +2,7 @@
 import { microsecondsOf } from '../format.ts';
 
 export type Stamp = {
-  /** As it stands in the line; undefined where that begins with no time. */
+  /** The original timestamp; undefined if the line does not begin with one. */
   readonly time: string | undefined;
   readonly rest: string;
 };
@@ -12,15 +12,15 @@ const CLOCK = String.raw`(?<hour>\d\d):(?<minute>\d\d):(?<second>\d\d)(?<fractio
 const DATE = String.raw`(?<year>\d{4})-(?<month>\d\d)-(?<day>\d\d)`;
 
 const FORMS: readonly RegExp[] = [
-  // RFC 3164. Names of months in other languages are times as well, which cannot be read.
+  // RFC 3164. Month names in other languages match too, and are then reported as unreadable times.
   String.raw`(?<name>[\p{L}.]{3,5}) {1,2}(?<day>\d\d?) ${CLOCK}`,
-  // RFC 3339, of which BIND leaves out the zone.
+  // RFC 3339. BIND omits the zone.
   String.raw`${DATE}T${CLOCK}(?<zone>Z|[+-]\d\d:?\d\d)?`,
   // BIND's `print-time yes`.
   String.raw`(?<day>\d\d)-(?<name>\p{L}{3})-(?<year>\d{4}) ${CLOCK}`,
   // Unbound's own file, and `journalctl -o short-unix`.
   String.raw`\[?(?<epoch>\d{10})(?<fraction>\.\d{1,9})?\]?`,
-  // `journalctl -o short-full`, whose letters for a zone are those of several, but for UTC.
+  // `journalctl -o short-full`. Its zone abbreviations are ambiguous, except for UTC and GMT.
   String.raw`\p{L}{3} ${DATE} ${CLOCK} (?:(?<zone>UTC|GMT)|[A-Z]{3,5}|[+-]\d{2,4})`,
 ].map((form) => new RegExp(`^${form}(?= |$)`, 'u'));
 
@@ -42,7 +42,7 @@ type Parts = { readonly [part: string]: string | undefined };
 const HOUR_MS = 3_600_000;
 /** The writer of a log may be in a zone that is a day ahead of this machine's. */
 const AHEAD_MS = 48 * HOUR_MS;
-/** Between two leap days. */
+/** The longest gap between two leap days. */
 const YEARS_BACK = 8;
 
 /** Unix ms of a time in this machine's zone; NaN where that year has no such day. */
@@ -52,7 +52,7 @@ const localMs = (year: number, month: number, { day, hour, minute, second }: Par
   return isThere && date.getDate() === Number(day) ? date.getTime() : Number.NaN;
 };
 
-/** A time without a year is the latest one that has been. */
+/** A time without a year gets the latest year that does not put it in the future. */
 const latestMs = (month: number, parts: Parts, nowMs: number): number => {
   const newest = new Date(nowMs + AHEAD_MS).getFullYear();
   for (let year = newest; year >= newest - YEARS_BACK; year -= 1) {
@@ -62,13 +62,13 @@ const latestMs = (month: number, parts: Parts, nowMs: number): number => {
   return Number.NaN;
 };
 
-/** When summer time ends, clocks show an hour twice: of the two moments, the one that is closer to `nearMs`. */
+/** When daylight saving time ends, one hour occurs twice. Returns the occurrence that is closer to `nearMs`. */
 const closerMs = (ms: number, nearMs: number): number => {
   const isTwice = new Date(ms + HOUR_MS).getHours() === new Date(ms).getHours();
   return isTwice && nearMs > ms + HOUR_MS / 2 ? ms + HOUR_MS : ms;
 };
 
-/** Unix ms of the whole second. `nearMs`: of the line before. */
+/** The time without its fraction of a second, in Unix ms. `nearMs` is the time of the previous line. */
 const secondMs = (parts: Parts, nowMs: number, nearMs: number): number => {
   const { epoch, year, month, name = '', day, hour, minute, second, zone } = parts;
   if (epoch !== undefined) return Number(epoch) * 1e3;
@@ -83,12 +83,12 @@ const secondMs = (parts: Parts, nowMs: number, nearMs: number): number => {
 };
 
 /**
- * What happened within a second is put into its middle. At its beginning, that of each whole minute would be taken for the time
- * of a table without seconds, and left out by the engines.
+ * A time without a fraction is placed in the middle of its second. Otherwise the engines would mistake times on the full minute for
+ * those of a table without seconds, and skip them.
  */
 const MIDDLE = '.5';
 
-/** Reads the times of one log, in their order, as Unix us; NaN where there is no such time. `now`: Unix ms. */
+/** Parses the timestamps of one log, in order, to Unix us. An invalid time gives NaN. `now` returns Unix ms. */
 export const stampReader = (now: () => number): ((time: string) => number) => {
   let newestMs: number | undefined;
   return (time) => {
