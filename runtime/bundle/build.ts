@@ -1,7 +1,7 @@
 /**
- * Makes the bundle: our modules and the JavaScript that they import from npm, in a few files that a thread reads in a tenth
- * of the time. Each thing that is loaded by its name (a thread, an actor, a command, a task of the pool) is an entry, and what
- * several of them import is a file of its own, so a thread has each module once.
+ * Builds the bundle: our modules and their npm dependencies, in a few files that a thread loads in a tenth of the time. Every module
+ * that is loaded by name (a thread, an actor, a command, a pool task) is an entry. Modules that several entries import go into shared
+ * files, so a thread loads each module once.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -15,9 +15,9 @@ import { noticesOf } from './notices.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const FOLDERS = ['proto', 'native', 'supervisors', 'runtime', 'actors'];
-/** What an actor's folder may hold that is loaded by its name. */
+/** The modules of an actor's folder that are loaded by name. */
 const PARTS = ['actor', 'config', 'check', 'cli', 'summaries'];
-/** The actor runtime by itself: what programs import, and its threads. */
+/** The entries of the standalone actor runtime: its public module and the modules that its threads load. */
 const LIBRARY = [
   'runtime/library.ts',
   'runtime/remote/program.ts',
@@ -25,14 +25,14 @@ const LIBRARY = [
   'runtime/thread/rehearsal.ts',
 ];
 const ENTRIES = ['runtime/main.ts', ...LIBRARY];
-/** Run by the pool, or as a process. */
+/** Matches modules that run as a pool task or as a child process. */
 const TASK = /-(?:task|process)\.ts$/;
 
-/** They find files of their own beside them: machine code, WebAssembly, the program of a thread. */
+/** These packages are not bundled because they load files from their own folder: native code, WebAssembly or worker scripts. */
 const WITH_FILES = ['koffi', 'onnxruntime-node', '@electric-sql/pglite', 'piscina'];
-/** In a package its part for processors lies beside the bundle (packing.ts). */
+/** The published package has a CPU-only copy of onnxruntime next to the bundle (packing.ts). */
 const OWN_COPY = { 'onnxruntime-node': './onnxruntime-node/dist/index.js' };
-/** Large, and loaded by few nodes. */
+/** These packages are not bundled because they are large and few nodes load them. */
 const SELDOM = ['@kubernetes/client-node', '@redis/client', 'kafkajs'];
 
 const isOf = (names: readonly string[], specifier: string): boolean =>
@@ -50,7 +50,7 @@ const entriesOf = (): readonly string[] => {
   return [...ENTRIES, ...actors, ...tasks].filter((file) => existsSync(path.join(ROOT, file)));
 };
 
-/** Says what the sources are, wherever and whenever they are bundled. */
+/** A hash of the sources that does not depend on where or when they are bundled. */
 const buildOf = (): string => {
   const hash = createHash('sha256');
   for (const folder of FOLDERS) {
@@ -62,18 +62,18 @@ const buildOf = (): string => {
   return hash.digest('hex').slice(0, 16);
 };
 
-/** What a source exports: by name, and all that other sources do. */
+/** A module's named exports, and the modules that it re-exports with `export *`. */
 type Exports = { readonly names: readonly string[]; readonly from: readonly string[] };
 const EXPORT_ALL = /^export \* from ['"]([^'"]+)['"]/gm;
 
 const inRoot = (id: string): string => path.relative(ROOT, id);
 
-/** Where a module is; with a file of ours it is a thread, a process or a task, which is an entry of the bundle. */
+/** Matches uses of `import.meta.url`. A URL of one of our files names a thread, process or task, which is a bundle entry. */
 const PLACE = /new URL\('([^']+\.ts)', import\.meta\.url\)|import\.meta\.url/g;
 
 /**
- * Where the source of a module is, or would be in a package, which is wherever it has been installed. Its bundle is in `dist`;
- * that of a checkout may be reached by links, so it names the checkout.
+ * Returns an expression for the URL of a module's source. A package can be installed anywhere, so its URLs are relative to the bundle
+ * in `dist`. The bundle of a checkout may be reached through symbolic links, so its URLs are absolute.
  */
 const placeOf = (id: string, isPackage: boolean): string =>
   isPackage
@@ -81,8 +81,8 @@ const placeOf = (id: string, isPackage: boolean): string =>
     : JSON.stringify(pathToFileURL(id).href);
 
 /**
- * Our modules go on to find files of theirs from where their source is, and say in a register what they export: a module from
- * elsewhere that imports one of them by its source gets what the bundle has (own-modules.ts).
+ * Makes our bundled modules resolve files relative to their source, and records their exports in a registry. An external module that
+ * imports one of our source files then gets the bundled instance (own-modules.ts).
  */
 const ours = (isPackage: boolean, exported: Map<string, Exports>): Plugin => ({
   name: 'ours',
@@ -110,7 +110,7 @@ import * as exports$ from ${itself};
   },
 });
 
-/** All names that a source exports, those that it hands on with `export *` among them. */
+/** All names that a module exports, including those re-exported with `export *`. */
 const namesOf = (id: string, exported: ReadonlyMap<string, Exports>): readonly string[] => {
   const { names = [], from = [] } = exported.get(id) ?? {};
   const others = from.flatMap((specifier) => {
@@ -127,8 +127,8 @@ const namesOf = (id: string, exported: ReadonlyMap<string, Exports>): readonly s
 const IMPORT = /^import (?:([\w$]+)(?:, )?)?(?:\{([^}]*)\} )?\s*from "([^"]+)";$/gm;
 
 /**
- * To import a module of Node's makes it read everything that it exports, and so load what that stands for: with `node:http` a
- * client for WebSockets, with `node:fs` a command line's history. Asked for by its name it gives what is wanted.
+ * Importing a built-in module evaluates all its lazy exports: `node:http` loads a WebSocket client, and `node:fs` loads the readline
+ * history. This plugin uses `process.getBuiltinModule` instead, which loads only the exports that are used.
  */
 const builtins: Plugin = {
   name: 'builtins',
@@ -143,14 +143,14 @@ const builtins: Plugin = {
   }),
 };
 
-/** A source as seen from `dist` of a package, in whichever folder that was made. */
+/** The path of a source relative to the package's `dist`, regardless of the folder in which the bundle was built. */
 const sourceInPackage = (source: string, map: string): string =>
   `../${inRoot(path.resolve(path.dirname(map), source))}`;
 
-/** For whom a bundle is: this checkout, the package, or the package that has the actor runtime only. */
+/** The target of a bundle: this checkout, the full package, or the package with only the actor runtime. */
 export type Purpose = 'checkout' | 'package' | 'library';
 
-/** Writes it into a folder of its own. */
+/** Writes the bundle into `folder`, which should contain nothing else. */
 export const build = async (folder: string, purpose: Purpose): Promise<void> => {
   const isPackage = purpose !== 'checkout';
   const entries = purpose === 'library' ? LIBRARY : entriesOf();
@@ -160,7 +160,7 @@ export const build = async (folder: string, purpose: Purpose): Promise<void> => 
     platform: 'node',
     input: Object.fromEntries(entries.map((entry) => [entryFile(entry), path.join(ROOT, entry)])),
     external: (specifier) => isOf([...WITH_FILES, ...SELDOM], specifier),
-    // Node is offered rxjs only as CommonJS, of which nothing unused can be left out.
+    // Under Node, rxjs resolves to its CommonJS build, which cannot be tree-shaken.
     resolve: { alias: { rxjs: path.join(ROOT, 'node_modules/rxjs/dist/esm/index.js') } },
     transform: {
       define: {
@@ -182,8 +182,8 @@ export const build = async (folder: string, purpose: Purpose): Promise<void> => 
     sourcemap: true,
     sourcemapExcludeSources: true,
     ...(isPackage ? { sourcemapPathTransform: sourceInPackage } : {}),
-    // Each thread keeps the text of what it runs. Names stay as they are. Under an error in a program of somebody else Node
-    // prints a line of it, which should be one that can be read.
+    // Whitespace is removed because each thread keeps the source text in memory. Names are not mangled. The library keeps its
+    // whitespace, because Node prints the failing line when a user's program throws.
     minify: {
       ...{ compress: false, mangle: false },
       // One character beyond Latin-1 makes V8 keep the whole file in two bytes a character.
@@ -201,7 +201,7 @@ export const build = async (folder: string, purpose: Purpose): Promise<void> => 
           `${JSON.stringify(inRoot(id))}:${JSON.stringify([fileName, namesOf(id, exported)])}`,
       ),
   );
-  // A line for each source: a thread asks for a few of them (own-modules.ts).
+  // Each source gets its own line, because a thread looks up only a few of them (own-modules.ts).
   writeFileSync(path.join(folder, 'contents.json'), `{\n${contents.join(',\n')}\n}`);
   if (!isPackage) return;
   const notices = noticesOf(chunks.flatMap(({ moduleIds }) => moduleIds));

@@ -7,12 +7,12 @@ import { isBuiltin } from 'node:module';
 import path from 'node:path';
 import type { ChunkingContext, CodeSplittingGroup, Plugin } from 'rolldown';
 
-/** What runs before the cache of compiled code is switched on. It is compiled at every start, so it stays small. */
+/** These modules run before the compile cache is enabled. They are compiled at every start, so the list must stay short. */
 const BOOT = ['runtime/own-modules.ts', 'runtime/bundle/stacks.ts'];
 /** Every thread loads these, with all that they import. */
 const THREAD = ['runtime/thread/residence.ts', 'runtime/control/endpoint.ts', 'runtime/actor.ts'];
 const FORMAT = /^(?:proto\/|actors\/\w+\/protocol\.ts$)/;
-/** A format is common when so many entries need it. */
+/** A format goes into the shared chunk when at least this many entries import it. */
 const COMMON_FROM = 6;
 
 const needsPackage = (id: string, context: ChunkingContext): boolean =>
@@ -22,7 +22,7 @@ const needsPackage = (id: string, context: ChunkingContext): boolean =>
     (other) => other !== id && needsPackage(other, context),
   );
 
-/** The first group that takes a module gets it, together with what that imports. */
+/** A module and its imports go into the first group that matches it. */
 export const chunkGroups = (root: string): CodeSplittingGroup[] => {
   const sourceOf = (id: string): string => path.relative(root, id);
   return [
@@ -37,7 +37,7 @@ export const chunkGroups = (root: string): CodeSplittingGroup[] => {
   ];
 };
 
-/** The files of zod that only gather what others export. */
+/** The files of zod that only re-export other files. */
 const ZOD_INDEX = /\/zod\/(?:index|v4\/classic\/external|v4\/core\/index)\.js$/;
 const WHOLE = '?whole';
 

@@ -1,14 +1,14 @@
-/** Name of a mark in the folder of a bundle, before the id of the process. */
+/** Prefix of the marker files in a bundle's folder. The id of the process that uses the bundle follows it. */
 export declare const USED_BY: string;
 
-/** The folder of the bundle of the sources as they are now, made or not. `root` is that of the package, a slash at its end. */
+/** The bundle folder for the current sources, which may not exist yet. `root` is the package root, with a trailing slash. */
 export declare const bundleFolder: (root: string) => string;
 
-/** Name of the list of modules in the folder of a bundle, one a line. */
+/** Name of the file in a bundle's folder that lists its modules, one per line. */
 export declare const MODULES: string;
 
 /** The bundle in that folder has been made, and none of its modules is missing or empty. */
 export declare const isWhole: (folder: string) => boolean;
 
-/** That folder where it has been made, for this process to run from. CYBERMESH_BUNDLE=off says that there is none. */
+/** Returns the folder of the current bundle and marks it as in use. Undefined if it is not built, or with CYBERMESH_BUNDLE=off. */
 export declare const madeBundle: (root: string) => string | undefined;

@@ -1,6 +1,6 @@
 /**
- * Where the bundle of a checkout is kept once it is made (make.ts). Its name says what it is made of: size and time of each
- * source, and of the list of packages. The launcher asks before anything of ours is loaded, so this is JavaScript.
+ * Locates the cached bundle of a checkout (make.ts). The folder is named by a hash of the size and modification time of each source
+ * and of package-lock.json. This file is JavaScript because the launcher uses it before any of our modules is loaded.
  */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -30,7 +30,7 @@ export const bundleFolder = (root) => {
 
 export const MODULES = 'modules.txt';
 
-/** A power cut leaves files empty, and a cleanup of caches removes some. An empty module runs, and does nothing. */
+/** A power cut can leave files empty, and a cache cleanup can remove some. An empty module would load without any error. */
 export const isWhole = (folder) => {
   const hasContent = (name) => statSync(`${folder}${name}`, { throwIfNoEntry: false })?.size > 0;
   return (
@@ -38,14 +38,14 @@ export const isWhole = (folder) => {
   );
 };
 
-/** Says that this process runs from there, so that nobody removes it (make.ts). */
+/** Marks the bundle as used by this process, so that make.ts does not remove it. */
 const use = (folder) => {
   const mark = `${folder}${USED_BY}${process.pid}`;
   try {
     writeFileSync(mark, '');
     process.on('exit', () => rmSync(mark, { force: true }));
   } catch {
-    // Where nothing can be written nothing can be removed.
+    // A read-only folder needs no marker, because it cannot be removed either.
   }
 };
 
@@ -57,6 +57,6 @@ export const madeBundle = (root) => {
     use(folder);
     return folder;
   } catch {
-    return undefined; // A source that is being replaced just now, or no list of packages.
+    return undefined; // A source is being replaced right now, or package-lock.json is missing.
   }
 };

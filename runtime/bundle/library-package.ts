@@ -9,7 +9,7 @@ import path from 'node:path';
 import { build } from './build.ts';
 
 const NAME = 'cybermesh-runtime';
-/** What its code or its types need at run time; everything else is in the bundle. */
+/** The dependencies that the library's code or type declarations need installed. All others are bundled. */
 const NEEDED = ['comlink', 'piscina', 'rxjs', 'zod'];
 
 /** Pages under `docs`: the guide, which is the README of the package, and those that it links to. */
@@ -36,7 +36,7 @@ const manifestOf = ({ version, license, dependencies }: Manifest): object => ({
   dependencies: Object.fromEntries(NEEDED.map((name) => [name, dependencies[name]])),
 });
 
-/** Packs it where `npm pack` puts the other one. `types` is a folder that has the declarations, as they were emitted. */
+/** Packs the library into the folder where `npm pack` puts the full package. `types` holds the emitted type declarations. */
 export const packLibrary = async (root: string, types: string): Promise<void> => {
   const folder = mkdtempSync(path.join(tmpdir(), 'cybermesh-library-'));
   try {
@@ -55,13 +55,13 @@ export const packLibrary = async (root: string, types: string): Promise<void> =>
     );
     cpSync(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
     for (const page of [GUIDE, ...LINKED]) {
-      // Their programs import the package that has everything.
+      // The examples in these pages import the full package.
       const text = readFileSync(path.join(root, 'docs', `${page}.md`), 'utf8')
         .replaceAll("'cybermesh/runtime'", `'${NAME}'`)
         .replaceAll(`](${GUIDE}.md`, '](README.md');
       writeFileSync(path.join(folder, page === GUIDE ? 'README.md' : `${page}.md`), text);
     }
-    // What it prints is no part of the answer that a caller of `npm pack --json` reads.
+    // The output goes to standard error, so that it does not mix with the JSON of an outer `npm pack --json`.
     const { status } = spawnSync('npm', ['pack', folder, '--silent', '--json=false'], {
       cwd: process.env.INIT_CWD ?? root,
       stdio: ['ignore', 2, 2],

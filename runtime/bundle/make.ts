@@ -1,6 +1,6 @@
 /**
- * Makes the bundle of a checkout, once for as long as its sources stay as they are. The launcher runs this before a node
- * starts; whoever comes while another process is at it runs the sources.
+ * Builds the bundle of a checkout, once for each version of its sources. The launcher runs this before a node starts. If another
+ * process is already building, the node runs from the sources.
  *
  *   node runtime/bundle/make.ts
  */
@@ -18,7 +18,7 @@ const UNFINISHED = 'unfinished';
 /** A process that has just looked for its bundle may not have written its mark yet. */
 const KEPT_MS = 3_600_000;
 
-/** A process loads parts of its bundle as late as it needs them, e.g. for a thread that takes the place of a dead one. */
+/** A bundle in use must be kept, because a process loads its parts lazily, e.g. when it replaces a dead thread. */
 const isUsed = (folder: string): boolean =>
   Date.now() - statSync(folder).mtimeMs < KEPT_MS ||
   readdirSync(folder).some(
@@ -47,7 +47,7 @@ const make = async (folder: string): Promise<void> => {
     );
     writeFileSync(path.join(unfinished, MODULES), modules.join('\n'));
     rmSync(folder, { recursive: true, force: true });
-    // Somebody who writes sources while they are read gets no bundle of either state.
+    // If the sources changed during the build, the bundle may mix two versions and is not used.
     if (bundleFolder(ROOT) === folder) renameSync(unfinished, folder);
     removeUnused(bundles);
   } finally {

@@ -1,4 +1,4 @@
-/** The licences of the packages whose code the bundle contains: they ask to be passed on with every copy. */
+/** Collects the licences of the bundled packages, which must be distributed with every copy. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
@@ -27,7 +27,7 @@ const noticeOf = (folder: string): string => {
 export const noticesOf = (modules: readonly string[]): string => {
   const folders = new Set(modules.map(packageOf).filter((folder) => folder !== undefined));
   const known = [...folders].filter((folder) => existsSync(path.join(folder, 'package.json')));
-  // Several packages may bring the same version of one.
+  // The same version of a dependency may be installed under several packages.
   const notices = new Set(known.sort().map(noticeOf));
   return `${[...notices].join(`\n\n${'-'.repeat(80)}\n\n`)}\n`;
 };

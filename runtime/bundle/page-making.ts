@@ -1,6 +1,6 @@
 /**
- * Bundles a page for browsers. Scripts and styles are named by their content, so that a browser may keep them for good; each file
- * lies there compressed, as it is sent.
+ * Bundles the dashboard page. Scripts and styles are named by their content hash, so browsers can cache them indefinitely. Each file
+ * is stored compressed, ready to be sent.
  *
  *   node runtime/bundle/page-making.ts <folder>
  */
@@ -23,9 +23,9 @@ import { noticesOf } from './notices.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const SOURCE = path.join(ROOT, 'actors/dashboard/page');
-/** Styles of packages come first, so that ours have the last word. */
+/** The styles of packages come first, so that ours override them. */
 const STYLES = ['node_modules/uplot/dist/uPlot.min.css'];
-/** A node that is asked for a part of its page while another state of the sources is built still finds it. */
+/** Old builds are kept for this long, because a running node may still serve one after the sources have changed. */
 const KEPT_MS = 3_600_000;
 
 const write = (folder: string, name: string, content: string): void =>
@@ -37,7 +37,7 @@ const styles = (): string => {
   return files.map((file) => readFileSync(path.resolve(ROOT, file), 'utf8')).join('\n');
 };
 
-/** What the entry itself begins with, so that the browser does not find out late. */
+/** Preloads a static import of the entry, which the browser would otherwise discover only after loading the entry. */
 const preloaded = (file: string): string => `<link rel="modulepreload" href="/assets/${file}" />`;
 
 /** Writes `index.html` and `assets/` into a folder of its own. */
@@ -48,13 +48,13 @@ export const makePage = async (folder: string): Promise<void> => {
     cwd: ROOT,
     platform: 'browser',
     input: { page: path.join(SOURCE, 'main.tsx') },
-    // The domain's own code asks for the cryptography of Node; a browser has that of @noble.
+    // The domain code imports Node's cryptography. In the browser, @noble replaces it.
     resolve: { alias: { '#native/crypto.ts': path.join(SOURCE, 'proof/crypto.ts') } },
     transform: {
       jsx: { runtime: 'automatic' },
       define: { 'process.env.NODE_ENV': '"production"' },
     },
-    // Packages for React mark what is for browsers: here all of it is.
+    // React packages mark browser code with "use client". The directive can be ignored, because all of this runs in the browser.
     checks: { moduleLevelDirective: false },
     logLevel: 'warn',
   });
@@ -63,7 +63,7 @@ export const makePage = async (folder: string): Promise<void> => {
     minify: true,
     entryFileNames: '[name]-[hash].js',
     chunkFileNames: '[name]-[hash].js',
-    // All that the first view needs in one file, whatever later ones share with it: each more is asked for before anything is seen.
+    // Everything that the first view needs goes into one file, even shared code: each extra request would delay the first paint.
     codeSplitting: { groups: [{ name: 'first', tags: ['$initial'] }] },
   });
   const chunks = output.filter((one) => one.type === 'chunk');
@@ -93,7 +93,7 @@ if (import.meta.main) {
   const unfinished = `${folder}.${process.pid}`;
   try {
     await makePage(unfinished);
-    // Whoever was quicker has made the same.
+    // Another process may have finished an identical build first.
     if (!existsSync(folder)) renameSync(unfinished, folder);
   } finally {
     rmSync(unfinished, { recursive: true, force: true });

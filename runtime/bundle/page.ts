@@ -1,6 +1,6 @@
 /**
- * The page that an actor shows in browsers: what lies in its folder `page`, bundled once for as long as its sources stay as they
- * are, and compressed. A published package brings it along (packing.ts); in a checkout the first who opens it waits for a second.
+ * Locates the bundled, compressed dashboard page, which is built once for each version of its sources. A published package includes it
+ * (packing.ts). In a checkout, the first request builds it, which takes about a second.
  */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -9,7 +9,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
-/** Run from its source, which is no part of the bundle: only a checkout has it. */
+/** The build script is not bundled, so it exists only in a checkout. */
 const MAKER = path.join(ROOT, 'runtime/bundle/page-making.ts');
 /** What the page is made of: its own sources, and those that it shares with the node. */
 const SOURCES = ['proto', 'actors/api', 'actors/ensemble', 'actors/dashboard', 'runtime/bundle'];
@@ -20,7 +20,7 @@ const linesOf = (folder: string): string[] =>
     return `${folder}/${name} ${size} ${mtimeMs}`;
   });
 
-/** Where the page of the sources as they are now belongs; `PAGES` has nothing else. */
+/** The cache folder for built pages. It contains nothing else. */
 export const PAGES = path.join(ROOT, 'node_modules/.cache/cybermesh-page');
 
 const folderOfSources = (): string => {
@@ -44,7 +44,7 @@ const make = (folder: string): Promise<string> =>
 
 let making: Promise<string> | undefined;
 
-/** The folder of the built page, an absolute path. Rejects with the words of the bundler where it cannot be built. */
+/** Returns the absolute path of the built page's folder. Rejects with the bundler's error message if the build fails. */
 export const builtPage = async (): Promise<string> => {
   if (!existsSync(MAKER)) return path.join(ROOT, 'dist/page');
   const folder = folderOfSources();

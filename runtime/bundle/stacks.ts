@@ -6,11 +6,11 @@ import { readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { HERE } from '../own-modules.ts';
 
-/** As V8 writes it. */
+/** A source position in a V8 stack trace. */
 const PLACE = /(file:\/\/\/\S+?\.mjs):(\d+):(\d+)/g;
-/** Those of a checkout, and the one that this is part of. */
+/** The cached bundles of a checkout, and the bundle that contains this module. */
 const BUNDLES = [new URL('../../node_modules/.cache/cybermesh/', import.meta.url).href, HERE];
-/** Maps of the files that were asked for last: one has some MB. */
+/** Only the most recently used source maps are cached, because each takes several MB. */
 const MAPS_MAX = 4;
 
 const maps = new Map<string, SourceMap | undefined>();
@@ -19,7 +19,7 @@ const read = (file: string): SourceMap | undefined => {
   try {
     return new SourceMap(JSON.parse(readFileSync(new URL(`${file}.map`), 'utf8')));
   } catch {
-    return undefined; // The bundle has been removed meanwhile: its own line is what can be said.
+    return undefined; // The bundle has been removed, so its positions stay untranslated.
   }
 };
 
@@ -32,7 +32,7 @@ const mapOf = (file: string): SourceMap | undefined => {
   return map;
 };
 
-/** The same text; where it names a place of a bundle, that of the source as a URL. */
+/** Replaces each bundle position in the text with the URL and position of its source. */
 export const inSources = (text: string): string => {
   if (!text.includes('.mjs:')) return text;
   return text.replace(PLACE, (given, file: string, line: string, column: string) => {

@@ -22,7 +22,7 @@ export type Parsed<O extends OptionKinds> = {
   readonly positionals: readonly string[];
 };
 
-/** Options that stand for a setting. They say which node is meant, as they do for the commands that ask a running one. */
+/** Options that are shorthand for a setting. They select the node, as they do for commands that query a running node. */
 const SHORTHANDS = { node: 'node.name', data: 'node.dataDir' } as const;
 type Shorthand = keyof typeof SHORTHANDS;
 
@@ -35,8 +35,8 @@ const asSetting = (values: Values, name: Shorthand): Values => {
 };
 
 /**
- * `positionals` names what has to be there; more than these and `optional` further ones is an error, too. A command that takes
- * `--set` reads a topology, so it takes `--node` and `--data` as well.
+ * `positionals` names the required arguments, and up to `optional` more are allowed. A command that takes `--set` reads a topology, so
+ * it accepts `--node` and `--data` as well.
  */
 export const readArguments = <const O extends OptionKinds>(
   args: readonly string[],
@@ -101,7 +101,7 @@ const DAY_MS = 86_400_000;
 const UNITS: readonly (readonly [RegExp, number])[] = [
   [/^(ms|msecs?|milliseconds?)$/i, 1],
   [/^(s|secs?|seconds?)$/i, 1000],
-  // An upper case M alone means months to some.
+  // A lone upper-case M is rejected, because it could mean months.
   [/^(m|[Mm][Ii][Nn]([Ss]|[Uu][Tt][Ee][Ss]?)?)$/, MINUTE_MS],
   [/^(h|hrs?|hours?)$/i, 60 * MINUTE_MS],
   [/^(d|days?)$/i, DAY_MS],

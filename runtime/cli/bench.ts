@@ -1,4 +1,4 @@
-/** `bench`: runs the benchmarks of the repository, each as a program of its own. They are no part of what is published. */
+/** `bench`: runs the repository's benchmarks, each in its own process. They are not part of the published package. */
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';

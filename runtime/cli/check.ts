@@ -1,4 +1,4 @@
-/** `check <topology>`: every error at once. */
+/** `check <topology>`: reports all errors in a topology file at once. */
 
 import { loadTopology } from '#runtime/topology/load.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';

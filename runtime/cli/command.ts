@@ -1,4 +1,4 @@
-/** What a command is, for those of the runtime and those that an actor brings (`actors/<actor>/cli.ts`). */
+/** The interface of commands, both the runtime's own and those that actors provide (`actors/<actor>/cli.ts`). */
 import type { Result } from '#proto/result.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import type { Intervention } from '#runtime/intervention.ts';
@@ -8,9 +8,9 @@ import type { TopologyView } from '#runtime/topology/view.ts';
 export const EXIT = { ok: 0, failure: 1, usage: 2, configuration: 78 } as const;
 
 export type CliIo = {
-  /** One or more lines to standard output; a final newline is added when it is missing. */
+  /** Writes one or more lines to standard output, and adds a final newline if it is missing. */
   readonly out: (text: string) => void;
-  /** The same to standard error. */
+  /** Like `out`, but writes to standard error. */
   readonly err: (text: string) => void;
   /** True after `-o json`, which is taken off the arguments before `run`: print one JSON document. */
   readonly json: boolean;
@@ -19,11 +19,11 @@ export type CliIo = {
    * undefined and the command returns `EXIT.configuration`. `set` holds `path=value` lines.
    */
   readonly topology: (file: string, set?: readonly string[]) => Promise<TopologyView | undefined>;
-  /** The bus of a topology: Kafka by itself, an embedded one through the node that runs it. Close it after use. */
+  /** Opens the bus of a topology: Kafka directly, or an embedded bus through the node that runs it. Close it after use. */
   readonly bus: OpenBus;
 };
 
-/** The error is a sentence with the remedy. */
+/** The error message says how to fix the problem. */
 type OpenBus = (topology: TopologyView) => Promise<Result<Bus, string>>;
 
 export type Command = {
@@ -34,8 +34,8 @@ export type Command = {
   /** Resolves to the exit code. */
   readonly run: (args: string[], io: CliIo) => Promise<number>;
   /**
-   * For a command that may change something about a node: the word that says what these arguments do (`add` of `decisions
-   * add`), or '' where the command's name says it all; undefined where they only look. It goes into the node's audit log.
+   * Commands that can change a node define this for the audit log. It returns the subcommand (`add` in `decisions add`), '' if the
+   * command's name is enough, or undefined if these arguments change nothing.
    */
   readonly changes?: (args: readonly string[]) => string | undefined;
 };
@@ -54,21 +54,21 @@ export type CliModule = {
    * must be idempotent. An error ends the start with its text.
    */
   readonly prepare?: (topology: TopologyView) => Promise<Result<Prepared, string>>;
-  /** Writes down what somebody does to a node of that topology; see runtime/intervention.ts. */
+  /** Records an operator's action on a node of that topology; see runtime/intervention.ts. */
   readonly record?: (topology: TopologyView, what: Intervention) => void;
-  /** What `replay` does with the id of a decision; `command` explains a mistake in the arguments. */
+  /** Implements `replay` for a decision id. `command` supplies the usage text for argument errors. */
   readonly replay?: (args: readonly string[], io: CliIo, command: Command) => Promise<number>;
-  /** What stands behind `CliIo.bus`, where the actor is a bus; `say` gets a line for standard error. */
+  /** A bus actor implements `CliIo.bus` with this. `say` writes a line to standard error. */
   readonly bus?: (
     topology: TopologyView,
     say: (text: string) => void,
   ) => Promise<Result<Bus, string>>;
 };
 
-/** The exports of `actors/<actor>/summaries.ts`: of each command its `summary`, without what the command needs. */
+/** The exports of `actors/<actor>/summaries.ts`: each command's `summary`, available without loading the command. */
 export type SummariesModule = { readonly summaries: { readonly [name: string]: string } };
 
-/** Says what was wrong with the arguments, and how they are meant. */
+/** Prints an argument error followed by the command's usage. */
 export const refuse = (io: CliIo, command: Command, fault: string): number => {
   io.err(`${fault}\nUsage: node runtime ${command.usage}`);
   return EXIT.usage;

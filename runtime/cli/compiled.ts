@@ -8,15 +8,15 @@ import { ownFolder, userCache } from '#native/user-cache.ts';
 import { HERE } from '../own-modules.ts';
 
 /**
- * Beside the bundle of a checkout, with which it goes; else in the user's folder for caches. Undefined where it cannot be made, or
- * is not the user's own: then everything is compiled anew.
+ * In a checkout, the cache is inside the bundle's folder and is removed with it. Otherwise it is in the user's cache folder. Returns
+ * undefined if the folder cannot be created or belongs to another user, and then nothing is cached.
  */
 export const codeFolder = (env: NodeJS.ProcessEnv): string | undefined =>
   HERE.includes('/node_modules/.cache/')
     ? ownFolder(fileURLToPath(new URL('code', HERE)))
     : userCache(env);
 
-/** For what this thread imports from now on. NODE_COMPILE_CACHE names another folder, which Node itself has seen to. */
+/** Enables the cache for this thread's later imports. If NODE_COMPILE_CACHE is set, Node has already enabled it. */
 export const keepCompiled = (env: NodeJS.ProcessEnv): void => {
   const folder = env.NODE_COMPILE_CACHE ? undefined : codeFolder(env);
   if (folder !== undefined) enableCompileCache(folder);

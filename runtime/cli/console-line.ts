@@ -1,13 +1,13 @@
-/** One line of the console: its words, and what Tab may put at its end. Pure. */
+/** Splits a console line into words and computes Tab completions. Pure. */
 import { CONSOLE_VERBS, CONSOLE_WORDS, findVerb } from './console-verbs.ts';
 
-/** Words apart, "quoted ones" together. */
+/** Splits at whitespace. Text in double quotes stays one word. */
 export const wordsOf = (line: string): string[] =>
   [...line.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain ?? '');
 
 const OF_ACTORS: readonly string[] = ['--actor', '--from', '--to'];
 
-/** What may stand where the last word of the line begins. */
+/** The words that are valid at the position of the line's last word. */
 const candidates = (
   before: readonly string[],
   last: string,
@@ -24,7 +24,7 @@ const candidates = (
   return verb.isOfActor === true && more.length === 0 ? [...actors] : [];
 };
 
-/** As node:readline wants it: what fits, and the part of the line that it completes. */
+/** Returns the matches and the text that they complete, as node:readline expects. */
 export const completions = (
   line: string,
   actors: readonly string[],

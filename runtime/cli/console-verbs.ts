@@ -1,4 +1,4 @@
-/** What the console can ask beside the commands that exist on their own. */
+/** The console's verbs, including those that have no standalone command. */
 import type { DeadLetter } from '#runtime/events.ts';
 import { closest } from '#runtime/topology/nearest.ts';
 import { EXIT } from './command.ts';
@@ -115,7 +115,7 @@ const config = verb({
   },
 });
 
-/** In the order of the help. */
+/** The help lists the verbs in this order. */
 export const CONSOLE_VERBS: readonly Verb[] = [
   status,
   tree,
@@ -132,7 +132,7 @@ export const CONSOLE_VERBS: readonly Verb[] = [
   config,
 ];
 
-/** Words of the console itself. */
+/** Commands that the console handles without asking the node. */
 export const CONSOLE_WORDS = ['help', 'exit'] as const;
 
 export const findVerb = (name: string): Verb | undefined =>

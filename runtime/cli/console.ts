@@ -1,4 +1,4 @@
-/** `console`: a prompt on a running node that holds all its verbs together. */
+/** `console`: an interactive prompt that offers all verbs for a running node. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
@@ -17,13 +17,13 @@ const HISTORY_LINES = 500;
 
 const historyFile = (dataDir: string): string => path.join(dataDir, 'console.history');
 
-/** Newest first, as node:readline wants it. */
+/** Returns the newest line first, as node:readline expects. */
 const readHistory = (dataDir: string): string[] => {
   try {
     const lines = readFileSync(historyFile(dataDir), 'utf8').split('\n');
     return lines.filter((line) => line !== '').reverse();
   } catch {
-    return []; // the first time
+    return []; // There is no history file yet.
   }
 };
 
@@ -33,15 +33,15 @@ type Session = {
   readonly keyboard: Keyboard | undefined;
   node: ControlClient | undefined;
   history: string[];
-  /** Paths, for Tab. */
+  /** Actor paths for Tab completion. */
   actors: readonly string[];
-  /** Of the verb that runs. */
+  /** Aborts the running verb. */
   running: AbortController | undefined;
   /** A line has failed. */
   failed: boolean;
 };
 
-/** The node, connected anew where it has gone and come back. */
+/** Returns the connection to the node, and reconnects if it was lost. */
 const nodeOf = async (session: Session): Promise<ControlClient | undefined> => {
   if (session.node !== undefined) return session.node;
   const node = await connectNode(session.dataDir);
@@ -116,7 +116,7 @@ const lineReader = (session: Session) => {
     own.on('history', (lines: string[]) => {
       session.history = lines;
     });
-    // Ctrl-C stops the verb; at the prompt it gives up the line.
+    // Ctrl-C stops the running verb. At the prompt, it discards the line.
     own.on('SIGINT', () => {
       if (session.running !== undefined) return session.running.abort();
       keyboard?.output.write('\n');
@@ -141,7 +141,7 @@ const lineReader = (session: Session) => {
       }
       return waiting.shift();
     },
-    /** Leaves the keyboard to `work`. */
+    /** Releases the keyboard while `work` runs. */
     without: async (work: () => Promise<void>): Promise<void> => {
       const own = reader;
       reader = undefined;
@@ -234,7 +234,7 @@ ${NODE_USAGE}`,
     await converse(session);
     saveHistory(session);
     session.node?.close();
-    // Whoever types sees what failed; a script has to be told.
+    // An interactive user has seen the errors, but a script needs the exit code.
     return session.failed && keyboard === undefined ? EXIT.failure : EXIT.ok;
   },
 };

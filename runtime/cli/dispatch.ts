@@ -33,7 +33,7 @@ const BUILT_IN: {
   version: () => import('./version.ts'),
 };
 
-/** What each command is for, by its name, and what could not be loaded. */
+/** The summary of each command by name, and the errors of modules that failed to load. */
 type Listing = { readonly summaries: Map<string, string>; readonly faults: string[] };
 
 const everyCommand = async (actorsRoot: URL): Promise<Listing> => {
@@ -131,7 +131,7 @@ const dispatch = async (
   }
 };
 
-/** Commands that run nodes have to end, so that they can be restarted, even if nobody reads their log. */
+/** Commands that run nodes must exit even if their log is not being read, so that they can be restarted. */
 const SERVICES: readonly string[] = ['start', 'cluster'];
 const SERVICE_OUTPUT_MS = 2000;
 

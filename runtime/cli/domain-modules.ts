@@ -1,4 +1,4 @@
-/** What actors bring to the command line, found by the name of their folder. */
+/** Loads the command-line modules of actors by folder name. */
 import { err, ok, type Result } from '#proto/result.ts';
 import { importable } from '#runtime/own-modules.ts';
 import { ACTORS_ROOT, actorFolders, partOf } from '#runtime/topology/actors.ts';
@@ -7,8 +7,8 @@ import type { CliModule, SummariesModule } from './command.ts';
 type Found = readonly [actor: string, module: Result<CliModule, string>];
 
 /**
- * The modules `actors/<actor>/cli.ts`, by actor; a module that cannot be loaded is an error by name. Each is loaded when it is
- * asked for, one after the other, as the threads do (loading.ts says why).
+ * Yields each actor's `actors/<actor>/cli.ts`, or an error that names the actor. The modules are loaded lazily and one at a time, as
+ * on the threads (loading.ts explains why).
  */
 async function* eachDomainModule(
   root: URL = ACTORS_ROOT,
@@ -38,8 +38,8 @@ const summariesOf = (module: CliModule): Summaries =>
   );
 
 /**
- * What the commands of each actor are for, by actor. Those that an actor lists in `summaries.ts` are not loaded; an actor of
- * another package may have no such list.
+ * Yields the command summaries of each actor. If the actor has a `summaries.ts`, its commands are not loaded. An actor from another
+ * package may lack that file.
  */
 export async function* eachSummaries(
   root: URL = ACTORS_ROOT,

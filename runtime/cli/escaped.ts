@@ -1,6 +1,6 @@
 /** Escapes what commands print, because it may quote peers, users and traffic. */
 
-/** What steers a terminal or turns the direction of reading. Tabs and the ends of lines do neither. */
+/** Terminal control characters and bidirectional text controls, except tabs and line endings. */
 const STEERING = /(?![\t\n]|\r\n)[\p{Cc}\p{Bidi_Control}]/gu;
 
 /** Writes such characters as `\u001b`, which in a JSON document still means the same. */

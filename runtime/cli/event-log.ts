@@ -1,4 +1,4 @@
-/** What a running system tells, as log lines. */
+/** Converts the events of a running system to log lines. */
 
 import { unreachable } from '#proto/result.ts';
 import type { LogFields, LogLevel } from '#runtime/actor.ts';

@@ -1,4 +1,4 @@
-/** `inspect`: one actor between two of its steps. */
+/** `inspect`: shows an actor's mailbox and state between two of its steps. */
 import { inspect as inspected } from 'node:util';
 import type { Inspection } from '#runtime/system/thread.ts';
 import { EXIT } from './command.ts';

@@ -19,15 +19,15 @@ import { recordOf } from './recording.ts';
 export type Launched = {
   readonly system: System;
   readonly events: Observable<RuntimeEvent>;
-  /** Resolves when every actor runs; the error says in a sentence why one does not start. */
+  /** Resolves when every actor is running, or with an error message if one fails to start. */
   readonly started: Promise<Result<null, string>>;
-  /** Resolves with a sentence when a system that runs cannot go on; never otherwise. */
+  /** Resolves with an error message if the running system cannot continue. Otherwise it stays pending. */
   readonly failed: Promise<string>;
 };
 
 type Genesis = { readonly file: string; readonly sha256: string };
 
-/** Calls `prepare` of every actor of the topology that has one; the genesis is what one of them made. */
+/** Calls `prepare` of every actor that has one. Returns the genesis that one of them created, or else the topology's. */
 export const prepareActors = async (
   view: TopologyView,
   actorsRoot: URL,
@@ -45,8 +45,8 @@ export const prepareActors = async (
 };
 
 /**
- * What this machine has to have: the passwords for the brokers of durable mailboxes, and the key by which the other nodes know it.
- * The error stands at its line.
+ * Checks that this machine has the broker passwords for durable mailboxes, and the key that identifies it to other nodes. An error
+ * points to the setting's line in the topology.
  */
 export const checkMachine = async (topology: Topology): Promise<Result<null, Problem>> => {
   try {
@@ -67,10 +67,10 @@ export const checkMachine = async (topology: Topology): Promise<Result<null, Pro
 const CODE = /\bE[A-Z]{4,}\b|address already in use/;
 const ADDRESS = /\/ip4\/[\d.]+\/tcp\/\d+|(?:\d+\.){3}\d+:\d+|\[[\da-f:]+\]:\d+|:::\d+/i;
 
-/** An operating system's code in the words of a user; of a longer message the line that holds it. Passwords are masked. */
+/** Explains an OS error code in plain words and masks passwords. A multi-line message is reduced to the line with the code. */
 export const inWords = (error: string): string => {
   const fault = shownError(error);
-  if (/^the node \S+ cannot listen on /.test(fault)) return fault; // It is in words already.
+  if (/^the node \S+ cannot listen on /.test(fault)) return fault; // This message is already plain.
   const lines = fault.split('\n').map((line) => line.trim());
   const said = lines.find((line) => CODE.test(line)) ?? lines.find((line) => line !== '') ?? fault;
   if (/EADDRINUSE|address already in use/i.test(said)) {
@@ -101,7 +101,7 @@ const witness = () => {
         tell(`a native call of ${event.paths.join(', ')} does not return: only a restart helps`);
       }
     },
-    /** What an error at the start is called: the crash behind it, where there is one. */
+    /** Describes a failed start by the crash that caused it, if there was one. */
     startFault: (error: Error): string => (crash === '' ? inWords(error.message) : crash),
     stopped: ({ reason }: Stopped): void => {
       if (reason !== 'failed') return;
@@ -110,7 +110,7 @@ const witness = () => {
   };
 };
 
-/** An intervention that cannot be written down is carried out all the same, and the log says so. */
+/** If an intervention cannot be recorded, it is still carried out, and an error is logged. */
 const orTold =
   (
     record: RecordIntervention | undefined,
@@ -127,8 +127,8 @@ const orTold =
   };
 
 /**
- * Begins to start the system. Every event goes to `watch`, those of the start included. `record` writes down what is done to
- * the node over its control socket.
+ * Starts the system without waiting for it. `watch` receives every event, including those during startup. `record` records
+ * interventions made through the control socket.
  */
 export const openNode = (
   topology: Topology,
@@ -153,7 +153,7 @@ export const openNode = (
   return { system, events: system.events, started, failed: seen.failed };
 };
 
-/** Starts the system, and waits until every actor runs; the error is a sentence, and nothing of it is left then. */
+/** Starts the system and waits until every actor is running. On failure, it returns the error after the system has stopped. */
 export const launchSystem = async (
   topology: Topology,
   genesis: Genesis,

@@ -7,8 +7,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 const LOOK_MS = 20;
 
 /**
- * Ends the process with `code` as soon as no native call holds a thread (`held`: who lives there), after `waitMs` by
- * SIGKILL. Resolves never.
+ * Exits with `code` as soon as no thread is stuck in a native call, or kills the process with SIGKILL after `waitMs`. `held` lists the
+ * actors on stuck threads. The promise never resolves.
  */
 export const leave = async (
   code: number,

@@ -1,4 +1,4 @@
-/** Allows one process for each data folder, by a lock file that names its holder and is released when that ends. */
+/** Allows only one process per data folder. A lock file names the holder, and is valid until that process ends. */
 import {
   closeSync,
   mkdirSync,
@@ -16,13 +16,13 @@ import { err, ok, type Result } from '#proto/result.ts';
 
 export type Holder = {
   readonly pid: number;
-  /** When the kernel says that the process began (ticks since boot); '' where it does not say. */
+  /** The start time of the process in ticks since boot; '' if the kernel does not report it. */
   readonly bornAt: string;
   /** Unix milliseconds at which the lock was taken. */
   readonly sinceMs: number;
 };
 
-/** A takeover is a matter of microseconds; one older than this was left by a crash. */
+/** A takeover takes microseconds, so a guard file older than this was left by a crash. */
 const TAKEOVER_STALE_MS = 10_000;
 
 const isAlive = (holder: Holder): boolean => {
@@ -37,12 +37,12 @@ const read = (file: string): Holder | undefined => {
     if (typeof held.pid !== 'number') return undefined;
     return { pid: held.pid, bornAt: held.bornAt ?? '', sinceMs: held.sinceMs ?? 0 };
   } catch {
-    // Empty or torn: its writer died before the second system call.
+    // The file is empty or incomplete if its writer died between creating and writing it.
     return undefined;
   }
 };
 
-/** On a full disk the empty file that was made goes again: it would name nobody. */
+/** Creates the file exclusively. If writing fails, e.g. on a full disk, the file is removed, because it would name no holder. */
 const create = (file: string, content: string): boolean => {
   let made: number;
   try {
@@ -71,7 +71,7 @@ const ageMs = (file: string, nowMs: number): number => {
   }
 };
 
-/** Removes the lock of a dead holder; a second exclusive file keeps two heirs from removing each other's. */
+/** Replaces the lock of a dead holder. An exclusive guard file stops two processes from removing each other's new lock. */
 const takeOver = (file: string, content: string, nowMs: number): boolean => {
   const guard = `${file}.takeover`;
   if (!create(guard, content)) {
@@ -90,7 +90,7 @@ const takeOver = (file: string, content: string, nowMs: number): boolean => {
 
 const UNWRITABLE =
   'it may not be written to: let this user write there, or give another node.dataDir';
-/** In the words of a user; what is not here goes by its code. */
+/** Explanations of common error codes. Other errors are reported by their code. */
 const REASONS: { readonly [code: string]: string } = {
   ENOSPC: 'its disk is full: make room there',
   EDQUOT: 'the quota of this user is used up: make room there',
@@ -98,7 +98,7 @@ const REASONS: { readonly [code: string]: string } = {
     "its disk is read-only: look in the kernel's log for why, then repair or remount it, or give another node.dataDir",
   EACCES: UNWRITABLE,
   EPERM: UNWRITABLE,
-  // Node says so of a folder that it cannot make on a read-only disk.
+  // Node reports ENOENT when it cannot create a folder on a read-only disk.
   ENOENT: `it cannot be made, or ${UNWRITABLE}`,
 };
 

@@ -13,14 +13,14 @@ export const TOPOLOGY_OPTIONS = {
   actors: { type: 'string' },
 } as const;
 
-/** What every usage text says about them. */
+/** The help text for these options. */
 export const TOPOLOGY_USAGE = `  --set path=value    set anything in the tree, e.g. --set v1.replica.config.timeoutMs=2000
   --source kind:path  where traffic comes from: pcap:<file>, flows:<file>, live:<interface>, netflow:<host>:<port>,
                       zeek:<log>, eve:<log>, dns:<log>, kafka:<broker>:<port>/<topic>, synthetic or none
   --node name         the node of the topology that this process runs
   --actors folder     load actors from another folder than actors/`;
 
-/** What stands behind the colon, by the names that the settings of the kind give it. */
+/** Converts the text after the colon of `--source kind:...` to the settings of that kind of source. */
 const placeOf = (
   kind: string,
   place: string,
@@ -31,7 +31,7 @@ const placeOf = (
     return { brokers: brokers.split(','), topic };
   }
   if (kind !== 'netflow') return { path: place };
-  // An IPv6 address with a port stands in brackets.
+  // An IPv6 address with a port is written in brackets.
   const [, bracketed, plain, port] = /^(?:\[(.+)\]|([^:]*)):(\d+)$/.exec(place) ?? [];
   const host = bracketed ?? plain ?? place;
   return {
@@ -40,13 +40,13 @@ const placeOf = (
   };
 };
 
-/** `--node name` says the name of the node, as `--set node.name=name` does. */
+/** `--node name` is shorthand for `--set node.name=name`. */
 export const nodeSettings = (name: string | undefined): readonly string[] =>
   name === undefined ? [] : [`node.name=${name}`];
 
 /**
- * `--source kind:path` (`live:interface`, `netflow:host:port`, `kafka:broker:port/topic`) as the setting of telemetry that it
- * stands for. A kind without a path (`synthetic`, `none`) has no colon.
+ * Converts `--source kind:path` (`live:interface`, `netflow:host:port`, `kafka:broker:port/topic`) to a setting of the telemetry
+ * actor. A kind without a path (`synthetic`, `none`) has no colon.
  */
 export const optionOfSource = (given: string): Result<ActorOption, string> => {
   const match = /^([a-z]+)(?::(.+))?$/i.exec(given);
@@ -63,7 +63,7 @@ export const optionOfSource = (given: string): Result<ActorOption, string> => {
   });
 };
 
-/** How a topology is to be read by a command with these options. */
+/** Converts a command's options to the options for loading its topology. */
 export const loadOptionsOf = (options: {
   readonly set?: readonly string[];
   readonly source?: string;

@@ -11,7 +11,7 @@ import type { TopologyView } from '#runtime/topology/view.ts';
 import { type CliIo, type Command, EXIT } from './command.ts';
 import { domainModules } from './domain-modules.ts';
 
-/** Undefined where no actor of the topology writes such things down. */
+/** Returns undefined if no actor of the topology records interventions. */
 export const recordOf = async (
   view: TopologyView,
   actorsRoot: URL,
@@ -24,26 +24,26 @@ export const recordOf = async (
   return undefined;
 };
 
-/** The arguments as one line; what follows an option with a secret name is masked. */
+/** Joins the arguments into one line, and masks the argument after an option whose name marks it as secret. */
 const typed = (args: readonly string[]): string => {
   const isHidden = (k: number): boolean => /^--[^=]+$/.test(args[k] ?? '') && isSecret(args[k]!);
   return args.map((word, k) => (isHidden(k - 1) ? MASK : word)).join(' ');
 };
 
-/** Tells of a command when it knows its node, and again at its end. */
+/** Records a command as soon as it has loaded its topology. The caller records the outcome with `tell`. */
 const telling = (begun: Intervention, io: CliIo, actorsRoot: URL) => {
   let record: RecordIntervention | undefined;
   const tell = (what: Intervention): void => {
     try {
       record?.(what);
     } catch (fault) {
-      // An emergency brake has to work where nothing can be written any more.
+      // The emergency brake must work even when the disk cannot be written.
       io.err(`this is not in the audit log: ${(fault as Error).message}`);
     }
   };
   const topology: CliIo['topology'] = async (file, set) => {
     const view = await io.topology(file, set);
-    // A node that has never run has no log, and gets none by this.
+    // A node that has never run has no audit log, and a command must not create one.
     if (view === undefined || record !== undefined || !existsSync(view.node.dataDir)) return view;
     record = await recordOf(view, actorsRoot);
     tell(begun);

@@ -1,4 +1,4 @@
-/** `replay`: runs a core into the exception of a crash report, or has a decision calculated again by who made it. */
+/** `replay`: reproduces the exception of a crash report, or has the deciding actor recompute a decision. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -24,7 +24,7 @@ import { failure } from './running-node.ts';
 import { SUMMARIES } from './summaries.ts';
 
 const MESSAGES_SHOWN = 10;
-/** JSON with one blank of indentation is longer than what was measured when it was written. */
+/** The report's size limit applies to compact JSON, but the file is indented and therefore longer. */
 const FILE_BYTES_MAX = 4 * REPORT_BYTES_MAX;
 
 const read = (file: string): Result<CrashReport, string> => {
@@ -37,14 +37,14 @@ const read = (file: string): Result<CrashReport, string> => {
   }
 };
 
-/** The module that the report names, where it is still there; else the actor of that name. */
+/** Loads the actor of that name from the actors folder, or else the module that the report names. */
 const actorOf = async (dump: Dump, actors: string | undefined): Promise<Result<Actor, string>> => {
   const root =
     actors === undefined
       ? ACTORS_ROOT
       : new URL(`${pathToFileURL(path.resolve(actors)).href.replace(/\/$/, '')}/`);
   const file = partOf(root, dump.actor, 'actor')?.href ?? dump.module;
-  // A report is data of somebody: it may name a module of this machine, and bring none of its own.
+  // A report is untrusted. It may name a local module, but must not supply code of its own.
   if (!file.startsWith('file:///')) return err(`${file} is no module of this machine`);
   try {
     const actor = await defaultOf<Actor>(file);
@@ -108,7 +108,7 @@ const verdict = ({ reproduced, thrown }: Replayed): string => {
 
 const TOPOLOGY = /\.ya?ml$/;
 
-/** An id of a decision is no path; with one, the topology of its node may stand. */
+/** The arguments name a decision if they include a topology file, or if the first one is not a path. */
 const isDecision = (args: readonly string[]): boolean => {
   const words = args.filter((word) => !word.startsWith('-'));
   const [first = ''] = words;
@@ -117,7 +117,7 @@ const isDecision = (args: readonly string[]): boolean => {
   );
 };
 
-/** The actor that decides knows how. */
+/** Delegates to the actor that makes decisions. */
 const replayDecision = async (args: readonly string[], io: CliIo): Promise<number> => {
   for (const [, module] of await domainModules()) {
     if (module.ok && module.value.replay !== undefined) {

@@ -1,4 +1,4 @@
-/** Commands that ask a running node: finding it by its data folder, and saying why it does not answer. */
+/** Helpers for commands that query a running node. They find it by its data folder and explain connection failures. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -13,7 +13,7 @@ const NODE_OPTIONS = { data: { type: 'string' }, node: { type: 'string' } } as c
 export const NODE_USAGE = `The running node is found by its data folder: --data <folder>, else that of the topology file, if one
 is given, else ./data. --node <name> says which of several nodes is meant.`;
 
-/** The data folder that a command's arguments mean, or an exit code after what was wrong has been said. */
+/** Resolves the arguments to a data folder. On failure, it prints the error and returns an exit code. */
 export const dataDirOf = async (
   data: string | undefined,
   file: string | undefined,
@@ -30,7 +30,7 @@ export const dataDirOf = async (
   return topology === undefined ? err(EXIT.configuration) : ok(topology.node.dataDir);
 };
 
-/** Says what went wrong with a node, on a terminal or as JSON. */
+/** Prints an error as text or as JSON, and returns the failure exit code. */
 export const failure = (io: CliIo, text: string): number => {
   if (io.json) io.out(JSON.stringify({ ok: false, error: text }));
   else io.err(`error: ${text}`);
@@ -54,10 +54,10 @@ export const connectNode = async (dataDir: string): Promise<Result<ControlClient
 
 const LOST = /closed the connection|EPIPE|ECONNRESET/;
 
-/** The connection is gone: another one may succeed. */
+/** True if the connection was lost, in which case reconnecting may succeed. */
 export const isLost = (fault: unknown): boolean => LOST.test((fault as Error).message);
 
-/** What a call of the node failed with: the node's own refusal, or that there was no answer. */
+/** Describes a failed call: the node rejected it, closed the connection or did not answer. */
 export const faultText = (fault: unknown): string => {
   const { name, message } = fault as Error;
   if (name === 'RangeError') return message;
@@ -67,7 +67,7 @@ export const faultText = (fault: unknown): string => {
 
 export type RunningNode = { readonly dataDir: string; readonly node: ControlClient };
 
-/** Connects to the node that the arguments `[<topology>] [--data folder]` mean, or an exit code after what was wrong has been said. */
+/** Connects to the node selected by `[<topology>] [--data folder]`. On failure, it prints the error and returns an exit code. */
 export const openNode = async (
   args: readonly string[],
   io: CliIo,
@@ -82,7 +82,7 @@ export const openNode = async (
   return node.ok ? ok({ dataDir: dataDir.value, node: node.value }) : err(failure(io, node.error));
 };
 
-/** Connects, asks, disconnects. A node that does not run or does not answer is a failure with a sentence. */
+/** Connects, runs `ask` and disconnects. Prints an error and fails if the node is not running or does not answer. */
 export const askNode = async (
   args: readonly string[],
   io: CliIo,

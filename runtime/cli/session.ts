@@ -16,7 +16,7 @@ import type { Launched } from './launch.ts';
 const REDRAW_MS = 500;
 const PROGRESS_MS = 10_000;
 
-/** Why a node with a finite source ends by itself: its log says so. */
+/** The reason that is logged when a node with a finite source stops by itself. */
 export const SOURCE_ENDED = 'the source has ended, and all that it caused is acknowledged';
 
 export type SessionEnd =
@@ -27,16 +27,16 @@ export type SessionEnd =
   /** An actor has not started: there is nothing to report. */
   | { readonly why: 'unstarted'; readonly text: string };
 
-/** A shown session: on a terminal the live view, elsewhere log lines. */
+/** Shows a session as a live view on a terminal, or as log lines elsewhere. */
 export type Display = {
   readonly say: (line: LogLine) => void;
   /** The system is being stopped. */
   readonly stopping: (text: string) => void;
-  /** Shows the last state and gives the terminal back. */
+  /** Shows the final state and restores the terminal. */
   readonly close: () => Promise<void>;
 };
 
-/** Where the run stands, for those who have no live view. */
+/** The progress figures that are logged when there is no live view. */
 const progress = (now: Snapshot): LogFields => ({
   ...stagesOf(now),
   height: gaugeOf(now, 'replica', 'consensus_height'),
@@ -75,7 +75,7 @@ export const liveDisplay = (
     try {
       draw({ now: await take(), before: undefined });
     } catch {
-      // It never started: what there is to say has been said above.
+      // The system never started, and its errors are printed separately.
     }
   };
   return {
@@ -97,15 +97,15 @@ export const liveDisplay = (
   };
 };
 
-/** Shows every event. Returns how to stop showing. */
+/** Shows every event. Returns a function that unsubscribes. */
 export const show = (events: Observable<RuntimeEvent>, display: Display): (() => void) => {
   const shown = events.subscribe((event) => display.say(logLine(event)));
   return () => shown.unsubscribe();
 };
 
 /**
- * Resolves with what ends the run first: a signal, the time, the end of a finite source (the first of
- * `complete`), or the failure of the system. The time counts from when everything runs, and no source is waited for before.
+ * Resolves with the first reason to end the run: a signal, the time limit, the end of a finite source (`complete`) or a failure. The
+ * timer starts, and `complete` is watched, only once every actor is running.
  */
 export const sessionEnd = (
   { started, failed }: Pick<Launched, 'started' | 'failed'>,

@@ -1,10 +1,10 @@
-/** Traces of several running nodes as those of one. Where there are several, paths begin with the node's name: `n1:bus`. */
+/** Merges the traces of running nodes. With more than one node, paths are prefixed with the node's name: `n1:bus`. */
 import type { ControlClient } from '#runtime/control/control.ts';
 import type { Span, TapReading, TapWish, TraceSummary } from '#runtime/trace/sightings.ts';
 
 type Node = Pick<ControlClient, 'openTap' | 'readTap' | 'closeTap' | 'traces' | 'spansOf'>;
 
-/** Whom to ask, and what goes before its paths. */
+/** A node and the prefix for its actor paths. */
 export type Named = { readonly node: Node; readonly label: string };
 
 /** Asks nodes for their names where there is more than one. */
@@ -17,12 +17,12 @@ export const namedNodes = async (nodes: readonly ControlClient[]): Promise<reado
 const labelled = (label: string, path: string): string => (path === '' ? '' : label + path);
 
 export type Taps = {
-  /** What came since the last reading, in the order of the steps. */
+  /** Returns the messages since the last read, in time order. */
   readonly read: () => Promise<TapReading>;
   readonly close: () => Promise<void>;
 };
 
-/** One live trace on each node that knows the actors of the wish; rejects when none does. */
+/** Opens a live trace on each node that has the requested actors. Rejects if no node does. */
 export const openTaps = async (nodes: readonly Named[], wish: TapWish): Promise<Taps> => {
   const opened = await Promise.allSettled(nodes.map(({ node }) => node.openTap(wish)));
   const taps = opened.flatMap((one, k) =>
@@ -50,7 +50,7 @@ export const openTaps = async (nodes: readonly Named[], wish: TapWish): Promise<
   };
 };
 
-/** Spans of all nodes; what one of them sent to another has its cause there. */
+/** Collects the spans of all nodes. The parent span of a message between nodes is on the sending node. */
 export const spansOf = async (
   nodes: readonly Named[],
   prefix: string,
@@ -74,7 +74,7 @@ const joined = (first: TraceSummary, later: TraceSummary): TraceSummary => ({
   actors: first.actors + later.actors,
 });
 
-/** The same trace on several nodes is one; those with the most actors first, then the newest. */
+/** Merges the summaries of a trace across nodes. Traces with the most actors come first, then the newest. */
 export const tracesOf = async (
   nodes: readonly Named[],
   most: number,

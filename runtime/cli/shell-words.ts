@@ -2,6 +2,6 @@
 
 const PLAIN = /^[\w.:/@%+,=-]+$/;
 
-/** A shell reads it as one word. */
+/** Quotes the text, if necessary, so that a shell reads it as one word. */
 export const quoted = (word: string): string =>
   PLAIN.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;

@@ -31,11 +31,11 @@ import { printProblems } from './terminal.ts';
 import { keepTrimming } from './trimming.ts';
 import { viewHeader } from './view-header.ts';
 
-/** What a native call may still take when everything else has stopped, and after a second Ctrl-C. */
+/** How long to wait for native calls after a normal shutdown, and after a second Ctrl-C. */
 const NATIVE_END_MS = 10_000;
 const NATIVE_FORCED_MS = 1000;
 
-/** What runs where no file is named: everything in one process, on made-up traffic. */
+/** The default topology, which runs everything in one process on synthetic traffic. */
 const OWN_TOPOLOGY = fileURLToPath(new URL('../../config/local.yaml', import.meta.url));
 
 type Wanted = {
@@ -67,7 +67,7 @@ const read = async (args: readonly string[], io: CliIo): Promise<Result<Wanted, 
   return ok({ topology: topology.value, file, actorsRoot, forMs: time?.value });
 };
 
-/** Says an error so that it is found on a terminal, in a log and in a pipe. */
+/** Prints an error as text or as JSON, and returns the failure exit code. */
 const failure = (io: CliIo, text: string): number => {
   if (io.json) io.out(JSON.stringify({ ok: false, error: text }));
   else io.err(`error: ${text}`);
@@ -77,7 +77,7 @@ const failure = (io: CliIo, text: string): number => {
 const isComplete = (event: RuntimeEvent): boolean =>
   event.kind === 'signal' && event.event.kind === 'complete';
 
-/** The first sentence with which an actor ends the run as a failure. */
+/** Resolves with the message of the first actor that signals that the run has failed. */
 const failureIn = (events: Subject<RuntimeEvent>): Promise<string> =>
   new Promise((resolve) => {
     events.subscribe((event) => {
@@ -108,7 +108,7 @@ const displayFor = (wanted: Wanted, io: CliIo, launched: () => Launched | undefi
   );
 };
 
-/** Says how far the start is, for those who read a log. */
+/** Logs the progress of startup. */
 const tellStart = ({ system }: Launched, display: Display): void => {
   const beganMs = performance.now();
   const say = (text: string, fields: LogFields = {}): void =>
@@ -117,7 +117,7 @@ const tellStart = ({ system }: Launched, display: Display): void => {
   say(`${actorNodes(system.tree()).length} actors start`);
   const missing = (): string[] =>
     actorNodes(system.tree()).flatMap((one) => (one.state === 'starting' ? [one.path] : []));
-  // Why one does not start is said by whoever waits for it.
+  // `runSystem` reports a failed start, so it is ignored here.
   const unsaid = (): void => {};
   void system.whenServing.then(() => {
     const left = missing();
@@ -150,7 +150,7 @@ const finish = async (
 
 type Ended = {
   readonly code: number;
-  /** Undefined where it did not even start. */
+  /** Undefined if the system was never launched. */
   readonly launched: Launched | undefined;
 };
 
@@ -170,7 +170,7 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
   const drain = (name: string): void => {
     signals.next(name);
     if (launched !== undefined) return;
-    // Keys and genesis are being made: whatever dies at it is taken up by the next start.
+    // Keys and genesis are still being created. Exiting is safe, because the next start completes that work.
     void display.close();
     lock.release();
     io.err(`stopped: ${name}`);
@@ -178,7 +178,7 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
   };
   const deafen = onStopSignals({ drain, force });
   const events = new Subject<RuntimeEvent>();
-  // A short capture may be through before the start has ended.
+  // A short capture may be fully processed before startup finishes.
   const complete = new ReplaySubject<RuntimeEvent>(1);
   events.pipe(filter(isComplete)).subscribe(complete);
   const givenUp = failureIn(events);

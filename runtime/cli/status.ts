@@ -1,4 +1,4 @@
-/** `status`: how the running node is. */
+/** `status`: shows the state of the running node. */
 import type { TreeNode } from '#runtime/actor.ts';
 import type { NodeStatus } from '#runtime/control/control.ts';
 import type { Notice } from '#runtime/events.ts';
@@ -60,13 +60,13 @@ export const statusText = (
       ...(roots.length === 0 ? [] : ['state roots', ...roots]),
       ...(newest.length === 0 ? [] : ['newest', ...newest]),
     ]
-      // Facts and notices may quote others, who must not add lines.
+      // Facts and notices may quote untrusted text, which must not be able to add lines.
       .map((line) => line.replaceAll('\n', ' '))
       .join('\n')
   );
 };
 
-/** The same for programs. */
+/** The status for `-o json`. */
 export const statusJson = (
   { deadLetters: { newest: _, ...deadLetters }, ...status }: NodeStatus,
   tree: TreeNode,

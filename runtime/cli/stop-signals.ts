@@ -1,6 +1,6 @@
-/** Ctrl-C: the first drains, the second forces. */
+/** The first Ctrl-C drains the node, and the second stops it immediately. */
 
-/** Ctrl-C reaches the launcher and its child, which gets it twice: what follows so soon is the same one. */
+/** The child gets Ctrl-C from both the terminal and the launcher, so signals within this interval count as one press. */
 export const SAME_PRESS_MS = 500;
 
 export type StopWish = 'drain' | 'force' | 'same';
@@ -20,7 +20,7 @@ export const pressCounter = (): ((atMs: number) => StopWish) => {
 
 export type StopHandlers = { readonly drain: (signal: string) => void; readonly force: () => void };
 
-/** Listens for SIGINT, SIGTERM and SIGHUP; returns how to stop listening. */
+/** Listens for SIGINT, SIGTERM and SIGHUP. Returns a function that removes the listeners. */
 export const onStopSignals = (handlers: StopHandlers): (() => void) => {
   const press = pressCounter();
   const listen = (signal: string): void => {

@@ -18,13 +18,13 @@ export type Streams = {
 };
 
 /**
- * Resolves when the reader has taken what was written, or has gone. A pipe takes 64 KiB at once, and
- * `process.exit` discards the rest.
+ * Resolves when the output has been flushed or the reader has closed the pipe. A pipe buffers only 64 KiB, and `process.exit` would
+ * discard the rest.
  */
 export const delivered = (stream: Streams['out']): Promise<unknown> =>
   new Promise((resolve) => {
     if (!(stream instanceof Writable) || stream.writableLength === 0) return resolve(undefined);
-    // The command has its exit code by now, and a reader that leaves must not replace it.
+    // The exit code is already decided, and a broken pipe must not change it.
     stream.removeAllListeners('error').on('error', resolve);
     stream.write('', resolve);
   });
@@ -39,7 +39,7 @@ export const problemsJson = (problems: readonly Problem[]): readonly object[] =>
     message,
   }));
 
-/** One problem a line, or one JSON document with all of them. */
+/** Prints one problem per line, or one JSON document with all of them. */
 export const printProblems = (io: CliIo, problems: readonly Problem[]): void => {
   if (!io.json) {
     for (const problem of problems) io.err(formatProblem(problem));
@@ -50,7 +50,7 @@ export const printProblems = (io: CliIo, problems: readonly Problem[]): void => 
   io.out(JSON.stringify({ ok: false, errors: problemsJson(problems) }));
 };
 
-/** The bus of that topology, opened by its actor; its module is loaded when somebody asks for it. */
+/** Opens the topology's bus through the bus actor's CLI module, which is loaded on demand. */
 const busOf = async (
   view: TopologyView,
   actorsRoot: URL,
@@ -64,7 +64,7 @@ const busOf = async (
   return err(`${view.file} has no bus`);
 };
 
-/** The command's side of a terminal. */
+/** Creates the `CliIo` that commands use. */
 export const terminal = (streams: Streams, json: boolean, actorsRoot: URL = ACTORS_ROOT): CliIo => {
   const io: CliIo = {
     out: (text) => void streams.out.write(line(text)),

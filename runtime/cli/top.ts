@@ -1,4 +1,4 @@
-/** `top`: a live table of actors; where output is no terminal, one table. */
+/** `top`: shows a live table of actors, or prints it once if the output is not a terminal. */
 import { pause } from '#native/pause.ts';
 import { openScreen } from '#runtime/live/screen.ts';
 import type { Numbers } from '#runtime/live/top-numbers.ts';
@@ -29,7 +29,7 @@ const KEYS: ReadonlyMap<string, SortKey> = new Map([
 ]);
 const KEYS_SHOWN = `${[...KEYS].map(([key, name]) => `${key} ${name}`).join('  ')}  q quit`;
 
-/** Keys as they are pressed, up to the one that `onKey` says is the last; what was typed behind it is left. */
+/** Passes each key to `onKey` until it returns 'last'. Later input stays in the stream. */
 const listen = ({ input }: Keyboard, onKey: (key: string) => 'on' | 'last'): (() => void) => {
   const deafen = (): void => {
     if (input.listeners('data').includes(heard)) {
@@ -53,7 +53,7 @@ const listen = ({ input }: Keyboard, onKey: (key: string) => 'on' | 'last'): (()
   return deafen;
 };
 
-/** Ctrl-C and Ctrl-D among them: raw keys raise no signal. */
+/** Ctrl-C and Ctrl-D are included because the terminal does not handle them in raw mode. */
 const QUIT: readonly string[] = ['q', '\u0003', '\u0004'];
 
 const interactive = async (

@@ -1,4 +1,4 @@
-/** `trace`: messages between actors as they pass, and the tree of cause and consequence of one of them. */
+/** `trace`: shows messages between actors live, or the causal tree of one trace. */
 import { pause } from '#native/pause.ts';
 import type { Shown, TapWish, TraceSummary } from '#runtime/trace/sightings.ts';
 import { millis, traceTrees, treeText } from '#runtime/trace/tree.ts';
@@ -28,7 +28,7 @@ const MAX_MOST = 100_000;
 const RATE_DEFAULT = 50;
 const RATE_MOST = 1000;
 const POLL_MS = 150;
-/** After Ctrl-C the node has so long for what it has seen last. */
+/** How long to wait for the node's last messages after Ctrl-C. */
 const LAST_WORDS_MS = 1000;
 const LISTED = 20;
 const ID = /^[0-9a-f]{4,32}$/;
@@ -38,10 +38,10 @@ const countOf = (text: string | undefined, usual: number, most: number): number 
   return Number.isInteger(count) && count >= 1 && count <= most ? count : undefined;
 };
 
-/** What a live trace takes. */
+/** The options of a live trace. */
 const LIVE = ['actor', 'from', 'to', 'kind', 'id', 'max', 'rate', 'for'] as const;
 
-/** What cannot stand together. */
+/** Returns an error message if the options conflict. */
 const together = (options: Options, id: string | undefined): string | undefined => {
   const modes = [
     ...(id === undefined ? [] : [id]),
@@ -57,7 +57,7 @@ const together = (options: Options, id: string | undefined): string | undefined 
 
 type Wanted = { readonly wish: TapWish; readonly max: number; readonly forMs: number };
 
-/** What a live trace shall show, or what is wrong with the options. */
+/** Parses the options of a live trace, or returns an error message. */
 const wantedOf = (options: Options): Wanted | string => {
   const { actor, from, to, kind, id } = options;
   const max = countOf(options.max, MAX_DEFAULT, MAX_MOST);

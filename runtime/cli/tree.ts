@@ -7,7 +7,7 @@ import { SUMMARIES } from './summaries.ts';
 const detail = (node: TreeNode): string => {
   const place = node.at === undefined ? [] : [`at ${node.at}`];
   if (node.kind === 'supervisor') return [node.strategy ?? '', ...place].join(', ');
-  // What it does is known there; here stands who speaks for it.
+  // This node has only a stand-in for a remote actor, so it knows only whether the actor is reachable.
   if (node.at !== undefined)
     return [node.state === 'running' ? 'reached' : 'unreachable', ...place].join(', ');
   const parts = [
@@ -22,7 +22,7 @@ const detail = (node: TreeNode): string => {
   return parts.join(', ');
 };
 
-/** The tree with branches, one line a node. */
+/** Draws the tree with one line per node. */
 export const treeLines = (node: TreeNode, prefix = ''): string[] => {
   const children = node.children ?? [];
   return children.flatMap((child, k) => {

@@ -2,7 +2,7 @@
 
 const TRIM_EVERY_MS = 60_000;
 
-/** `unable` hears once why it cannot be done on this machine. Nothing is loaded during the start. */
+/** Calls `unable` once with the reason if this machine cannot trim. The native code is loaded only after startup. */
 export const keepTrimming = (unable: (reason: string) => void): void => {
   const begin = async (): Promise<void> => {
     const trim = (await import('#native/allocator.ts')).openTrim();

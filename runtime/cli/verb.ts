@@ -1,13 +1,13 @@
 /**
- * A verb: what can be asked of a running node, the same from the command line and in the console. The command line adds
- * where the node is.
+ * A verb is an operation on a running node that works the same on the command line and in the console. The command line adds options
+ * that select the node.
  */
 import type { ControlClient } from '#runtime/control/control.ts';
 import { type OptionKinds, type Parsed, readArguments } from './arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from './command.ts';
 import { connectNode, dataDirOf, failure, faultText, NODE_USAGE } from './running-node.ts';
 
-/** Who types, where somebody does. */
+/** The terminal of an interactive user. */
 export type Keyboard = {
   readonly input: NodeJS.ReadStream;
   readonly output: NodeJS.WriteStream;
@@ -18,9 +18,9 @@ export type Asking = {
   /** Every node that was named, the first one included. */
   readonly nodes: readonly ControlClient[];
   readonly io: CliIo;
-  /** Ctrl-C. */
+  /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal;
-  /** Undefined where output or input is no terminal. */
+  /** Undefined if the input or the output is not a terminal. */
   readonly keyboard: Keyboard | undefined;
 };
 
@@ -30,18 +30,18 @@ export type Verb<O extends OptionKinds = OptionKinds> = {
   /** Arguments, then further lines of explanation. */
   readonly usage: string;
   readonly options: O;
-  /** Names of what has to be there, and how many more there may be. */
+  /** The names of the required arguments. `optional` is the number of further arguments allowed. */
   readonly positionals: readonly string[];
   readonly optional: number;
   /** The first positional is an actor: the console completes it. */
   readonly isOfActor?: boolean;
-  /** It asks every node that is named; else one is all that may be named. */
+  /** The verb accepts several nodes. Other verbs accept only one. */
   readonly isOfNodes?: boolean;
-  /** Resolves to the exit code; what it throws is said as an error. */
+  /** Resolves to the exit code. An exception is printed as an error. */
   readonly run: (asking: Asking, parsed: Parsed<O>) => Promise<number>;
 };
 
-/** Keeps the types of the options while many verbs stand in one list. */
+/** Type-checks a verb against its options, then erases their type so that different verbs fit in one list. */
 export const verb = <const O extends OptionKinds>(given: Verb<O>): Verb => given as unknown as Verb;
 
 const TOPOLOGY = /\.(?:ya?ml|json)$/;
@@ -49,7 +49,7 @@ const WHERE = { data: { type: 'string', multiple: true }, node: { type: 'string'
 
 const isTerminal = (): boolean => process.stdout.isTTY === true && process.stdin.isTTY === true;
 
-/** An aborted signal at Ctrl-C, which otherwise would end the process in the middle of what it shows. */
+/** Turns Ctrl-C into an abort signal, so that the process does not die in the middle of its output. */
 const interruption = (): { readonly signal: AbortSignal; readonly end: () => void } => {
   const abort = new AbortController();
   const stop = (): void => abort.abort();
@@ -90,7 +90,7 @@ const ask = async (
   }
 };
 
-/** The verb as a command of its own. A positional that ends like a topology file is one. */
+/** Wraps a verb as a standalone command. An argument that ends in .yaml, .yml or .json is taken as the topology file. */
 export const commandOf = (given: Verb): Command => {
   const command: Command = {
     summary: given.summary,
@@ -124,8 +124,8 @@ export const commandOf = (given: Verb): Command => {
 };
 
 /**
- * What a node answers, or undefined so long after whoever asked has left (Ctrl-C): a node that hangs holds nobody, whose
- * calls would end only at their deadlines.
+ * Resolves with the node's answer, or with undefined `graceMs` after Ctrl-C. Without this, a hung node would block the user until the
+ * call's deadline.
  */
 export const unlessLeft = async <T>(
   answer: Promise<T>,
@@ -141,7 +141,7 @@ export const unlessLeft = async <T>(
   });
   if (signal.aborted) leave();
   else signal.addEventListener('abort', leave, { once: true });
-  answer.catch(() => {}); // one that fails after that is nobody's
+  answer.catch(() => {}); // A rejection after the caller has left is ignored.
   try {
     return await Promise.race([answer, left]);
   } finally {
@@ -150,7 +150,7 @@ export const unlessLeft = async <T>(
   }
 };
 
-/** Wrong arguments of a verb. */
+/** Prints an argument error and returns the usage exit code. */
 export const wrong = ({ io }: Asking, name: string, fault: string): number => {
   io.err(`${fault}; see: ${name} --help`);
   return EXIT.usage;

@@ -1,4 +1,4 @@
-/** `version`: of CyberMesh and of the Node that runs it. */
+/** `version`: prints the versions of CyberMesh and Node. */
 import { packageVersion } from '#runtime/package-version.ts';
 import { type Command, EXIT } from './command.ts';
 import { SUMMARIES } from './summaries.ts';

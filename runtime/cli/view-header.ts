@@ -1,4 +1,4 @@
-/** What the live view says of the node itself. */
+/** Builds the header of the live view, which describes the node. */
 import type { TreeNode } from '#runtime/actor.ts';
 import type { ViewHeader } from '#runtime/live/status-view.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
@@ -6,7 +6,7 @@ import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 
 type Source = { readonly kind?: string; readonly path?: string };
 
-/** The input in a few words; what is made up is called so. */
+/** Describes the traffic source briefly, and labels synthetic traffic as such. */
 const sourceWords = (view: TopologyView): string => {
   const telemetry = actorsOf(view, 'telemetry')[0]?.config as { readonly source?: Source };
   const { kind, path } = telemetry?.source ?? {};
@@ -15,7 +15,7 @@ const sourceWords = (view: TopologyView): string => {
   return path === undefined ? kind : `${kind} ${path}`;
 };
 
-/** The API says where it listens (its fact `url`); until then, where it is configured to. */
+/** Returns the address that the API has reported in its `url` fact, or the configured address until then. */
 const apiAddress = (view: TopologyView, tree: TreeNode | undefined): string => {
   const api = actorsOf(view, 'api')[0];
   if (api === undefined) return '';

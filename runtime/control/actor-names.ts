@@ -3,13 +3,13 @@
  */
 import { closest } from '../topology/nearest.ts';
 
-/** `a.b.c`: itself, `b.c` and `c`. */
+/** The suffixes of a path: `a.b.c` gives `a.b.c`, `b.c` and `c`. */
 const endsOf = (path: string): string[] => {
   const names = path.split('.');
   return names.map((_, k) => names.slice(k).join('.'));
 };
 
-/** `a.b.c`: `a` and `a.b`. */
+/** The ancestors of a path: `a.b.c` gives `a` and `a.b`. */
 const branchesOf = (path: string): string[] => {
   const names = path.split('.');
   return names.slice(1).map((_, k) => names.slice(0, k + 1).join('.'));

@@ -14,7 +14,7 @@ import { connectCalls, serveCalls } from './local-calls.ts';
 import { operatorName } from './operator-name.ts';
 import type { OwnerSocket } from './owner-socket.ts';
 
-/** People ask how a node is when its machine is busiest, so it gets some time to answer. */
+/** The deadline is generous, because operators tend to query a node when its machine is busiest. */
 const CALL_DEADLINE_MS = 5000;
 
 export const controlPath = (dataDir: string): string => join(dataDir, 'control.sock');
@@ -45,8 +45,8 @@ export type Shown = {
 export type ControlServer = OwnerSocket;
 
 /**
- * Serves a system. Replaces a socket that nobody listens on. The caller must hold the lock on
- * dataDir. `record` is told of each call that changes something, before its caller is.
+ * Serves a system's control socket, replacing a stale socket file. The caller must hold the lock on dataDir. Each call that changes
+ * something is passed to `record` before it is answered.
  */
 export const serveControl = (
   { name, dataDir }: Pick<NodeSettings, 'name' | 'dataDir'>,
@@ -89,8 +89,8 @@ const insideCalls = (remote: Remote<ControlCalls>, call: Deadline, who: string):
 export type ControlClient = ControlCalls & { close(): void };
 
 /**
- * Connects to the node that runs on `dataDir`. Rejects when there is none. Calls reject after 5,000
- * ms, those that look into actors after 10,000. `who` calls, for the node's audit log.
+ * Connects to the node that runs on `dataDir`, and rejects if there is none. Calls time out after 5,000 ms, or 10,000 ms if they look
+ * into actors. `who` identifies the caller in the node's audit log.
  */
 export const connectControl = async (
   dataDir: string,

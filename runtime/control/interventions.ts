@@ -1,9 +1,9 @@
-/** The calls over the control socket that change something, each of which is written down. */
+/** Records the control socket calls that change something. */
 import { unixMs } from '#native/clock.ts';
 import { newIntervention, type RecordIntervention } from '../intervention.ts';
 import type { Inside } from './inside.ts';
 
-/** By how many arguments they have. Behind them the caller says who it is. */
+/** The number of arguments of each call. The caller's name follows as an extra argument. */
 const INTERVENTIONS = { suspend: 1, resume: 1, restart: 1, kill: 1, record: 2 } as const;
 type Name = keyof typeof INTERVENTIONS;
 
@@ -13,7 +13,7 @@ type Call = (...given: readonly unknown[]) => Promise<void>;
 
 const NAMES: { readonly [N in Name]?: string } = { record: 'trace --record' };
 
-/** These calls, with `record` told of the end of each before it is answered. */
+/** Wraps the calls so that each outcome is passed to `record` before the caller gets its answer. */
 export const recorded = (
   inside: Pick<Inside, Name>,
   record: RecordIntervention,

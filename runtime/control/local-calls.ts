@@ -88,7 +88,7 @@ export const connectCalls = async <Calls extends object>(
     socket.once('error', failed);
   });
   await withDeadline(connected, CONNECT_DEADLINE_MS, path);
-  // Not one promise that every call races: that would keep each answer until the connection ends.
+  // Each call gets its own promise. Racing against a shared one would retain every answer until the connection ends.
   const open = new Set<(error: Error) => void>();
   let lost: Error | undefined;
   const drop = (error: Error): void => {

@@ -2,7 +2,7 @@
 
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** Calls `due` after `ms`, and keeps no process alive meanwhile. Returns how to call it off. */
+/** Calls `due` after `ms`, without keeping the process alive. Returns a function that cancels the timer. */
 export const longTimer = (ms: number, due: () => void): (() => void) => {
   let timer: NodeJS.Timeout | undefined;
   const wait = (leftMs: number): void => {

@@ -9,7 +9,7 @@ const userName = (): string => {
   }
 };
 
-/** Who is at the keyboard, behind sudo and ssh. */
+/** Identifies the operator: the original user under sudo, with the client's address under ssh. */
 export const operatorName = (): string => {
   const { SUDO_USER: sudo, SSH_CONNECTION: ssh } = process.env;
   const name = sudo ?? userName();

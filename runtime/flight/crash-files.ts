@@ -18,7 +18,7 @@ const nameOf = (atMs: number, path: string): string => {
   return `${time}-${path === '' ? 'node' : path}.json`;
 };
 
-/** An actor may crash twice within a millisecond: the second report is called by the next one, and both stay in their order. */
+/** If an actor crashes twice in one millisecond, the second report is named after the next one, which preserves their order. */
 const freeFile = (folder: string, { atMs, path }: CrashReport): string => {
   let file = join(folder, nameOf(atMs, path));
   for (let later = 1; existsSync(file); later += 1) file = join(folder, nameOf(atMs + later, path));
@@ -48,9 +48,9 @@ export const openCrashFiles = (dataDir: string): CrashFiles => {
   let last: Promise<unknown> = Promise.resolve();
   const put = async (report: CrashReport): Promise<string> => {
     await mkdir(folder, { recursive: true, mode: 0o700 });
-    // What a full disk or a kill has left unfinished.
+    // A full disk or a kill may have left unfinished files.
     await remove(folder, await endingIn(folder, '.json.new'));
-    // Listed before the new one is written, which sorts first after the clock was set back.
+    // List the old reports first. If the clock was set back, the new report would sort as the oldest and be removed.
     const earlier = await endingIn(folder, '.json');
     const file = freeFile(folder, report);
     // Written under another name first, so that nobody reads half a report.
@@ -64,7 +64,7 @@ export const openCrashFiles = (dataDir: string): CrashFiles => {
       if (waiting >= WAITING_MAX) return undefined;
       waiting++;
       const work = last.then(() => put(report)).finally(() => waiting--);
-      last = work.catch(() => undefined); // whoever called `write` gets the error
+      last = work.catch(() => undefined); // The caller of `write` gets the error.
       return work;
     },
     settled: async () => {

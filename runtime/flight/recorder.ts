@@ -10,9 +10,9 @@ import { recorder } from '../recorder.ts';
 import { cloneState, hidesState, type Uncloneable } from './clone.ts';
 
 const LIMITS = { valuesMax: 100_000, bytesMax: 4 << 20 };
-/** The time since the last copy must be at least so many times the cost of a copy. */
+/** The time since the last copy must be at least this many times the cost of a copy. */
 const COST_FACTOR = 100;
-/** For the next copy so many times the messages since the last one are awaited, at most. */
+/** The next copy is postponed by at most this many times the number of messages since the last copy. */
 const AHEAD_MAX = 1000;
 /** How long computing the state may take after a crash. */
 const REMAKE_MS = 500;
@@ -26,7 +26,7 @@ export type Before =
   | { readonly known: true; readonly state: unknown }
   | { readonly known: false; readonly why: string };
 
-/** Stand for `start` and `drain` in the list of messages. They are recognised by identity. */
+/** These placeholders represent `start` and `drain` in the list of messages. They are recognised by identity. */
 const PHASES: { readonly [P in 'start' | 'drain']: Message } = {
   start: { kind: 'start' },
   drain: { kind: 'drain' },
@@ -47,15 +47,15 @@ export class FlightRecorder {
   /** How many messages have been kept before this page, and where in it the next one goes. */
   private earlier = 0;
   private at = 0;
-  /** There something is due before the next message is kept: a new page, or a copy of the state. */
+  /** The position in the page at which a new page or a copy of the state is due. */
   private until = 0;
-  /** Unix time of the newest messages. It is noted in `times` when it changes, for all since `noted`. */
+  /** Unix time of the newest messages. When it changes, it is written to `times` for all messages since `noted`. */
   private atMs = 0;
   private noted = 0;
   /** How many messages came before the copy of the state. */
   private base = 0;
   private copy: { readonly state: unknown } | undefined;
-  /** When so many messages have been kept, a new copy is due; once the clock has moved, already after `sooner`. */
+  /** The message count at which a new copy is due. It is lowered to `sooner` when the clock advances. */
   declare private due: number;
   declare private sooner: number;
   /**
@@ -104,7 +104,7 @@ export class FlightRecorder {
     this.page[this.at++] = message;
   }
 
-  /** Does what is due before the next message is kept. Returns false when none are kept. */
+  /** Copies the state and starts a new page if they are due. Returns false if recording is disabled. */
   private prepare(state: unknown): boolean {
     if (this.capacity === 0) return false;
     if (this.total >= this.due) this.copyState(state);
@@ -129,7 +129,7 @@ export class FlightRecorder {
     this.until = Math.min(this.page.length, this.at + this.due - this.total);
   }
 
-  /** Messages of one pass have the same time. */
+  /** Writes the timestamps in bulk, because all messages of one pass have the same time. */
   private tick(atMs: number): void {
     const { times, total } = this;
     for (let k = Math.max(this.noted, total - times.length); k < total; k++) {
@@ -215,7 +215,7 @@ export class FlightRecorder {
     this.sooner = total + Math.max(1, this.capacity >> 2);
     this.due = this.sooner;
     if (missingMs > 0) {
-      // So many more messages will come in that time, as far as one can tell.
+      // Estimate how many more messages will arrive before the next copy is allowed.
       const more = ((total - this.base) * missingMs) / Math.max(elapsedMs, missingMs / AHEAD_MAX);
       this.due = Math.max(this.sooner, total + Math.ceil(more));
       return;

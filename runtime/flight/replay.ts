@@ -46,7 +46,7 @@ const supplyFrom =
     };
   };
 
-/** Reads a report. Throws a sentence when the text is not a report. */
+/** Parses a report. Throws an error with a readable message if the text is not a report. */
 export const parseReport = (text: string): CrashReport => {
   let report: Partial<CrashReport> | null;
   try {

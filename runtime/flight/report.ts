@@ -26,7 +26,7 @@ export type Dump = {
   /** URL of the module whose default export is the actor. */
   readonly module: string;
   readonly config: Encoded;
-  /** What its `init` was told. Reports of earlier releases do not have it. */
+  /** The place that was passed to the actor's `init`. Reports from earlier releases lack it. */
   readonly place?: OwnPlace | undefined;
   readonly incarnation: number;
   /** What threw: `start`, `step` or `drain` of the core, or the actor's io. */
@@ -147,7 +147,7 @@ export const reportText = (report: CrashReport): string => {
 /** The error without secrets, because exceptions often quote the value that caused them. */
 export const shownError = (text: string): string => String(redact(text));
 
-/** The same for the exceptions in a dump. Its values were masked when they were encoded. */
+/** Masks secrets in the error texts of a dump. Its values were masked when they were encoded. */
 export const shownDump = ({ error, why, ...dump }: Dump): Dump => ({
   ...dump,
   error: { name: error.name, message: shownError(error.message), stack: shownError(error.stack) },

@@ -43,7 +43,7 @@ export type Witness = {
 
 const LAUNCHER = fileURLToPath(new URL('../', import.meta.url));
 
-/** The command that runs a report again, as it can be typed here. The actor runtime by itself has no commands. */
+/** Returns the command that replays a report from the current folder. The standalone runtime has no CLI and gets only the path. */
 export const replayOf = (file: string, launcher = LAUNCHER, folder = process.cwd()): string => {
   if (!existsSync(join(launcher, 'index.js'))) return file;
   return `node ${quoted(relative(folder, launcher) || '.')} replay ${quoted(file)}`;

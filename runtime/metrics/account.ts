@@ -5,9 +5,9 @@
  */
 import type { MetricsWriter } from './metrics.ts';
 
-/** A step that takes longer is long. */
+/** A step that takes at least this time counts as long. */
 const LONG_MS = 0.02;
-/** So many steps are timed one by one at first, and again after each long one. */
+/** This many steps are timed individually at the start, and again after each long step. */
 const CLOSE_LOOK = 64;
 /** Passes of short steps that are written together. */
 const TURNS = 8;
@@ -39,7 +39,7 @@ export class Account {
     if (depth > this.depthMax) this.depthMax = depth;
   }
 
-  /** So many steps took this time together. */
+  /** Records the total time of a batch of steps. */
   time(messages: number, elapsedMs: number): void {
     this.total += messages;
     this.closely -= messages;

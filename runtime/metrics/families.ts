@@ -86,7 +86,7 @@ const ofCores = (actors: readonly ActorNumbers[]): Family[] => {
   return [...families.values()];
 };
 
-/** Every reason is shown from the start, so that an alert sees its first letter. */
+/** Every reason is exported as 0 from the start, so that an alert can detect the first dead letter. */
 const NO_DEAD_LETTERS: { readonly [reason in DeadReason]: 0 } = {
   'no-such-actor': 0,
   'actor-stopped': 0,

@@ -15,9 +15,9 @@ export type MetricKind = 'counter' | 'gauge' | 'distribution';
 const KINDS: readonly MetricKind[] = ['counter', 'gauge', 'distribution'];
 
 /**
- * A distribution is stored as sum, count and buckets. There are 4 buckets for each power of two,
- * from 2^-20 (about 1 us, or 1 byte in millionths) to 2^32. They give the quantiles. The bounds of
- * an exported histogram fall inside them, so its buckets are counted apart, behind these.
+ * A distribution is stored as sum, count and buckets. The quantiles come from 4 buckets per power of two, from 2^-20 (about 1 us) to
+ * 2^32. The bounds of an exported histogram do not align with these buckets, so the exported buckets are counted separately and stored
+ * after them.
  */
 const OCTAVE_PARTS = 4;
 const OCTAVE_FIRST = -20;
@@ -58,7 +58,7 @@ const layout = (memory: SharedArrayBuffer) => ({
 
 type Entry = { readonly name: string; readonly kind: MetricKind; readonly at: number };
 
-/** By memory: its names only grow in number, and whoever shows them asks every second. */
+/** Caches the decoded entries of each buffer, because names are only ever added and live views read them every second. */
 const known = new WeakMap<SharedArrayBuffer, Entry[]>();
 
 const readEntries = (m: ReturnType<typeof layout>): readonly Entry[] => {
@@ -177,7 +177,7 @@ export type MetricsReading = Counts & {
   readonly distributions: { readonly [name: string]: Distribution };
 };
 
-/** All but the distributions, which take most of the time. */
+/** Reads only counters and gauges, because distributions take most of the reading time. */
 export const readCounts = (memory: SharedArrayBuffer): Counts => {
   const m = layout(memory);
   const counters: Record<string, number> = {};

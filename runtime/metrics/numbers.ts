@@ -56,7 +56,7 @@ const without = <T>(record: { readonly [name: string]: T }): { [name: string]: T
     Object.entries(record).filter(([name]) => !OWN.has(name) && !name.startsWith(DEAD)),
   );
 
-/** What the tree shows of an actor: `counts` are all that is read. */
+/** The figures that the tree shows for an actor. They need no distributions. */
 const standingOf = (population: Population, member: Member, { counters, gauges }: Counts) => {
   const depth = population.depth(member);
   return {
@@ -99,7 +99,7 @@ export const figuresOf = (
     });
   });
 
-/** Every actor counts its dead letters in shared memory. `others` are those that none of these has counted. */
+/** Sums the dead letters that each actor counts in shared memory. `others` are those that no actor in `members` has counted. */
 export const deadLettersOf = (
   members: readonly Member[],
   others: DeadLetters['byReason'],
@@ -117,7 +117,7 @@ export const deadLettersOf = (
   return { total, byReason, newest };
 };
 
-/** What the live view and the report count from. */
+/** The readings from which the live view and the report are computed. */
 export const readingsOf = ({ members }: Population): Snapshot['readings'] =>
   members.map(({ place: { path, actor }, metrics }) => ({
     path,
@@ -125,11 +125,11 @@ export const readingsOf = ({ members }: Population): Snapshot['readings'] =>
     metrics: readMetrics(metrics),
   }));
 
-/** A group has no `at` either where its actors are spread over several other nodes. */
+/** A group is judged by its children, because it also lacks `at` when they are spread over several other nodes. */
 const runsHere = ({ at, children }: TreeNode): boolean =>
   children?.some(runsHere) ?? at === undefined;
 
-/** Of those that run on this node, unless all of them run elsewhere. */
+/** The combined state of the local children, or of all children if none runs on this node. */
 const stateOf = (children: readonly TreeNode[]): TreeNode['state'] => {
   const order = ['failed', 'starting', 'stopping', 'running', 'stopped'] as const;
   const here = children.filter(runsHere);
@@ -137,7 +137,7 @@ const stateOf = (children: readonly TreeNode[]): TreeNode['state'] => {
   return order.find((state) => counted.some((c) => c.state === state)) ?? 'running';
 };
 
-/** The other node on which all of them run. */
+/** Sets `at` if all children run on the same remote node. */
 const placeOf = (children: readonly TreeNode[]): Pick<TreeNode, 'at'> => {
   const at = children[0]?.at;
   return at !== undefined && children.every((c) => c.at === at) ? { at } : {};

@@ -68,10 +68,7 @@ export const gaugeOf = (snapshot: Snapshot, actor: string, name: string): number
 export const counterOf = (snapshot: Snapshot, actor: string, name: string): number =>
   furthest(of(snapshot, actor).map((metrics) => metrics.counters[name] ?? 0));
 
-/**
- * The sum over all actors of a name, for things that each counts only for itself, such as a replica
- * its own proposals.
- */
+/** Sums a counter over all actors of one kind. Use it when each actor counts only its own share, such as a replica's own proposals. */
 export const totalOf = (snapshot: Snapshot, actor: string, name: string): number =>
   of(snapshot, actor).reduce((sum, metrics) => sum + (metrics.counters[name] ?? 0), 0);
 
@@ -114,7 +111,7 @@ export const othersOf = (tree: TreeNode): { readonly [node: string]: 'reached' |
 export const restartsOf = (node: TreeNode): number =>
   actorNodes(node).reduce((sum, one) => sum + one.restarts, 0);
 
-/** Values by the name of the branch in which they were found; by their paths where several have that name. */
+/** Collects values keyed by the name of each actor's branch, or by its full path if that name is ambiguous. */
 const byBranch = <T>(
   tree: TreeNode,
   read: (node: TreeNode) => T | undefined,
@@ -139,7 +136,7 @@ export const factsOf = (tree: TreeNode, fact: string): { readonly [branch: strin
 export const stateRootsOf = (tree: TreeNode): { readonly [validator: string]: string } =>
   factsOf(tree, 'state_root');
 
-/** Why agents of this node enforce nothing, by branch or name. Empty while all of them do. */
+/** The reason why each braked agent of this node enforces nothing, by branch or name. Empty if no brake is engaged. */
 export const brakesOf = (tree: TreeNode): { readonly [agent: string]: string } =>
   Object.fromEntries(Object.entries(factsOf(tree, 'brake')).filter(([, why]) => why !== ''));
 
@@ -167,6 +164,6 @@ export const bystandersOf = (tree: TreeNode): { readonly [validator: string]: st
 export const heightsOf = (tree: TreeNode): { readonly [validator: string]: number } =>
   byBranch(tree, ({ actor, gauges }) => (actor === 'executor' ? gauges?.height : undefined));
 
-/** To how many others each validator is connected. */
+/** The number of peers to which each validator is connected. */
 export const peersOf = (tree: TreeNode): { readonly [validator: string]: number } =>
   byBranch(tree, ({ actor, gauges }) => (actor === 'replica' ? (gauges?.peers ?? 0) : undefined));

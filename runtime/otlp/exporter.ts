@@ -40,7 +40,7 @@ const POST_DEADLINE_MS = 5000;
 const CLOSE_DEADLINE_MS = 2000;
 const LATER: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 
-/** Reads the file of headers. Throws a sentence when a line is not a header. */
+/** Reads the headers file. Throws if it is unreadable or a line is not a header. */
 export const readHeaders = (file: string | undefined): { readonly [name: string]: string } => {
   if (file === undefined) return {};
   let lines: readonly string[];
@@ -52,7 +52,7 @@ export const readHeaders = (file: string | undefined): { readonly [name: string]
   const headers: Record<string, string> = {};
   for (const [k, line] of lines.entries()) {
     if (line.trim() === '') continue;
-    // Only what `fetch` accepts: its own refusal would quote the credential in the log.
+    // Reject invalid headers here, because the error from `fetch` would quote the credential in the log.
     const match = /^([\w-]+):\s*([\t -~\x80-\xff]+)$/.exec(line.trim());
     if (match === null) throw new Error(`${file}:${k + 1}: expected name: value`);
     headers[match[1]!] = match[2]!;
@@ -64,7 +64,7 @@ type Outcome = 'ok' | 'later' | 'refused';
 /** `rejected`: how many spans or data points the collector refused in a request that it otherwise accepted. */
 type Posted = { readonly outcome: Outcome; readonly rejected: number };
 
-/** No more of an answer is read. A longer one does not belong to this protocol. */
+/** The most that is read of a response. A valid OTLP response is shorter. */
 const ANSWER_BYTES_MAX = 65_536;
 
 /**
@@ -111,7 +111,7 @@ const partialSuccess = (
       why: String(part?.errorMessage ?? '').slice(0, 200),
     };
   } catch {
-    return { rejected: 0, why: '' }; // an answer without a body, or of another encoding: all was taken
+    return { rejected: 0, why: '' }; // An empty or non-JSON body means that nothing was rejected.
   }
 };
 
@@ -228,6 +228,6 @@ class OtlpExporter implements Exporter {
   }
 }
 
-/** Throws a sentence when the file of headers cannot be read. */
+/** Throws if the headers file cannot be read. */
 export const openExporter = (settings: OtlpSettings, from: OtlpSources): Exporter =>
   new OtlpExporter(settings, from);

@@ -1,48 +1,48 @@
 /**
- * How the thread waits that reads from the network. An answer is often there before the thread has gone to sleep and is woken
- * again, which takes longer than all else.
+ * The wait strategy of the thread that reads from the network. Sleeping and waking is the largest cost of a round trip, and an answer
+ * often arrives in less time than that.
  *
- * A thread that spins or blocks sees no frames. So where it has just asked or answered somebody on another node, it polls: it goes
- * round its event loop for a moment, and only then sleeps in it. Where it has just told an actor here something, it looks at the
- * lanes, and then blocks for a moment. It does each of these less often where that was in vain, as it is over a slow network.
+ * A thread that spins or blocks cannot receive frames. So after sending a request or answer to another node, it polls its event loop
+ * briefly before it sleeps. After passing a message to a local actor, it spins on the lanes and then blocks briefly. Each method is
+ * tried less often when it does not pay off, as on a slow network.
  *
- * Questions and answers leave at once, unless many messages come together. What is only told gathers while the thread spins.
+ * Requests and answers are sent at once, unless many messages arrive together. Tells are batched while the thread spins.
  */
-import { performance } from 'node:perf_hooks'; // the global one is looked up each time
+import { performance } from 'node:perf_hooks'; // The global would be looked up on every use.
 import type { Wakers } from '#native/lanes/wakers.ts';
 import { Attempts, type PatienceOptions, type Waiting } from '../thread/patience.ts';
 
-/** So many messages in one pass are few: nothing is to be gained by waiting for more. */
+/** With at most this many messages in one pass, waiting for a larger batch gains nothing. */
 const FEW = 4;
-/** What an actor takes to wake up and to answer. */
+/** The time that a local actor needs to wake up and answer. */
 const LOOK_MS = 0.05;
-/** What a node nearby takes to answer. */
+/** The time that a nearby node needs to answer. */
 const POLL_MS = 0.1;
-/** For so long frames may wait, too. */
+/** How long the thread blocks. Incoming frames may be delayed by this much. */
 const NAP_MS = 0.1;
-/** Looks at the lanes between two readings of the clock. */
+/** How often the lanes are checked between two readings of the clock. */
 const LOOKS = 24;
 
-/** What the thread has for other nodes. */
+/** The items that are waiting to be sent to other nodes. */
 export type Outbox = {
   readonly isEmpty: boolean;
-  /** Writes it, if questions or answers are among it: else false. */
+  /** Flushes the outbox if it contains a request or an answer. Returns whether it did. */
   hurry(): boolean;
 };
 
 export class Attention implements Waiting {
   private readonly outbox: Outbox;
-  /** How it would wait without a network. */
+  /** The wait strategy that the thread would use without a network. */
   private readonly patience: Waiting;
   private readonly looks = new Attempts();
   private readonly naps = new Attempts();
   private readonly polling = new Attempts();
   private readonly mayPoll: () => boolean;
-  /** 0 while it does not poll. */
+  /** 0 while the thread is not polling. */
   private pollsUntilMs = 0;
   private readonly look: () => boolean;
   private readonly nap: () => boolean;
-  /** Since it waited last it has handled something; and asked or answered somebody on another node. */
+  /** Whether the thread has handled a message since its last wait, and whether it has sent a request or answer to another node. */
   private hasWorked = false;
   private hasWritten = false;
 
@@ -52,7 +52,7 @@ export class Attention implements Waiting {
     given: {
       readonly outbox: Outbox;
       readonly patience: Waiting;
-      /** There is no message. */
+      /** True if no message is waiting. */
       readonly idle: () => boolean;
     },
   ) {
@@ -62,7 +62,7 @@ export class Attention implements Waiting {
     this.mayPoll = () => spinUs > 0 && cores > 1 && wakers.runnable() <= cores;
     this.nap = () => wakers.doze(thread, NAP_MS);
     this.look = () => {
-      if (cores === 1) return false; // whoever is to answer needs it
+      if (cores === 1) return false; // The answering actor needs the only core.
       const untilMs = performance.now() + LOOK_MS;
       do {
         for (let k = 0; k < LOOKS; k++, Atomics.pause()) if (!idle()) return true;
@@ -84,7 +84,7 @@ export class Attention implements Waiting {
     const { outbox } = this;
     const hasWritten = outbox.hurry() || this.hasWritten;
     this.hasWritten = false;
-    if (!hasWritten && this.hasWorked && outbox.isEmpty) return this.looks.try(this.look); // it was for actors here
+    if (!hasWritten && this.hasWorked && outbox.isEmpty) return this.looks.try(this.look); // The messages were for local actors.
     this.hasWorked = false;
     if (hasWritten && this.polling.begins()) this.pollsUntilMs = performance.now() + POLL_MS;
     return !hasWritten && this.pollsUntilMs === 0 && this.patience.spin(...now);

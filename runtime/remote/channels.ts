@@ -1,10 +1,10 @@
 /**
- * How the frames of nodes travel. libp2p finds the other node and proves with Noise who it is; over that connection the two agree
- * on a random key for a second one, of TLS 1.3, and everything that actors say goes there. Node's own TLS takes a fifth of the
- * processor time that a stream of libp2p takes for a small frame.
+ * Transports frames between nodes. libp2p connects to the peer and authenticates it with Noise. Over that connection the nodes share a
+ * random key for a second connection, which uses TLS 1.3 and carries all actor messages. For a small frame, Node's TLS needs a fifth
+ * of the CPU time of a libp2p stream.
  *
- * The key is for one connection: whoever is given one dials with it. So only a node that Noise has proved can connect. Nodes of one
- * machine connect by a door in place of TLS, if they can (door.ts).
+ * A key is valid for one connection, which the node that receives the key dials. So only a node that Noise has authenticated can
+ * connect. Nodes on the same machine use a Unix socket instead of TLS if they can (door.ts).
  */
 import { randomBytes } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
@@ -16,51 +16,51 @@ import { framed, framedIn, framesFrom, giveBack, KEPT_BYTES, SMALL_BYTES } from 
 
 const MEETING = '/cybermesh/nodes/1';
 /**
- * What is said over libp2p: that a key is wanted, or one with its name; that one is still there; and before a key, at which door it
- * may be shown. An older release passes over the last one.
+ * The message types on the libp2p connection: a request for a key, a key with its name, a heartbeat, and the name of the door at which
+ * the next key can be used. Older releases ignore DOOR.
  */
 const [WANTED, KEY, BEAT, DOOR] = [0, 1, 2, 3];
 const NAME_BYTES = 16;
 const KEY_BYTES = 32;
 const BEATS = 4;
-/** After a beat: the sender has heard nothing since its last one, and wants an answer. The other node may beat more slowly. */
+/** This byte after BEAT requests a reply: the sender has received nothing since its last beat, and the peer may beat more slowly. */
 const ANSWER = 1;
 const AGAIN_MS = 50;
 const HANDSHAKE_MS = 10_000;
 const TLS = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const;
-/** Memory for frames on their way into the socket, each of KEPT_BYTES. What is more is not kept. */
+/** At most this many send buffers of KEPT_BYTES each are kept for reuse. */
 const KEPT_MAX = 2;
 const MEETING_BOUNDS = { frameBytesMax: 1024, queueFramesMax: 64, queueBytesMax: 1 << 16 };
 
 export type ChannelSettings = NetworkSettings & {
-  /** All frames that had arrived have been given to `onFrame`. */
+  /** Called after all received frames have been passed to `onFrame`. */
   readonly onRead: () => void;
-  /** Tests give a door that leads nowhere, or none. */
+  /** Tests supply an unreachable door, or none. */
   readonly openDoor?: (callers: Callers) => Promise<Door | undefined>;
 };
 
 type Say = (to: string, ...parts: readonly Uint8Array[]) => void;
 
-/** The connection to one peer, as far as there is one. */
+/** Establishes and maintains the connection to one peer. */
 class Channel {
   readonly peer: Peer;
   private readonly settings: ChannelSettings;
-  /** Over libp2p. */
+  /** Sends a message over libp2p. */
   private readonly say: Say;
-  /** Of two nodes one begins. */
+  /** True on the node with the lower public key, which starts the key exchange. */
   private readonly begins: boolean;
   private isMet = false;
   private isCaller = false;
-  /** What the other node was given, until it dials. */
+  /** The key that was given to the peer and has not been used yet. */
   key: Key | undefined;
   private readonly ownDoor: Door | undefined;
-  /** Of the other node, for the next key. */
+  /** The peer's door, to be tried with the next key. */
   private door: Buffer | undefined;
-  /** Somebody has knocked in vain since the two met. */
+  /** The peer's door has been tried without success since libp2p connected. */
   private isFar = false;
   private socket: Socket | undefined;
   private readonly spare: Buffer[] = [];
-  /** Beats since the other node was heard, or was met and has no connection. */
+  /** Heartbeat intervals since data last arrived from the peer, or since the key exchange began. */
   private silentBeats = 0;
 
   constructor(peer: Peer, settings: ChannelSettings, say: Say, ownDoor: Door | undefined) {
@@ -80,7 +80,7 @@ class Channel {
     else if (this.begins) this.begin();
   }
 
-  /** Whoever could dial the other one for libp2p can do so again. */
+  /** The node that dialled the libp2p connection dials this one too, because that direction is known to work. */
   private begin(): void {
     this.silentBeats = 0;
     if (this.isCaller) this.want();
@@ -99,7 +99,7 @@ class Channel {
     this.say(this.peer.id, Uint8Array.of(KEY), name, psk);
   }
 
-  /** What the other node says over libp2p. */
+  /** Handles a message that the peer sent over libp2p. */
   hear(bytes: Buffer): void {
     if (bytes[0] === WANTED) this.give();
     else if (bytes[0] === BEAT && bytes[1] === ANSWER) this.show(false);
@@ -130,7 +130,7 @@ class Channel {
     const socket = connectTls({
       ...{ ...TLS, socket: connect({ host: host!, port: Number(port), family }) },
       pskCallback: () => ({ psk, identity }),
-      // The other node has the key, and no certificate: whoever shows one is somebody else.
+      // The peer authenticates with the pre-shared key, so a server that presents a certificate is an impostor.
       checkServerIdentity: (_, { raw }) => raw && new Error('a certificate in place of the key'),
     });
     socket.setTimeout(HANDSHAKE_MS, () => socket.destroy());
@@ -138,13 +138,13 @@ class Channel {
       socket.setTimeout(0);
       this.take(socket);
     });
-    socket.on('error', (fault) => this.settings.onFailed?.(this.peer.id, fault)); // it closes
+    socket.on('error', (fault) => this.settings.onFailed?.(this.peer.id, fault)); // A close event follows.
     this.replace(socket);
   }
 
-  /** Once this connection has closed another one is wanted. */
+  /** Requests a new connection when this socket closes. */
   private replace(socket: Socket): void {
-    // One that another has replaced is not to be replaced in turn: that would go on for ever.
+    // Do not reconnect if a newer socket has replaced this one, or the replacements would never end.
     socket.once('close', () => {
       if (this.socket !== undefined && this.socket !== socket) return;
       setTimeout(() => {
@@ -168,7 +168,7 @@ class Channel {
       try {
         read(bytes);
       } catch {
-        socket.destroy(); // its owner has said why
+        socket.destroy(); // `onFrame` has already logged any error that it threw.
       }
       settings.onRead();
       giveBack(bytes);
@@ -196,7 +196,7 @@ class Channel {
     });
   }
 
-  /** Shows on both connections that this node is there. */
+  /** Sends a heartbeat on both connections. */
   private show(wantsAnswer: boolean): void {
     this.say(this.peer.id, wantsAnswer ? Uint8Array.of(BEAT, ANSWER) : Uint8Array.of(BEAT));
     this.send(Uint8Array.of(BEAT));
@@ -217,7 +217,7 @@ const endOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddres
 const holderOf = (channels: ReadonlyMap<string, Channel>, name: string): Channel | undefined =>
   [...channels.values()].find(({ key }) => key?.name === name);
 
-/** Takes connections of those who were given a key. `known` hears of each when it has shown that. */
+/** Accepts TLS connections from peers that were given a key. `known` is called after each successful handshake. */
 const serverOf = (
   channels: ReadonlyMap<string, Channel>,
   known: (socket: Socket) => void,
@@ -235,7 +235,7 @@ const serverOf = (
     },
   });
   return server.on('secureConnection', (socket) => {
-    socket.on('error', () => {}); // it closes
+    socket.on('error', () => {}); // A close event follows.
     const channel = accepted.get(socket);
     known(socket);
     if (channel === undefined) socket.destroy();
@@ -261,7 +261,7 @@ export const openChannels = async (
   for (const peer of settings.peers) {
     channels.set(peer.id, new Channel(peer, settings, say, door));
   }
-  /** By the ends of their connections: what to call when the handshake is over. */
+  /** The callbacks to run after each handshake, by remote address and port. */
   const strangers = new Map<string, () => void>();
   const server = serverOf(channels, (socket) => strangers.get(endOf(socket))?.());
   const meeting = await openNetwork({

@@ -1,16 +1,16 @@
-/** Flow control between nodes: how much from another node waits here for each actor, and when that node is granted more. */
+/** Credit-based flow control between nodes. Tracks the received bytes that wait for each actor, and when to grant more credit. */
 
-/** What may be under way to one actor, and one message more: so much memory it may take up on the other side. */
+/** The bytes that may be in flight to one actor, plus one more message. This bounds the memory used on the receiving node. */
 export const GRANTED_BYTES = 1 << 20;
-/** So much is taken before the other side hears of it: word of each message would cost as much as the message. */
+/** Credit is returned in batches of this size, because acknowledging each message would cost as much as the message. */
 const TOLD_BYTES = GRANTED_BYTES / 8;
 
 export class Credit {
   private readonly waiting = new Map<number, number>();
-  /** Taken by each actor, and not told yet. */
+  /** The bytes that each actor has consumed and that have not been reported to the peer yet. */
   private readonly untold = new Map<number, number>();
 
-  /** The other side has to keep to what it was granted: else whoever floods an actor would fill the memory here. */
+  /** Throws if the peer exceeds its credit. Otherwise a peer that floods an actor could exhaust this node's memory. */
   admit(to: number, bytes: number): void {
     const waiting = this.waiting.get(to) ?? 0;
     if (waiting > GRANTED_BYTES) {
@@ -19,7 +19,7 @@ export class Credit {
     this.waiting.set(to, waiting + bytes);
   }
 
-  /** Returns how many bytes the other side is to hear of now; 0 while they are few. */
+  /** Returns the number of bytes to credit to the peer now, or 0 while the batch is too small. */
   taken(to: number, bytes: number): number {
     this.waiting.set(to, (this.waiting.get(to) ?? bytes) - bytes);
     const untold = (this.untold.get(to) ?? 0) + bytes;

@@ -1,9 +1,9 @@
 /**
- * Connections between nodes of one machine: through a socket of the kernel, which has a name in no network and no file. Nobody but
- * the two processes reads what travels there, so it is not encrypted. That takes longer than all else that is done for a question.
+ * A door is an abstract Unix socket that connects nodes on the same machine. Only the two processes can read the traffic, so it is not
+ * encrypted. Encryption would take longer than all other work for a request.
  *
- * The other node has learnt the name by a connection that proves who it is, and there the two have agreed on a key. Each shows the
- * other one that it has it. Whoever is on another machine, in another container, or on a system without such sockets finds no door.
+ * The peer learns the socket's name and a key over an authenticated connection, and each side proves that it has the key. The door
+ * cannot be reached from another machine or container, or on a system without abstract sockets.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
@@ -13,20 +13,20 @@ export const DOOR_BYTES = 16;
 const NAME_BYTES = 16;
 const PROOF_BYTES = 32;
 const SHOWN_MS = 10_000;
-/** Those who have not shown yet that they have a key. */
+/** The limit on connections that have not authenticated yet. */
 export const STRANGERS_MAX = 16;
 
-/** For one connection. The name has 32 hexadecimal digits. */
+/** A single-use key. Its name has 32 hexadecimal digits. */
 export type Key = { readonly name: string; readonly psk: Buffer };
 export type Door = { readonly name: Buffer; readonly close: () => void };
 
-/** A byte 0 at the beginning makes it a name of the kernel (unix(7), abstract sockets). */
+/** The leading zero byte makes this an abstract socket address; see unix(7). */
 const pathOf = (door: Buffer): string => `\0cybermesh-${door.toString('hex')}`;
 
 const proofOf = ({ psk }: Key, who: 'caller' | 'called'): Buffer =>
   createHmac('sha256', psk).update(who).digest();
 
-/** Calls `take` with the first bytes of a connection, and ends it when they do not come. What follows stays in the socket. */
+/** Calls `take` with the first `size` bytes, or closes the connection if they do not arrive. Later bytes stay in the socket. */
 const first = (socket: Socket, size: number, take: (bytes: Buffer) => void): void => {
   socket.setTimeout(SHOWN_MS, () => socket.destroy());
   const read = (): void => {
@@ -41,17 +41,17 @@ const first = (socket: Socket, size: number, take: (bytes: Buffer) => void): voi
 };
 
 export type Callers = {
-  /** The key of this name, if somebody was given one. */
+  /** Returns the key with this name, if it was issued to a peer. */
   readonly keyOf: (name: string) => Key | undefined;
-  /** Gets the connection of whoever has shown this key. */
+  /** Receives a connection whose caller has proved that it has this key. */
   readonly take: (key: Key, socket: Socket) => void;
 };
 
-/** Undefined: there can be no door. */
+/** Returns undefined if the socket cannot be opened. */
 export const openDoor = async ({ keyOf, take }: Callers): Promise<Door | undefined> => {
   let strangers = 0;
   const server = createServer((socket) => {
-    socket.on('error', () => {}); // it closes
+    socket.on('error', () => {}); // A close event follows.
     if (strangers === STRANGERS_MAX) return void socket.destroy();
     strangers++;
     const leave = (): void => void strangers--;
@@ -73,16 +73,16 @@ export const openDoor = async ({ keyOf, take }: Callers): Promise<Door | undefin
     server.listen(pathOf(name));
     await once(server, 'listening');
   } catch {
-    return undefined; // not on Linux: all nodes are reached by the network
+    return undefined; // Only Linux has abstract sockets. Elsewhere, all nodes connect over the network.
   }
   return { name, close: () => void server.close() };
 };
 
-/** Undefined: there is no such door on this machine, or somebody else behind it. */
+/** Connects to a peer's door. Returns undefined if it is not on this machine, or if the listener does not have the key. */
 export const knock = (door: Buffer, key: Key): Promise<Socket | undefined> =>
   new Promise((resolve) => {
     const socket = connect(pathOf(door));
-    socket.on('error', () => {}); // it closes
+    socket.on('error', () => {}); // A close event follows.
     socket.once('close', () => resolve(undefined));
     socket.write(Buffer.concat([Buffer.from(key.name, 'hex'), proofOf(key, 'caller')]));
     first(socket, PROOF_BYTES, (proof) => {

@@ -1,14 +1,14 @@
 /** Frames in a stream of bytes: the length of each in 4 bytes, and then the frame. */
 const LENGTH_BYTES = 4;
-/** Memory of this size is kept for the next frames, that of larger ones is given back. */
+/** Buffers of this size are reused for later frames. Larger ones are released. */
 export const KEPT_BYTES = 1 << 19;
-/** Memory for less than this takes less time to allocate than to keep or to give back. */
+/** Below this size, allocating a buffer is cheaper than reusing it or freeing it explicitly. */
 export const SMALL_BYTES = 4096;
 
 export const framed = (frame: Uint8Array): Buffer =>
   framedIn(Buffer.allocUnsafe(LENGTH_BYTES + frame.length), frame);
 
-/** In this memory, where that has room. */
+/** Writes the length and the frame into `memory`, or into a new buffer if they do not fit. */
 export const framedIn = (memory: Buffer, frame: Uint8Array): Buffer => {
   const size = LENGTH_BYTES + frame.length;
   if (size > memory.length) return framed(frame);
@@ -18,31 +18,31 @@ export const framedIn = (memory: Buffer, frame: Uint8Array): Buffer => {
 };
 
 /**
- * Gives back the memory of what a socket has read, once nobody looks at it any more. V8 counts it, and would mark the whole heap
- * of the thread for each few megabytes that come in. Parts of memory that others use are left alone, and so are
- * small ones: they come to little, and somebody may be waiting for this thread.
+ * Frees a socket's read buffer, which must no longer be in use. V8 counts such buffers, and would otherwise mark the thread's whole
+ * heap for every few megabytes received. Slices of a larger buffer are skipped. So are small buffers, because they add up to little
+ * and freeing them adds latency.
  */
 export const giveBack = ({ buffer, byteLength }: Buffer): void => {
   if (byteLength >= SMALL_BYTES && buffer.byteLength === byteLength)
     (buffer as ArrayBuffer).transfer(0);
 };
 
-/** No Buffer: its `slice` would not copy. */
+/** Returns a plain Uint8Array, because `slice` on a Buffer would not copy. */
 const frameIn = ({ buffer, byteOffset }: Buffer, from: number, to: number): Uint8Array =>
   new Uint8Array(buffer, byteOffset + from, to - from);
 
 /**
- * Reads a stream part by part. A frame is there for as long as `onFrame` runs. Throws a RangeError for a frame of more than
- * `bytesMax`, and whatever `onFrame` throws.
+ * Splits a stream into frames, chunk by chunk. A frame's memory is valid only while `onFrame` runs. Throws a RangeError for a frame
+ * larger than `bytesMax`, and passes on exceptions from `onFrame`.
  */
 export const framesFrom = (
   bytesMax: number,
   onFrame: (frame: Uint8Array) => void,
 ): ((bytes: Buffer) => void) => {
-  /** Memory for a frame that has begun, and how many bytes of it there are. */
+  /** The buffer for a partially received frame, and the number of bytes in it. */
   let begun = Buffer.alloc(0);
   let had = 0;
-  /** Bytes of the frame with its length, as far as they are known. */
+  /** The size of the frame including its length prefix, or only the size of the prefix while that is incomplete. */
   const sizeOf = (bytes: Buffer, at: number, end: number): number => {
     if (end - at < LENGTH_BYTES) return LENGTH_BYTES;
     const size = bytes.readUInt32BE(at);
@@ -58,7 +58,7 @@ export const framesFrom = (
     begun.set(bytes, had);
     had += bytes.length;
   };
-  /** Completes the frame that has begun; returns how many bytes that took. */
+  /** Continues the partial frame, and returns the number of bytes consumed. */
   const complete = (bytes: Buffer): number => {
     let at = 0;
     while (had > 0 && at < bytes.length) {

@@ -9,7 +9,7 @@ import type { Stage } from './stage.ts';
 import { type Own, plainItem, standInOf, type Way } from './stand-in.ts';
 import { FIRST_GUEST, GUEST, type Item, PROGRAM } from './wire.ts';
 
-/** Several times as many as a node can run: those of its last session and those that are leaving count, too. */
+/** This is several times what a node can run, because guests from its last session and departing guests count too. */
 const NAMED_MAX = 4096;
 const PATH = /^[a-z][a-z0-9.-]{0,32767}$/;
 
@@ -17,12 +17,12 @@ type Guest = {
   readonly number: number;
   readonly series: number;
   readonly path: string;
-  /** It has been named in this session. */
+  /** The peer has announced this guest in the current session. */
   isNamed: boolean;
   place: number | 'none' | 'asked';
-  /** Of its stand-in, while that lives. */
+  /** The mailbox of the guest's stand-in, while the stand-in is running. */
   mailbox: Mailbox | undefined;
-  /** What has come before it had a place, and for whom. */
+  /** Items that arrived before the guest had a place, with their receivers. */
   readonly waiting: [item: Item, to: number][];
 };
 
@@ -31,7 +31,7 @@ export class Guests {
   private readonly stage: Stage;
   private readonly way: Way;
   private readonly byNumber = new Map<number, Guest>();
-  /** The log has said that there are no places, and nobody has got one since. */
+  /** The lack of places has been logged, and no guest has been given a place since. */
   private isFull = false;
 
   constructor(node: string, stage: Stage, way: Way) {
@@ -40,7 +40,7 @@ export class Guests {
     this.way = way;
   }
 
-  /** Takes an item whose sender has no stand-in in the tree. False when it is not that of a guest. */
+  /** Handles an item whose sender has no stand-in in the tree. Returns false if it is not from a guest. */
   take(item: Item, to: number): boolean {
     if (item.what === 'guest') {
       if (item.kind === GUEST.named) this.name(item);
@@ -57,7 +57,7 @@ export class Guests {
     return true;
   }
 
-  /** The session is over. What is not confirmed comes again in the next one. */
+  /** Ends the session. Unconfirmed deliveries are sent again in the next one. */
   lose(): void {
     for (const guest of this.byNumber.values()) {
       const { place, mailbox } = guest;
@@ -98,7 +98,7 @@ export class Guests {
     this.passOn(guest);
   }
 
-  /** To wait for a place would use up the room that other senders have at the same receivers. */
+  /** Fails the guest's deliveries. Waiting for a place would use up credit that other senders to the same receivers need. */
   private refuse(guest: Guest, why: string): void {
     const { way } = this;
     if (!this.isFull) {
@@ -127,7 +127,7 @@ export class Guests {
   private rise(guest: Guest, place: number): Mailbox {
     const { stage, way } = this;
     const standIn = standInOf(stage.actorOf(place), place, {
-      // All that it sends is what has become of its deliveries.
+      // A guest's stand-in sends only the outcomes of the guest's deliveries.
       send: (item) => way.send({ ...item, to: guest.number }),
       left: () => queueMicrotask(() => this.dismiss(guest)),
       taken: (to, item) => way.taken(to, item),

@@ -1,4 +1,4 @@
-/** What a node says first, as JSON. Fields that another release does not know are passed over. */
+/** The JSON greeting that opens a session. A release ignores fields that it does not know. */
 import type { Declaration } from '../actor.ts';
 import { LAYOUT } from './records.ts';
 import type { Stage } from './stage.ts';
@@ -6,19 +6,19 @@ import { fingerprintOf } from './wire.ts';
 
 export type Hello = {
   readonly session: number;
-  /** The session of the other side that this one knows. */
+  /** The receiver's session id, as last seen by the sender. */
   readonly known: number;
-  /** How it lays out records (records.ts). */
+  /** The version of the sender's record layout (records.ts). */
   readonly layout: number;
-  /** It understands the item `no-room`, which would end the connection to an earlier release. */
+  /** The sender understands the item `no-room`. An earlier release would close the connection on receiving it. */
   readonly hearsNoRoom?: true;
-  /** It understands the item `guest`. */
+  /** The sender understands the item `guest`. */
   readonly takesGuests?: true;
-  /** The places of the actors on which it reports by the item `load`. A release without this field does not understand that item. */
+  /** The places of the actors for which the sender sends `load` items. A release without this field does not understand them. */
   readonly loads?: readonly number[];
-  /** Those that run there have a fingerprint. */
+  /** All actors in the sender's tree. Those that run on the sender have a fingerprint. */
   readonly actors: readonly { readonly path: string; readonly fingerprint?: string }[];
-  /** The places of actors whose fingerprint differs from the one here: their layouts are wanted. */
+  /** The places of the receiver's actors whose layouts the sender requests, because their fingerprints differ from its own. */
   readonly wants: readonly number[];
   readonly layouts: readonly (readonly [place: number, declaration: Declaration])[];
 };

@@ -1,7 +1,7 @@
 /**
- * What another node has told actors here, and what still waits for room in their mailboxes when its session ends. The messages of
- * its program go on to their receivers until the next session begins, because a program may stop right after its last `tell`.
- * Those of its actors become dead letters: watchers have to hear at once that these actors are unreachable.
+ * Handles tells from another node that are still waiting for mailbox space when its session ends. Tells from its program are forwarded
+ * until the next session begins, because a program may stop right after its last `tell`. Tells from its actors become dead letters,
+ * because watchers must learn at once that these actors are unreachable.
  */
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { CAUSE } from '../trace/ring.ts';
@@ -40,7 +40,7 @@ export class Leftovers {
     program.own({ message, trace: undefined, cause: CAUSE.own, ticket });
   }
 
-  /** Ends it now, if it is still there. */
+  /** Ends the program's stand-in immediately, if it is still running. */
   end(): void {
     const { program } = this;
     this.program = undefined;

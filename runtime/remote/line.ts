@@ -23,31 +23,31 @@ import { plainItem, type StandIn, standInOf, type Way } from './stand-in.ts';
 import { Travellers } from './travellers.ts';
 import { costOf, FIRST_GUEST, ITEMS_MAX, type Item, itemsFrom, itemsTo } from './wire.ts';
 
-/** A frame has no more than this, unless one item does. */
+/** The outbox is flushed as a frame once its bodies reach this size. */
 const FRAME_BYTES = 1 << 18;
 const [HELLO, ITEMS] = [0, 1];
-/** Before the items: what the frame is, the session, and its number in that. */
+/** The header holds the frame's type, the session id and the frame's sequence number. */
 const HEADER_BYTES = 9;
 const REASONS: readonly EndReason[] = ['shutdown', 'normal', 'halt', 'crash', 'unreachable'];
 
 export class Line implements Way, Outbox {
   readonly name: string;
   private readonly stage: Stage;
-  /** Its memory is used again afterwards. */
+  /** The frame's memory is reused after the call returns. */
   private readonly write: (frame: Uint8Array) => void;
   private session = newSession();
   private theirs = 0;
   isUp = false;
   wasUp = false;
   private roster: Roster;
-  /** Of records there. */
+  /** The version of the peer's record layout. */
   private layout = 0;
   private hearsNoRoom = false;
   private takesGuests = false;
   private reported: Hello['loads'];
   private readonly mailboxes = new Map<number, Mailbox>();
   private readonly standIns = new Map<number, StandIn>();
-  /** Bytes under way to each of their actors. */
+  /** Bytes in flight to each of the peer's actors. */
   private readonly owed = new Map<number, number>();
   private credit = new Credit();
   private outbox: Item[] = [];
@@ -66,7 +66,7 @@ export class Line implements Way, Outbox {
   /** Frames of this session, written and read. */
   private written = 0;
   private read = 0;
-  /** What the other side has said cannot be, and its connection has not ended yet. */
+  /** The peer has violated the protocol, and its connection has not been closed yet. */
   private isRefused = false;
 
   constructor(name: string, stage: Stage, write: (frame: Uint8Array) => void) {
@@ -83,14 +83,14 @@ export class Line implements Way, Outbox {
 
   // ---- the session
 
-  /** The other node can be written to, or no more. */
+  /** Called when the connection to the peer opens or closes. */
   connected(isConnected: boolean): void {
     if (isConnected) return this.greet();
     this.lose();
     this.theirs = 0;
   }
 
-  /** Throws for what cannot be: that ends the connection, and the other side begins a new session. */
+  /** Throws on a protocol violation. That closes the connection, and the peer begins a new session. */
   receive(frame: Uint8Array): void {
     const isRefused = this.isRefused && frame[0] !== HELLO;
     this.isRefused = false;
@@ -116,8 +116,8 @@ export class Line implements Way, Outbox {
       return this.met(JSON.parse(Buffer.from(frame.subarray(1)).toString()) as Hello);
     }
     if (frame[0] !== ITEMS || !this.isUp || view.getUint32(1) !== this.session) return;
-    // A stream that broke may have lost one or sent it twice. Its writer knows and begins a new session, whose greeting
-    // comes behind what was still to be sent.
+    // A broken stream may have lost or duplicated a frame. The sender notices the break and begins a new session, whose greeting
+    // follows the frames that were still queued.
     if (view.getUint32(5) !== this.read) return;
     this.read++;
     for (const item of itemsFrom(frame, HEADER_BYTES, view)) this.take(item);
@@ -144,7 +144,7 @@ export class Line implements Way, Outbox {
     this.roster.learn(layouts);
     if (known === this.session && this.isUp && wants.length === 0) return;
     this.greet(wants);
-    // Whoever is up has told the other side all that it wanted: so nothing is sent to one that is not.
+    // By the time a node is up, it has sent all layouts that the peer requested, so no item reaches a peer that is not up.
     if (known !== this.session || this.isUp || this.roster.wants().length > 0) return;
     this.isUp = true;
     this.wasUp = true;
@@ -201,7 +201,7 @@ export class Line implements Way, Outbox {
     this.owed.set(index, 0);
   }
 
-  /** After the step in hand: what waits for the stand-in belongs to the next life. */
+  /** Ends the stand-in after the current step. If the remote actor restarts, queued messages go to the next incarnation. */
   left(index: number, { kind, n }: Item): void {
     queueMicrotask(() => {
       const mailbox = this.mailboxes.get(index);
@@ -216,7 +216,7 @@ export class Line implements Way, Outbox {
       this.owed.set(index, owed);
       const next = this.mailboxes.get(index)!;
       if (owed > GRANTED_BYTES) this.stage.ignore(next);
-      // Its own next life delivers them again, which its node takes for known: it waits for what becomes of these.
+      // The restarted actor redelivers these, but its node treats them as duplicates and waits for the outcome of the originals.
       for (const { to, n: number, message, resume } of unconfirmed) {
         next.run('deliver', () => next.fx.deliver(this.here(to), message, number, resume));
       }
@@ -228,7 +228,7 @@ export class Line implements Way, Outbox {
     const from = this.roster.senderOf(item);
     const to = this.roster.numbers[item.to] ?? -1;
     const isSaid = ['tell', 'records', 'ask', 'deliver'].includes(item.what);
-    if (isSaid && to < 0) return; // nobody here has that name
+    if (isSaid && to < 0) return; // This node has no such actor.
     if (isSaid) this.credit.admit(to, costOf(item));
     const mailbox = this.mailboxes.get(from);
     if (mailbox === undefined) {
@@ -262,7 +262,7 @@ export class Line implements Way, Outbox {
 
   // ---- what stand-ins need
 
-  /** After the step in hand. Nothing more of this session is heard, and the next frame ends the connection. */
+  /** Ends the session after the current step. The rest of its items are ignored, and the next frame closes the connection. */
   refuse(fault: RangeError): void {
     queueMicrotask(() => {
       if (!this.isUp) return;
@@ -296,12 +296,12 @@ export class Line implements Way, Outbox {
   ended(actor: number, reason: EndReason | undefined): boolean {
     const isGone = this.stage.isGone(actor);
     const kind = REASONS.indexOf(reason ?? 'crash');
-    // A node that stops may start again: what others deliver has to wait for that, as after a crash of it.
+    // A stopping node may start again, so deliveries to its actors must wait, as they do after a node crash.
     const isForGood = isGone && !this.stage.isLeaving(actor);
     if (isForGood && this.stage.hasUnsent(actor, this.mailboxes)) return false;
-    // The end would fail the questions there before their answers arrive.
+    // Reporting the end now would fail the peer's requests before their answers arrive.
     for (const { asking } of this.mailboxes.values()) if (asking.awaitsLastOf(actor)) return false;
-    this.loads.report(actor); // First, so that no watcher there still takes it for idle.
+    this.loads.report(actor); // This goes first, so that no remote watcher still sees the actor as idle.
     this.send(plainItem('ended', actor, { kind, n: isForGood ? 1 : 0 }));
     const own = this.mailboxes.get(this.stage.programOf(this.name));
     if (!isGone) own?.watches.add([actor], { kind: '\0ended', actor } as Message);
@@ -312,7 +312,7 @@ export class Line implements Way, Outbox {
     return this.stage.addressOf(actor);
   }
 
-  /** Theirs for an actor that runs there. */
+  /** For an actor that runs on the peer, this returns the peer's declaration. */
   declarationOf(actor: number): Declaration {
     return this.roster.layoutOf(actor) ?? this.stage.declarationOf(actor);
   }

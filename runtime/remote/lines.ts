@@ -1,4 +1,4 @@
-/** Opens the way to the other nodes: one libp2p host, and a line to each of them. */
+/** Connects to the other nodes, with one libp2p host and a line to each node. */
 import { readSeed } from '#native/crypto.ts';
 import type { Declaration } from '../actor.ts';
 import type { Network } from '../p2p/network.ts';
@@ -11,9 +11,9 @@ import { type Ground, Stage } from './stage.ts';
 import { Absences, isOfAddress, listenError, otherKeyText, strangerText } from './troubles.ts';
 
 const PROTOCOL = '/cybermesh/actors/1';
-/** The largest message, and what travels with it. */
+/** The size of the largest message plus the rest of its frame. */
 const FRAME_BYTES_MAX = 33 << 20;
-/** Above what all stand-ins together may have under way: nothing is ever dropped here. */
+/** These limits exceed what all stand-ins together can have in flight, so the queue never drops a frame. */
 const QUEUE = { queueFramesMax: 1 << 20, queueBytesMax: 2 ** 31 };
 
 const outboxOf = (lines: readonly Line[]): Outbox => ({
@@ -28,8 +28,8 @@ const outboxOf = (lines: readonly Line[]): Outbox => ({
 });
 
 /**
- * Listens, and keeps a line to each other node. Rejects with a ListenError when its address cannot be listened on. Tests give a network whose
- * faults they draw.
+ * Listens and maintains a line to each other node. Rejects with a ListenError if the address cannot be bound. Tests pass a network
+ * with random faults as `open`.
  */
 export const openLines = async (
   ground: Ground,
@@ -38,7 +38,7 @@ export const openLines = async (
   open: (settings: ChannelSettings) => Promise<Pick<Network, 'send'>> = openChannels,
 ): Promise<void> => {
   const listening = await listeningOf(all.find(({ name }) => name === me)!);
-  // A report of a stand-in's last messages would help nobody: they are those of others.
+  // Stand-ins need no flight recorder, because they only forward the messages of other actors.
   const host = { ...ground.host, flightMessages: 0 };
   const stage = new Stage({ ...ground, host }, declarations);
   const others = all.filter(({ name }) => name !== me);
@@ -72,7 +72,7 @@ export const openLines = async (
     ...QUEUE,
     silenceMs: unreachableMs,
     onFrame: (from, bytes) => {
-      if (bytes.length > 1) stage.gather(); // one byte says that the node is there, and nothing to an actor
+      if (bytes.length > 1) stage.gather(); // A one-byte frame is a heartbeat and carries no message.
       lines.get(from)!.receive(bytes);
       return true;
     },

@@ -3,20 +3,20 @@ import { lookup } from 'node:dns/promises';
 import type { Nodes } from '../spec.ts';
 
 export type Listening = {
-  /** For messages: the setting that says where, and its value. */
+  /** The name and value of the address setting, for error messages. */
   readonly setting: string;
   readonly given: string;
   /** The multiaddr to listen on. */
   readonly address: string;
-  /** A name that others are to reach leads to this machine's loopback here, as the machine's own name does in Debian. */
+  /** The host name resolves to loopback here, so other machines cannot connect. Debian resolves a machine's own name that way. */
   readonly isHidden: boolean;
 };
 
 type Find = (host: string, options: { readonly family: number }) => Promise<{ address: string }>;
 
 /**
- * Node would listen on the first address of a name, of whichever family. A name without one of the family that is asked for is
- * left as it is: listening on it then takes another one, or says that there is none.
+ * Resolves a host name in the requested address family, because Node would listen on its first address of any family. A name with no
+ * such address is left unresolved, so listening either uses another family or reports the error.
  */
 export const listeningOf = async (
   { name, address, listen }: Nodes['all'][number],

@@ -1,20 +1,20 @@
 /**
- * Lets `least-loaded` see the members of a pool on another node. This node counts what it tells each of them, and theirs reports how
- * many of those it has passed on, less all that waits for the member or is in its hands. The difference is the member's load. It
- * rises with each message at once, so a report that is late cannot make a burst go to one member. A member that does
- * not run has the greatest load.
+ * Lets `least-loaded` routing see the load of pool members on another node. This node counts the tells that it sends to each member.
+ * The member's node reports how many of them it has forwarded, minus all messages that are queued for the member or being handled. The
+ * difference is the member's load. It rises as soon as a message is sent, so a late report cannot direct a whole burst to one member.
+ * A member that is not running has the maximum load.
  */
 import type { Stage } from './stage.ts';
 import { plainItem } from './stand-in.ts';
 import type { Item } from './wire.ts';
 
-/** How often a member is looked at, from a told message or its end until it runs and has nothing to do. */
+/** The polling interval. Polling starts when a member gets a tell or ends, and stops when it is running and idle. */
 const LOOK_MS = 5;
 const LOAD_MAX = 0x7fffffff;
-/** The `kind` of a report on a member that does not run. Earlier releases pass over it. */
+/** The `kind` of a report on a member that is not running. Earlier releases ignore it. */
 const DOWN = 1;
 
-/** Questions do not count: their askers know better which ones are open. */
+/** Requests are not counted, because their senders track open requests more accurately. */
 const toldIn = ({ what, n }: Item): number => (what === 'records' ? n : Number(what === 'tell'));
 
 type Theirs = { told: number; done: number; isDown: boolean };
@@ -25,7 +25,7 @@ export class Loads {
   private readonly send: (item: Item) => void;
   private readonly theirs = new Map<number, Theirs>();
   private readonly ours = new Map<number, Ours>();
-  /** Our members that had work or were down at the last look, or have got work since. */
+  /** Local members that were busy or down at the last poll, or have received work since. */
   private readonly working = new Set<number>();
   private looking: NodeJS.Timeout | undefined;
 
@@ -78,7 +78,7 @@ export class Loads {
     this.lookSoon();
   }
 
-  /** Tells the other node what has changed for an actor here, if that is a member, and looks again while more may change. */
+  /** Reports changes in a local pool member's load to the peer, and keeps polling while the load may still change. */
   report(actor: number): void {
     const member = this.ours.get(actor);
     if (member === undefined) return;

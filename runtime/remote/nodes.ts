@@ -1,4 +1,4 @@
-/** Reads the nodes over which a program spreads its tree, and gives this one its part. */
+/** Validates the nodes over which a program spreads its tree, and selects this node's part of the tree. */
 import path from 'node:path';
 import { z } from 'zod';
 import { keyPairIn } from '#native/crypto.ts';
@@ -14,15 +14,15 @@ export type NodesOptions = {
     readonly [name: string]: {
       /** Multiaddr at which the others reach it, such as `/ip4/10.0.0.2/tcp/7400`. */
       readonly address: string;
-      /** Where it listens, if not there: `/ip4/0.0.0.0/tcp/7400` behind NAT or a proxy. */
+      /** The address to listen on if it differs from `address`, such as `/ip4/0.0.0.0/tcp/7400` behind NAT or a proxy. */
       readonly listen?: string;
       /** Its public key, 64 hexadecimal digits. */
       readonly key: string;
     };
   };
-  /** The private key of this node (default `node.pem` in dataDir); it is made where it is missing. */
+  /** The private key of this node (default `node.pem` in dataDir). It is generated if the file is missing. */
   readonly keyFile?: string;
-  /** A node that says nothing for so long is unreachable (default 10,000). */
+  /** A node that is silent for this long counts as unreachable (default 10,000). */
   readonly unreachableMs?: number;
 };
 
@@ -31,7 +31,7 @@ const schema = z.strictObject({
   ...nodeSection.pick({ keyFile: true, unreachableMs: true }).shape,
 });
 
-/** What is wrong with the key of this node; it is made where there is none, so that the answer names the public one. */
+/** Returns an error if this node's key is not the configured one. A missing key is generated, so the error can show its public key. */
 export const keyFault = ({
   me,
   all,
@@ -42,7 +42,7 @@ export const keyFault = ({
   return own?.key === key ? undefined : `the key of this node is ${key} (${keyFile})`;
 };
 
-/** Throws a TypeError that names what is wrong, and the key of this node where another one stands for it. */
+/** Throws a TypeError for invalid options. If the configured key is wrong, the message shows this node's public key. */
 export const onNodes = (spec: SystemSpec, options: NodesOptions): SystemSpec => {
   const { name: me, dataDir } = spec.node;
   const keyFile = path.resolve(options.keyFile ?? path.join(dataDir, 'node.pem'));
@@ -51,7 +51,7 @@ export const onNodes = (spec: SystemSpec, options: NodesOptions): SystemSpec => 
     const names = all.map(({ name }) => name).join(', ');
     throw new TypeError(`name: ${me} is none of the nodes, which are ${names}`);
   }
-  // Before the form of the keys: at the first start nobody knows them yet.
+  // This check precedes schema validation, because the user cannot know the keys before the first start.
   const fault = keyFault({ me, keyFile, all });
   if (fault !== undefined) throw new TypeError(`nodes.${me}.key: ${fault}`);
   const given = { nodes: options.nodes, unreachableMs: options.unreachableMs };

@@ -1,7 +1,7 @@
 /**
- * Deliveries of an actor on another node, as its stand-in passes them on to one actor here. Its next life there may deliver while
- * those of the last one are still open here, so more may come, and with larger gaps, than one sender may have open. These wait,
- * and so does the room that they take up.
+ * Queues the deliveries that a stand-in forwards from its remote actor to one local actor. A restarted sender may deliver while
+ * deliveries of its previous incarnation are still open, which can exceed the per-sender limits on open deliveries and on gaps in
+ * their numbers. The excess waits here, and its credit is not returned until it is forwarded.
  */
 import { GAP_MAX, UNCONFIRMED_MAX } from '../mailbox/deliveries.ts';
 import type { Message } from '../mailbox/message.ts';
@@ -11,7 +11,7 @@ import type { Item } from './wire.ts';
 type Waiting = { readonly item: Item; readonly message: Message };
 
 export class PassingOn {
-  /** The newest number that has come, and the newest that has ended. */
+  /** The numbers of the latest received delivery and of the latest completed one. */
   last = 0;
   done = 0;
   readonly poison = new Set<number>();
@@ -24,17 +24,17 @@ export class PassingOn {
     this.waiting.push({ item, message });
   }
 
-  /** One that was passed on has ended, in whatever way. */
+  /** Called when a forwarded delivery has completed, with any outcome. */
   ended(): void {
     this.open--;
   }
 
-  /** Their sender has ended for good. Takes out those that still wait, whose room others need. */
+  /** Removes the waiting deliveries after their sender has ended permanently, so that their credit can be returned. */
   abandon(): readonly Item[] {
     return Array.from({ length: this.waiting.length }, () => this.waiting.shift().item);
   }
 
-  /** The next one that may be passed on now. */
+  /** Returns the next delivery if the limits allow forwarding it now. */
   next(): Waiting | undefined {
     const first = this.waiting.peek();
     if (first === undefined || this.open === UNCONFIRMED_MAX) return undefined;

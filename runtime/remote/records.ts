@@ -10,18 +10,18 @@ import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
 import type { Trace } from '../trace/context.ts';
 
-/** Nodes have to lay out records alike: a greater number for each change of that (record.ts, layout.ts). */
+/** The version of the record layout, which both nodes must share. Increment it whenever record.ts or layout.ts changes the layout. */
 export const LAYOUT = 1;
-/** What is longer is read on its way: its texts could have a form that no lane takes. */
+/** Longer records are decoded instead of copied, because they could contain strings that no lane accepts. */
 const RECORD_WORDS_MAX = 2048;
-/** So many are taken out of a lane before the next one has its turn. */
+/** At most this many bytes are taken from one lane before the next lane has its turn. */
 export const RECORDS_BYTES_MAX = 1 << 16;
 const TRACE_AT = 8;
 const TRACE_END = 12;
 
 type Records = { readonly count: number; readonly bytes: Uint8Array };
 
-/** Takes the next messages out of a lane into `memory`. Undefined when the next one does not travel so. */
+/** Moves the next messages of a lane into `memory`. Returns undefined if the next message cannot be sent as a raw record. */
 export const takeRecords = (
   lane: Lane,
   { isPlain }: Protocol,
@@ -32,7 +32,7 @@ export const takeRecords = (
   const start = lane.peek();
   let count = 0;
   let end = start;
-  // Those that lie behind each other: the ring begins anew after its last one.
+  // Take only contiguous records, and stop where the ring wraps around.
   for (let at = start; at >= 0 && at === end; at = lane.peek()) {
     const words = i32[at]!;
     if (isPlain[i32[at + 1]!] !== true || words > RECORD_WORDS_MAX) break;
@@ -47,7 +47,7 @@ export const takeRecords = (
   return { count, bytes: memory.subarray(0, (end - start) * 4) };
 };
 
-/** Where records are looked at: aligned as in a lane, and in the same memory each time, because to allocate it takes longer. */
+/** A scratch buffer for validating records, aligned like a lane. It is reused because allocation is slow. */
 const buffer = new ArrayBuffer(RECORDS_BYTES_MAX);
 const desk: Memory = {
   i32: new Int32Array(buffer),
@@ -58,7 +58,7 @@ const desk: Memory = {
   text: Buffer.from(buffer) as Memory['text'],
 };
 
-/** Words of the record at `at`. Throws a RangeError for what no lane could have had. */
+/** Returns the length in words of the record at `at`. Throws a RangeError if the record is malformed. */
 const wordsAt = ({ isPlain, measure }: Protocol, at: number, end: number): number => {
   const words = desk.i32[at]!;
   const kind = desk.i32[at + 1]!;
@@ -69,11 +69,11 @@ const wordsAt = ({ isPlain, measure }: Protocol, at: number, end: number): numbe
   return words;
 };
 
-/** The record at `at` in place of a message. */
+/** A placeholder message that refers to the record at `at`. */
 type Copy = Message & { at: number };
 const copy: Copy = { kind: '', at: 0 };
 
-/** Writes a record where others write a message. */
+/** A lane writer that copies a raw record instead of encoding a message. */
 const copying = {
   send: (lane: Lane, message: Message, e: Envelope): boolean => {
     const { i32: from } = desk;
@@ -89,8 +89,8 @@ const copying = {
 };
 
 /**
- * Tells an actor these messages, as far as there is room. Returns the bytes that are left, which are for the next step.
- * Throws a RangeError for those that are damaged.
+ * Sends the records to an actor until its mailbox is full, and returns the remaining bytes for the next step. Throws a RangeError for
+ * a malformed record.
  */
 export const tellRecords = (mailbox: Mailbox, to: Address, bytes: Uint8Array): Uint8Array => {
   const { out, held, routes, fx } = mailbox;
@@ -106,7 +106,7 @@ export const tellRecords = (mailbox: Mailbox, to: Address, bytes: Uint8Array): U
     if ((out.trace0 | out.trace1 | out.trace2 | out.trace3) === 0) out.newTrace();
     copy.at = at;
     const isWritten = lane !== undefined && !gone && mailbox.write(lane, copying, copy, 0);
-    // Whatever becomes of a message that finds no room, or nobody, becomes of this one.
+    // If the mailbox is full or the receiver is gone, an ordinary tell applies the usual handling.
     if (!isWritten) fx.tell(to, protocol.receive(desk as Lane, at + HEADER_WORDS, i32[at + 1]!));
     at += words;
     if (held.length > 0) return bytes.subarray(at * 4);
@@ -114,7 +114,7 @@ export const tellRecords = (mailbox: Mailbox, to: Address, bytes: Uint8Array): U
   return bytes.subarray(bytes.length);
 };
 
-/** Cuts the bytes where their records say that they end. Nothing is checked yet, so a damaged record is one, too. */
+/** Splits the bytes by the records' length fields. Nothing is validated, so the result may include malformed records. */
 export const recordsIn = (bytes: Uint8Array): readonly Uint8Array[] => {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const all: Uint8Array[] = [];
@@ -129,7 +129,7 @@ export const recordsIn = (bytes: Uint8Array): readonly Uint8Array[] => {
 
 type Single = { readonly bytes: Uint8Array; readonly trace: Trace | undefined };
 
-/** Each by itself with its trace, for those who record or watch traces. Throws a RangeError where one has no header. */
+/** Returns each record with its trace context, for use while tracing is on. Throws a RangeError if a header is incomplete. */
 export const singly = (records: Uint8Array): readonly Single[] =>
   recordsIn(records).map((bytes) => {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

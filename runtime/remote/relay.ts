@@ -1,4 +1,4 @@
-/** Passes messages on as records: out of the lanes to stand-ins into frames, and out of frames into the lanes to actors. */
+/** Forwards raw records from the lanes of stand-ins into outgoing frames, and from incoming frames into the lanes of local actors. */
 import type { Lane } from '#native/lanes/lane.ts';
 import { compile } from '#native/lanes/layout.ts';
 import type { Address } from '../actor.ts';
@@ -17,19 +17,19 @@ export class Relay {
   private readonly copies: Uint8Array;
   private copied = 0;
 
-  /** `bytesMax`: of the records that wait for one frame. */
+  /** `bytesMax` is the largest total size of the records that can wait for one frame. */
   constructor(stage: Stage, way: Relay['way'], bytesMax: number) {
     this.stage = stage;
     this.way = way;
     this.copies = new Uint8Array(bytesMax);
   }
 
-  /** Those that waited have left. */
+  /** Called when the buffered records have been sent, so that the buffer can be reused. */
   sent(): void {
     this.copied = 0;
   }
 
-  /** For the lanes to this stand-in; they are read otherwise while somebody records or watches traces. */
+  /** Returns the relay for this stand-in's lanes. While tracing is on, it takes nothing, and messages are decoded as usual. */
   out(index: number): (lane: Lane) => number {
     const { stage, way } = this;
     const protocol = compile(stage.declarationOf(index));
@@ -45,7 +45,7 @@ export class Relay {
     };
   }
 
-  /** At once into the lane to the actor, or in steps of their own: behind what waits, or because somebody looks on. */
+  /** Copies records directly into the actor's lane. They are queued as steps instead if they have to wait or tracing is on. */
   in(mailbox: Mailbox, item: Item, to: number): void {
     const { stage, way } = this;
     const address: Address = way.here(to);
@@ -55,7 +55,7 @@ export class Relay {
     };
     const { isWatched } = stage;
     if (!isWatched && stage.says(mailbox, tell) && rest.length === 0) return way.taken(to, item);
-    const body = new Uint8Array(item.body); // the memory of its frame is used again
+    const body = new Uint8Array(item.body); // Copy the body, because the frame's memory is reused.
     const left = body.subarray(body.length - rest.length);
     const all = isWatched ? singly(left) : [{ bytes: left, trace: undefined }];
     for (const [k, { bytes, trace }] of all.entries()) {

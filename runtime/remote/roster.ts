@@ -7,18 +7,18 @@ import { fingerprintOf, type Item, misfit, PROGRAM } from './wire.ts';
 const IN_ANY_NAME: ReadonlySet<Item['what']> = new Set(['tell', 'records', 'ask', 'give-up']);
 
 export class Roster {
-  /** By their place there, the actors as they are numbered here; and the other way round. */
+  /** `numbers` maps an actor's place on the peer to its local index, and `places` is the reverse map. */
   readonly numbers: readonly number[];
   private readonly places: ReadonlyMap<number, number>;
   private readonly name: string;
   private readonly stage: Stage;
   private readonly actors: Hello['actors'];
-  /** By their place there: the layouts that are not as here. */
+  /** The peer's layouts that differ from the local ones, by place on the peer. */
   private readonly layouts = new Map<number, Declaration>();
-  /** Senders there of which the log has said that they are not known here. */
+  /** Remote senders that have already been logged as unknown. */
   private readonly strangers = new Set<string>();
 
-  /** `name` is that of the other node. */
+  /** `name` is the peer's name. */
   constructor(name: string, stage: Stage, actors: Hello['actors']) {
     this.name = name;
     this.stage = stage;
@@ -32,7 +32,7 @@ export class Roster {
     return this.actors.flatMap(({ fingerprint }, place) => {
       const index = this.numbers[place]!;
       if (fingerprint === undefined || index < 0 || this.layouts.has(place)) return [];
-      if (this.stage.residents().includes(index)) return []; // it runs here, whatever they say
+      if (this.stage.residents().includes(index)) return []; // The actor is local, whatever the peer claims.
       return fingerprint === fingerprintOf(this.stage.declarationOf(index)) ? [] : [place];
     });
   }
@@ -49,7 +49,7 @@ export class Roster {
     return this.layouts.get(this.places.get(index) ?? -1);
   }
 
-  /** Why an actor that is to run there cannot be reached. */
+  /** Returns the reason if an actor that should run on the peer cannot be reached. */
   faultOf(index: number): string | undefined {
     if (index === this.stage.programOf(this.name)) return undefined;
     const path = this.stage.pathOf(index);
@@ -61,9 +61,9 @@ export class Roster {
   }
 
   /**
-   * Who was started there at run time, or is new in their release, has no stand-in in the tree, and speaks in the name of their
-   * program. Deliveries cannot: they are counted by their sender. The first kind delivers as a guest (guests.ts). Deliveries of the
-   * second stay unconfirmed, and come again in the next session.
+   * An actor that the peer started at run time, or that is new in its release, has no stand-in in the tree, so its messages are
+   * attributed to the peer's program. Deliveries cannot be, because they are numbered per sender. An actor started at run time
+   * delivers as a guest (guests.ts). Deliveries from a new actor stay unconfirmed and are sent again in the next session.
    */
   senderOf({ what, from }: Item): number {
     const known = this.numbers[from] ?? -1;

@@ -1,16 +1,16 @@
-/** Divides a tree among nodes: each runs its own lines, and has stand-ins for those of the others. */
+/** Divides a tree among nodes. Each node runs its own actors and has stand-ins for the others. */
 import type { ActorSpec, ChildSpec, Nodes, SupervisorSpec } from '../spec.ts';
 import { hostOf, joinPath } from '../system/directory.ts';
 
-/** The group that has an actor for each other node, which speaks for the program there. */
+/** The group that holds a stand-in for the program of each other node. */
 const GROUP = 'nodes';
-/** Whoever names this thread runs where this node speaks with the others: nobody has to be woken for what they say. */
+/** An actor with this `thread` runs on the network thread, so its remote messages need not wake another thread. */
 export const SPEAKING = `.${GROUP}`;
 export const programPath = (node: string): string => `${GROUP}.${node}`;
-/** Named by its source, as all modules are (own-modules.ts). */
+/** Like all modules, this one is identified by the URL of its source (own-modules.ts). */
 const PROGRAM = new URL('program.ts', new URL('./', import.meta.url)).href;
 
-/** A setting of a line that keeps its tree from being spread. */
+/** A setting that prevents the tree from being spread over its nodes. */
 export type Misplaced = {
   readonly path: string;
   readonly setting: 'at' | 'strategy' | 'thread' | 'name';
@@ -22,7 +22,7 @@ const nodesIn = (spec: ChildSpec, above: string | undefined): readonly (string |
   return spec.kind === 'actor' ? [at] : spec.children.flatMap((child) => nodesIn(child, at));
 };
 
-/** Everything that is wrong with where the lines of a tree run. */
+/** Returns all errors in the placement of a tree's actors and groups. */
 export const misplaced = (root: SupervisorSpec, names: readonly string[]): readonly Misplaced[] => {
   const found: Misplaced[] = [];
   const places = new Map<string, string | undefined>();
@@ -66,7 +66,7 @@ const actorAt = (spec: ActorSpec, at: string | undefined, { me, host }: Spread):
     return { ...own, thread: host === '' ? 'own' : `.${host}` };
   }
   const { passivateMs, nice, start, significant, ...line } = own;
-  // It has nothing to finish, and nobody waits for it: the other node may come later.
+  // A stand-in has no work to finish, and startup does not wait for the remote actor, whose node may start later.
   const standIn = { thread: `.${host}`, restart: 'permanent', shutdownMs: 1000 } as const;
   return { ...line, ...standIn, ...(at === undefined ? {} : { at }) };
 };
@@ -79,7 +79,7 @@ const groupAt = (spec: SupervisorSpec, above: string | undefined, to: Spread): S
   return { ...group, children };
 };
 
-/** The tree as the node `me` runs it. Throws a TypeError that names what cannot be. */
+/** Returns the tree as the node `me` runs it. Throws a TypeError for an invalid placement. */
 export const spread = (
   root: SupervisorSpec,
   { me, all }: Omit<Nodes, 'keyFile'>,

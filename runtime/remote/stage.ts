@@ -1,4 +1,4 @@
-/** The thread on which the stand-ins of other nodes live, as the connections to those nodes see it. */
+/** The interface through which connections to other nodes use the thread that hosts their stand-ins. */
 import { unixMs } from '#native/clock.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { laneView } from '#native/lanes/lane-memory.ts';
@@ -26,7 +26,7 @@ export type Ground = Birthplace & {
   readonly outside: { readonly main: Pick<MainControl, 'seatGuest' | 'dismissGuest'> };
 };
 
-/** What follows it runs before the next turn of the event loop, for less than `queueMicrotask` costs. */
+/** `NOW.then` runs a callback before the next turn of the event loop, and is cheaper than `queueMicrotask`. */
 export const NOW = Promise.resolve();
 
 export class Stage {
@@ -51,7 +51,7 @@ export class Stage {
     });
   }
 
-  /** -1 for one that runs neither here nor on that node. */
+  /** Returns -1 for an actor that runs neither here nor on that node. */
   indexOf(path: string, node: string): number {
     const { places } = this.ground.setup;
     const place = places.find((one) => one.path === path && one.origin === undefined);
@@ -65,7 +65,7 @@ export class Stage {
     );
   }
 
-  /** It was started at run time. */
+  /** True if the actor was started at run time. */
   cameLater(actor: number): boolean {
     return this.ground.setup.places[actor]!.origin !== undefined;
   }
@@ -94,7 +94,7 @@ export class Stage {
     return this.residents().filter((actor) => places[actor]!.pool?.route === 'least-loaded');
   }
 
-  /** How many messages an actor here has still to handle, of all senders. */
+  /** The number of messages from all senders that a local actor has yet to handle. */
   workOf(actor: number): number {
     if (this.isGone(actor)) return 0;
     let waiting = 0;
@@ -113,7 +113,7 @@ export class Stage {
     });
   }
 
-  /** Shows every sender here how many messages an actor of another node has still to handle. */
+  /** Publishes a remote actor's backlog to all local senders. */
   setLoad(actor: number, load: number): void {
     Atomics.store(this.loads, actor, load);
   }
@@ -126,7 +126,7 @@ export class Stage {
     return this.declarations.get(actor) ?? this.actorOf(actor).self.declaration;
   }
 
-  /** The same object each time, so that routes are found at once. */
+  /** Returns the same object each time, so that route lookups are fast. */
   addressOf(actor: number): Address {
     const known = this.addresses.get(actor);
     if (known !== undefined) return known;
@@ -158,12 +158,12 @@ export class Stage {
     return this.ground.machine.register.life(actor) === 'gone';
   }
 
-  /** It ends because this node stops. */
+  /** True if the actor is ending because this node is stopping. */
   isLeaving(actor: number): boolean {
     return this.ground.machine.register.isLeaving(actor);
   }
 
-  /** What a stand-in says now, if nothing that it has to say goes before; false if something does. */
+  /** Runs `what` as the stand-in immediately. Returns false instead if the stand-in has earlier messages or cannot run. */
   says(mailbox: Mailbox, what: () => void): boolean {
     const { local, held, suspended, closed } = mailbox;
     if (local.length > 0 || held.length > 0 || suspended || closed) return false;
@@ -171,33 +171,33 @@ export class Stage {
     return true;
   }
 
-  /** The thread waits for other nodes, too. */
+  /** Installs a wait strategy that also attends to the network. */
   attend(outbox: Outbox): void {
     const { shell, machine, setup } = this.ground;
     const { patience } = shell;
     const idle = (): boolean => shell.idle();
     shell.patience = new Attention(machine.wakers, setup, { outbox, patience, idle });
-    shell.soon(); // else it would count as awake until another node is reached
+    shell.soon(); // Otherwise the thread would count as awake until another node is reached.
   }
 
-  /** What comes in now is handled when all of it has been read, and not in a later turn of the event loop. */
+  /** Collects incoming messages, so that they are handled right after the read and not in a later turn of the event loop. */
   gather(): void {
     this.ground.shell.gather();
     void NOW.then(this.ground.shell.due);
   }
 
-  /** All of it has been read. */
+  /** Handles the collected messages once the read is complete. */
   handle(): void {
     this.ground.shell.due();
   }
 
-  /** Begins the next life of a stand-in. */
+  /** Starts the next incarnation of a stand-in. */
   rise(actor: number, standIn: Actor): Mailbox {
     const { mailboxes, machine, shell } = this.ground;
     const entry = this.entryOf(actor);
     machine.register.open(actor);
     const mailbox = mailboxOf(this.ground, { ...entry, actor: standIn });
-    mailbox.adapter = { commands: {} }; // its thread must not block: it reads from the network
+    mailbox.adapter = { commands: {} }; // The thread must not block, because it reads from the network.
     mailboxes.set(actor, mailbox);
     shell.add(mailbox);
     this.ground.host.program.queues.attach(mailbox);
@@ -219,12 +219,12 @@ export class Stage {
     this.stir();
   }
 
-  /** A message that came for this actor will not reach it. */
+  /** Counts a received tell that will not reach its actor as a dead letter. */
   lost(standIn: Mailbox, to: number): void {
     this.ground.host.dead(standIn, 'actor-stopped', this.pathOf(to), 'tell', true);
   }
 
-  /** Its node has not been there in time: whoever watches one that has never run hears that. */
+  /** Notifies the watchers of a stand-in that has never run that its node was not reached in time. */
   miss(actor: number): void {
     const { register } = this.ground.machine;
     if (register.incarnation(actor) > 0 || register.life(actor) !== 'down') return;
@@ -232,7 +232,7 @@ export class Stage {
     this.fall(actor, 'unreachable', false);
   }
 
-  /** Messages carry traces; and somebody records or watches them now. */
+  /** `isTraced` is true if messages carry trace context, and `isWatched` while traces are recorded or shown live. */
   get isTraced(): boolean {
     return this.ground.host.sight.carried;
   }
@@ -241,7 +241,7 @@ export class Stage {
     return this.ground.host.sight.switches[SWITCHES] !== 0;
   }
 
-  /** Its messages wait in their lanes, and their senders with them; what it has to say itself goes on. */
+  /** Stops reading the stand-in's lanes, which applies backpressure to its senders. Messages from the remote actor still flow. */
   ignore(mailbox: Mailbox): void {
     stopReading(mailbox.inputs);
     this.ground.host.program.queues.detach(mailbox);

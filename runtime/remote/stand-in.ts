@@ -16,9 +16,9 @@ import { costOf, fieldsFrom, type Item, layoutsOf, PROGRAM } from './wire.ts';
 
 /** What a stand-in needs of the connection to the node of its actor. */
 export type Way = {
-  /** `costs` bytes of what the other side grants this actor, until it has taken the message. */
+  /** Sends an item. It uses `costs` bytes of the receiving actor's credit until the peer has taken the message. */
   send(item: Item, costs?: number): void;
-  /** A message of the other side has been said to an actor here, so that there is room for the next one. */
+  /** Releases the credit of a peer's message after it has been forwarded to a local actor. */
   taken(to: number, item: Item): void;
   /** The address of an actor that runs here. */
   here(actor: number): Address;
@@ -26,25 +26,25 @@ export type Way = {
   declarationOf(actor: number): Address['declaration'];
   /** A number that no other open question has. */
   number(): number;
-  /** The number by which the other node knows an actor here that delivers. Undefined where it cannot know that actor. */
+  /** Returns the number by which the peer knows a local sender of deliveries, or undefined if the peer cannot accept that sender. */
   deliverer(actor: number): number | undefined;
   /**
-   * An actor that runs here has ended. False when that cannot be said yet, because its last answers or messages have not left: the
-   * other node takes no message of an actor that has ended for good.
+   * Reports that a local actor has ended. Returns false if the report must wait for the actor's last answers or messages to be sent,
+   * because the peer accepts no message from an actor that has ended permanently.
    */
   ended(actor: number, reason: EndReason | undefined): boolean;
-  /** The actor itself has ended, and all that it said before has been said here. */
+  /** Called when the remote actor has ended and all its earlier messages have been forwarded. */
   left(actor: number, item: Item): void;
-  /** The other side has said what cannot be. */
+  /** Called when the peer has violated the protocol. */
   refuse(fault: RangeError): void;
 };
 
-/** Messages that were told as records (records.ts). */
+/** Tells that arrived as raw records (records.ts). */
 export type Relayed = {
   readonly kind: '\0records';
   readonly item: Item;
   readonly to: number;
-  /** Those of the item that are still to be told now, and whether they are its last ones. */
+  /** The records to forward in this step, and whether they are the last ones of the item. */
   readonly bytes: Uint8Array;
   readonly isLast: boolean;
 };
@@ -73,45 +73,45 @@ export type Own =
       readonly terminated: { readonly reason?: EndReason };
     };
 
-/** In one of its lives. */
+/** The data of one incarnation of a stand-in. */
 type Life = {
-  /** Who it is, among the actors that are known here. */
+  /** The stand-in's local actor index. */
   readonly me: number;
   readonly way: Way;
   mailbox: Mailbox | undefined;
-  /** With the kind of each, by its place in the declaration. */
+  /** The open requests by number. `kind` is the message's index in the declaration. */
   readonly questions: Map<number, { readonly replyTo: ReplyTo<object>; readonly kind: number }>;
   readonly deliveries: Map<string, Delivered>;
-  /** What it says by delivery, by receiver. */
+  /** The deliveries from the remote actor, by receiver. */
   readonly said: Map<number, PassingOn>;
 };
 type Fx = Parameters<Actor['core']['step']>[2];
 
-/** How often it is looked whether the last messages of an actor that has ended have left. */
+/** The interval for checking whether an ended actor's last messages have been sent. */
 const ENDED_AGAIN_MS = 5;
 
 const NONE = new Uint8Array();
-/** Field by field: to copy what is given would take longer than all else that happens to an item. */
+/** The fields are assigned one by one, because an object spread would cost more than all other work on an item. */
 export const plainItem = (
   what: Item['what'],
   from: number,
   { to = 0, kind = 0, n = 0, leftMs = 0, trace, body = NONE }: Partial<Item> = {},
 ): Item => ({ what, to, from, kind, n, leftMs, trace, body });
 
-/** Not by a closure: this is asked for each message. */
+/** This runs for every message, so it uses a loop instead of a closure. */
 const placeOf = (layouts: ReturnType<typeof layoutsOf>, kind: string): number => {
   for (let at = 0; at < layouts.length; at++) if (layouts[at]!.kind === kind) return at;
   return -1;
 };
 
-/** Its sender hears that it was not handled: else a later delivery would confirm this one, too. */
+/** Notifies the sender that the message was not handled. Otherwise, confirming a later delivery would confirm this one too. */
 const refuseUnknown = ({ mailbox }: Life, { kind, replyTo, delivery }: Received, fx: Fx): void => {
   fx.log('error', `${kind}: its node runs a release that does not know this message`);
   if (replyTo !== undefined) mailbox!.fx.decline(replyTo, 'no-such-actor');
   if (delivery !== undefined) mailbox!.fx.refuse(delivery);
 };
 
-/** Passes a message on to the actor itself. */
+/** Forwards a message to the remote actor. */
 const pass = (life: Life, message: Received, fx: Fx): void => {
   const { me, way } = life;
   const { out, hand } = life.mailbox!;
@@ -168,12 +168,12 @@ const deliver = (life: Life, to: number, item: Item, message: Message, fx: Fx): 
     return passOn(life, to, fx);
   }
   way.taken(to, item);
-  // Its sender asks again, because the stand-in there has begun a new life.
+  // This is a duplicate, sent because the stand-in on the sender's node has restarted.
   if (n > said.done) return;
   way.send(plainItem(said.poison.has(n) ? 'poison' : 'confirm', to, { n, to: me }));
 };
 
-/** Says here what the actor itself has said. */
+/** Forwards a message from the remote actor to its local receiver. */
 const say = (life: Life, { item, to }: Own & { kind: '\0say' }, fx: Fx): void => {
   const { way } = life;
   const layout = layoutsOf(way.declarationOf(to))[item.kind];
@@ -191,7 +191,7 @@ const say = (life: Life, { item, to }: Own & { kind: '\0say' }, fx: Fx): void =>
   way.taken(to, item);
 };
 
-/** Says many messages at once. What finds no room waits, and the others behind it. */
+/** Forwards a batch of records. If the mailbox fills up, the remaining records wait in order. */
 const sayRecords = (life: Life, own: Relayed): void => {
   const { way } = life;
   const { item, to, bytes, isLast } = own;
@@ -203,7 +203,7 @@ const sayRecords = (life: Life, own: Relayed): void => {
   } else if (isLast) way.taken(to, item);
 };
 
-/** What the node of the actor says of messages that were passed on. */
+/** Handles the peer's answers, confirmations, cancellations and termination notices. */
 const hear = (life: Life, item: Item, fx: Fx): void => {
   const { me, way, questions, deliveries } = life;
   switch (item.what) {
@@ -230,7 +230,7 @@ const hear = (life: Life, item: Item, fx: Fx): void => {
     case 'give-up':
       return fx.giveUp(`${item.n}`);
     case 'ended':
-      // What follows is left to its next life: a message that found no room now would be lost with this one.
+      // Later messages are left to the next incarnation. One that met a full mailbox now would be lost with this incarnation.
       if (item.n !== 1) life.mailbox!.suspended = true;
       else
         for (const [to, said] of life.said) for (const left of said.abandon()) way.taken(to, left);
@@ -240,7 +240,7 @@ const hear = (life: Life, item: Item, fx: Fx): void => {
   }
 };
 
-/** Whatever another node says must not end an actor here: it ends the connection. */
+/** Malformed input from a peer closes the connection. It must never crash a local actor. */
 const take = (life: Life, own: Own & { kind: '\0say' | '\0heard' | '\0records' }, fx: Fx): void => {
   try {
     if (own.kind === '\0say') say(life, own, fx);
@@ -263,7 +263,7 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
     case '\0answered': {
       const { item, to, result } = own;
       if (!result.ok) {
-        // The asker has the same deadline, and learns of an end by itself.
+        // Other failures need no report: the asker has the same deadline, and is notified separately if the receiver ends.
         if (result.error === 'mailbox-full') way.send(plainItem('no-room', to, { n: item.n }));
         return;
       }
@@ -277,7 +277,7 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
       const said = life.said.get(to)!;
       said.ended();
       passOn(life, to, fx);
-      if (!result.ok && result.reason !== 'poison') return; // its receiver has ended for good, which is told otherwise
+      if (!result.ok && result.reason !== 'poison') return; // The receiver has ended permanently, which is reported separately.
       said.done = n;
       if (!result.ok) said.poison.add(n);
       return way.send(plainItem(result.ok ? 'confirm' : 'poison', to, { n, to: me }));
@@ -298,13 +298,13 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
 export type StandIn = {
   readonly actor: Actor;
   readonly bind: (mailbox: Mailbox) => void;
-  /** What it has said by delivery. */
+  /** The deliveries from the remote actor, by receiver. */
   readonly said: Life['said'];
 };
 
 /**
- * For one life. What it remembers is no state: a crash report could make nothing of it. `said` is that of the life before in
- * the same session: the other node waits for what becomes of those deliveries.
+ * Creates one incarnation of a stand-in. Its data is kept outside the core's state, because it is useless in a crash report. `said`
+ * comes from the previous incarnation in the same session, because the peer still awaits the outcome of those deliveries.
  */
 export const standInOf = (
   actor: Actor,

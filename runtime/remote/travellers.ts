@@ -1,6 +1,6 @@
 /**
- * Actors that were started here at run time and deliver to another node, whose tree does not have them. Each gets a number, under
- * which that node takes it in as a guest (guests.ts). Its place here would not do: a late confirmation would count for its successor.
+ * Numbers the local actors that were started at run time and deliver to a peer, which admits them as guests (guests.ts). An actor's
+ * place cannot serve as its number, because a late confirmation would be credited to the next actor in that place.
  */
 import type { Stage } from './stage.ts';
 import { plainItem } from './stand-in.ts';
@@ -9,9 +9,9 @@ import { FIRST_GUEST, GUEST, type Item, PROGRAM } from './wire.ts';
 export class Travellers {
   private readonly stage: Stage;
   private readonly send: (item: Item) => void;
-  /** By their places here. */
+  /** The guest numbers, by local place. */
   private readonly numbers = new Map<number, number>();
-  /** Tells these numbers from the same ones of an earlier process or thread. */
+  /** Distinguishes these numbers from those of an earlier process or thread. */
   private readonly series = Math.random();
   private last = FIRST_GUEST;
   private isWelcome = false;
@@ -21,7 +21,7 @@ export class Travellers {
     this.send = send;
   }
 
-  /** A session begins. The other node learns who is still there, if its release takes guests. */
+  /** Announces the remaining actors at the start of a session, if the peer's release accepts guests. */
   begin(isWelcome: boolean): void {
     this.isWelcome = isWelcome;
     if (!isWelcome) return;
@@ -43,7 +43,7 @@ export class Travellers {
     return this.last;
   }
 
-  /** These have ended for good, and no stand-in here has a delivery of theirs any more. */
+  /** Called when these actors have ended permanently and no local stand-in holds any of their deliveries. */
   part(actors: readonly number[]): void {
     for (const actor of actors) {
       const number = this.numbers.get(actor);

@@ -1,4 +1,4 @@
-/** Puts into words why a node cannot listen, or does not meet another one, with the names and settings of the topology. */
+/** Explains why a node cannot listen or cannot reach a peer, using the names and settings of the topology. */
 import type { Stranger } from '../p2p/host.ts';
 import type { Nodes } from '../spec.ts';
 import type { Listening } from './listening.ts';
@@ -18,7 +18,7 @@ const causesOf = (me: string, setting: string): { readonly [code: string]: strin
 export const isOfAddress = ({ name }: Error): boolean =>
   ['UnsupportedListenAddressesError', 'ValidationError', 'InvalidMultiaddrError'].includes(name);
 
-/** libp2p keeps nothing of the system's error but its text, among lines of advice that a program cannot follow. */
+/** Extracts the system error from libp2p's message, which keeps it only as text among advice that our users cannot apply. */
 export const listenError = (
   me: string,
   { setting, given, address }: Listening,
@@ -46,7 +46,7 @@ const DIAL_CAUSES: { readonly [code: string]: string } = {
   ETIMEDOUT: NO_ANSWER,
 };
 
-/** `fault` is that of the last attempt; undefined while the first one lasts. */
+/** `fault` is the error of the last attempt, or undefined while the first attempt is in progress. */
 export const notReachedText = ({ name, address }: Node, fault: unknown): string => {
   const start = `${name} has not been reached yet at ${address}`;
   if (!(fault instanceof Error)) return start;
@@ -57,12 +57,12 @@ export const notReachedText = ({ name, address }: Node, fault: unknown): string 
   return `${start}: the handshake fails (${fault.message}); another program may have the port, or a proxy whose node is down`;
 };
 
-/** Says once of each node that has not been reached in time why that is, as soon as an attempt has shown it. */
+/** Logs once why each overdue node has not been reached, as soon as a connection attempt reveals the reason. */
 export class Absences {
   private readonly faults = new Map<string, unknown>();
   private readonly unexplained = new Map<string, Node>();
   private readonly warn: (text: string) => void;
-  /** What is wrong on this side, until it has been said. */
+  /** A problem with this node's own address that has not been logged yet. */
   private own: string | undefined;
 
   constructor(me: string, { given, address, isHidden }: Listening, warn: (text: string) => void) {
@@ -85,7 +85,7 @@ export class Absences {
   }
 }
 
-/** Its key is nobody's, so only the host that it comes from can say who it may be. */
+/** The peer's key is unknown, so its host is the only hint at which node it may be. */
 export const strangerText = (
   peerId: string,
   { host, key }: Stranger,

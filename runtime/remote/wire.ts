@@ -1,7 +1,7 @@
 /**
- * What two nodes say to each other. A frame holds many items, each a message or what became of one. Messages travel in the
- * layout of the release that their receiver runs: optional fields that only one side knows are left out, and what does not
- * fit is refused before anything is sent.
+ * The wire format between nodes. A frame holds many items, each a message or its outcome. Messages are encoded in the layout of the
+ * receiver's release. Optional fields that only one side knows are omitted, and incompatible messages are rejected before anything is
+ * sent.
  */
 
 import { crypto } from '#native/crypto.ts';
@@ -20,42 +20,42 @@ import { oncePer } from '#proto/once-per.ts';
 import { blob, struct } from '../actor.ts';
 import { contextAt, putContext, type Trace } from '../trace/context.ts';
 
-/** By their byte in a frame. */
+/** The item types. A type's index is its code on the wire. */
 const WHATS = [
   ...(['tell', 'ask', 'answer', 'give-up', 'deliver', 'confirm', 'poison'] as const),
   ...(['taken', 'ended', 'records', 'no-room', 'load', 'guest'] as const),
 ] as const;
 
-/** An actor in an item is its place in the list that its own node has sent. */
+/** An item identifies actors by their places in the list from the sending node's greeting. */
 export type Item = {
   readonly what: (typeof WHATS)[number];
-  /** Whom it is for; and who says it, or in whose name. */
+  /** The receiver, and the actor that sends the item or on whose behalf it is sent. */
   readonly to: number;
   readonly from: number;
   /** The kind of message, by its place in the declaration. */
   readonly kind: number;
-  /** Of a question, a delivery, how many bytes were taken, how many records there are, or how many a member has done (loads.ts). */
+  /** Depending on `what`: a request or delivery number, a count of bytes taken or of records, or a member's progress (loads.ts). */
   readonly n: number;
-  /** What is left for an answer. */
+  /** The time left until a request's deadline. */
   readonly leftMs: number;
   readonly trace: Trace | undefined;
   readonly body: Uint8Array;
 };
 export const ITEMS_MAX = 4096;
-/** What a message takes up beside its body where it waits. */
+/** The memory overhead of a queued message, in addition to its body. */
 const ITEM_BYTES = 256;
 export const costOf = ({ body }: Pick<Item, 'body'>): number => ITEM_BYTES + body.length;
-/** Stands for the program of a node in the place of an actor. */
+/** The actor number that denotes a node's program. */
 export const PROGRAM = 0xffffffff;
-/** From here on, a number in the place of an actor stands for one that was started at run time (travellers.ts). */
+/** Actor numbers from this one upwards denote actors that were started at run time (travellers.ts). */
 export const FIRST_GUEST = 1 << 24;
-/** The `kind` of an item `guest`: it gives the path of one, or says that all of earlier sessions that are left have been named. */
+/** The kinds of a `guest` item. `named` gives a guest's path, and `noMore` ends the list of guests left from earlier sessions. */
 export const GUEST = { named: 0, noMore: 1 } as const;
 
 /** What (2 bytes), kind (2), to, from, n (8), leftMs (8), trace (24), length of the body. */
 const HEAD_BYTES = 56;
 
-/** `head` is left free before them, for whoever sends them. In `memory`, where that has room. */
+/** Encodes the items after `head` bytes that are reserved for the caller's header. Uses `memory` if it is large enough. */
 export const itemsTo = (all: readonly Item[], head = 0, memory?: Uint8Array): Uint8Array => {
   let size = head + 4;
   for (const { body } of all) size += HEAD_BYTES + body.length;
@@ -80,7 +80,7 @@ export const itemsTo = (all: readonly Item[], head = 0, memory?: Uint8Array): Ui
   return bytes;
 };
 
-/** `head` bytes stand before them. Throws a RangeError for what is no list of items from there to its last byte. */
+/** Decodes the items after the first `head` bytes. Throws a RangeError unless the rest of the frame is exactly a list of items. */
 export const itemsFrom = (
   frame: Uint8Array,
   head = 0,
@@ -90,8 +90,8 @@ export const itemsFrom = (
   if (count > ITEMS_MAX) throw new RangeError(`${count} items, limit ${ITEMS_MAX}`);
   const all: Item[] = [];
   let at = head + 4;
-  // Bodies are copied, because the memory of the frame is used again. Those that one actor says in a row are handled in a row,
-  // and share a copy. Only records are where they were: they are on their way into a lane.
+  // Bodies are copied because the frame's memory is reused. Consecutive items from one actor are handled together, so they share a
+  // copy. Records are not copied here, because they are about to be copied into a lane.
   let copy = frame;
   let copiedTo = 0;
   let offset = 0;
@@ -133,7 +133,7 @@ export const itemsFrom = (
   return all;
 };
 
-/** Where the items of `from` end that begin at `at`. */
+/** Returns the end of the run of items from `from` that begins at `at`. */
 const endOfRun = (view: DataView, at: number, from: number): number => {
   let end = at;
   while (end + HEAD_BYTES <= view.byteLength && view.getUint32(end + 8) === from) {
@@ -147,13 +147,13 @@ const endOfRun = (view: DataView, at: number, from: number): number => {
 
 type Layout = {
   readonly kind: string;
-  /** How it is said. */
+  /** Whether the message is a tell, a request or a delivery. */
   readonly what: Item['what'];
   readonly message: Field<unknown>;
   readonly answer: Field<unknown>;
 };
 
-/** Between machines there is no memory to share. */
+/** Shared-memory fields are sent as blobs, because machines cannot share memory. */
 const sent = (fields: Fields): Field<unknown> =>
   struct(
     Object.fromEntries(
@@ -161,7 +161,7 @@ const sent = (fields: Fields): Field<unknown> =>
     ),
   ) as Field<unknown>;
 
-/** How the messages of a declaration travel, in its order. */
+/** The wire layouts of a declaration's messages, in declaration order. */
 export const layoutsOf = oncePer((declaration: Declaration): readonly Layout[] =>
   Object.entries(declaration).map(([kind, declared]) => ({
     kind,
@@ -171,10 +171,10 @@ export const layoutsOf = oncePer((declaration: Declaration): readonly Layout[] =
   })),
 );
 
-/** The fields of a message or an answer. Throws a RangeError for bytes that no lane here could take. */
+/** Decodes the fields of a message or an answer. Throws a RangeError for data that a local lane would not accept. */
 export const fieldsFrom = (layout: Field<unknown>, body: Uint8Array): object => {
   const fields = decodeNested(layout, body) as { readonly [name: string]: unknown };
-  // A byte that is no UTF-8 becomes a character of three.
+  // Text can grow threefold, because an invalid UTF-8 byte is decoded as a three-byte replacement character.
   if (body.length * 3 <= TEXT_BYTES_MAX) return fields;
   for (const [name, { code }] of Object.entries(layout.fields!)) {
     if (code !== 'str' && code !== 'atom') continue;
@@ -208,7 +208,7 @@ const misfitOf = (where: string, ours: Fields, theirs: Fields): string | undefin
   return undefined;
 };
 
-/** The same for releases whose messages are laid out alike, 16 hexadecimal digits. */
+/** A hash of 16 hexadecimal digits, which is equal for releases with the same message layouts. */
 export const fingerprintOf = (declaration: Declaration): string => printed(declaration).digits;
 const printed = oncePer((declaration: Declaration) => ({
   digits: Buffer.from(crypto.sha256(Buffer.from(JSON.stringify(declaration))))
@@ -216,11 +216,11 @@ const printed = oncePer((declaration: Declaration) => ({
     .slice(0, 16),
 }));
 
-/** Names the first message in which two releases of an actor do not fit; undefined when they understand each other. */
+/** Describes the first incompatible message between two releases of an actor. Returns undefined if they are compatible. */
 export const misfit = (ours: Declaration, theirs: Declaration): string | undefined => {
   for (const [kind, declared] of Object.entries(ours)) {
     const other = theirs[kind];
-    if (other === undefined) continue; // a message that they do not know is refused when it is sent
+    if (other === undefined) continue; // A message that the peer does not know is rejected when it is sent.
     if (wayOf(declared) !== wayOf(other))
       return `${kind} is ${wayOf(declared)} and ${wayOf(other)}`;
     const answers = [declared, other].map((one) => (isQuestion(one) ? one.answer : {}));

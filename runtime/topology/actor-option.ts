@@ -1,4 +1,4 @@
-/** An option of a command that sets something of the one actor of its kind, wherever the tree has it: `--source` does. */
+/** A command option, such as `--source`, that configures the only actor of a given kind, wherever it is in the tree. */
 import { err, ok, type Result } from '#proto/result.ts';
 import { get, type Located, text } from './document.ts';
 import type { Problem } from './problem.ts';
@@ -9,7 +9,7 @@ export type ActorOption = {
   /** As the user wrote it. */
   readonly given: string;
   readonly actor: string;
-  /** Below the actor's line, as `config.source={...}`. */
+  /** The assignment, relative to the actor's path, e.g. `config.source={...}`. */
   readonly set: string;
 };
 

@@ -24,10 +24,7 @@ export type KnownActor = {
 /** Actors of other packages may be compiled. */
 const ENDINGS = ['.ts', '.js'];
 
-/**
- * The bundle has the modules of our own actors by their names. A published package has only the
- * bundle.
- */
+/** Also looks in the bundle, because a published package has our actors' modules only there. */
 const isThere = (file: URL): boolean =>
   importable(file) !== file.href || existsSync(fileURLToPath(file));
 
@@ -59,7 +56,7 @@ export const loadActor = async (root: URL, name: string): Promise<Result<KnownAc
   if (module === undefined)
     return err(`unknown actor ${name}${didYouMean(name, actorNames(root))}`);
   try {
-    const { shapeOf } = await import('./shape.ts'); // many commands ask for the names of actors only
+    const { shapeOf } = await import('./shape.ts'); // Loaded lazily, because many commands need only the actors' names.
     const own = partOf(root, name, 'config');
     const loaded = (await import(importable(own ?? module))) as {
       readonly config?: unknown;

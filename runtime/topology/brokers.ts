@@ -1,10 +1,10 @@
-/** The brokers behind the topics of durable mailboxes: those of the bus of the topology. */
+/** Finds the Kafka brokers for durable mailboxes, which use the same brokers as the topology's bus. */
 import type { SaslSettings, TlsSettings } from '#runtime/bus/kafka/access.ts';
 import { saslOf, tlsOf } from '#runtime/bus/kafka/credentials.ts';
 import type { KafkaOptions } from '#runtime/durable/keeping.ts';
 import type { CheckedLine } from './topology.ts';
 
-/** What the actor `bus` is told about its brokers. */
+/** The broker settings of the actor `bus`. */
 type Bus = Omit<KafkaOptions, 'tls' | 'sasl'> & {
   readonly driver: string;
   readonly tls?: TlsSettings;
@@ -25,7 +25,7 @@ const hasTopic = (checked: CheckedLine): boolean => {
 
 export const hasBrokers = (root: CheckedLine): boolean => busesIn(root).length > 0;
 
-/** Undefined where no mailbox needs them. Throws an Error that names a certificate or a password that cannot be read. */
+/** Returns undefined if no mailbox needs brokers. Throws an Error that names an unreadable certificate or password. */
 export const brokersOf = (root: CheckedLine): KafkaOptions | undefined => {
   const [bus] = hasTopic(root) ? busesIn(root) : [];
   if (bus === undefined) return undefined;

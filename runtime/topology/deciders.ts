@@ -12,7 +12,7 @@ import type { CheckedLine } from './topology.ts';
 const urlOf = (decider: string, file: string): string =>
   pathToFileURL(path.resolve(path.dirname(file), decider)).href;
 
-/** The same tree, with modules as threads and supervisors import them. */
+/** Returns the tree with each decider's path resolved to a URL that threads and supervisors can import. */
 export const withDeciders = (spec: SupervisorSpec, file: string): SupervisorSpec => ({
   ...spec,
   ...(spec.decider === undefined ? {} : { decider: urlOf(spec.decider, file) }),
@@ -46,7 +46,7 @@ const faultOf = async (decider: string, file: string): Promise<string | undefine
   );
 };
 
-/** They are loaded, as the start would do. */
+/** Checks the deciders by loading them, as startup would. */
 export const checkDeciders = async (root: CheckedLine, file: string): Promise<Problem[]> => {
   const problems: Problem[] = [];
   for (const { decider, node, path: where } of decidersIn(root)) {

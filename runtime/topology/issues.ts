@@ -104,7 +104,7 @@ const unionProblems = (issue: Issue & { code: 'invalid_union' }, context: Contex
     const about = descriptionAt(context.shape, issue.path, context.input);
     const value = shown(valueAt(context.input, issue.path));
     const known = constantsAt(context.shape, issue.path);
-    // Descriptions begin as sentences do.
+    // Descriptions begin with a capital letter, but are used in mid-sentence here.
     const wanted =
       about?.replace(/^[A-Z](?=[a-z ])/, (first) => first.toLowerCase()) ??
       (known.length > 0 ? `one of ${known.join(', ')}` : 'another value');

@@ -31,14 +31,14 @@ import type { ActorView, TopologyView } from './view.ts';
 export type LoadOptions = {
   /** `path=value` lines; later ones win. */
   readonly set?: readonly string[];
-  /** An option of the command, as `--source pcap:x`; `set` may change further what it sets. */
+  /** A command option such as `--source pcap:x`. `set` is applied afterwards and can override it. */
   readonly option?: ActorOption | undefined;
   readonly env?: NodeJS.ProcessEnv;
   /** Folder of the actors, with a slash at the end. */
   readonly actorsRoot?: URL;
   /** The folder that relative data folders are relative to. */
   readonly cwd?: string;
-  /** Nobody has to say which of its nodes this is: the view is then that of all of them together. */
+  /** Allows the node's name to be omitted. The view then covers all nodes together. */
   readonly everyNode?: boolean;
 };
 
@@ -49,7 +49,7 @@ const DEFAULT: SourceLocation = { origin: 'default', source: 'default', line: 0,
 const loadActors = async (root: URL, names: Iterable<string>): Promise<Actors> => {
   const unique = [...new Set(names)];
   const loaded = new Map<string, Result<KnownActor, string>>();
-  // One after the other, as the threads do (residence.ts says why).
+  // Modules are loaded one at a time, as on the threads (loading.ts explains why).
   for (const name of unique) loaded.set(name, await loadActor(root, name));
   return loaded;
 };
@@ -137,7 +137,7 @@ const viewsOf = (checked: CheckedLine, above?: string): ActorView[] => {
   return [{ path: line.path, name: line.name, actor, branch, config, thread, ...where }];
 };
 
-/** Companions of one that lives on the thread of another live there, too. */
+/** Resolves indirect sharing: if an actor's host itself runs on another actor's thread, the actor runs there too. */
 const withHomes = (views: readonly ActorView[]): ActorView[] => {
   const homes = new Map(views.map((view) => [view.path, view.thread]));
   return views.map((view) => ({ ...view, thread: homes.get(view.thread) ?? view.thread }));

@@ -1,4 +1,4 @@
-/** Whether the mailboxes that a topology wants durable can be. */
+/** Checks that the mailboxes that a topology marks as durable can be stored. */
 import { isDelivery } from '#native/lanes/fields.ts';
 import type { Actor } from '#runtime/actor.ts';
 import { unkept } from '#runtime/durable/lines.ts';
@@ -20,7 +20,7 @@ const keptIn = (checked: CheckedLine): readonly Kept[] =>
       ? [checked]
       : [];
 
-/** Only what is delivered is kept. The module of an actor is loaded for that, so only where a line wants it. */
+/** Only deliveries are stored, so the actor must accept some. This check loads its module, so it runs only for durable mailboxes. */
 const faultOf = async ({ settings, module }: Kept): Promise<string | undefined> => {
   try {
     const { default: actor } = (await import(importable(module))) as { readonly default: Actor };

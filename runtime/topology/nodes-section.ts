@@ -12,7 +12,7 @@ const address = z
   .string()
   .regex(/^\/(ip4|ip6|dns4|dns6)\/[^/]+\/tcp\/\d+$/, 'expected /ip4/10.0.0.2/tcp/7400');
 
-/** Without any, all of the tree runs in one process. */
+/** If no nodes are listed, the whole tree runs in one process. */
 export const nodesSection = z
   .record(
     word,

@@ -10,7 +10,7 @@ import type { CheckedLine, Sections } from './topology.ts';
 import { type Line, linesOf } from './tree.ts';
 import type { TopologyView } from './view.ts';
 
-/** Without nodes no line can say where it runs, or share the thread that speaks with them. */
+/** Reports uses of `at` and of the network thread in a topology that has no nodes. */
 const placedAlone = (tree: Line): Problem[] =>
   linesOf(tree).flatMap((line) => {
     const remedy = 'name the machines in the section nodes';
@@ -50,7 +50,7 @@ export const checkPlaces = (
   return [...problems, { at, path: 'genesis.create', message }];
 };
 
-/** The topology has nodes, and its name is none of theirs. */
+/** Reports an error if the topology lists nodes and `node.name` is not one of them. */
 export const checkName = (document: Located, { node, nodes }: Sections): Problem[] => {
   const names = Object.keys(nodes);
   if (names.length === 0 || names.includes(node.name)) return [];
@@ -62,14 +62,14 @@ export const checkName = (document: Located, { node, nodes }: Sections): Problem
   return [{ at: given?.at ?? get(document, 'nodes')!.at, path: 'node.name', message }];
 };
 
-/** What one node has of the whole: its actors, and a folder of its own below the data folder. */
+/** One node's view of the topology: its own actors, and its own subfolder of the data folder. */
 const partOf = (whole: TopologyView, name: string): TopologyView => ({
   ...whole,
   node: { name, dataDir: path.join(whole.node.dataDir, name) },
   actors: whole.actors.filter(({ at }) => at === name),
 });
 
-/** What this node sees; where nobody has said which one it is, what each of them does. */
+/** Returns this node's view, or the views of all nodes if none was selected. */
 export const viewsOfNodes = (whole: TopologyView, { nodes }: Sections): readonly TopologyView[] => {
   const names = Object.keys(nodes);
   if (names.length === 0) return [whole];

@@ -1,10 +1,10 @@
-/** What is wrong in a configuration, and where. Apart from the reader of YAML, which few commands need. */
+/** Configuration errors and their locations. This is separate from the YAML parser, which few commands need to load. */
 
 import { redact } from './secrets.ts';
 
 /** Where a value came from. A flag or a variable has no line. */
 export type SourceLocation = {
-  /** option: one of the command's own, which stands for settings that its user need not know. */
+  /** 'option' means a command option that is shorthand for settings whose paths the user need not know. */
   readonly origin: 'file' | 'flag' | 'option' | 'env' | 'default';
   /** File or option as the user wrote it, `--set` or the name of the variable. */
   readonly source: string;
@@ -19,7 +19,7 @@ export type Problem = {
   readonly message: string;
 };
 
-/** `file:line:column path: message`; a flag or a variable stands for itself, and an option for its path, too. */
+/** Formats `file:line:column path: message`. A flag or variable replaces the location, and an option also replaces the path. */
 export const formatProblem = (problem: Problem): string => {
   const { at } = problem;
   if (at.origin === 'option') return `${at.source}: ${problem.message}`;

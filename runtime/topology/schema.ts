@@ -79,7 +79,7 @@ export const mailbox = z.strictObject({
     ),
 });
 
-/** Of a durable mailbox. */
+/** The settings of a durable mailbox. */
 export const kept = z.strictObject({
   topic: z
     .string()

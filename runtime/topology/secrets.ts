@@ -7,10 +7,9 @@ export const MASK = '***';
 export const isSecret = (name: string): boolean => SECRET.test(name.replaceAll(/[-_]/g, ''));
 
 /**
- * A password in a URL ends at the last @ before the path, because clients accept passwords with an
- * @ or a space. They refuse one with a slash and quote the URL in the error. There it is masked up
- * to the first @ at least. Where no @ follows, the last alternative skips to the last URL of the
- * word: to search again from each one takes quadratic time, and the text may be a stranger's.
+ * A password in a URL ends at the last @ before the path, because clients accept passwords with an @ or a space. Clients reject a
+ * password with a slash and quote the URL in the error, so such a password is masked at least up to the first @. If no @ follows, the
+ * last alternative skips to the last URL in the word. Searching again from each URL would take quadratic time on untrusted text.
  */
 const PASSWORD = /(:\/\/[^\s:/?#]*):(?:[^\n/?#]*@|[^\s@]*@(?:[^\s/?#]*@)?|[^\s@]*(?=:\/\/))/g;
 /** `?password=...`, which `pg` reads as well. */

@@ -3,10 +3,10 @@ import { z } from 'zod';
 import { SHUTDOWN_PHASES } from '#runtime/spec.ts';
 import { nodesSection, word } from './nodes-section.ts';
 
-// Settings are read once. To compile a parser for each schema first, as zod does, takes longer than it saves.
+// Settings are parsed only once, so compiling a parser for each schema, as zod does by default, costs more than it saves.
 z.config({ jitless: true });
 
-/** More actor threads than this are a mistake in the file, not a machine. */
+/** A topology with more actor threads than this is assumed to be a mistake. */
 export const THREADS_MAX = 64;
 
 export const threads = z.strictObject({
@@ -32,7 +32,7 @@ export const threads = z.strictObject({
     .describe('The same limit for the array buffers of one thread, which lie outside its heap'),
   silentMs: z
     .int()
-    .min(10_000) // an embedded database is made in seconds, without a pause
+    .min(10_000) // Creating an embedded database blocks its thread for several seconds.
     .max(600_000)
     .default(30_000)
     .describe(

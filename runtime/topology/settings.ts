@@ -11,14 +11,14 @@ import { isOpenAt, isTextAt, keysAt, type Shape } from './shape.ts';
 
 /** Prefix of the variables that are settings. */
 export const PREFIX = 'CYBERMESH_';
-/** Variables with the prefix that are no settings: CYBERMESH_BUNDLE=off runs the sources (bundle/), CYBERMESH_DATA names a data folder for tests. */
+/** These are not settings. CYBERMESH_BUNDLE=off runs the sources (bundle/), and CYBERMESH_DATA names a data folder for tests. */
 const RESERVED: readonly string[] = ['CYBERMESH_BUNDLE', 'CYBERMESH_DATA'];
 
 export type Setting = {
   readonly segments: readonly string[];
   readonly raw: string;
   readonly at: SourceLocation;
-  /** Names of variables are upper case, so they match whatever the case of a key is. */
+  /** True for environment variables, whose upper-case names match keys case-insensitively. */
   readonly caseless: boolean;
 };
 
@@ -29,7 +29,7 @@ const outside = (origin: 'flag' | 'option' | 'env', source: string): SourceLocat
   column: 0,
 });
 
-/** `path=value` lines of `--set`, or of the `option` that stands for them; what is not of that form is a problem. */
+/** Parses the `path=value` lines of `--set`, or of a shorthand `option`. Malformed lines are reported as problems. */
 export const flagSettings = (
   lines: readonly string[],
   option?: string,
@@ -73,7 +73,7 @@ export const matching = (
   known.find((name) => name === segment) ??
   (caseless ? known.find((name) => squash(name) === squash(segment)) : undefined);
 
-/** A value as YAML reads it. What is no clean YAML stays the text that it is, so that a message can quote it. */
+/** Parses a value as YAML. Invalid YAML is kept as text, so that an error message can quote it. */
 const written = (raw: string, textual: boolean): unknown => {
   if (textual || raw === '') return raw;
   const document = parseDocument(raw, { logLevel: 'error' });
@@ -81,7 +81,7 @@ const written = (raw: string, textual: boolean): unknown => {
   try {
     return document.toJS();
   } catch {
-    // An alias names no anchor.
+    // The value has an alias without a matching anchor.
     return raw;
   }
 };

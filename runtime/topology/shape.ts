@@ -24,8 +24,8 @@ export type Shape = {
 const shapes = new WeakMap<z.ZodType, Shape>();
 
 /**
- * What a user may write (`io: 'input'`: fields with defaults are optional). Made when it is first asked for: a start that sets
- * nothing by its path and has no errors needs none.
+ * The shape of the schema's input, in which fields with defaults are optional. It is computed lazily, because a start without
+ * overrides or errors does not need it.
  */
 export const shapeOf = (schema: z.ZodType): Shape => {
   const shape = shapes.get(schema) ?? shapeFrom(schema);
@@ -55,7 +55,7 @@ const flatten = (root: Shape, shape: Shape, depth = 0): Shape[] => {
 const partOf = (value: unknown, step: PropertyKey): unknown =>
   typeof value === 'object' && value !== null ? Reflect.get(value, step) : undefined;
 
-/** The alternatives that `value` has chosen by a constant, such as its `kind`. All of them where it has chosen none. */
+/** Returns the union members that `value` selects by a discriminator such as `kind`, or all members if it selects none. */
 const chosenBy = (value: unknown, shapes: readonly Shape[]): readonly Shape[] => {
   const isChosen = ({ properties = {} }: Shape): boolean =>
     Object.entries(properties).some(
@@ -65,7 +65,7 @@ const chosenBy = (value: unknown, shapes: readonly Shape[]): readonly Shape[] =>
   return shapes.filter((shape) => shape.properties === undefined || isChosen(shape));
 };
 
-/** Every alternative that may stand at `path`. With what a user has `written`, only those of the kinds that it names. */
+/** The alternatives that are allowed at `path`. The discriminators in the user's input, `written`, narrow them down. */
 const shapesAt = (
   root: Shape,
   path: readonly PropertyKey[],
@@ -98,7 +98,7 @@ export const keysAt = (
   ...new Set(shapesAt(root, path, written).flatMap((shape) => Object.keys(shape.properties ?? {}))),
 ];
 
-/** True when any key may stand at `path` (a map with free keys, or anything at all). */
+/** True if any key is allowed at `path`: the schema there is a map with free keys, or accepts anything. */
 export const isOpenAt = (root: Shape, path: readonly PropertyKey[]): boolean =>
   shapesAt(root, path).some(
     (shape) =>
@@ -106,7 +106,7 @@ export const isOpenAt = (root: Shape, path: readonly PropertyKey[]): boolean =>
       (Object.keys(shape).length === 0 && shape.type === undefined),
   );
 
-/** True when nothing but text may stand at `path`, so that `007` given on a command line stays text. */
+/** True if only strings are allowed at `path`, so that `007` on a command line stays a string. */
 export const isTextAt = (root: Shape, path: readonly PropertyKey[]): boolean => {
   const types = shapesAt(root, path).flatMap((shape) =>
     shape.type !== undefined ? [shape.type].flat() : (shape.enum ?? []).map((one) => typeof one),
@@ -121,7 +121,7 @@ export const descriptionAt = (
 ): string | undefined =>
   shapesAt(root, path, written).find((shape) => shape.description !== undefined)?.description;
 
-/** The constants that may stand at `path` (one-of, or the discriminators of a union). */
+/** The constants that are allowed at `path`: enum values, or the discriminators of a union. */
 export const constantsAt = (root: Shape, path: readonly PropertyKey[]): readonly string[] => [
   ...new Set(
     shapesAt(root, path).flatMap((shape) => [

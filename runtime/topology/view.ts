@@ -39,7 +39,7 @@ export type TopologyView = {
   readonly database: { readonly url: string };
   /** Sections whose keys belong to an actor (`bus`, `api`), as the file gives them. */
   readonly sections: { readonly [name: string]: unknown };
-  /** Those that run on this node. */
+  /** The actors that run on this node. */
   readonly actors: readonly ActorView[];
 };
 

@@ -14,7 +14,7 @@ type Group = CheckedLine & { readonly kind: 'group' };
 
 /** If one actor can be restarted more often than this before the node stops, there is a warning. */
 const RESTARTS_MAX = 120;
-/** The simulation of crashes ends after so many. */
+/** The crash simulation stops after this many restarts. */
 const TRIED_MAX = 5000;
 
 const nameOf = ({ line }: CheckedLine): string => (line.path === '' ? 'supervise' : line.path);

@@ -89,7 +89,7 @@ export class Sight {
     this.taps = tapsOf(specs);
   }
 
-  /** Everything that `body` says belongs to this trace, or to a new one. */
+  /** Runs `body` so that every message it sends belongs to `trace`, or to a new trace if that is undefined. */
   under(mailbox: ActorContext, trace: Trace | undefined, body: () => void): void {
     const { out } = mailbox;
     if (!out.traced) return body();

@@ -16,7 +16,7 @@ import { RATE_MAX, type TapLine, type TapSpec } from './tap.ts';
 
 const LINES_MAX = 1000;
 const TAPS_MAX = 8;
-/** A live trace ends when nobody has read it for so long. */
+/** A live trace ends when it has not been read for this long. */
 const LEASE_MS = 10_000;
 /** Spans that one answer may have. */
 const SPANS_SHOWN_MAX = 10_000;
@@ -119,7 +119,7 @@ export class Sightings {
     return { control: this.control, ring: this.rings[thread]!, carried: this.settings.carried };
   }
 
-  /** Records this share of all traces for so long, and then the share that the settings say. */
+  /** Records this share of all traces for `forMs`, and then returns to the configured share. */
   record(ratio: number, forMs: number): void {
     if (!this.settings.carried)
       throw new RangeError('no trace context: node.trace.carried is false');
@@ -237,7 +237,7 @@ export class Sightings {
     if (this.taps.delete(id)) this.renew();
   }
 
-  /** From a thread. */
+  /** Receives a line of a live trace from a thread. */
   tapped({ tap: id, from, to, ...line }: TapLine): void {
     const tap = this.taps.get(id);
     if (tap === undefined) return;
