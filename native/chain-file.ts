@@ -21,20 +21,20 @@ import { openStore, type Store } from './store.ts';
 
 export const CHAIN_FILE = 'chain.sqlite';
 
-/** Values of the state are JSON. SQLite takes an index where a query has the very same expression. */
+/** State values are JSON. SQLite uses an expression index only if the query contains exactly the same expression. */
 const JSON_VALUE = 'CAST(value AS TEXT)';
 /** Header time of the block that wrote an anomaly or evidence. */
 export const COMMITTED_MS = `(${JSON_VALUE} ->> '$.committedMs')`;
 export const IS_DETECTION = "key < 'nonces/'";
 /** SHA-256 of the content of the message that a value came from, hex. */
 export const CONTENT_HASH = `coalesce(${JSON_VALUE} ->> '$.contentHash', ${JSON_VALUE} ->> '$.ruleHash')`;
-/** Nonces are most of the writes, and what they were used for stands beside them. */
+/** Excludes nonces: they are most of the writes, and the content that they were used for has a key of its own. */
 export const IS_LASTING = "key NOT GLOB 'nonces/*'";
 
 /**
- * `blocks.committed` is an encoded CommittedBlock, `digest` its SHA-256, null in blocks from before it was kept; `state` is the newest version, `pages` its Merkle tree
- * (proto/merkle-tree.ts); `undo` holds what a height replaced in the state. The pages of a file from before there were any are
- * made when the executor opens it.
+ * `blocks.committed` is an encoded CommittedBlock, and `digest` is its SHA-256 (null for blocks written under the first schema).
+ * `state` is the newest state, `pages` is its Merkle tree (proto/merkle-tree.ts), and `undo` holds the values that each block
+ * replaced. If a file has no pages, the executor builds them when it opens the file.
  */
 export const CHAIN_MIGRATIONS = [
   `CREATE TABLE chain (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT;
@@ -49,19 +49,19 @@ export const CHAIN_MIGRATIONS = [
    CREATE INDEX state_content ON state (${CONTENT_HASH}) WHERE ${IS_LASTING};`,
 ];
 
-/** What is read whole at every start. Blocks and values of the state are many, and are verified when they are read. */
+/** The tables that are checked in full at every start. Blocks and state values are too many, and are verified when read. */
 export const CHECKED_TABLES = ['chain', 'pages'] as const;
 
 export type ChainFile = {
-  /** Hash of the genesis that the chain began with, hex; undefined before it has begun. */
+  /** Hex hash of the chain's genesis; undefined if the chain has not been initialised. */
   readonly genesis: () => string | undefined;
   /** Height of the newest block, 0 where there is none. */
   readonly head: () => number;
   /** Oldest first. Throws DamagedChainError on a block that does not decode. */
   readonly blocks: () => Generator<CommittedBlock>;
   /**
-   * Hashes every block again, verifies the certificates over it and compares the state with its root; some hundred blocks a
-   * second. Throws DamagedChainError, which names what is not as it was agreed on.
+   * Rehashes every block, verifies its certificates and compares the state with its root, at a few hundred blocks a second. Throws
+   * DamagedChainError, which names what differs from the committed chain.
    */
   readonly check: (trust: Trust) => void;
   /** A value of the newest state. */
@@ -69,7 +69,7 @@ export type ChainFile = {
   readonly close: () => void;
 };
 
-/** What a file holds is not what was agreed on. */
+/** The content of the file differs from what the validators committed. */
 export class DamagedChainError extends Error {
   constructor(file: string, what: string) {
     super(
@@ -79,7 +79,7 @@ export class DamagedChainError extends Error {
   }
 }
 
-/** The tree of the newest state; a file from before it was stored has no pages, and all values are read. */
+/** Returns the Merkle tree of the newest state. If the file has no pages, the tree is built from all values. */
 export const treeIn = (store: Store): { readonly tree: Tree; readonly isStored: boolean } => {
   const pages = store.statement<[], StoredPage>('SELECT place, bytes FROM pages');
   const stored = treeOfPages(pages.each(), crypto);
@@ -100,7 +100,7 @@ type BlockRow = {
   readonly digest: Uint8Array | null;
 };
 
-/** What stands beside the block has to be what it says itself. */
+/** Returns the first column of the row that disagrees with the block itself. */
 const besideFault = (row: BlockRow, committed: CommittedBlock): string | undefined => {
   const { header } = blockOf(committed);
   if (!equal(row.header, encodeHeader(header))) return 'header';
@@ -134,7 +134,7 @@ const checkBlocks = (store: Store, file: string, trust: Trust): void => {
   }
 };
 
-/** Every value of the state against the root in the newest header, which `checkBlocks` has verified. */
+/** Checks every state value against the root in the newest header, which `checkBlocks` has verified. */
 const checkState = (store: Store, file: string): void => {
   const newest = store
     .statement<[], { header: Uint8Array }>('SELECT header FROM blocks ORDER BY height DESC LIMIT 1')

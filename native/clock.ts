@@ -1,5 +1,5 @@
 /** The two clocks of the machine. */
-import { performance } from 'node:perf_hooks'; // the global one is looked up each time
+import { performance } from 'node:perf_hooks'; // the global `performance` is looked up at each use
 
 /** Unix milliseconds: what a core sees as `atMs`. May jump when the machine's clock is set. */
 export const unixMs = (): number => Date.now();
@@ -7,8 +7,8 @@ export const unixMs = (): number => Date.now();
 const SAMPLES = 16;
 
 /**
- * From this thread's performance clock to the machine's monotonic clock. The thread may be interrupted between two
- * readings, so of several samples the one with the narrowest bracket counts.
+ * Measures the offset from this thread's performance clock to the machine's monotonic clock. The thread may be preempted between two
+ * readings, so the sample whose readings are closest together is used.
  */
 const measureOffset = (): number => {
   let narrowestMs = Number.POSITIVE_INFINITY;
@@ -25,5 +25,5 @@ const measureOffset = (): number => {
 };
 const offsetMs = measureOffset();
 
-/** Milliseconds on the machine's monotonic clock, the same in every thread: deadlines that travel. */
+/** Milliseconds on the machine's monotonic clock. All threads share it, so deadlines can be passed between them. */
 export const monotonicMs = (): number => performance.now() + offsetMs;

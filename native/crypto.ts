@@ -24,12 +24,12 @@ import { equal } from '#proto/bytes.ts';
 import type { Crypto, KeyPair, SignatureClaim } from '#proto/crypto.ts';
 import { diskFault } from './disk.ts';
 
-/** RFC 8410: what stands before the 32 raw bytes of an Ed25519 key. */
+/** The DER prefixes of the 32 raw bytes of an Ed25519 key (RFC 8410). */
 const SPKI_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
 const PKCS8_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex');
 const KEY_BYTES = 32;
 const SIGNATURE_BYTES = 64;
-/** Committees, producers and agents together stay far below; a flood of foreign keys evicts. */
+/** Validators, producers and agents together have far fewer keys. A flood of unknown keys only causes evictions. */
 const KEY_CACHE_MAX = 1024;
 
 const cache = new Map<string, KeyObject>();
@@ -37,7 +37,7 @@ const cache = new Map<string, KeyObject>();
 const textOf = (raw: Uint8Array): string =>
   Buffer.from(raw.buffer, raw.byteOffset, raw.length).toString('latin1');
 
-/** Parsing the DER costs more than a hash lookup; oldest out first. */
+/** Parsed keys are cached, because parsing DER costs more than a lookup. The oldest key is evicted first. */
 const publicKeyOf = (raw: Uint8Array): KeyObject => {
   const name = textOf(raw);
   const known = cache.get(name);
@@ -53,19 +53,19 @@ const publicKeyOf = (raw: Uint8Array): KeyObject => {
 };
 
 /**
- * Signatures that verified, by their own bytes, with what they are of; oldest out first. Actors of one thread see the same
- * ones again: each validator reads the same records, and a vote comes back in certificates and proofs. To compare the bytes
- * takes a small part of another verification.
+ * Caches valid signatures with their key and message, and evicts the oldest first. The actors of a thread see the same signatures
+ * repeatedly: each validator reads the same records, and a vote reappears in certificates and proofs. Comparing the bytes is much
+ * cheaper than verifying again.
  */
 const proven = new Map<string, { readonly publicKey: Uint8Array; readonly message: Uint8Array }>();
 const PROVEN_MAX = 2048;
-/** Of messages of ordinary size: a copy of each is kept. */
+/** Larger messages are not cached, because the cache keeps a copy of each. */
 const PROVEN_BYTES_MAX = 4096;
 
 const prove = (name: string, publicKey: Uint8Array, message: Uint8Array): void => {
   if (message.length > PROVEN_BYTES_MAX) return;
   if (proven.size >= PROVEN_MAX) proven.delete(proven.keys().next().value!);
-  // Copies of their own: the bytes that came may be reused, or be a part of much larger ones.
+  // The bytes are copied, because the caller's may be reused or be a view of a much larger buffer.
   proven.set(name, { publicKey: new Uint8Array(publicKey), message: new Uint8Array(message) });
 };
 
@@ -81,15 +81,14 @@ const verify = (publicKey: Uint8Array, message: Uint8Array, signature: Uint8Arra
     if (holds) prove(name, publicKey, message);
     return holds;
   } catch {
-    return false; // OpenSSL throws where bytes are no point of the curve
+    return false; // OpenSSL throws if the bytes are not a point on the curve
   }
 };
 
-/** OpenSSL through node:crypto, for all verification by validators: on mixed-order points other
- * libraries differ, and replicas must not. */
+/** Validators always verify with OpenSSL: libraries disagree on mixed-order points, and replicas must agree. */
 export const crypto: Crypto = {
   sha256: (bytes) => {
-    // As text, a byte a character: for a buffer memory is allocated and freed, which takes five times as long.
+    // The digest is requested as a Latin-1 string, because allocating and freeing a Buffer takes five times as long.
     const text = hash('sha256', bytes, 'binary');
     const digest = new Uint8Array(text.length);
     for (let i = 0; i < digest.length; i += 1) digest[i] = text.charCodeAt(i);
@@ -104,7 +103,7 @@ export const verifyBatch = (claims: readonly SignatureClaim[]): boolean[] =>
 
 export type KeyFileErrorCode = 'unreadable' | 'too-open' | 'not-ed25519' | 'exists';
 
-/** Says which file and why, never what was in it. */
+/** The message names the file and the reason, and never contains the file's content. */
 export class KeyFileError extends Error {
   readonly code: KeyFileErrorCode;
   readonly path: string;
@@ -171,7 +170,7 @@ const readKeyObject = (path: string): KeyObject => {
 export const writeKeyPair = (path: string): KeyPair => {
   if (existsSync(path)) throw existing(path);
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
-  // The private key last: where it is, both are there, whenever the process dies.
+  // The private key is written last, so if it exists after a crash, the public key exists too.
   writeNew(publicPathOf(path), publicKey.export({ format: 'pem', type: 'spki' }).toString());
   writeNew(path, privateKey.export({ format: 'pem', type: 'pkcs8' }).toString());
   return keyPairOf(privateKey);
@@ -179,13 +178,13 @@ export const writeKeyPair = (path: string): KeyPair => {
 
 const publicPathOf = (path: string): string => path.replace(/(?:\.pem)?$/, '.pub.pem');
 
-/** Removes what a process has left that died while it made a key: files without a private key in them. */
+/** Cleans up after a crash during key generation: removes both files if the private key is missing or empty. */
 export const clearHalfKey = (path: string): void => {
   if (existsSync(path) && statSync(path).size > 0) return;
   for (const half of [path, publicPathOf(path)]) rmSync(half, { force: true });
 };
 
-/** The key in that file, which is made where there is none. */
+/** Reads the key from the file, or creates it if there is none. */
 export const keyPairIn = (path: string): KeyPair => {
   clearHalfKey(path);
   return existsSync(path) ? readPrivateKey(path) : writeKeyPair(path);
@@ -208,7 +207,7 @@ const writeNew = (path: string, pem: string): void => {
     writeFileSync(file, pem);
     fsyncSync(file);
   } catch (cause) {
-    // Half a key would be refused for ever, as it is never overwritten.
+    // A partial key file would be rejected forever, because key files are never overwritten.
     rmSync(path, { force: true });
     throw diskFault(cause, path);
   } finally {
@@ -216,7 +215,7 @@ const writeNew = (path: string, pem: string): void => {
   }
 };
 
-/** A key from its 32-byte seed (RFC 8032), for simulations and tests that repeat. */
+/** Derives a key from its 32-byte seed (RFC 8032), for reproducible simulations and tests. */
 export const keyPairFromSeed = (seed: Uint8Array): KeyPair =>
   keyPairOf(
     createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, seed]), format: 'der', type: 'pkcs8' }),

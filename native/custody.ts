@@ -14,13 +14,13 @@ const KILLED = 2;
 export const custodyBytes = (threads: number): number => threads * STRIDE * 4;
 
 export type Custody = {
-  /** Runs `call` in custody; never returns once the thread is to be terminated. */
+  /** Protects the thread from termination during `call`. Never settles if termination has already been requested. */
   native<T>(call: () => Promise<T>): Promise<T>;
-  /** Says which thread this is; before its first native call it does so by itself. */
+  /** Records the kernel's id of this thread. The first native call does so automatically. */
   identify(): void;
 };
 
-/** The thread's own side. Several calls may be open at once. */
+/** Opens the worker thread's side. Several native calls may be in progress at once. */
 export const openCustody = (memory: SharedArrayBuffer, thread: number): Custody => {
   const words = new Int32Array(memory, thread * STRIDE * 4, 4);
   let open = 0;
@@ -54,8 +54,8 @@ export const openCustody = (memory: SharedArrayBuffer, thread: number): Custody 
 };
 
 /**
- * The supervisor's side: true when the thread may be terminated now, false when a native call has not come back
- * within `waitMs`.
+ * Called by the supervisor. Returns true when the thread may be terminated, and false if a native call has not returned within
+ * `waitMs`.
  */
 export const seize = async (
   memory: SharedArrayBuffer,
@@ -77,15 +77,15 @@ export const seize = async (
 export const inNative = (memory: SharedArrayBuffer, thread: number): boolean =>
   Atomics.load(new Int32Array(memory, thread * STRIDE * 4, 1), 0) === NATIVE;
 
-/** Native calls that have come back: while one is open and this stands still, none does. */
+/** Counts the native calls that have returned. If it stops growing while a call is in progress, the calls are stuck. */
 export const nativeReturns = (memory: SharedArrayBuffer, thread: number): number =>
   Atomics.load(new Int32Array(memory, thread * STRIDE * 4, 3), 2);
 
-/** How long it has been ready to run and had no processor, in all, ms; 0 where it has not said which thread it is. */
+/** Total time that the thread has waited for a processor while runnable; 0 if it has not recorded its id. */
 export const waitedForProcessorMs = (memory: SharedArrayBuffer, thread: number): number =>
   waitedMs(Atomics.load(new Int32Array(memory, thread * STRIDE * 4, 4), 3));
 
-/** Before the next incarnation of the thread starts. */
+/** Must be called before the next incarnation of the thread starts. */
 export const resetCustody = (memory: SharedArrayBuffer, thread: number): void => {
   const words = new Int32Array(memory, thread * STRIDE * 4, 4);
   Atomics.store(words, 3, 0);

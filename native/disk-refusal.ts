@@ -8,10 +8,10 @@ const REFUSALS = new Set(['DiskFullError', 'DiskReadOnlyError']);
 export const FULL = new Set(['ENOSPC', 'EDQUOT']);
 export const DISK_READ_ONLY = 'EROFS';
 
-/** A disk that takes nothing for a file; the message names it, its folder and the remedy. */
+/** The disk refuses writes to a file. The message names the file, its folder and the remedy. */
 export abstract class DiskRefusal extends Error {
   readonly path: string;
-  /** The code of the operating system: what survives the way out of a thread. */
+  /** The operating system's error code, which is preserved when the error is passed to another thread. */
   abstract readonly code: string;
   constructor(name: string, path: string, reason: string, cause: unknown) {
     super(`${path}: ${reason} the disk that holds ${dirname(path)}`, { cause });
@@ -27,7 +27,7 @@ export class DiskFullError extends DiskRefusal {
   }
 }
 
-/** Mounted so, or become so: a kernel lets nobody write any more to a file system that it has found damaged. */
+/** The file system was mounted read-only, or the kernel made it read-only after finding it damaged. */
 export class DiskReadOnlyError extends DiskRefusal {
   readonly code = DISK_READ_ONLY;
   constructor(path: string, cause?: unknown) {
@@ -40,7 +40,7 @@ export class DiskReadOnlyError extends DiskRefusal {
 export const codeOf = (error: Error): string =>
   'code' in error && typeof error.code === 'string' ? error.code : '';
 
-/** True for whatever says so, also after its way from another thread, where only name and code are kept. */
+/** Also recognises errors from another thread, which keep their name and code but not their class. */
 export const isDiskRefusal = (error: unknown): boolean =>
   error instanceof Error &&
   (REFUSALS.has(error.name) || FULL.has(codeOf(error)) || codeOf(error) === DISK_READ_ONLY);

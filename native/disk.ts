@@ -31,31 +31,31 @@ const SQLITE_IOERR = 10;
 const SQLITE_FULL = 13;
 const SQLITE_CANTOPEN = 14;
 const PRIMARY = 0xff;
-/** Below this SQLite cannot begin a write-ahead log and its index. */
+/** With less free space, SQLite cannot create a write-ahead log and its index. */
 const ROOM_BYTES = 64 * 1024;
 
-/** Whether the disk of `path`, a file or a folder, would take so many bytes more. */
+/** Whether the disk that holds the file or folder `path` has room for `bytes` more bytes. */
 export const hasRoom = (path: string, bytes: number): boolean => {
   try {
     const { bavail, bsize, ffree, files } = statfsSync(dirname(path));
     return bavail * bsize >= bytes && (files === 0 || ffree > 0);
   } catch {
-    return true; // a folder that cannot be looked at is another fault
+    return true; // an inaccessible folder is a different fault
   }
 };
 
 const sqliteCode = (error: Error): number =>
   'errcode' in error && typeof error.errcode === 'number' ? error.errcode & PRIMARY : 0;
 
-/** The nearest folder above `path` that is there. */
+/** Returns the nearest existing folder above `path`. */
 const folderOf = (path: string): string => {
   const folder = dirname(path);
   return existsSync(folder) || folder === path ? folder : folderOf(folder);
 };
 
 /**
- * Whether the disk of `path` is read-only. Only a write tells: after an error ext4 refuses without calling itself read-only.
- * Not to `path` itself: to close a file of SQLite's a second time takes the locks away that the first one holds.
+ * Tests by writing whether the disk of `path` is read-only: after an error, ext4 refuses writes without reporting itself as
+ * read-only. It uses a separate file, because closing a second descriptor of an SQLite file releases the locks of the first.
  */
 export const isDiskReadOnly = (path: string): boolean => {
   const probe = join(folderOf(path), `${basename(path)}.probe`);
@@ -68,22 +68,22 @@ export const isDiskReadOnly = (path: string): boolean => {
   }
 };
 
-/** What a failed write to `path` means: a DiskRefusal where its disk takes nothing, else the error as it is. */
+/** Converts the error of a write to a DiskRefusal if the disk is full or read-only. Other errors are returned unchanged. */
 export const diskFault = (error: unknown, path: string): unknown => {
   if (!(error instanceof Error) || error instanceof DiskRefusal) return error;
   const [code, sqlite] = [codeOf(error), sqliteCode(error)];
-  // Where the disk takes nothing SQLite's files beside the database fail in other words than the database.
+  // On such a disk, SQLite reports different errors for its auxiliary files than for the database itself.
   const isBeside = sqlite === SQLITE_IOERR || sqlite === SQLITE_CANTOPEN;
   const isFull = FULL.has(code) || sqlite === SQLITE_FULL;
   if (isFull || (isBeside && !hasRoom(path, ROOM_BYTES))) return new DiskFullError(path, error);
-  // What cannot be made on a read-only disk is told as what is not there.
+  // A file that cannot be created on a read-only disk may be reported as missing.
   const isUnsure = isBeside || sqlite === SQLITE_READONLY || code === 'ENOENT';
   return code === DISK_READ_ONLY || (isUnsure && isDiskReadOnly(path))
     ? new DiskReadOnlyError(path, error)
     : error;
 };
 
-/** Whether the nearest folder above `path` that is there may be written to. */
+/** Whether the nearest existing folder above `path` is writable. */
 const isWritable = (path: string): boolean => {
   try {
     accessSync(folderOf(path), constants.W_OK);
@@ -103,8 +103,8 @@ export const isReadOnly = (error: unknown, path: string): boolean => {
 };
 
 /**
- * Whole or not at all: neither a crash nor a full disk leaves half a file. What root writes belongs to the owner of the folder.
- * Throws as writeFileSync, or DiskRefusal.
+ * Writes a file atomically: neither a crash nor a full disk leaves a partial file. A file written by root is given to the owner of
+ * the folder. Throws DiskRefusal or the errors of writeFileSync.
  */
 export const writeWhole = (
   file: string,
@@ -126,13 +126,13 @@ export const writeWhole = (
     renameSync(made, file);
   } catch (cause) {
     const fault = diskFault(cause, file);
-    // A disk that is read-only by now lets nothing be removed either.
+    // The temporary file cannot be removed from a disk that has become read-only.
     if (!(fault instanceof DiskReadOnlyError)) rmSync(made, { force: true });
     throw fault;
   }
 };
 
-/** Removes what the next one replaces anyway: on a disk that has become read-only it stays. */
+/** Removes a file that the next run would replace anyway, so a missing file or a read-only disk is not an error. */
 export const abandon = (file: string): void => {
   try {
     unlinkSync(file);

@@ -1,11 +1,11 @@
-/** A lock that ends with its holder, be that a process or a thread: an open transaction of SQLite on an empty file. */
+/** A lock that is released when its process or thread ends. It is an open SQLite transaction on an empty file. */
 import { DatabaseSync } from 'node:sqlite';
 
 const SQLITE_BUSY = 5;
-/** A holder that is ending just now is waited for. */
+/** How long to wait for the lock, because its holder may be about to exit. */
 const WAIT_MS = 1000;
 
-/** Returns how to give it back; undefined where somebody else has it. */
+/** Returns a function that releases the lock, or undefined if the lock is already held. */
 export const lockFile = (path: string): (() => void) | undefined => {
   const db = new DatabaseSync(path, { timeout: WAIT_MS });
   try {

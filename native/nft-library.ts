@@ -9,7 +9,7 @@ import koffi from 'koffi';
 import type { Ran, Run } from './spawner.ts';
 
 const NAMES = ['libnftables.so.1', 'libnftables.so'];
-/** Where Debian and others put the programs; what stands elsewhere on the PATH is somebody's own, and is run. */
+/** Where distributions install programs. A program elsewhere on the PATH is a custom one, so the library does not replace it. */
 const SYSTEM_FOLDERS: ReadonlySet<string> = new Set(['/usr/sbin', '/sbin', '/usr/bin', '/bin']);
 const NAMESPACES = '/run/netns';
 const CLONE_NEWNET = 0x40000000;
@@ -27,15 +27,15 @@ const FLAGS: ReadonlyMap<string, number> = new Map([
 ]);
 
 type Call = {
-  /** '' for the own one. */
+  /** The network namespace; '' for that of this process. */
   readonly netns: string;
   readonly flags: number;
-  /** Asks the kernel, changes nothing. */
+  /** Has the kernel check the commands without applying them. */
   readonly dry: boolean;
   readonly text: string;
 };
 
-/** undefined where these words are no call of `nft`, or one that is not known here. */
+/** Parses a command line. Returns undefined if it does not run `nft`, or uses unsupported options. */
 const callOf = (words: readonly string[], input: string): Call | undefined => {
   const inside = words[0] === 'ip' && words[1] === 'netns' && words[2] === 'exec';
   const netns = inside ? (words[3] ?? '') : '';
@@ -76,7 +76,7 @@ const bindings = () => {
       try {
         return koffi.load(name);
       } catch {
-        return undefined; // not here, or not under this name
+        return undefined; // the library is not installed under this name
       }
     })
     .find((one) => one !== undefined);
@@ -98,13 +98,13 @@ const bindings = () => {
 };
 type Bindings = NonNullable<ReturnType<typeof bindings>>;
 
-/** null: it was looked for and is not there. */
+/** Undefined before the first lookup, and null if the library was not found. */
 let bound: Bindings | null | undefined;
 let ownNamespace = -1;
 
 /**
- * The library does not wait on when a signal interrupts it, as that of a child that has ended does: it says that the
- * change failed, which the kernel has made.
+ * Blocks signals during the call. The library does not resume a wait that a signal such as SIGCHLD interrupts, and would report a
+ * failure for a change that the kernel has applied.
  */
 const runUndisturbed = (nft: Bindings, context: unknown, text: string): number => {
   const before = new Uint8Array(SIGNALS_BYTES);
@@ -129,12 +129,12 @@ const carryOut = (nft: Bindings, { flags, dry, text }: Call): Ran => {
   return { how: 'ended', code: status === 0 ? 0 : 1, signal: null, out, text: said };
 };
 
-/** undefined where this is for the program: then its own words say what is wrong. */
+/** Runs the call in its namespace. Returns undefined if that cannot be entered, so that the program runs and reports why. */
 const within = (nft: Bindings, call: Call): Ran | undefined => {
   if (call.netns === '') return carryOut(nft, call);
   let file: number;
   try {
-    // By its name each time: it may be another one than before.
+    // The namespace is opened by name each time, because it may have been recreated.
     file = openSync(join(NAMESPACES, call.netns), 'r');
     if (ownNamespace < 0) ownNamespace = openSync('/proc/self/ns/net', 'r');
   } catch {
@@ -146,12 +146,12 @@ const within = (nft: Bindings, call: Call): Ran | undefined => {
   try {
     return carryOut(nft, call);
   } finally {
-    // In a foreign namespace nothing more may be done.
+    // The process must not continue in the wrong namespace.
     if (nft.setns(ownNamespace, CLONE_NEWNET) !== 0) process.exit(1);
   }
 };
 
-/** Carried out when this returns; undefined: nothing has happened, and the program has to do it. */
+/** Runs the command synchronously through the library. Returns undefined if nothing was done and the program must be run. */
 export const byLibrary = ({ words, input }: Run, path: string): Ran | undefined => {
   const call = callOf(words, input);
   if (call === undefined || !isSystems('nft', path)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * What root writes into the data folder of another user has to belong to that user, or the node cannot read it. That user may have
- * put links there, so a file is handed over by its descriptor, and only if it has no other name.
+ * Files that root writes into another user's data folder must belong to that user, or the node cannot read them. The user may have
+ * put links there, so ownership is changed through a file descriptor, and only if the file has no other hard link.
  */
 import {
   appendFileSync,
@@ -18,7 +18,7 @@ const { O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = consta
 
 export type Owner = { readonly uid: number; readonly gid: number };
 
-/** The owner of a file or folder, if this process is root and that is somebody else. */
+/** Returns the owner of a file or folder if this process is root and the owner is another user. */
 export const otherOwnerOf = (path: string): Owner | undefined => {
   if (process.geteuid?.() !== 0) return undefined;
   const found = statSync(path, { throwIfNoEntry: false });
@@ -32,7 +32,7 @@ export const handOver = (descriptor: number, owner: Owner | undefined): void => 
   try {
     fchownSync(descriptor, owner.uid, owner.gid);
   } catch (fault) {
-    // Root in a container may lack the right. It runs the node itself there, and can read its own files.
+    // Root in a container may not be allowed to chown. In that case root runs the node, and can read its own files.
     const { code } = fault as NodeJS.ErrnoException;
     if (code !== 'EPERM' && code !== 'EINVAL') throw fault;
   }
@@ -51,10 +51,10 @@ export const appendForOwner = (file: string, text: string, mode: number): void =
   }
 };
 
-/** What is gone, a symbolic link, or a socket. */
+/** Errors of entries that are skipped: deleted files, symbolic links and sockets. */
 const PASSED_OVER: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ELOOP', 'ENXIO']);
 
-/** Hands over a file, or a folder with all that is in it. */
+/** Changes the owner of a file, or of a folder and everything in it. */
 export const handOverAll = (path: string, owner: Owner | undefined): void => {
   if (owner === undefined) return;
   let descriptor: number;
@@ -65,7 +65,7 @@ export const handOverAll = (path: string, owner: Owner | undefined): void => {
     throw fault;
   }
   try {
-    // By this name it stays the same folder, whatever is renamed meanwhile.
+    // The descriptor's path refers to the same folder even if something is renamed meanwhile.
     const opened = process.platform === 'linux' ? `/proc/self/fd/${descriptor}` : path;
     const names = fstatSync(descriptor).isDirectory() ? readdirSync(opened) : [];
     for (const name of names) handOverAll(`${opened}/${name}`, owner);

@@ -19,7 +19,7 @@ const PACKET_ADD_MEMBERSHIP = 1;
 const PACKET_MR_PROMISC = 1;
 const PACKET_MREQ_BYTES = 16;
 const PACKET_STATISTICS = 6;
-/** Of the last packet read: struct timespec of two 64-bit words. */
+/** Returns the timestamp of the last packet read, as a struct timespec of two 64-bit words. */
 const SIOCGSTAMPNS = 0x8907;
 const SIOCGIFINDEX = 0x8933;
 const SOCKADDR_LL_BYTES = 20;
@@ -29,7 +29,7 @@ const NAME_BYTES = 16;
 /** A frame as large as generic segmentation offload makes them, with its Ethernet header. */
 export const FRAME_BYTES_MAX = 65_536 + 18;
 
-/** Kinds of interfaces (ARPHRD) whose frames begin with a header that captures have a link type for. */
+/** Interface types (ARPHRD) whose link-layer header has a pcap link type. */
 const HARDWARE = { ethernet: 1, loopback: 772, wifi: 801, radiotap: 803 } as const;
 const LINK_OF: ReadonlyMap<number, number> = new Map([
   [HARDWARE.ethernet, 1],
@@ -37,12 +37,12 @@ const LINK_OF: ReadonlyMap<number, number> = new Map([
   [HARDWARE.wifi, 105],
   [HARDWARE.radiotap, 127],
 ]);
-/** All others (tun, WireGuard, PPP, IP tunnels): the kernel takes off what it is, and IP comes first. */
+/** The link type of all other interfaces (tun, WireGuard, PPP, IP tunnels), whose link-layer header the kernel strips. */
 const RAW_IP = 101;
 
 /**
- * Classic BPF: a packet that leaves (PACKET_OUTGOING = 4) is dropped, any other is kept whole. On the loopback interface
- * each comes in again.
+ * A classic BPF filter that drops outgoing packets (PACKET_OUTGOING = 4) and keeps all others whole. On the loopback interface,
+ * every outgoing packet is seen again as an incoming one.
  */
 const ONLY_INCOMING = new Uint8Array(
   new BigUint64Array([
@@ -53,19 +53,19 @@ const ONLY_INCOMING = new Uint8Array(
   ]).buffer,
 );
 
-/** What happens to the interface while it is listened on. */
+/** A change of the interface's state during the capture. */
 export type InterfaceEvent = 'down' | 'back';
 
 export type PacketSocket = {
-  /** Link type of its frames, as captures number them. */
+  /** The pcap link type of the frames. */
   readonly link: number;
-  /** Reads one frame into `buffer`; its size, or 0 when none waits. */
+  /** Reads one frame into `buffer`. Returns its size, or 0 if no frame is waiting. */
   read(buffer: Uint8Array): number;
   /** When the kernel received the frame that was read last: microseconds since 1970. */
   timeUs(): number;
   /** Frames that the kernel dropped because nobody read them in time, since the last call. */
   dropped(): number;
-  /** Looks after an interface that is away. To be called about once a second; what has happened since the last call. */
+  /** Reopens the socket if the interface was recreated, and returns any event since the last call. Call about once a second. */
   watch(): InterfaceEvent | undefined;
   close(): void;
 };
@@ -81,7 +81,7 @@ const bindings = () => {
   return {
     socket: libc.func('int socket(int domain, int type, int protocol)'),
     bind: libc.func('int bind(int fd, const uint8_t *address, uint32_t length)'),
-    // A read of Node's throws when nothing waits, and takes six times as long then.
+    // Node's own read throws when no frame is waiting, which takes six times as long.
     recv: libc.func('int64_t recv(int fd, _Out_ uint8_t *buffer, size_t length, int flags)'),
     getsockname: libc.func(
       'int getsockname(int fd, _Out_ uint8_t *address, _Inout_ uint32_t *length)',
@@ -97,13 +97,13 @@ const bindings = () => {
 };
 type Bindings = ReturnType<typeof bindings>;
 
-/** Interfaces of the network that this thread is in. */
+/** Lists the interfaces in this thread's network namespace. */
 const interfaces = (): string => {
   const lines = readFileSync('/proc/thread-self/net/dev', 'utf8').split('\n').slice(2);
   return lines.flatMap((line) => line.split(':', 1)[0]?.trim() || []).join(', ');
 };
 
-/** In the network of the socket; 0 where there is none of this name. */
+/** Returns the index of an interface in the socket's network namespace, or 0 if there is no such interface. */
 const indexOf = (libc: Bindings, fd: number, name: string): number => {
   const request = new Uint8Array(IFREQ_BYTES);
   request.set(new TextEncoder().encode(name).subarray(0, NAME_BYTES - 1));
@@ -115,7 +115,7 @@ type Opened = { readonly fd: number; readonly index: number; readonly hardware: 
 
 /** Opens a socket that is bound to one interface; closes it again when that fails. */
 const openOn = (libc: Bindings, name: string, type: number, bufferBytes: number): Opened => {
-  // Nothing comes in before it is bound: protocol 0.
+  // With protocol 0, the socket receives nothing until it is bound.
   const fd = libc.socket(AF_PACKET, type | TYPE.nonBlocking, 0) as number;
   if (fd < 0) {
     throw new Error(`packets of ${name} cannot be read: run as root or give node CAP_NET_RAW`);
@@ -125,7 +125,7 @@ const openOn = (libc: Bindings, name: string, type: number, bufferBytes: number)
     closeSync(fd);
     throw new Error(`there is no network interface ${name}; there are: ${interfaces()}`);
   }
-  // Without CAP_NET_ADMIN the buffer keeps the system's size: more is dropped under a flood, and counted.
+  // Without CAP_NET_ADMIN the buffer keeps its default size, so a flood causes more drops. They are counted.
   libc.setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, bytesOfU32(bufferBytes), 4);
   const address = new Uint8Array(SOCKADDR_LL_BYTES);
   const view = new DataView(address.buffer);
@@ -140,7 +140,7 @@ const openOn = (libc: Bindings, name: string, type: number, bufferBytes: number)
   return { fd, index, hardware: view.getUint16(8, true) };
 };
 
-/** struct sock_fprog: the number of instructions, and where they are. */
+/** Attaches a BPF filter. The header is a struct sock_fprog: the number of instructions and their address. */
 const attach = (libc: Bindings, fd: number, program: Uint8Array): boolean => {
   const header = new Uint8Array(16);
   const view = new DataView(header.buffer);
@@ -149,7 +149,7 @@ const attach = (libc: Bindings, fd: number, program: Uint8Array): boolean => {
   return (libc.setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, header, 16) as number) === 0;
 };
 
-/** Without this a network card discards what a mirror port sends it. The kernel undoes it when the socket is closed. */
+/** Enables promiscuous mode until the socket is closed. Without it, a network card discards the frames of a mirror port. */
 const hearAll = (libc: Bindings, { fd, index }: Opened): boolean => {
   const request = new Uint8Array(PACKET_MREQ_BYTES);
   const view = new DataView(request.buffer);
@@ -160,7 +160,7 @@ const hearAll = (libc: Bindings, { fd, index }: Opened): boolean => {
 
 export type Listening = { readonly bufferBytes: number; readonly promiscuous: boolean };
 
-/** The socket that suits the kind of the interface. */
+/** Opens the type of socket that suits the interface. */
 const listen = (libc: Bindings, name: string, { bufferBytes, promiscuous }: Listening): Opened => {
   const opened = openOn(libc, name, TYPE.raw, bufferBytes);
   if (promiscuous && opened.hardware === HARDWARE.ethernet && !hearAll(libc, opened)) {
@@ -189,7 +189,7 @@ export const openPacketSocket = (name: string, listening: Listening): PacketSock
   const stamp = new Uint8Array(16);
   const stampView = new DataView(stamp.buffer);
   let isDown = false;
-  /** It was removed: the socket hears nothing any more, even of a new interface of the same name. */
+  /** The interface was removed. The socket receives nothing more, even from a new interface of the same name. */
   let isGone = false;
   let event: InterfaceEvent | undefined;
 

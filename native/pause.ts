@@ -1,7 +1,7 @@
 /** A wait that can be aborted. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Resolves after `ms`, or as soon as `signal` is aborted. The caller tells which of both it was by the signal. */
+/** Resolves after `ms`, or as soon as `signal` is aborted. The caller can check the signal to see which happened. */
 export const pause = async (ms: number, signal?: AbortSignal): Promise<void> => {
   try {
     await sleep(ms, undefined, { signal });

@@ -9,17 +9,17 @@ import type pg from 'pg';
 export type ServerPlace = {
   /** postgres://user@host:port/database?sslmode=verify-full&sslrootcert=/path */
   readonly url: string;
-  /** A file whose first line is the password; it wins over one in the URL. Else PGPASSWORD counts. */
+  /** A file whose first line is the password. It overrides a password in the URL. Without either, PGPASSWORD is used. */
   readonly passwordFile?: string | undefined;
 };
 
-/** The first line of the file. Throws as readFileSync. */
+/** Returns the first line of the file. Throws the errors of readFileSync. */
 export const passwordIn = (file: string): string =>
   readFileSync(file, 'utf8').split(/\r?\n/, 1)[0]!;
 
 /**
- * For one connection: the password file is read now, the certificates that the URL names when it is made, so that a file
- * that was changed needs no restart. Throws as readFileSync.
+ * Returns the settings for one connection. The password file is read now, and the certificates named in the URL are read when
+ * connecting, so changing these files needs no restart. Throws the errors of readFileSync.
  */
 export const connectionTo = ({ url, passwordFile }: ServerPlace): pg.ClientConfig => {
   if (passwordFile === undefined) return { connectionString: url };
@@ -31,13 +31,13 @@ export const connectionTo = ({ url, passwordFile }: ServerPlace): pg.ClientConfi
 
 const HOSTS = /^(\w+:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/;
 
-/** One URL for each host of `postgres://user@a:5432,b:5432/database`, the form in which libpq takes several. */
+/** Splits libpq's multi-host form, `postgres://user@a:5432,b:5432/database`, into one URL for each host. */
 export const serversOf = (url: string): readonly string[] => {
   const [, before = '', hosts = url, after = ''] = HOSTS.exec(url) ?? [];
   return hosts.split(',').map((host) => `${before}${host}${after}`);
 };
 
-/** user@host:port/database, as far as the URL says it. */
+/** Returns user@host:port/database, without the parts that the URL lacks. */
 export const placeOf = (url: string): string => {
   if (!URL.canParse(url)) return 'the database';
   const { username, hostname, port, pathname, searchParams } = new URL(url);
@@ -47,7 +47,7 @@ export const placeOf = (url: string): string => {
   return `${user}${at}${pathname}`;
 };
 
-/** What to do, by the code of Node or SQLSTATE. */
+/** Remedies by Node error code or SQLSTATE. */
 export type Remedies = { readonly [code: string]: string };
 
 const REMEDIES: Remedies = {
@@ -99,28 +99,28 @@ const WORDS: readonly (readonly [RegExp, string])[] = [
   [/password must be a string/i, 'it asks for a password: give passwordFile or PGPASSWORD'],
 ];
 
-/** What a code alone does not tell apart. */
+/** Some errors are recognised by their message, because their code is ambiguous. */
 const remedyOf = (code: string, said: string, own: Remedies): string | undefined => {
   if (/valid client certificate/i.test(said)) {
     return 'it requires a client certificate: give sslcert and sslkey (PEM files) in the URL';
   }
-  // PostgreSQL gives it the code of a right that a user lacks.
+  // PostgreSQL reports this with the code for insufficient privilege.
   if (/read-only file system/i.test(said)) {
     return "its disk is read-only: look in the kernel's log there for why, then repair or remount it";
   }
   return own[code] ?? REMEDIES[code] ?? WORDS.find(([pattern]) => pattern.test(said))?.[1];
 };
 
-/** The code of Node or the SQLSTATE of an error; '' where it has none. */
+/** Returns the Node error code or the SQLSTATE of an error, or '' if it has none. */
 export const faultCode = (fault: unknown): string => {
   const code = fault instanceof Error && 'code' in fault ? fault.code : undefined;
   return typeof code === 'string' ? code : '';
 };
 
-/** One sentence: what the server or the way to it said, where, and what to do about it; first as `own` says it. */
+/** Describes an error in one sentence: the server, the error message and the remedy. Remedies in `own` take precedence. */
 export const explainFault = (fault: unknown, url: string, own: Remedies = {}): string => {
   const code = faultCode(fault);
-  // What PostgreSQL as WebAssembly throws is not always an Error.
+  // The WebAssembly build of PostgreSQL may throw values that are not Errors.
   const text = fault instanceof Error ? fault.message : inspect(fault, { breakLength: Infinity });
   const said = text === '' ? code : text;
   const remedy = remedyOf(code, said, own);

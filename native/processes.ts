@@ -1,10 +1,10 @@
-/** What the kernel says of other processes. */
+/** Reads the status of other processes from the kernel. */
 import { readFileSync } from 'node:fs';
 
-/** Places in /proc/<pid>/stat behind the name of the program (proc_pid_stat(5)). */
+/** Indices of the fields that follow the program name in /proc/<pid>/stat (proc_pid_stat(5)). */
 const FIELD = { state: 0, threads: 17, startTime: 19 } as const;
 
-/** None where there is no /proc, or no such process. */
+/** Returns no fields if there is no /proc or no such process. */
 const fieldsOf = (pid: number): readonly string[] => {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
@@ -14,12 +14,12 @@ const fieldsOf = (pid: number): readonly string[] => {
   }
 };
 
-/** When it began, in ticks since boot; '' where the kernel does not say. An id is used again after a while; together with this it is not. */
+/** The start time in ticks since boot, or '' if unknown. Pids are reused, but a pid with its start time is unique. */
 export const bornAt = (pid: number): string => fieldsOf(pid)[FIELD.startTime] ?? '';
 
 /**
- * A process that has ended keeps its id until its parent asks for it (a zombie), and the first process of many containers never does.
- * Its first thread may end before the others, which can still write.
+ * An exited process keeps its pid as a zombie until its parent reaps it, which the init process of many containers never does. A
+ * zombie with several threads counts as running: only its main thread has exited, and the others can still write.
  */
 export const isRunning = (pid: number): boolean => {
   try {

@@ -3,17 +3,17 @@ const REFUSED: ReadonlySet<unknown> = new Set(['EACCES', 'EPERM']);
 
 const NS_PER_MS = 1e6;
 
-/** The calling thread as the kernel numbers it; 0 on systems other than Linux. */
+/** Returns the kernel's id of the calling thread, or 0 on systems other than Linux. */
 export const kernelThread = (): number => {
   if (process.platform !== 'linux') return 0;
-  // Not by name: every thread loads this file, and few come here; node:fs is a millisecond.
+  // node:fs is loaded lazily, because that takes a millisecond. Every thread loads this file, but few get here.
   const { readlinkSync } = process.getBuiltinModule('node:fs');
   return Number(readlinkSync('/proc/thread-self').split('/').at(-1));
 };
 
 /**
- * How long a thread of this process has been ready to run and had no processor, in all, ms; 0 where the kernel does not
- * say, or the thread is no more. See schedstat in proc(5).
+ * Returns the total time that a thread of this process has waited for a processor while runnable, or 0 if the kernel does not report
+ * it or the thread has exited. See schedstat in proc(5).
  */
 export const waitedMs = (thread: number): number => {
   if (thread === 0) return 0;
@@ -22,14 +22,14 @@ export const waitedMs = (thread: number): number => {
     const [, waitedNs] = readFileSync(`/proc/self/task/${thread}/schedstat`, 'latin1').split(' ');
     return Number(waitedNs) / NS_PER_MS;
   } catch {
-    return 0; // it has ended, or this kernel keeps no such count
+    return 0; // the thread has exited, or the kernel has no scheduler statistics
   }
 };
 
 /**
- * Sets `nice` of the calling thread and of the programs that it starts, -20..19: above 0 it gives way to others, for good;
- * below 0 it goes before them. Linux counts that by thread, other systems by process, so there nothing happens. False
- * where it may not go before others (that takes root or CAP_SYS_NICE): then it stands where it stood.
+ * Sets the nice value (-20..19) of the calling thread and of the programs that it starts. A positive value lowers the priority
+ * permanently, and a negative one raises it. Returns false and changes nothing if raising is not permitted (it needs root or
+ * CAP_SYS_NICE), and on systems other than Linux, where the value would apply to the whole process.
  */
 export const setNice = (nice: number): boolean => {
   const thread = kernelThread();

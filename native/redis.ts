@@ -10,23 +10,23 @@ import { passwordIn } from './postgres.ts';
 export type RedisPlace = {
   /** redis://host:port/database, or rediss:// for TLS; ?sslrootcert=/path&sslcert=/path&sslkey=/path */
   readonly url: string;
-  /** A file whose first line is the password; it wins over one in the URL. */
+  /** A file whose first line is the password. It overrides a password in the URL. */
   readonly passwordFile?: string | undefined;
 };
 
 type Client = ReturnType<typeof createClient>;
 
 export type RedisLink = {
-  /** Rejects while Redis is away, and where it does not answer in time; the work may have been done then. */
+  /** Rejects if Redis is unavailable or does not answer in time. The work may have been done nevertheless. */
   run<T>(work: (client: Client) => Promise<T>): Promise<T>;
   isUp(): boolean;
   close(): void;
 };
 
 export type RedisListener = {
-  /** Each time it has come: at first, and after each outage. */
+  /** Called after the first connection and after each reconnection. */
   readonly onUp: () => void;
-  /** Once an outage, with what is wrong, where, and what to do. */
+  /** Called once per outage, with the server, the error and the remedy. */
   readonly onDown: (reason: string) => void;
 };
 
@@ -62,7 +62,7 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   CUT,
 ];
 
-/** A server that takes no certificate of ours may be gone before we have read why. */
+/** A server that rejects our certificate may close the connection before we have read its TLS alert. */
 const CUT_OVER_TLS =
   'the connection was cut: it went away, or requires a client certificate: give the right sslcert and sslkey in the URL';
 
@@ -73,7 +73,7 @@ const placeOf = (url: string): string => {
   return `Redis at ${hostname}:${port || '6379'}${pathname === '/' ? '' : pathname}`;
 };
 
-/** One sentence: where, what it said, what to do. */
+/** Describes an error in one sentence: the server, the error message and the remedy. */
 export const explainRedis = (fault: unknown, url: string): string => {
   const code = fault instanceof Error && 'code' in fault ? String(fault.code) : '';
   const text = fault instanceof Error ? fault.message : String(fault);
@@ -83,7 +83,7 @@ export const explainRedis = (fault: unknown, url: string): string => {
   return remedy === undefined ? `${placeOf(url)}: ${said}` : `${placeOf(url)}: ${said}; ${remedy}`;
 };
 
-/** What the URL may name, as that of PostgreSQL does: PEM files of an authority, of our certificate and of its key. */
+/** URL parameters, named as in PostgreSQL, for the PEM files of the CA, the client certificate and its key. */
 const TLS_FILES = { ca: 'sslrootcert', cert: 'sslcert', key: 'sslkey' } as const;
 
 const contextOf = (named: URLSearchParams): SecureContext =>
@@ -97,8 +97,8 @@ const contextOf = (named: URLSearchParams): SecureContext =>
   );
 
 /**
- * The client's five hundred modules are loaded by those who have a Redis. Password and certificates are read again at each
- * connection: a file that was changed needs no restart.
+ * The client has five hundred modules, so it is imported only when Redis is used. The password and certificates are read again for
+ * each connection, so changing their files needs no restart.
  */
 const clientFor = async ({ url, passwordFile }: RedisPlace): Promise<Client> => {
   const place = new URL(url);
@@ -108,7 +108,7 @@ const clientFor = async ({ url, passwordFile }: RedisPlace): Promise<Client> => 
   const credentials = async () => ({ ...user, password: passwordIn(passwordFile!) });
   if (passwordFile !== undefined) {
     await credentials();
-    // What the client finds in the URL would win.
+    // Credentials in the URL would override the password file.
     place.username = '';
     place.password = '';
   }
@@ -125,7 +125,7 @@ const clientFor = async ({ url, passwordFile }: RedisPlace): Promise<Client> => 
       connectTimeout: CONNECT_MS,
       ...(secureContext === undefined ? {} : { tls: true, secureContext }),
       reconnectStrategy: (tries) => {
-        // The options of the socket were copied, this object was not.
+        // The client has copied the socket options but still refers to this object, so it is updated in place.
         if (secureContext !== undefined) secureContext.context = contextOf(files).context;
         return Math.min(RETRY_FIRST_MS * 2 ** tries, RETRY_LAST_MS);
       },
@@ -145,7 +145,7 @@ const within = async <T>(work: Promise<T>, deadlineMs: number): Promise<T> => {
   }
 };
 
-/** Connects in the background, and again after each loss, until it is closed. Rejects as readFileSync throws. */
+/** Connects in the background, and reconnects until it is closed. Rejects if a password or certificate file is unreadable. */
 export const openRedis = async (
   place: RedisPlace,
   deadlineMs: number,

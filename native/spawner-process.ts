@@ -35,7 +35,7 @@ const started = (run: Run, path: string): Promise<Ran> =>
     };
     child.stdout.on('data', keep(out));
     child.stderr.on('data', keep(said));
-    // A child that ends early closes its input; how it ended is what counts.
+    // A child that exits early closes its stdin. The write error is ignored, because the exit status is what matters.
     child.stdin.on('error', () => {});
     child.on('error', ({ code, message }: NodeJS.ErrnoException) =>
       end({ how: code === 'ENOENT' ? 'missing' : 'failed', text: message }),
@@ -59,7 +59,7 @@ const carriedOut = async ({ runs, path, mayCall }: RunOrder): Promise<readonly R
   return all;
 };
 
-// A Ctrl-C or a service manager means the large process, which may need us to come to its end in order.
+// Signals from Ctrl-C or a service manager are meant for the parent, which may need this helper to shut down cleanly.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {});
 process.on('disconnect', () => {
   for (const child of running) child.kill('SIGKILL');

@@ -8,33 +8,33 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 const MAIN = fileURLToPath(new URL('./spawner-process.ts', import.meta.url));
-/** Beyond the program's own time: then it is the small process that hangs. */
+/** If no answer has come this long after the programs' own timeouts, the helper itself is hung. */
 const ANSWER_MARGIN_MS = 5000;
-/** Calls under way at once; one more is a bug of the caller. */
+/** The limit on concurrent calls. Exceeding it is a bug of the caller. */
 const OPEN_MAX = 64;
 
 export type Run = {
-  /** Program and arguments; looked for on the PATH as it is now. */
+  /** The program and its arguments. The program is looked up on the current PATH. */
   readonly words: readonly string[];
-  /** For its standard input. */
+  /** The program's standard input. */
   readonly input: string;
-  /** Beyond it the program is killed. */
+  /** The program is killed after this time. */
   readonly timeoutMs: number;
-  /** Of both outputs together; beyond it the program is killed. */
+  /** The program is killed if stdout and stderr together exceed this size. */
   readonly outputBytesMax: number;
 };
 
-/** What the small process hears. */
+/** A request to the helper process. */
 export type RunOrder = {
   readonly id: number;
-  /** One after the other, up to the first that does not end with 0. */
+  /** The programs run in order, until one does not exit with 0. */
   readonly runs: readonly Run[];
   readonly path: string;
-  /** Instead of a program it may call the library that the program calls. */
+  /** Whether the helper may call libnftables instead of running `nft`. */
   readonly mayCall: boolean;
 };
 
-/** `text`: the program's standard error, or why there is none. */
+/** `text` is the program's standard error, or the reason why it could not run. */
 export type Ran =
   | {
       readonly how: 'ended';
@@ -53,10 +53,10 @@ type Hand = { readonly child: ChildProcess; readonly open: Map<number, Waiting> 
 
 let hand: Hand | undefined;
 let orders = 0;
-/** Until the small process has ended with something in hand: it may have been a library that took it down. */
+/** Becomes false when the helper dies or hangs during a request, because the library may have caused that. */
 let mayCall = true;
 
-/** Only while somebody waits does the small process keep this one alive. */
+/** The helper keeps this process alive only while a request is pending. */
 const hold = ({ child, open }: Hand): void => {
   if (open.size > 0) {
     child.ref();
@@ -76,7 +76,7 @@ const answer = (to: Hand, id: number, all: readonly Ran[]): void => {
   waiting.resolve(all);
 };
 
-/** Everything that was asked of it has no answer any more. */
+/** Fails all pending requests of a helper that is gone. */
 const lose = (lost: Hand, text: string): void => {
   if (hand === lost) hand = undefined;
   for (const id of [...lost.open.keys()]) answer(lost, id, [{ how: 'failed', text }]);
@@ -85,7 +85,7 @@ const lose = (lost: Hand, text: string): void => {
 const begin = (): Hand => {
   const child = fork(MAIN, [], {
     serialization: 'advanced',
-    // Not those of this process: it may be profiled or debugged.
+    // The flags of this process are not inherited, because they may enable a profiler or debugger.
     execArgv: ['--no-warnings', '--max-semi-space-size=1'],
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
@@ -103,8 +103,8 @@ const begin = (): Hand => {
 };
 
 /**
- * One after the other, with one wait for all: how each went, up to the first that did not end with 0. It rejects only
- * when too many calls are open. Where the small process is lost, the one answer says so, however many were carried out.
+ * Runs programs in order in one request, and returns their results up to the first that did not exit with 0. Rejects only if too
+ * many calls are pending. If the helper is lost, a single result reports that, however many programs have run.
  */
 export const runInTurn = (runs: readonly Run[]): Promise<readonly Ran[]> =>
   new Promise((resolve) => {
@@ -114,7 +114,7 @@ export const runInTurn = (runs: readonly Run[]): Promise<readonly Ran[]> =>
     const id = ++orders;
     const timer = setTimeout(
       () => {
-        // It is the small process that hangs, in a library: the next call starts another one, which calls none.
+        // The helper is hung in the library. The next call starts a new helper, which does not use the library.
         mayCall = false;
         now.child.kill('SIGKILL');
         answer(now, id, [{ how: 'late', text: '' }]);

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { DiskReadOnlyError, DiskRefusal, diskFault, isDiskReadOnly, isReadOnly } from './disk.ts';
 
-/** What a column takes and gives. A 64-bit integer beyond 2^53 throws when read as a number. */
+/** The value of a column. Reading an integer beyond 2^53 as a number throws. */
 export type StoreValue = null | number | bigint | string | Uint8Array;
 export type StoreRow = Record<string, StoreValue>;
 
@@ -32,17 +32,17 @@ export class StoreError extends Error {
 }
 
 /**
- * One SQLite file of one actor: what a transaction has written is on the disk when it returns. On a disk that is full
- * or read-only everything that writes throws DiskRefusal and has written nothing; what was there stays, and is read.
+ * One actor's SQLite file. A transaction is durable when it returns. On a full or read-only disk, every write throws DiskRefusal and
+ * changes nothing, and the existing data stays readable.
  */
 export type Store = {
-  /** Compile once and keep; the caller answers for the types of its own SQL. */
+  /** Prepares a statement, which the caller should keep. The types are not checked against the SQL. */
   statement<Params extends readonly StoreValue[], Row extends object = StoreRow>(
     sql: string,
   ): Statement<Params, Row>;
-  /** All or nothing: what `body` throws rolls back and is thrown on. Not nested, not async. */
+  /** Runs `body` atomically: an exception rolls back and is rethrown. Transactions cannot be nested or async. */
   transaction<T>(body: () => T): T;
-  /** Folds the write-ahead log in. Closing twice is harmless. */
+  /** Checkpoints the write-ahead log and closes the file. Closing twice is harmless. */
   close(): void;
 };
 
@@ -50,8 +50,8 @@ export type StoreOptions = {
   /** SQL scripts; entry i brings the schema from version i to i + 1. Never edit, only append. */
   readonly migrations: readonly string[];
   /**
-   * Reads every page at opening, or those of these tables; about a second a gigabyte. Default true. For tables that grow
-   * without end, and whose readers check what they read.
+   * Checks the integrity of all tables (true, the default) or of the listed ones at opening, at about a second per gigabyte. Leave
+   * out tables that grow without bound and whose readers verify what they read.
    */
   readonly checked?: boolean | readonly string[];
 };
@@ -73,8 +73,8 @@ export const openStore = (path: string, options: StoreOptions): Store => {
 };
 
 /**
- * A write-ahead log that was left behind is read through an index that others write: on a read-only disk SQLite may make do
- * with less, or wait with its thread. A file that was closed in order has none, and is read there.
+ * Reading a leftover write-ahead log needs a writable index. On a read-only disk, SQLite may return incomplete data or block the
+ * thread. A file that was closed cleanly has no such log, and can be read there.
  */
 const refuseLeftovers = (path: string): void => {
   if (existsSync(`${path}-wal`) && isDiskReadOnly(path)) throw new DiskReadOnlyError(path);
@@ -90,7 +90,7 @@ const openFile = (path: string): DatabaseSync => {
   }
 };
 
-/** A disk that takes nothing and a file that may not be written to are no damage of the file. */
+/** Distinguishes a full or read-only disk and a missing write permission from a damaged file. */
 const openingFault = (cause: unknown, path: string, otherwise: StoreErrorCode): Error => {
   const fault = diskFault(cause, path);
   if (fault instanceof DiskRefusal || fault instanceof StoreError) return fault;
@@ -99,7 +99,7 @@ const openingFault = (cause: unknown, path: string, otherwise: StoreErrorCode): 
   return new StoreError('read-only', path, `it may not be written to; ${remedy}`);
 };
 
-/** The commands that read the pages in question; a table that the file does not have yet needs none. */
+/** Returns the integrity checks to run. Tables that do not exist yet are skipped. */
 const checksOf = (db: DatabaseSync, checked: boolean | readonly string[]): readonly string[] => {
   if (checked === true) return ['PRAGMA quick_check(1)'];
   const isThere = db.prepare("SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?");

@@ -3,7 +3,7 @@ import { lstatSync, mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 
-/** What is in there is used as if we had just made it, so nobody else may have written it. */
+/** Cached files are trusted without checks, so no other user may be able to write to the folder. */
 const isOwn = (folder: string): boolean => {
   const { uid, mode } = lstatSync(folder);
   return uid === process.getuid?.() && (mode & 0o022) === 0;

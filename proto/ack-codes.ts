@@ -1,15 +1,15 @@
 /**
- * An acknowledgement knows only `applied` and `failed`. Its `error_code` tells a policy that waits, or is meant for others,
- * from one that an agent refuses or cannot write.
+ * The result of an acknowledgement is either `applied` or `failed`. Its `error_code` distinguishes a policy that is on hold or meant
+ * for other agents from one that the agent refuses or cannot apply.
  */
 
 /** The policy is meant for canaries, and this agent is not one. */
 export const NOT_CANARY = 'not-canary';
 
-/** The agent has taken the policy back, because it stopped clients from before the attack. */
+/** The agent has rolled the policy back, because it blocked clients that were known before the attack. */
 export const HARMS_CLIENTS = 'harms-known-clients';
 
-/** Nothing is blocked by an agent that does not know whom it would cut off. */
+/** The agent blocks nothing while it cannot determine which peers of its host it would cut off. */
 export const HOST_UNSEEN = 'host-unseen';
 
 export type Holder = 'approval' | 'host' | 'brake';
@@ -29,5 +29,5 @@ const HOLDERS: ReadonlyMap<string, Holder> = new Map([
   ['kill-switch', 'brake'],
 ]);
 
-/** What a policy waits for; undefined where it is applied, or has really failed. */
+/** Returns what a policy on hold is waiting for, or undefined if the code does not mean that it is on hold. */
 export const holderOf = (code: string): Holder | undefined => HOLDERS.get(code);

@@ -74,8 +74,10 @@ export type AnomalyPayload = z.output<typeof anomalyPayloadSchema>;
 export const encodeAnomalyPayload = (payload: AnomalyPayload): Uint8Array =>
   canonicalJsonBytes(payload);
 
-/** All that policy and reader need. The wire itself demands less (`verification.ts`): a payload of
- * another implementation may be a valid anomaly and yet fail here. The error names the field. */
+/**
+ * Requires all fields that policy derivation and readers need. The wire format requires fewer (`verification.ts`), so a valid
+ * anomaly from another implementation may fail here. The error names the field.
+ */
 export const parseAnomalyPayload = (bytes: Uint8Array): Result<AnomalyPayload, string> => {
   const json = parseJsonObject(bytes);
   return json.ok ? checkAnomalyPayload(json.value) : json;

@@ -7,7 +7,7 @@ export const makeRoom = <K>(map: Map<K, unknown>, sizeMax: number): void => {
   if (!oldest.done) map.delete(oldest.value);
 };
 
-/** Puts it behind all others. */
+/** Sets an entry and makes it the newest. */
 export const renew = <K, V>(map: Map<K, V>, key: K, value: V, sizeMax: number): void => {
   map.delete(key);
   makeRoom(map, sizeMax);

@@ -11,13 +11,13 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 const HEX_PATTERN = /^(?:[0-9a-f]{2})*$/i;
-/** Arrays of at most so many bytes lie in the heap itself; a larger one costs an allocation of its own, a microsecond. */
+/** V8 keeps arrays up to this size on its heap. A larger one needs a separate allocation, which takes a microsecond. */
 const SMALL_BYTES = 64;
 const small = new Uint8Array(SMALL_BYTES);
 
 export const isHash = (bytes: Uint8Array): bytes is Hash => bytes.length === HASH_BYTES;
 
-/** Throws on a length other than 32: a caller that is not sure asks `isHash` first. */
+/** Throws if the length is not 32. Check untrusted input with `isHash` first. */
 export const asHash = (bytes: Uint8Array): Hash => {
   if (!isHash(bytes)) throw new Error(`a hash has 32 bytes, this has ${bytes.length}`);
   return bytes;
@@ -30,7 +30,7 @@ export const hex = (bytes: Uint8Array): string => {
   return text;
 };
 
-/** Either case; throws on anything but whole bytes: text of a stranger meets `isHex` first. */
+/** Accepts upper and lower case, and throws unless the text encodes whole bytes. Check untrusted text with `isHex` first. */
 export const fromHex = (text: string): Uint8Array => {
   const bytes = new Uint8Array(text.length >> 1);
   let isWrong = text.length % 2 === 1;
@@ -43,7 +43,7 @@ export const fromHex = (text: string): Uint8Array => {
   return bytes;
 };
 
-/** By the code of a digit; -1 for what is none. */
+/** The value of each hex digit by character code; -1 for other characters. */
 const DIGITS = Int8Array.from({ length: 128 }, (_, code) =>
   '0123456789abcdef'.indexOf(String.fromCharCode(code).toLowerCase()),
 );
@@ -51,7 +51,7 @@ const digitAt = (text: string, at: number): number => DIGITS[text.charCodeAt(at)
 
 export const isHex = (text: string): boolean => HEX_PATTERN.test(text);
 
-/** A copy: the parts may be views that do not outlive their step. */
+/** Always returns a copy, because the parts may be views that are valid only during the current step. */
 export const concat = (...parts: readonly Uint8Array[]): Uint8Array => {
   let length = 0;
   for (const part of parts) length += part.length;
@@ -64,13 +64,13 @@ export const concat = (...parts: readonly Uint8Array[]): Uint8Array => {
   return bytes;
 };
 
-/** What is briefly lent has no more bytes than this; more are allocated. */
+/** The size of the scratch buffer. Larger results are allocated. */
 const LENT_BYTES = 64 * 1024;
 const lent = new Uint8Array(LENT_BYTES);
 
 /**
- * As `concat`, in memory that the next call of this or of `utf8Lent` uses again: for what is read at once and kept by
- * nobody, such as what is hashed or verified.
+ * Like `concat`, but returns a view of a scratch buffer that the next call of this function or `utf8Lent` overwrites. Use it for
+ * bytes that are consumed at once, such as the input of a hash or a signature check.
  */
 export const concatLent = (...parts: readonly Uint8Array[]): Uint8Array => {
   let at = 0;
@@ -82,20 +82,20 @@ export const concatLent = (...parts: readonly Uint8Array[]): Uint8Array => {
   return lent.subarray(0, at);
 };
 
-/** As `utf8`; lent as by `concatLent`. */
+/** Like `utf8`, but uses the scratch buffer of `concatLent`. */
 export const utf8Lent = (text: string): Uint8Array => {
   const { read, written } = encoder.encodeInto(text, lent);
   return read === text.length ? lent.subarray(0, written) : encoder.encode(text);
 };
 
-/** Not constant in time: nothing compared here is secret. */
+/** The comparison is not constant-time, because nothing compared here is secret. */
 export const equal = (a: Uint8Array, b: Uint8Array): boolean => {
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i += 1) if (a[i] !== b[i]) return false;
   return true;
 };
 
-/** Lexicographic order of octets, a prefix first; < 0, 0 or > 0 as Array.sort wants it. */
+/** A comparator for Array.sort that orders bytes lexicographically. A prefix sorts first. */
 export const compare = (a: Uint8Array, b: Uint8Array): number => {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i += 1) if (a[i] !== b[i]) return a[i]! - b[i]!;
@@ -108,14 +108,14 @@ export const utf8 = (text: string): Uint8Array => {
   return read === text.length ? small.slice(0, written) : encoder.encode(text);
 };
 
-/** Length in UTF-8, without encoding; half of a pair counts as what stands for it, three bytes. */
+/** Computes the UTF-8 length without encoding. A lone surrogate counts as the three bytes of the replacement character. */
 export const utf8Bytes = (text: string): number => {
   let bytes = text.length;
   for (let i = 0; i < text.length; i += 1) {
     const code = text.charCodeAt(i);
     if (code >= 0x80) bytes += 1;
     if (code >= 0x800) bytes += 1;
-    // A pair is four bytes: the second half adds one to the three of the first.
+    // A surrogate pair takes four bytes: three are counted for the high surrogate and one for the low.
     if (code >= 0xd800 && code < 0xdc00 && isLowHalf(text, i + 1)) i += 1;
   }
   return bytes;

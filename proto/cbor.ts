@@ -13,9 +13,9 @@ export type CborValue = number | string | boolean | null | Uint8Array | readonly
 export type CborLimits = {
   /** Length of the whole encoding. */
   readonly bytesMax: number;
-  /** Nested arrays; 16 unless said. */
+  /** Maximum nesting of arrays; 16 by default. */
   readonly depthMax?: number;
-  /** Items in all arrays together; 100,000 unless said. */
+  /** Maximum number of items in all arrays together; 100,000 by default. */
   readonly itemsMax?: number;
 };
 
@@ -53,13 +53,13 @@ const assertEncodable = (value: unknown): void => {
   throw new Error(`not canonical CBOR: ${typeof value} ${String(value)}`);
 };
 
-/** Throws on a value outside `CborValue`: a bug of the caller, never a peer's doing. */
+/** Throws on a value outside `CborValue`. That is a bug of the caller, which a peer cannot cause. */
 export const encodeCanonical = (value: CborValue): Uint8Array => {
   assertEncodable(value);
   return new Uint8Array(encode(value)); // a copy: cborg gives a view of a pool
 };
 
-/** Text is decoded anew, since cborg drops a byte order mark and patches what is not UTF-8. */
+/** Strings are decoded again, because cborg drops a byte order mark and replaces invalid UTF-8. */
 const checkToken = (token: Token): void => {
   if (!ALLOWED.has(token.type)) throw new Refused('malformed');
   if (token.type !== Type.string || token.byteValue === undefined) return;

@@ -13,7 +13,7 @@ export type ChainContext = Pick<
 
 export const encodeContext = (context: ChainContext): Uint8Array => utf8(canonicalJson(context));
 
-/** For the bytes of our own executor: throws on anything else. */
+/** Decodes trusted bytes from our own executor. Throws if they are not UTF-8 JSON. */
 export const decodeContext = (bytes: Uint8Array): ChainContext => {
   const text = fromUtf8(bytes);
   if (text === undefined) throw new Error('a chain context that is not UTF-8');

@@ -3,64 +3,64 @@
  * payload, and a flow those of all its packets, plus those that only a sequence of packets shows.
  */
 export const CLUE = {
-  /** A web request that brings something (POST). */
+  /** An HTTP request uploads data (POST). */
   sends: 0x0001,
-  /** ... for a path that nobody would think up, such as /x4tk7t4jo6. */
+  /** An HTTP request has a random-looking path, such as /x4tk7t4jo6. */
   madeUp: 0x0002,
-  /** ... to a server that is called by its number. */
+  /** An HTTP request names its server by IP address. */
   numbered: 0x0004,
-  /** ... for something that is no program by its name: a folder, a page, a picture. */
+  /** The path of an HTTP request does not look like an executable: it names a folder, a page or an image. */
   harmless: 0x0008,
-  /** A program begins, for Windows or Linux. */
+  /** The payload is the start of a Windows or Linux executable. */
   program: 0x0010,
-  /** A client introduces itself: of TLS, or of mail, messages and telephones at whatever port. */
+  /** A client sends the greeting of TLS or of another known protocol (such as mail, messaging or telephony), on any port. */
   hello: 0x0020,
-  /** A TLS server goes on with a conversation of earlier: it shows no certificate. */
+  /** A TLS server resumes an earlier session, so it sends no certificate. */
   resumed: 0x0040,
-  /** Somebody asks for the services or tasks of another machine, to add his own (MS-SCMR, MS-TSCH). */
+  /** A client asks for the RPC interface that can add services or scheduled tasks to another machine (MS-SCMR, MS-TSCH). */
   services: 0x0080,
-  /** ... for its management (MS-WMI). */
+  /** A client asks for the management interface of another machine (MS-WMI). */
   management: 0x0100,
-  /** ... has it run a method, or leaves something there. */
+  /** A WMI call executes a method (`runs`) or stores an object (`leaves`). */
   runs: 0x0200,
   leaves: 0x0400,
   /** Any web request. */
   asks: 0x0800,
-  /** Of a flow: what had a harmless name was a program. */
+  /** Flows only: a download with a harmless name was an executable. */
   disguised: 0x1000,
-  /** Of a flow: the server showed one certificate, which nobody else vouches for. */
+  /** Flows only: the server sent a single certificate without a chain. */
   lone: 0x2000,
-  /** Of a flow: it brought something to several made-up addresses of one server. */
+  /** Flows only: the client uploaded data to several random-looking paths of one server. */
   changing: 0x4000,
   /** A web request names a program or a script. */
   fetches: 0x8000,
-  /** Somebody speaks as clients of a chat do (IRC), which is how whole herds of bots are led. */
+  /** A client speaks IRC, which is used to control botnets. */
   chats: 0x1_0000,
-  /** A call that adds a service (MS-SCMR), and one that adds a task (MS-TSCH), if it is for the one or the other. */
+  /** An RPC call has the operation number that adds a service (MS-SCMR) or a task (MS-TSCH), if that interface is bound. */
   addsService: 0x2_0000,
   addsTask: 0x4_0000,
-  /** Somebody is bound to the services of another machine, or to its tasks. */
+  /** A client binds to the service manager or the task scheduler of another machine. */
   bindsServices: 0x8_0000,
   bindsTasks: 0x10_0000,
-  /** Of a flow: the initiator was sent a lot before it had said a word, and answered. */
+  /** Flows only: the initiator received a lot of data before it had sent any, and then answered. */
   pushed: 0x20_0000,
-  /** Of a flow: so many methods were run as only programs run them. */
+  /** Flows only: so many methods were executed that the caller must be a program. */
   often: 0x40_0000,
-  /** A web request that brings something to a page which a program makes (.php), and any that brings nothing. */
+  /** An HTTP request uploads data to a dynamic page such as .php (`reports`), or uploads nothing (`looks`). */
   reports: 0x80_0000,
   looks: 0x100_0000,
-  /** The initiator begins in no protocol that is known here: neither web nor TLS, SSH or a remote desktop. */
+  /** The initiator's first payload is in no known protocol: not HTTP, TLS, SSH or remote desktop. */
   unheard: 0x200_0000,
-  /** A TLS client does not say whom it wants to talk with. */
+  /** A TLS client sends no server name (SNI). */
   nameless: 0x400_0000,
-  /** A line of text orders a program about: a sign, a word, and whom or how much. */
+  /** A line of text looks like a bot command: a prefix character, a keyword, and a target or amount. */
   commands: 0x800_0000,
-  /** A message in plain text tells the names of a machine, its user and its system. */
+  /** A plaintext message reports the names of a machine, its user and its operating system. */
   tells: 0x1000_0000,
-  /** A web request for a short folder, with a long question behind it. */
+  /** An HTTP request has a short folder as its path, followed by a long query string. */
   opaque: 0x2000_0000,
-  /** Somebody logs in to the remote management of Windows (WinRM) by name and password, and not by his domain. */
+  /** A client logs in to Windows Remote Management (WinRM) with a name and password instead of domain authentication. */
   remoteShell: 0x4000_0000,
-  /** ... opens a share that only administrators have (C$, ADMIN$). */
+  /** A client opens an administrative share (C$, ADMIN$). */
   adminShare: 0x8000_0000,
 } as const;

@@ -1,10 +1,10 @@
 /**
- * The proof that a value of the state, a policy above all, was agreed on: two certified blocks of consecutive views
- * (the anchor and its successor) and a Merkle proof under the anchor's state root. Whoever holds the genesis file
- * can check it offline; who carried it does not matter.
+ * Proves that a state value, usually a policy, was committed. A proof has two certified blocks of consecutive views (the anchor and
+ * its successor) and a Merkle proof under the anchor's state root. It can be verified offline with the genesis file, so its sender
+ * need not be trusted.
  *
- * It says that the value stood in the state at the anchor's height. Whether it is too old to obey (anchor height,
- * expiry) is for the reader to remember and judge.
+ * It shows only that the value was in the state at the anchor's height. The reader must decide from that height and the expiry
+ * whether the value is too old to apply.
  */
 import { concat, concatLent, equal, utf8Lent } from './bytes.ts';
 import { type CborValue, encodeCanonical } from './cbor.ts';
@@ -45,7 +45,7 @@ export type CommitProof = {
   readonly merkle: MerkleProof;
 };
 
-/** What a PolicyUpdateEvent says of itself, to be held against the proof. */
+/** The fields of a PolicyUpdateEvent that are checked against the proof. */
 export type PolicyClaim = {
   readonly policyId: string;
   /** add, update and enable need an active policy; remove and disable its tombstone. */
@@ -85,7 +85,7 @@ export const decodeCommitProof = (
 ): Result<CommitProof, 'too-large' | 'malformed'> =>
   decodeShape(bytes, { bytesMax: COMMIT_PROOF_BYTES_MAX }, commitProofShape);
 
-/** [key, value or null, Merkle proof]: what stands behind the anchor. */
+/** The part of a proof that follows the anchor: [key, value or null, Merkle proof]. */
 const standingShape: Parse<Omit<CommitProof, 'anchor'>> = mapped(
   tuple<[string, Uint8Array | null, MerkleProof]>(
     text(512),
@@ -102,7 +102,7 @@ const ARRAY_OF_THREE = 0x83;
 export const anchorHead = (anchor: AnchorProof): Uint8Array =>
   concat(Uint8Array.of(ARRAY_OF_FOUR), encodeAnchor(anchor));
 
-/** Of bytes that begin with the `head` of this anchor, the same as `decodeCommitProof`. */
+/** Like `decodeCommitProof`, for bytes that are known to begin with the `head` of this anchor. */
 export const decodeBehind = (
   bytes: Uint8Array,
   head: Uint8Array,
@@ -115,17 +115,17 @@ export const decodeBehind = (
   return decoded.ok ? ok({ anchor, ...decoded.value }) : decoded;
 };
 
-/** What the checks look at. Without a claim the checks about policies hold. */
+/** The input of the checks. Without a claim, the policy checks pass. */
 export type ProofSubject = {
   readonly proof: CommitProof;
   readonly trust: Trust;
   readonly claim?: PolicyClaim;
-  /** null where there is no claim about a policy or no value: other checks speak of that. */
+  /** Returns null if there is no claim or no value. Other checks handle those cases. */
   readonly policy: () => PolicyState | null;
 };
 
 export type ProofCheck = {
-  /** Of the two blocks, whatever is proven under them; or of what is proven. */
+  /** Whether the check depends only on the two blocks, or on the proven value. */
   readonly of: 'anchor' | 'value';
   readonly name:
     | 'chain'
@@ -148,7 +148,7 @@ export type ProofFault = 'malformed' | 'too-large' | ProofCheck['name'];
 const policyOf = (proof: CommitProof, claim?: PolicyClaim): PolicyState | null =>
   proof.value === null || claim === undefined ? null : decodeState(policyKey(''), proof.value);
 
-/** The value is read once, and only when a check asks for it: then the Merkle proof has vouched for it. */
+/** The value is decoded once, when a check first needs it. By then the Merkle proof has been verified. */
 const subjectOf = (proof: CommitProof, trust: Trust, claim?: PolicyClaim): ProofSubject => {
   let policy: PolicyState | null | undefined;
   return {
@@ -170,7 +170,7 @@ const sameStatus = (policy: PolicyState, claim: PolicyClaim | undefined): boolea
   return policy.status === (ends ? 'removed' : 'active');
 };
 
-/** In this order; the first that fails is the answer. Each is needed: test/mutants/proof.test.ts. */
+/** The checks run in this order, and the first failure is reported. test/mutants/proof.test.ts shows that each is needed. */
 export const PROOF_CHECKS: readonly ProofCheck[] = [
   {
     of: 'anchor',
@@ -257,17 +257,17 @@ export const PROOF_CHECKS: readonly ProofCheck[] = [
   },
 ];
 
-/** What a valid proof gives: the block under whose root the value stands. */
+/** A verified proof, with the height and time of the block whose state contains the value. */
 export type Proven = {
   readonly proof: CommitProof;
   /** Height of the anchor: of two proofs of one policy the higher one is the newer. */
   readonly height: number;
   readonly timeMs: number;
-  /** What was claimed, as the state has it; null without a claim. */
+  /** The claimed policy as stored in the state; null without a claim. */
   readonly policy: PolicyState | null;
 };
 
-/** The first check that fails, in order, is the answer. */
+/** Runs the checks in order and reports the first failure. */
 export const checkProof = (
   proof: CommitProof,
   checks: readonly ProofCheck[],
@@ -280,7 +280,7 @@ export const checkProof = (
   return ok({ proof, height, timeMs, policy: subject.policy() });
 };
 
-/** A mutant is a verifier with a check left out. Never throws on received bytes. */
+/** The verifier never throws on received bytes. Mutation tests pass `checks` with one check left out. */
 export const commitProofVerifier =
   (checks: readonly ProofCheck[] = PROOF_CHECKS) =>
   (bytes: Uint8Array, trust: Trust, claim?: PolicyClaim): Result<Proven, ProofFault> => {

@@ -5,27 +5,27 @@
 import { FLOW } from './flow-batch.ts';
 
 export const CONTEXT = {
-  /** The initiator has a browser: somebody sits there, whose programs have names for their servers. */
+  /** The initiator runs a browser, so it is a workstation, whose programs reach their servers by name. */
   person: 0x01,
-  /** The newest name that has led there belongs to a maker whose programs call home by the clock. */
+  /** The latest name that resolved to the responder belongs to a vendor whose software calls home periodically. */
   maker: 0x02,
-  /** ... or costs next to nothing, or was drawn by lot. */
+  /** That name is very cheap to register, or looks randomly generated. */
   cheap: 0x04,
-  /** ... or was found right after several others that do not exist. */
+  /** That name was resolved right after several names that do not exist. */
   searched: 0x08,
-  /** The responder is a sinkhole: those who hunt malware stand there in place of its master. */
+  /** The responder is a sinkhole, which malware researchers run in place of a command-and-control server. */
   sinkhole: 0x10,
   /** Several machines are behind the address of the initiator. */
   shared: 0x20,
-  /** ... and it is a proxy or a balancer of the own network, which passes on their requests. */
+  /** The initiator is a proxy or load balancer of the local network, which forwards the requests of those machines. */
   proxy: 0x40,
-  /** It comes from a log, which tells a connection when it is over: what else is open between its ends is not known. */
+  /** The flow comes from a log, which records only finished connections. Open ones between the same hosts are unknown. */
   logged: 0x80,
-  /** Its exporter tells no flags of TCP: those of its vector follow from the sizes of its packets. */
+  /** The exporter reports no TCP flags, so the flags in the vector are inferred from packet sizes. */
   presumedFlags: 0x100,
-  /** Its exporter has told it minutes after its end, and has not told yet what is still open between its ends. */
+  /** The exporter reported the flow minutes after its end, and has not yet reported open connections between its hosts. */
   toldLate: 0x200,
-  /** The initiator sent each request at once, and got a response late or never: it waited for the responder, and not the other way round. */
+  /** The initiator sent each request at once and got a response late or never, so the responder caused the delay. */
   waited: 0x400,
   /** The initiator sent each request at once, and one of them after the connection had been idle, as connection pools do. */
   reused: 0x800,
@@ -36,7 +36,7 @@ export const CONTEXT = {
 export const hasPresumedFlags = (flows: DataView, row: number): boolean =>
   (FLOW.get.context(flows, row) & CONTEXT.presumedFlags) !== 0;
 
-/** Whoever tells of it says nothing of connections that are open. */
+/** Whether the log or exporter of this flow leaves out connections that are still open. */
 export const hidesOpenConnections = (flows: DataView, row: number): boolean =>
   (FLOW.get.context(flows, row) & (CONTEXT.logged | CONTEXT.toldLate)) !== 0;
 

@@ -5,14 +5,14 @@
 export type Crypto = {
   /** 32 bytes. */
   sha256(bytes: Uint8Array): Uint8Array;
-  /** Ed25519 (RFC 8032). A key or signature of a wrong length is false, never a throw. */
+  /** Verifies Ed25519 (RFC 8032). Returns false instead of throwing if the key or signature has the wrong length. */
   verify(publicKey32: Uint8Array, message: Uint8Array, signature64: Uint8Array): boolean;
 };
 
-/** Ed25519 over the whole message; 64 bytes. The key stays inside. */
+/** Returns the 64-byte Ed25519 signature of the whole message, without exposing the private key. */
 export type Sign = (message: Uint8Array) => Uint8Array;
 
-/** Something that claims to be signed: what a batch of verifications consists of. */
+/** A signature to verify, as one item of a batch. */
 export type SignatureClaim = {
   /** 32 bytes, raw. */
   readonly publicKey: Uint8Array;
@@ -21,8 +21,8 @@ export type SignatureClaim = {
   readonly signature: Uint8Array;
 };
 
-/** For a replay, which has no private key: 64 zero bytes, a signature of nothing. */
+/** Returns 64 zero bytes instead of a signature. A replay uses it, because it has no private key. */
 export const signNothing: Sign = () => new Uint8Array(64);
 
-/** The public half (32 bytes, raw) and the means to sign. */
+/** The raw 32-byte public key and the signing function. */
 export type KeyPair = { readonly publicKey: Uint8Array; readonly sign: Sign };

@@ -3,70 +3,70 @@
  * with one external server. A packet has the bits of its own payload, and a flow those of all its packets and of how it began.
  */
 export const DOUBT = {
-  /** A web request does not say which program asks. */
+  /** An HTTP request has no User-Agent. */
   agentless: 0x0001,
-  /** ... or says that it is a browser, and has none of the languages that browsers ask for. */
+  /** An HTTP request claims to come from a browser, but does not ask for languages as browsers do. */
   pretends: 0x0002,
-  /** What it brings is neither text nor of a type that says what it is. */
+  /** The uploaded data is opaque: it is not text, and no content type explains it. */
   sealed: 0x0004,
-  /** A web answer is not of the type that it names, or nothing but letters that stand for bytes (base 64). */
+  /** An HTTP response does not match its content type, or consists only of Base64. */
   masked: 0x0008,
-  /** A TLS server shows a certificate that vouches for itself. */
+  /** A TLS server sends a self-signed certificate. */
   selfMade: 0x0010,
-  /** Somebody logs in to hand over a mail in the clear, or stores a file (FTP). */
+  /** A client logs in to submit mail in plaintext, or uploads a file by FTP. */
   delivers: 0x0020,
-  /** What is handed over has a name such as passwords, keystrokes or screenshots. */
+  /** The name of the mail or file suggests passwords, keystrokes or screenshots. */
   loot: 0x0040,
-  /** Of a flow: the initiator asks for names, and none has led to this address. */
+  /** Flows only: the initiator uses DNS, but none of its queries resolved to this address. */
   unnamed: 0x0080,
-  /** ... or one did that anybody gets at once (dynamic DNS). */
+  /** The server's name is one that anybody can get at once (dynamic DNS). */
   anybodys: 0x0100,
-  /** ... or one of a place where anybody may leave files. */
+  /** The server's name belongs to a public file-hosting service. */
   dropPlace: 0x0200,
-  /** Of a flow: the initiator has asked what its own address is, within a quarter of an hour. */
+  /** Flows only: the initiator has looked up its own public address within the last 15 minutes. */
   knowsItself: 0x0400,
-  /** A datagram begins in no protocol that is known here. */
+  /** A datagram is in no known protocol. */
   unheard: 0x0800,
-  /** A web request brings an archive, or an answer does. */
+  /** An HTTP request or response carries an archive. */
   archive: 0x1000,
-  /** A web request comes from a tool that people type or write programs with. */
+  /** An HTTP request comes from a command-line tool or a scripting library. */
   scripted: 0x2000,
-  /** A TLS client offers no protocol of the web, as browsers do. */
+  /** A TLS client offers no HTTP version (ALPN), whereas browsers do. */
   blunt: 0x4000,
-  /** A datagram or a first word belongs to a net in which files are shared. */
+  /** A datagram or the start of a stream belongs to a file-sharing protocol. */
   shares: 0x8000,
   /**
-   * No doubt, but its opposite: a program that names itself, and is no browser, says in clear words what it wants; a server of files
-   * asks who wants them; somebody shows his key to the screen of another machine (X11); or an appliance reports to its service.
+   * A sign of benign traffic: a program other than a browser identifies itself and makes a readable request, a file server asks for
+   * a login, a client authenticates to a remote display (X11), or an appliance reports to its service.
    */
   stated: 0x1_0000,
-  /** Somebody logs in to a shell (SSH). */
+  /** A client logs in by SSH. */
   shell: 0x2_0000,
-  /** What a web request brings is sealed, and meant for a picture or a folder. */
+  /** An HTTP request uploads opaque data to the path of an image or a folder. */
   misplaced: 0x4_0000,
-  /** Somebody is bound to the interface by which domain controllers copy their directory, and calls a third operation (MS-DRSR). */
+  /** A client binds to the replication interface of domain controllers (MS-DRSR), or calls RPC operation 3, which gets changes. */
   bindsCopies: 0x8_0000,
   getsThird: 0x10_0000,
-  /** A TLS client is no browser: it offers keys as the libraries of tools and scripts do. */
+  /** A TLS ClientHello looks like that of a tool or scripting library, not of a browser. */
   tool: 0x20_0000,
-  /** A web request asks for a page with hundreds of letters that stand for bytes behind it. */
+  /** The URL of an HTTP request carries hundreds of characters of encoded data. */
   tellsByAsking: 0x40_0000,
-  /** A mail goes to whom it comes from. */
+  /** A mail has the same sender and recipient. */
   toItself: 0x80_0000,
-  /** A form tells by which number somebody knows the machine. */
+  /** A form or an IRC nickname contains a machine id. */
   numbersMachine: 0x100_0000,
-  /** Of a flow: a name has led there below which coins are mined. */
+  /** Flows only: the server's name belongs to a mining pool, or the payload is in a mining protocol. */
   mine: 0x200_0000,
-  /** What a TLS server shows has a name that comes with a program for remote control, or somebody speaks its language. */
+  /** A TLS certificate has the default name of a remote-control tool, or the payload is in the protocol of such a tool. */
   stockName: 0x400_0000,
-  /** Somebody greets a mail server by a name that has no domain, as servers do not (RFC 5321, 4.1.1.1). */
+  /** An SMTP client greets with a name without a domain, which mail servers do not do (RFC 5321, 4.1.1.1). */
   bareGreeting: 0x800_0000,
-  /** The capture has left out whom a TLS client wants to talk with, and which protocols it offers. */
+  /** The ClientHello was not captured in full, so its server name and offered protocols may be missing. */
   halfHello: 0x1000_0000,
   /** A web request puts a file on a server (PUT). */
   puts: 0x2000_0000,
-  /** ... or comes from a system that has a folder of the server as a drive (WebDAV). */
+  /** An HTTP request comes from a system that has mounted a folder of the server as a drive (WebDAV). */
   drive: 0x4000_0000,
-  /** What a false browser brings is coded, and said to be bytes of any kind, which no form has. */
+  /** A fake browser uploads opaque data as application/octet-stream, which no HTML form does. */
   anyBytes: 0x8000_0000,
 } as const;

@@ -1,14 +1,14 @@
 /**
- * The content of an EvidenceEvent: UTF-8 JSON, canonical as we write it. Besides what a stranger
- * needs to check the claim it repeats the envelope's evidence_type, refs and custody, because the
- * signature covers the envelope only through the hash of this blob.
+ * The content of an EvidenceEvent is UTF-8 JSON, which we write in canonical form. It holds what a third party needs to check the
+ * claim. It also repeats the envelope's evidence_type, refs and custody, because the signature covers them only through the hash of
+ * this blob.
  */
 import { hex } from './bytes.ts';
 import { parseIp } from './ip.ts';
 import { canonicalJsonBytes, isJsonObject, type JsonObject, parseJsonObject } from './json.ts';
 import type { CustodyEntry } from './wire/evidence.ts';
 
-/** As it stands in the blob: octets as lower-case hex. */
+/** A custody entry as stored in the blob, with bytes as lower-case hex. */
 export type CustodyRecord = {
   readonly ref_hash: string;
   readonly actor_id: string;
@@ -35,8 +35,8 @@ export const encodeEvidenceBlob = (heading: EvidenceHeading, facts: JsonObject):
   canonicalJsonBytes({ ...facts, ...evidenceHeading(heading) });
 
 /**
- * The address that did what the flow or the window (`subject`) shows; '' where it is about a target, which many may have
- * attacked, or another's blob does not say.
+ * Returns the source address of the blob's flow or window (`subject`). Returns '' if the subject is a target, which may have many
+ * attackers, or if the blob of another implementation names no source.
  */
 export const sourceIn = (blob: Uint8Array): string => {
   const parsed = parseJsonObject(blob);

@@ -11,15 +11,15 @@ export const EXCHANGE = {
   homePage: 0x002,
   /** A proxy has passed the request on. */
   passedOn: 0x004,
-  /** The answer is a page for people. */
+  /** The response is an HTML page. */
   page: 0x008,
-  /** The server does not have what it was asked for. */
+  /** The requested resource was not found. */
   missing: 0x010,
-  /** The server sends its client to a login instead. */
+  /** The server redirects the client to a login page. */
   sentToLogin: 0x020,
-  /** The answer to a form with a password lets nobody in. */
+  /** The response to a password form refuses the login. */
   refusedForm: 0x040,
-  /** Somebody has tried to log in, at another service than the web. */
+  /** A login attempt at a service other than HTTP. */
   login: 0x080,
   refusedLogin: 0x100,
 } as const;
@@ -35,7 +35,7 @@ export const intrusionCodeOf = (bits: number): number => bits >>> INTRUSION_SHIF
 export const isExchange = (flows: DataView, row: number): boolean =>
   FLOW.get.exchange(flows, row) !== 0;
 
-/** The rows without the hashes of passwords, from which a weak one could be guessed. They are copied only where they have any. */
+/** Returns the rows without password hashes, from which a weak password could be guessed. Copies only if there are any. */
 export const withoutLogins = (columns: Uint8Array, count: number): Uint8Array => {
   const given = recordsOf(columns);
   let row = 0;

@@ -5,24 +5,24 @@ import { formatIp, parseIp } from './ip.ts';
 type Reported = { readonly type: string; readonly srcIp: string; readonly dstIp: string };
 
 export type Allowance = {
-  /** What comes of it, in words. */
+  /** A description of the command's effect. */
   readonly purpose: string;
   readonly command: string;
 };
 
-/** Stands where nobody has said which topology the node runs. */
+/** The placeholder that is shown if the node's topology is unknown. */
 export const NO_TOPOLOGY = '<topology>';
 
-/** A detector may have written anything; an address in its own form needs no quotes. */
+/** A detector may have written any text. Only an address in canonical form is returned, which needs no shell quoting. */
 const hostIn = (text: string): string | undefined => {
   const address = parseIp(text);
   return address === undefined || isGroup(address) ? undefined : formatIp(address);
 };
 
 /**
- * An allowance lifts policies that name its address (policy-derivation.ts): of command and control that is the server. The source of
- * a flood passes the limit on its target, too, so the target itself is allowed only where its sources are many.
- * `site`: the topology and its settings, as words of a shell. Undefined where no address is known.
+ * An allowance lifts the policies that name its address (policy-derivation.ts). For command and control, that is the server. An
+ * allowed source also bypasses the rate limit on a flood's target, so the target is allowed only if there are many sources. `site`
+ * is the topology and its settings as shell arguments. Returns undefined if no address is known.
  */
 export const allowanceFor = (
   { type, srcIp, dstIp }: Reported,

@@ -99,7 +99,7 @@ export const F: { readonly [N in FeatureName]: number } = Object.fromEntries(
 export const vectorAt = (vectors: Float32Array, row: number): Float32Array =>
   vectors.subarray(row * FEATURE_COUNT, (row + 1) * FEATURE_COUNT);
 
-/** Infinity and NaN less themselves are NaN. A loop over places takes a third of the time of one over values. */
+/** `x - x` is NaN for Infinity and NaN. An indexed loop takes a third of the time of for...of. */
 export const areFinite = (values: Float32Array): boolean => {
   for (let at = 0; at < values.length; at += 1) if (values[at]! - values[at]! !== 0) return false;
   return true;

@@ -34,45 +34,42 @@ export {
   windowSide,
 } from './window.ts';
 
-/** Most packets or flows in one batch. */
+/** Maximum number of packets or flows in one batch. */
 export const BATCH_MAX = 1_000;
-/** Most windows in one batch: what fits the 512 KiB of a shared field. */
+/** Maximum number of windows in one batch, which must fit into the 512 KiB of a shared field. */
 export const WINDOWS_MAX = 1_720;
 
 /** One packet, telemetry -> features. */
 export const PACKET = layoutOf({
   /** Capture time, whole microseconds since 1970. */
   timeUs: 'f64',
-  /**
-   * 1-based number of the packet in its file, as a reader of captures counts; synthetic: in the
-   * run.
-   */
+  /** 1-based number of the packet in its file, as capture viewers count. Synthetic packets are numbered within their run. */
   number: 'f64',
   source: 'address',
   destination: 'address',
-  /** Place of the file in the sorted list of the source. */
+  /** Index of the file in the source's sorted list of files. */
   fileIndex: 'u32',
   /** Length of the IP datagram from its own header (not the captured length, no Ethernet padding). */
   ipBytes: 'u32',
   /** IP length - IP headers - L4 header. Of a non-first fragment: all that follows the IP headers. */
   payloadBytes: 'u32',
   /**
-   * Of a DHCP request, its client's hardware address, hashed: whoever asks for an address has none yet. Of a web request, the
-   * name and password in it, hashed; of a web answer, 1 where it would refuse them. 0 = none.
+   * For a DHCP request, a hash of the client's hardware address, because it has no IP address yet. For an HTTP request, a hash of
+   * its user name and password. For an HTTP response, 1 if it would mean a refused login. 0 = none.
    */
   clientHash: 'u32',
   /**
-   * TCP sequence and acknowledgement numbers. Of a DNS answer over UDP, the networks of the first two addresses in it
-   * (`networkAt`). Of RTP and WireGuard, the first is its number in its stream (`streamNumberAt`). 0 = none.
+   * TCP sequence and acknowledgement numbers. For a DNS response over UDP, they hold the networks of its first two addresses
+   * (`networkAt`). For RTP and WireGuard, the first holds the packet's sequence number (`streamNumberAt`). 0 = none.
    */
   tcpSequence: 'u32',
   tcpAcknowledgement: 'u32',
-  /** Of a DNS message: the registered domain that it is about (DOMAIN_LETTERS). Of a web request: a hash of its path. */
+  /** For DNS, the registered domain of the query (DOMAIN_LETTERS). For an HTTP request, a hash of its path. */
   domainHead: 'u32',
   domainTail: 'u32',
   /**
-   * A hash of the name below that domain; of a ping one of its end; of a web request one of its first line, or of what it has up to
-   * the sign of an intrusion; of a web answer that sends the browser elsewhere, one of the line that would bring a form to there.
+   * For DNS, a hash of the subdomain. For a ping, a hash of the end of its payload. For an HTTP request, a hash of its first line,
+   * or of its text up to an intrusion sign. For a redirect, a hash of the request line that would post a form to its target.
    */
   nameHash: 'u32',
   /** Bits of CLUE and DOUBT (clues.ts, doubts.ts). */
@@ -90,7 +87,7 @@ export const PACKET = layoutOf({
    * engine reads it.
    */
   labelIndex: 'u16',
-  /** Bits of QUESTION; without `asked` they are about the server of the conversation. 0 = nothing is known, or it was cut off. */
+  /** Bits of QUESTION. Without `asked`, they describe the server of the conversation. 0 = unknown or truncated. */
   question: 'u16',
   /** IANA: 6 TCP, 17 UDP, 1 ICMP, 58 ICMPv6 ... */
   protocol: 'u8',
@@ -106,19 +103,19 @@ export const PACKET = layoutOf({
   speech: 'u8',
   /** Length of the name below the registered domain. */
   nameBytes: 'u8',
-  /** What it shows of somebody who breaks in (intrusions.ts); 0 = nothing. */
+  /** The kind of intrusion sign in the packet (intrusions.ts); 0 = none. */
   intrusion: 'u8',
   /** 1 where a web request begins here and is not seen to end. */
   unfinished: 'u8',
 });
 
 /**
- * The first twelve letters of a domain are two numbers of six digits to the base of 39, the most significant first: a digit
- * is the place of its letter here, from 1; 0 ends the text.
+ * The first twelve characters of a domain are stored as two six-digit numbers in base 39, most significant digit first. A digit is
+ * the 1-based index of its character in this string, and 0 ends the text.
  */
 export const DOMAIN_LETTERS = 'abcdefghijklmnopqrstuvwxyz0123456789-.';
 
-/** What the payload of a TCP segment begins with; `unseen` also where it has none, or the capture left it out. */
+/** Classifies the start of a TCP payload. It is `unseen` if there is no payload or the capture left it out. */
 export const SPEECH = {
   unseen: 0,
   other: 1,
@@ -127,23 +124,23 @@ export const SPEECH = {
   ssh: 3,
   webRequest: 4,
   webAnswer: 5,
-  /** TLS, or something packed like it. */
+  /** TLS, or a protocol with similar framing. */
   secret: 6,
-  /** A web server does not have what it was asked for. */
+  /** A web server reports that the resource was not found. */
   webError: 7,
   /** A remote desktop: RDP or VNC. */
   desktop: 8,
-  /** A directory (LDAP) lets somebody in. */
+  /** An LDAP server accepts a login. */
   welcome: 9,
-  /** A server says in words that a login has failed, in no protocol that is known by its refusals. */
+  /** A server reports a failed login in plain text, in a protocol whose refusal codes are not known. */
   denial: 10,
-  /** Machines hand each other parts of an update (Delivery Optimization of Windows). */
+  /** Peers exchange parts of an update (Windows Delivery Optimization). */
   updates: 11,
-  /** A server turns down a command, in words that speak of no login: a refusal only where that brought a password. */
+  /** A server rejects a command without mentioning a login. This is a refused login only if the command carried a password. */
   error: 12,
 } as const;
 
-/** In place of the number of a datagram in its stream: it is video that has no such numbers. */
+/** Replaces the sequence number of a datagram in a video stream that has no sequence numbers. */
 export const UNNUMBERED_STREAM = 1;
 
 export const TCP_FLAG = {
@@ -163,15 +160,15 @@ export const PACKET_MARK = {
   fragment: 0x02,
   /** A later part: ports, flags and headers are unknown. */
   laterFragment: 0x04,
-  /** Capture or datagram ends inside the L4 header: what that hides is 0. On a later fragment: it continues such a header. */
+  /** The capture or datagram ends inside the L4 header, so the missing fields are 0. A later fragment continues such a header. */
   headerCut: 0x08,
-  /** It asks a web server for its home page, whatever it says besides. */
+  /** An HTTP request for the home page, whatever else it contains. */
   homePage: 0x10,
-  /** A web server answers with a page for people. */
+  /** An HTTP response with an HTML page. */
   page: 0x20,
-  /** A web request is for hundreds of parts, full of nonsense, or sent header by header; or a later fragment fits no honest datagram. */
+  /** An HTTP request asks for dozens of ranges, is full of junk or is sent header by header; or a later fragment is invalid. */
   parts: 0x40,
-  /** A proxy passes on what somebody else has asked a web server. */
+  /** An HTTP request that a proxy has forwarded. */
   passedOn: 0x80,
 } as const;
 
@@ -212,9 +209,9 @@ export const FLOW = layoutOf({
   forwardPackets: 'u32',
   fileIndex: 'u32',
   /**
-   * DNS: the domain below which most was asked, the newest name, and the length of all that were not asked right before. Where
-   * `questions` is 0, the first is a hash of the path that was asked of a web server last. Of pings, `nameBytes` is the payload of
-   * those that did not say the same as the one before.
+   * For DNS: the most queried domain, a hash of the latest name, and the total length of the names that were not immediate repeats.
+   * If `questions` is 0, `domainHead` is a hash of the last HTTP path. For pings, `nameBytes` counts the payload of those that
+   * differed from the previous ping.
    */
   domainHead: 'u32',
   domainTail: 'u32',
@@ -226,7 +223,7 @@ export const FLOW = layoutOf({
   /** Bits of CLUE and DOUBT (clues.ts, doubts.ts). */
   clues: 'u32',
   doubts: 'u32',
-  /** Pauses that the responder ended, by saying something. */
+  /** The number of idle periods that the responder ended by sending data. */
   wakes: 'u32',
   sourcePort: 'u16',
   destinationPort: 'u16',
@@ -256,15 +253,15 @@ export const FLOW_MARK = {
   fragments: 0x02,
   /** A row without addresses: source and destination are ::. */
   addressUnknown: 0x04,
-  /** A row without a timestamp: firstUs is made up from the row number, or is when an exporter told of it. */
+  /** A row without a timestamp: firstUs is derived from the row number, or is the time of the exporter's report. */
   timeUnknown: 0x08,
-  /** From an exporter (NetFlow, IPFIX), which measures less: what it cannot say is NaN in the vector. */
+  /** The flow comes from an exporter (NetFlow, IPFIX). Features that it does not measure are NaN in the vector. */
   exported: 0x10,
-  /** One direction was told; of the other one nothing is known, not even whether there was one. */
+  /** Only one direction was reported. It is unknown whether there was any traffic in the other. */
   oneWay: 0x20,
-  /** One question (DNS), web request or login that a log tells: the flow in which it stood may have a row of its own. */
+  /** A single DNS query, HTTP request or login from a log. The flow that contained it may have its own row. */
   excerpt: 0x40,
-  /** Of a sample of the packets. Its handshake is `syn` where all of them asked for a connection, and else `none`. */
+  /** The flow was built from sampled packets. Its handshake is `syn` if all of them were SYNs, and otherwise `none`. */
   sampled: 0x80,
 } as const;
 

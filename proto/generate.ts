@@ -25,7 +25,7 @@ const run = (options: readonly string[]): Promise<void> =>
 
 export type Generated = { readonly js: string; readonly dts: string };
 
-/** The types come from the comments, which the module itself does not need: hence two runs. */
+/** The generator runs twice, because the types are derived from comments that the module itself does not need. */
 export const generate = async (): Promise<Generated> => {
   const folder = mkdtempSync(join(tmpdir(), 'cybermesh-proto-'));
   try {

@@ -12,7 +12,7 @@ import { err, ok, type Result } from './result.ts';
 import { textOf, UNREADABLE } from './text.ts';
 
 export const GENESIS_BYTES_MAX = 1024 * 1024;
-/** The version of the state machine; another one is another chain until governance changes it. */
+/** A different version of the state machine means a different chain, unless governance changes the version. */
 export const STATE_MACHINE_VERSION = 1;
 
 const name = z
@@ -135,7 +135,7 @@ export const defaultParameters: GenesisParameters = {
   misbehaviourCost: 50,
 };
 
-/** Addresses that no network may lose: this host, link-local, multicast, broadcast, unspecified. */
+/** Addresses that must never be blocked: loopback, link-local, multicast, broadcast and unspecified. */
 export const defaultNeverBlock: readonly string[] = [
   '0.0.0.0/8',
   '127.0.0.0/8',
@@ -151,7 +151,7 @@ export const defaultNeverBlock: readonly string[] = [
 const repeated = (values: readonly string[]): string | undefined =>
   values.find((value, index) => values.indexOf(value) !== index);
 
-/** What the shape of single fields cannot say; undefined where all is well. */
+/** Checks the constraints that span several fields. Returns undefined if all hold. */
 const contradiction = (genesis: Genesis): string | undefined => {
   const { validators, producers, parameters } = genesis;
   const sameValidator = repeated(validators.map((one) => one.name));
@@ -166,7 +166,7 @@ const contradiction = (genesis: Genesis): string | undefined => {
   return undefined;
 };
 
-/** Checks data as the file holds it. The error names the field. */
+/** Validates the parsed JSON of a genesis file. The error names the field. */
 export const checkGenesis = (data: unknown): Result<Genesis, string> => {
   const parsed = genesisSchema.safeParse(data);
   if (!parsed.success) {
@@ -177,7 +177,7 @@ export const checkGenesis = (data: unknown): Result<Genesis, string> => {
   return problem === undefined ? ok(parsed.data) : err(problem);
 };
 
-/** The bytes of a file, in any encoding that `textOf` knows. */
+/** Parses a genesis file in any encoding that `textOf` supports. */
 export const parseGenesis = (bytes: Uint8Array): Result<Genesis, string> => {
   if (bytes.length > GENESIS_BYTES_MAX) return err(`more than ${GENESIS_BYTES_MAX} bytes`);
   const text = textOf(bytes);

@@ -1,4 +1,4 @@
-/** Addresses that stand for many hosts. */
+/** Recognises multicast and broadcast addresses. */
 import { type Address, isV4 } from './ip.ts';
 
 /** 224.0.0.0/3, which ends with the broadcast address, and ff00::/8. */

@@ -3,27 +3,27 @@
  * kind has three bits and its count saturates at seven.
  */
 
-/** In the order of their bits; a packet names its kind by the place here, from 1. */
+/** The kinds in the order of their bits. A packet stores its kind as a 1-based index into this list. */
 export const INTRUSIONS = [
-  /** Web requests that would have the server fetch code by a lookup (JNDI). */
+  /** HTTP requests that try to make the server load code through a JNDI lookup. */
   'lookups',
-  /** ... run a command of its system. */
+  /** HTTP requests with command injection. */
   'commands',
-  /** ... hand out files that are not the site's. */
+  /** HTTP requests with path traversal. */
   'traversals',
-  /** ... ask its database something else. */
+  /** HTTP requests with SQL injection. */
   'queries',
-  /** ... send a script to other visitors. */
+  /** HTTP requests with cross-site scripting. */
   'scripts',
-  /** ... run a program that came with the request. */
+  /** HTTP requests that carry code for the server to execute. */
   'programs',
-  /** Requests that look like one of these, and may be a search for the words, or a forum post. */
+  /** Requests that resemble one of these attacks, but may be a search or a forum post. */
   'oddities',
-  /** Connections of a server to strangers, right after such a request. */
+  /** Connections from a server to unknown hosts right after such a request. */
   'callouts',
-  /** Answers of a directory (LDAP) that tell its client where to load a program from. */
+  /** LDAP responses that tell the client where to load code from. */
   'loads',
-  /** Connections in which a host offers a command line to the one that it has called. */
+  /** Reverse shells: connections in which the initiator offers a command line to the responder. */
   'shells',
 ] as const;
 
@@ -32,10 +32,10 @@ export type Intrusion = (typeof INTRUSIONS)[number];
 const BITS = 3;
 const COUNT_MAX = 2 ** BITS - 1;
 
-/** How a packet names its kind; 0 is none. */
+/** Returns the code that a packet stores for this kind. Code 0 means no intrusion. */
 export const intrusionCode = (kind: Intrusion): number => INTRUSIONS.indexOf(kind) + 1;
 
-/** `counts` with one more of the kind that `code` names. */
+/** Returns `counts` with the counter for `code` incremented, unless it is saturated. */
 export const withIntrusion = (counts: number, code: number): number => {
   const shift = (code - 1) * BITS;
   return ((counts >>> shift) & COUNT_MAX) === COUNT_MAX ? counts : counts + 2 ** shift;

@@ -1,7 +1,6 @@
 /**
- * Addresses and networks, IPv4 and IPv6 in one space of 128 bits: an IPv4 address stands where RFC
- * 4291 (2.5.5.2) maps it, ::ffff:a.b.c.d, so that the two spellings of one address are one
- * address, and a guardrail cannot be walked around by the other spelling.
+ * IPv4 and IPv6 addresses and networks share one 128-bit space. IPv4 addresses are mapped to ::ffff:a.b.c.d (RFC 4291, 2.5.5.2), so
+ * both spellings give the same address and neither can bypass a guardrail.
  */
 
 export const ADDRESS_BYTES = 16;
@@ -12,13 +11,13 @@ const ADDRESS_BITS = 128;
 export type Address = Uint8Array;
 
 export type Cidr = {
-  /** Bits behind the prefix are 0. */
+  /** The host bits are 0. */
   readonly address: Address;
   /** 0..128 in the common space: an IPv4 /24 is 120. */
   readonly bits: number;
 };
 
-/** As an operator reads it: family, and the prefix within that family. */
+/** The address family and the prefix length within that family, as operators write them. */
 export type CidrFamily = { readonly family: 4 | 6; readonly prefix: number };
 
 /** Dotted quad without leading zeros (which some read as octal), or RFC 4291 text without a zone.
@@ -29,7 +28,7 @@ export const parseIp = (text: string): Address | undefined => {
   return parseV6(text);
 };
 
-/** `address/prefix`; bits behind the prefix are cleared. A bare address is not a network. */
+/** Parses `address/prefix` and clears the host bits. An address without a prefix is rejected. */
 export const parseCidr = (text: string): Cidr | undefined => {
   const slash = text.indexOf('/');
   if (slash < 0) return undefined;
@@ -58,17 +57,17 @@ export const isV4 = (address: Address): boolean => {
   return address[10] === 0xff && address[11] === 0xff;
 };
 
-/** A network of mapped addresses only is IPv4; anything wider is IPv6, mapped part included. */
+/** A network is IPv4 if it contains only mapped addresses. Any other is IPv6, even if it includes the mapped range. */
 export const familyOf = ({ address, bits }: Cidr): CidrFamily =>
   bits >= MAPPED_PREFIX && isV4(address)
     ? { family: 4, prefix: bits - MAPPED_PREFIX }
     : { family: 6, prefix: bits };
 
-/** An IPv6 network so wide that every IPv4 address, mapped, lies in it. */
+/** Whether an IPv6 network contains the whole IPv4-mapped range. */
 export const holdsAllV4 = (cidr: Cidr): boolean =>
   cidr.bits < MAPPED_PREFIX && contains(cidr, mapped([0, 0, 0, 0]));
 
-/** The one spelling: dotted quad for IPv4 (mapped as well), RFC 5952 for IPv6. */
+/** Returns the canonical form: a dotted quad for IPv4 (including mapped addresses), and RFC 5952 for IPv6. */
 export const formatIp = (address: Address): string =>
   isV4(address) ? `${address[12]}.${address[13]}.${address[14]}.${address[15]}` : formatV6(address);
 
@@ -77,7 +76,7 @@ export const formatCidr = (cidr: Cidr): string =>
 
 const [ZERO, DOT] = [0x30, 0x2e];
 
-/** Without a string for each part: every line of a log has two addresses. */
+/** Parses without allocating substrings, because every line of a log has two addresses. */
 const parseQuad = (text: string): number[] | undefined => {
   const octets: number[] = [];
   let octet = -1;
@@ -121,7 +120,7 @@ const parseV6 = (text: string): Address | undefined => {
   return address;
 };
 
-/** 16-bit groups between colons; a dotted quad may stand for the last two where `last`. */
+/** Parses colon-separated 16-bit groups. If `last` is set, a dotted quad may replace the last two. */
 const groupsOf = (text: string, last: boolean): number[] | undefined => {
   if (text === '') return [];
   const parts = text.split(':');
@@ -174,15 +173,15 @@ const samePrefix = (a: Address, b: Address, bits: number): boolean => {
   return ((a[whole]! ^ b[whole]!) & maskOf(bits & 7)) === 0;
 };
 
-/** Systems give clients their ports from here on. */
+/** The start of the ephemeral port range. */
 export const CLIENT_PORT_FROM = 32_768;
 
-/** So often a stack sends one segment of TCP before it gives up. More that acknowledge something are half of a stream. */
+/** How often TCP sends a segment before giving up. More segments with ACK indicate one direction of a working stream. */
 export const SEGMENT_REPEATS_MAX = 6;
 
-/** `type`: of ICMP or ICMPv6, where the protocol is one of them. */
+/** `type` is the ICMP or ICMPv6 type, and is ignored for other protocols. */
 export const isEchoRequest = (protocol: number, type: number): boolean =>
   protocol === 1 ? type === 8 : protocol === 58 && type === 128;
 
-/** What packets that stand for messages of ARP have as their protocol. Of IP, none has this number (RFC 3692, 2.1). */
+/** The protocol number of packet records that represent ARP messages. No IP protocol has it (RFC 3692, 2.1). */
 export const ARP_PROTOCOL = 255;

@@ -35,7 +35,7 @@ export const canonicalJsonBytes = (value: unknown): Uint8Array => utf8(canonical
 export const isJsonObject = (value: unknown): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Whether both have the same canonical form. It also takes what has none: JSON.parse reads `1e999` as Infinity. */
+/** Whether two values have the same canonical form. It also accepts Infinity, which JSON.parse returns for `1e999`. */
 export const isSameJson = (a: Json | undefined, b: Json | undefined): boolean => {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b;
   if (Array.isArray(a) !== Array.isArray(b)) return false;
@@ -43,9 +43,10 @@ export const isSameJson = (a: Json | undefined, b: Json | undefined): boolean =>
   return ofA.length === ofB.size && ofA.every(([key, field]) => isSameJson(field, ofB.get(key)));
 };
 
-/** Bytes of a stranger to data: UTF-8, JSON, not nested deeper than JSON_DEPTH_MAX, no key twice
- * in one object (readers differ on which one counts, so a check could see another value than the
- * one that is obeyed). The error is a sentence for people. */
+/**
+ * Parses untrusted UTF-8 JSON. Rejects nesting beyond JSON_DEPTH_MAX, and duplicate keys: parsers disagree on which one counts, so
+ * the value that is checked could differ from the one that is applied. The error is a human-readable message.
+ */
 export const parseJson = (bytes: Uint8Array): Result<Json, string> => {
   const text = fromUtf8(bytes);
   if (text === undefined) return err('not UTF-8');
@@ -61,8 +62,8 @@ export const parseJson = (bytes: Uint8Array): Result<Json, string> => {
 };
 
 /**
- * What is shallow and written as we would write it has no key twice, since its value has none: text of our own needs no
- * second look. Stops at the depth that is allowed.
+ * Checks the depth without recursing beyond the limit. A shallow value that serialises back to its input had no duplicate keys, so
+ * `parseJson` need not scan text that we wrote ourselves.
  */
 const isShallow = (value: Json, depthMax: number): boolean => {
   if (typeof value !== 'object' || value === null) return true;

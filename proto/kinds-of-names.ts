@@ -1,4 +1,4 @@
-/** What the kind of a name (bits of QUESTION) means for the flows that go where it leads. */
+/** Converts the classification of a domain name (bits of QUESTION) to bits for the flows to its addresses. */
 import { CONTEXT } from './context.ts';
 import { DOUBT } from './doubts.ts';
 import { QUESTION } from './flow-batch.ts';

@@ -6,12 +6,12 @@
 import { hex } from './bytes.ts';
 import { type Address, formatIp } from './ip.ts';
 
-/** A power of two. An address shares its place with others; the newest has it. */
+/** The number of cache slots, a power of two. On a collision, the newer address replaces the older one. */
 const PLACES = 4_096;
 
 type At<T> = (view: DataView, at: number) => T;
 
-/** `make`, for the address whose 16 bytes stand at a place; what was made last of each is there already. */
+/** Returns a function that applies `make` to the 16-byte address at an offset, and caches the results. */
 export const remembering = <T extends string | Address>(make: (address: Address) => T): At<T> => {
   const words = new Int32Array(4 * PLACES);
   const made: (T | undefined)[] = new Array(PLACES).fill(undefined);
@@ -37,17 +37,17 @@ export const remembering = <T extends string | Address>(make: (address: Address)
   };
 };
 
-/** The address whose 16 bytes stand at `at`, as people write it. */
+/** Returns the text form of the 16-byte address at an offset. */
 export const nameAt = remembering(formatIp);
-/** The address itself, which outlives the record: not to be changed. */
+/** Returns a copy of the address that outlives the record. The copy is shared and must not be modified. */
 export const addressAt = remembering((address) => address.slice());
-/** The same in hexadecimal digits. */
+/** Returns the address in hexadecimal. */
 export const digitsAt = remembering(hex);
 
 type Pair = { readonly from: string; readonly to: string; readonly text: string };
 const pairs: (Pair | undefined)[] = new Array(PLACES).fill(undefined);
 
-/** The digits of two addresses that stand side by side, as one text: the same few hosts talk with each other again and again. */
+/** Returns two adjacent addresses as one hex string. It is cached, because the same few pairs of hosts keep recurring. */
 export const pairDigitsAt: At<string> = (view, at) => {
   const [from, to] = [digitsAt(view, at), digitsAt(view, at + 16)];
   const mixed = Math.imul(view.getInt32(at + 12, true), 0x9e3779b1) ^ view.getInt32(at + 28, true);

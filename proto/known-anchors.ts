@@ -26,7 +26,7 @@ export type ProofReader = (bytes: Uint8Array, claim?: PolicyClaim) => Result<Pro
 const beginsWith = (bytes: Uint8Array, head: Uint8Array): boolean =>
   equal(bytes.subarray(0, head.length), head);
 
-/** As `commitProofVerifier(checks)` with this trust; `anchorsMax` blocks are known, the longest unused is forgotten. */
+/** Like `commitProofVerifier(checks)` for this trust, with an LRU cache of `anchorsMax` verified anchors. */
 export const rememberingReader = (
   trust: Trust,
   anchorsMax: number,
@@ -34,12 +34,12 @@ export const rememberingReader = (
 ): ProofReader => {
   const verify = commitProofVerifier(checks);
   const rest = checks.filter((check) => check.of === 'value');
-  /** The last used one first. */
+  /** The most recently used anchor comes first. */
   const known: Known[] = [];
 
   const remember = ({ anchor }: Proven['proof'], bytes: Uint8Array): void => {
     const head = anchorHead(anchor);
-    // Canonical bytes have one spelling; should they not, nothing is remembered.
+    // The encoding is canonical, so the bytes should always match. If they do not, nothing is cached.
     if (!beginsWith(bytes, head)) return;
     known.unshift({ head, anchor });
     if (known.length > anchorsMax) known.pop();

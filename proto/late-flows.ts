@@ -5,10 +5,10 @@
  */
 
 const STEP_S = 60;
-/** Zeek and softflowd wait five minutes, and Suricata ten. What is older belongs to another time. */
+/** Zeek and softflowd wait five minutes, and Suricata ten. Flows that are later than this limit are too old to count. */
 const LATE_MAX_S = 900;
 
-/** Seconds by which a flow that ended in `second` is put off, when those before `nextSecond` have been counted; undefined: too late. */
+/** Returns the delay in seconds that moves a flow from `second` to `nextSecond` or later, or undefined if it is too old. */
 export const delayOf = (second: number, nextSecond: number): number | undefined => {
   const lateS = Math.max(0, nextSecond - second);
   return lateS > LATE_MAX_S ? undefined : Math.ceil(lateS / STEP_S) * STEP_S;

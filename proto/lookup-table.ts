@@ -1,4 +1,4 @@
-/** Tables whose keys are looked up by text that others have written. */
+/** Tables that are safe to index with untrusted text. */
 
 export type LookupTable<T> = { readonly [key: string]: T };
 

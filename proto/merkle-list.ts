@@ -1,11 +1,11 @@
-/** The Merkle tree over a list in its order: its root, and the path that leads there from each item. */
+/** Computes the Merkle root of an ordered list, and the inclusion path of each item. */
 import { concat, HASH_BYTES, utf8 } from './bytes.ts';
 import { EMPTY_ROOT, type Hasher, pairHash, rememberingPairHash } from './pair-hash.ts';
 
 const LIST_LEAF_DOMAIN = utf8('LIST_LEAF_V1');
 const LIST_NODE_DOMAIN = utf8('LIST_NODE_V1');
 
-/** Largest power of two below `count`, which is at least 2: where a list is split. */
+/** Returns the index at which a list is split: the largest power of two below `count`. `count` must be at least 2. */
 const splitOf = (count: number): number => {
   let half = 1;
   while (half * 2 < count) half *= 2;
@@ -18,8 +18,8 @@ const joinedHash = pairHash(LIST_NODE_DOMAIN);
 const joinedHashes = rememberingPairHash(LIST_NODE_DOMAIN);
 
 /**
- * The root over a list in its order (RFC 6962, section 2.1, with domains of our own: the split at the largest power
- * of two keeps a list and its prolongation by a repeated last item apart). The empty list has 32 zero bytes.
+ * Computes the root of an ordered list (RFC 6962, section 2.1, with our own domain separators). Splitting at the largest power of
+ * two ensures that repeating the last item changes the root. The root of the empty list is 32 zero bytes.
  */
 export const listRoot = (hashes: readonly Uint8Array[], crypto: Hasher): Uint8Array => {
   const first = hashes[0];
@@ -31,7 +31,7 @@ export const listRoot = (hashes: readonly Uint8Array[], crypto: Hasher): Uint8Ar
   return joinedHash(left, right, crypto);
 };
 
-/** The `listRoot` of a list, and for each item the siblings on its way there, its own first. */
+/** Returns the `listRoot` and, for each item, the sibling hashes from its leaf up to the root. */
 export const listPaths = (
   hashes: readonly Uint8Array[],
   crypto: Hasher,
@@ -49,8 +49,8 @@ export const listPaths = (
 };
 
 /**
- * The root that a path of `listPaths`, its hashes one behind the other, leads to from an item at its place among `count`
- * (RFC 9162, section 2.1.3.2); undefined where no list of this length has such a place or a path of this length there.
+ * Computes the root from an item, its index among `count` items and the concatenated hashes of its path from `listPaths` (RFC 9162,
+ * section 2.1.3.2). Returns undefined if the index or the path length is impossible for such a list.
  */
 export const rootAlong = (
   hash: Uint8Array,
@@ -68,7 +68,7 @@ export const rootAlong = (
     const sibling = path.subarray(start, start + HASH_BYTES);
     if (at % 2 === 1 || at === last) {
       root = joined(sibling, root);
-      // A last one without a neighbour rises to where it has one.
+      // A last node without a sibling moves up to the level where it has one.
       while (at % 2 === 0) {
         at /= 2;
         last = Math.floor(last / 2);

@@ -1,10 +1,10 @@
 /**
- * The versioned state as a tree of hashes (proto/merkle.ts says which). Trees are values: an update shares what it does not
- * change with its origin, so a fork of the state costs what it changes and an old version stays readable while it is held.
- * The shape depends on the set of keys alone, not on the order of the writes.
+ * The Merkle tree of the versioned state; proto/merkle.ts defines its hashes. Trees are immutable and share unchanged nodes, so a
+ * fork costs only its changes and an old version stays readable while it is referenced. The shape depends only on the set of keys,
+ * not on the order of the writes.
  *
- * The tree knows the hash of a value, not the value. Neighbouring leaves stand together in pages, and hashes are text of one
- * byte a character: an array of 32 bytes takes 250 bytes of the heap, and a state has a million of them.
+ * The tree stores the hashes of values, not the values. Neighbouring leaves are grouped into pages, and hashes are Latin-1 strings,
+ * because a 32-byte array takes 250 bytes of heap and a state has a million of them.
  */
 import { utf8 } from './bytes.ts';
 import { type Change, DEPTH_MAX, LEAF_DOMAIN, type MerkleProof, NODE_DOMAIN } from './merkle.ts';
@@ -13,9 +13,9 @@ import type { Hasher } from './pair-hash.ts';
 type Page = {
   readonly kind: 'page';
   readonly hash: string;
-  /** Ascending: of each leaf SHA-256(key), which is its way from the root, and SHA-256(value). */
+  /** The leaves in ascending order. Each is SHA-256(key), which is its path from the root, followed by SHA-256(value). */
   readonly leaves: string;
-  /** False for a page from a disk whose leaves nobody has compared with their hash yet. */
+  /** False for a page that was loaded from disk and whose leaves have not been verified against its hash yet. */
   isChecked: boolean;
 };
 type Branch = {
@@ -28,8 +28,8 @@ type Branch = {
 export type Tree = Page | Branch | null;
 
 /**
- * A page as it is stored. The root has place 1, what is below place p to the left and right 2p and 2p + 1. The bytes are the
- * page's hash and its leaves.
+ * A page as it is stored. The root has place 1, and the children of place p have places 2p and 2p + 1. The bytes are the page's hash
+ * followed by its leaves.
  */
 export type StoredPage = { readonly place: number; readonly bytes: Uint8Array };
 
@@ -37,7 +37,7 @@ const HASH = 32;
 const LEAF = 2 * HASH;
 /** More leaves save memory, fewer save hashes at each write. */
 const PAGE_MAX = 8 * LEAF;
-/** Below it nothing is split, so that places are safe integers. No two keys that anybody finds meet so far down. */
+/** Pages at this depth are not split, so that places stay safe integers. In practice no page gets this deep. */
 const SPLIT_DEPTH_MAX = 48;
 const EMPTY_HASH = '\0'.repeat(HASH);
 
@@ -50,7 +50,7 @@ const bytesOf = (text: string): Uint8Array => {
   return bytes;
 };
 
-/** Two hashes behind a domain, each from a place in a text. They are written into one buffer, which nobody else sees. */
+/** Hashes a domain separator and two hashes, each given as a string and an offset. It reuses one private input buffer. */
 const pairHash = (domain: Uint8Array) => {
   const { length } = domain;
   const input = new Uint8Array(length + LEAF);
@@ -71,14 +71,14 @@ const bitOf = (text: string, at: number, depth: number): number =>
 
 const hashOf = (tree: Tree): string => (tree === null ? EMPTY_HASH : tree.hash);
 
-/** Where in [from, to) of a page the leaves begin whose way goes to the right at `depth`. */
+/** Returns the offset of the first leaf in [from, to) whose path goes right at `depth`. */
 const middleOf = (leaves: string, from: number, to: number, depth: number): number => {
   let at = from;
   while (at < to && bitOf(leaves, at, depth) === 0) at += LEAF;
   return at;
 };
 
-/** The root of the subtree that the leaves in [from, to) are. */
+/** Computes the root hash of the subtree with the leaves in [from, to). */
 const hashBelow = (
   leaves: string,
   from: number,
@@ -110,21 +110,21 @@ const branchOf = (left: Tree, right: Tree, crypto: Hasher): Branch => ({
   right,
 });
 
-/** What few leaves are left of becomes one page again. */
+/** Joins two subtrees, and merges them into one page if few enough leaves remain. */
 const join = (left: Tree, right: Tree, crypto: Hasher): Tree => {
   if (left === null && right === null) return null;
   if (left?.kind === 'branch' || right?.kind === 'branch') return branchOf(left, right, crypto);
   const size = (left?.leaves.length ?? 0) + (right?.leaves.length ?? 0);
   if (size > PAGE_MAX) return branchOf(left, right, crypto);
   const isChecked = (left?.isChecked ?? true) && (right?.isChecked ?? true);
-  // Joined, for a text that is put together otherwise keeps its parts in memory.
+  // `join` makes a flat string, whereas `+` would keep both parts in memory.
   const leaves = [left?.leaves ?? '', right?.leaves ?? ''].join('');
   const hash =
     size === LEAF ? hashOf(left ?? right) : nodeHash(hashOf(left), 0, hashOf(right), 0, crypto);
   return { kind: 'page', hash, leaves, isChecked };
 };
 
-/** From ascending leaves. */
+/** Builds a subtree from sorted leaves. */
 const build = (
   leaves: readonly string[],
   from: number,
@@ -143,7 +143,7 @@ const build = (
   return branchOf(left, build(leaves, middle, to, depth + 1, crypto), crypto);
 };
 
-/** The first index in [from, to) with a 1, where all with a 0 stand before. */
+/** Finds the first index in [from, to) whose bit is 1. All zeros must come before the ones. */
 const splitAt = (from: number, to: number, bit: (index: number) => number): number => {
   let low = from;
   let high = to;
@@ -217,7 +217,7 @@ export const update = (tree: Tree, changes: Iterable<Change>, crypto: Hasher): T
 
 export const rootOf = (tree: Tree): Uint8Array => bytesOf(hashOf(tree));
 
-/** The leaf at the end of the key's way, which may belong to another key, or ''; and the siblings passed. */
+/** Follows a path to its page. Returns the page's leaves ('' if there is no page) and the sibling hashes along the path. */
 const descend = (tree: Tree, path: string, crypto: Hasher) => {
   const siblings: string[] = [];
   let node = tree;
@@ -265,7 +265,7 @@ export const valueHashOf = (tree: Tree, key: string, crypto: Hasher): Uint8Array
   return null;
 };
 
-/** What a store of `before` has to write to hold `after`; null removes a page. */
+/** Returns the page writes that turn the stored tree `before` into `after`. Null removes a page. */
 export const changedPages = (
   before: Tree,
   after: Tree,
@@ -285,8 +285,8 @@ const childrenOf = (tree: Tree): readonly [Tree, Tree] =>
   tree?.kind === 'branch' ? [tree.left, tree.right] : [null, null];
 
 /**
- * The tree that was stored; compare its root. The leaves of a page are compared with its hash when they are first needed,
- * for to hash them all takes seconds; a page that does not fit throws then.
+ * Rebuilds a stored tree, whose root the caller must verify. The leaves of a page are verified at first use, because hashing all
+ * pages takes seconds. A damaged page throws at that point.
  */
 export const treeOfPages = (pages: Iterable<StoredPage>, crypto: Hasher): Tree => {
   const levels = Array.from({ length: SPLIT_DEPTH_MAX + 1 }, () => new Map<number, Tree>());
@@ -301,7 +301,7 @@ export const treeOfPages = (pages: Iterable<StoredPage>, crypto: Hasher): Tree =
     const above = levels[depth - 1] as Map<number, Tree>;
     for (const place of level.keys()) {
       const left = place - (place % 2);
-      if (above.has(left / 2)) continue; // made with its neighbour
+      if (above.has(left / 2)) continue; // the parent was built when the sibling was visited
       const [one, other] = [level.get(left) ?? null, level.get(left + 1) ?? null];
       above.set(left / 2, branchOf(one, other, crypto));
     }

@@ -28,7 +28,7 @@ export const NODE_DOMAIN = utf8('STATE_NODE_V1');
 export const DEPTH_MAX = 256;
 export const PROOF_BYTES_MAX = 64 * 1024;
 
-/** The bit at `depth` of a way from the root, most significant first. */
+/** Returns the bit of a path at `depth`, counted from the most significant bit. */
 const bitOf = (path: Uint8Array, depth: number): number =>
   ((path[depth >> 3] ?? 0) >> (7 - (depth & 7))) & 1;
 

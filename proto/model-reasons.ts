@@ -10,25 +10,25 @@ import { FEATURE_COUNT, FEATURE_NAMES } from './features.ts';
 export type ModelReason = {
   readonly feature: string;
   readonly value: number;
-  /** The model's cut; for a feature the median of benign flows. */
+  /** The model's threshold or, for a feature, the median of benign flows. */
   readonly limit: number;
-  /** ATT&CK. */
+  /** The ATT&CK technique. */
   readonly technique?: string;
 };
 
-/** What a model measures flows by: the same for all that it judges. */
+/** A model's reference values, which are the same for all flows that it scores. */
 export type Measure = {
   readonly version: string;
-  /** Its cut, 0..1. */
+  /** The decision threshold, 0..1. */
   readonly threshold: number;
-  /** Features that it does not look at. */
+  /** Features that the model ignores. */
   readonly masked: readonly string[];
-  /** Of benign training flows, log1p(abs(x)) of each feature. */
+  /** The median and scale of log1p(abs(x)) for each feature, over the benign training flows. */
   readonly median: readonly number[];
   readonly scale: readonly number[];
 };
 
-/** From this score on a flow has reasons. */
+/** The lowest score for which reasons are given. */
 export const EXPLAINED_FROM = 0.5;
 const FEATURES_SHOWN = 3;
 /** Endpoint Denial of Service. */
@@ -40,7 +40,7 @@ export const encodeMeasure = ({ version, threshold, masked, median, scale }: Mea
 const isPerFeature = (value: unknown): boolean =>
   Array.isArray(value) && value.length === FEATURE_COUNT && value.every(Number.isFinite);
 
-/** undefined where the bytes are none. */
+/** Returns undefined if the bytes are not a valid Measure. */
 export const parseMeasure = (bytes: Uint8Array): Measure | undefined => {
   let said: Partial<Measure> | null;
   try {
@@ -57,14 +57,14 @@ export const parseMeasure = (bytes: Uint8Array): Measure | undefined => {
   return isWhole ? (said as Measure) : undefined;
 };
 
-/** A figure for people: six digits, so that it reads the same wherever it is printed. */
+/** Rounds to six significant digits, so that a number reads the same wherever it is printed. */
 const figure = (value: number): number => Number(value.toPrecision(6));
 
 /** How far a value is from the median, in deviations. */
 const farOf = ({ median, scale }: Measure, feature: number, value: number): number =>
   Math.abs(Math.log1p(Math.abs(value)) - median[feature]!) / scale[feature]!;
 
-/** Of those equally far the first. */
+/** Returns the features that are furthest from their median. On a tie, the earlier feature wins. */
 const furthest = (measure: Measure, vector: Float32Array): number[] =>
   Array.from(FEATURE_NAMES.keys())
     .filter((feature) => !measure.masked.includes(FEATURE_NAMES[feature]!))

@@ -1,17 +1,17 @@
-/** SHA-256 of a domain and two hashes: what Merkle trees consist of. */
+/** Hashes a Merkle node: SHA-256 of a domain separator and two hashes. */
 import type { Crypto } from './crypto.ts';
 import { oncePer } from './once-per.ts';
 
 export type Hasher = Pick<Crypto, 'sha256'>;
 
 const HASH_BYTES = 32;
-/** Of a tree without leaves. */
+/** The root of a tree without leaves. */
 export const EMPTY_ROOT = new Uint8Array(HASH_BYTES);
 const PAIR_BYTES = 2 * HASH_BYTES;
-/** A power of two; 96 bytes each. */
+/** The number of cache slots, a power of two. Each holds 96 bytes. */
 const PLACES = 4096;
 
-/** The input is written into one buffer, which nobody else sees. */
+/** The returned function reuses one private input buffer. */
 export const pairHash = (domain: Uint8Array) => {
   const input = new Uint8Array(domain.length + PAIR_BYTES);
   input.set(domain);
@@ -26,9 +26,9 @@ export const pairHash = (domain: Uint8Array) => {
 };
 
 /**
- * As `pairHash`, for paths to a root: those of neighbours meet, so most pairs come again. The last pair at each place is
- * remembered with its hash and known by all of its bytes, which takes a tenth of the time of hashing it. The hash belongs
- * to this memory: read it only.
+ * Like `pairHash`, with a cache for Merkle paths: neighbouring paths merge, so most pairs recur. Each slot keeps its latest pair and
+ * that pair's hash. Comparing all bytes of a pair takes a tenth of the time of hashing it. The returned hash belongs to the cache
+ * and must not be modified.
  */
 export const rememberingPairHash = (domain: Uint8Array) => {
   const hash = pairHash(domain);

@@ -1,5 +1,7 @@
-/** From a committed anomaly to at most one policy (docs/consensus.md). Pure
- * and integer where it decides, so that every validator derives the same bytes. */
+/**
+ * Derives at most one policy from a committed anomaly (docs/consensus.md). The code is pure and decides on integers, so that every
+ * validator derives the same bytes.
+ */
 import type { AnomalyPayload } from './anomaly-payload.ts';
 import type { Crypto } from './crypto.ts';
 import { formatIp, parseIp } from './ip.ts';
@@ -8,25 +10,24 @@ import { err, ok, type Result, unreachable } from './result.ts';
 
 /** Weaker incidents stay alerts. */
 export const POLICY_SEVERITY_MIN = 3;
-/** What a rate_limit lets through: packets a second. */
+/** Packets per second that a rate_limit lets through. */
 export const RATE_LIMIT_PACKETS = 100;
 const RATE_LIMIT_WINDOW_S = 1;
-/** More ports than this and the rule speaks of the address as a whole. */
+/** With more ports than this, the rule applies to all ports of the address. */
 const RULE_PORTS_MAX = 16;
 
 export type SuppressReason =
   | 'low-confidence'
   | 'low-severity'
-  | 'no-template' // the threat calls for a person
-  | 'no-address'; // the side that the template speaks of has many addresses, or none
+  | 'no-template' // a person must decide how to respond to this threat
+  | 'no-address'; // the side that the template targets has many addresses, or none
 
 export type DerivationParameters = {
   readonly ttlLadderS: readonly number[];
   readonly minConfidencePpm: number;
 };
 
-/** `ladderStep`: earlier offences of the same (target, action), 0 for the first. The caller still
- * asks `checkGuardrails`. */
+/** `ladderStep` is the number of earlier offences with the same target and action. The caller must still run `checkGuardrails`. */
 export const derivePolicy = (
   anomaly: { readonly id: string; readonly payload: AnomalyPayload },
   parameters: DerivationParameters,
@@ -62,8 +63,10 @@ export const derivePolicy = (
 /** Whose address the rule names, and what happens to its packets. */
 type Template = { readonly action: 'drop' | 'rate_limit'; readonly side: 'source' | 'destination' };
 
-/** An address that an attacker could have forged is never dropped: a flood from such addresses is
- * slowed at its destination, anything else at its source. */
+/**
+ * An address that an attacker could have forged is only rate-limited, never dropped. A flood from such addresses is limited at its
+ * destination.
+ */
 const templateFor = (payload: AnomalyPayload): Template | undefined => {
   const { type, spoofable } = payload;
   switch (type) {
@@ -100,5 +103,5 @@ const targetFor = (template: Template, payload: AnomalyPayload): PolicyTarget | 
   };
 };
 
-/** Parts per million; the same on every machine, as IEEE 754 rounds alike. */
+/** Converts to parts per million. IEEE 754 makes the result the same on every machine. */
 const ppm = (fraction: number): number => Math.round(fraction * 1_000_000);

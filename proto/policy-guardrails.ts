@@ -1,7 +1,9 @@
-/** The safety rules for enforcement that every validator repeats (docs/firewalls.md). For a
- * policy of an operator they decide whether it may stand in a block; for a policy that is derived
- * from an anomaly, whether it comes to be. Of a rule's own guardrails these are the ones that the state can answer; its
- * rate limits, cooldown and canary scope are each agent's business (actors/enforcer/guardrails/admission-limits.ts, verdict.ts). */
+/**
+ * The safety rules for enforcement that every validator checks (docs/firewalls.md). They decide whether an operator's policy may be
+ * included in a block, and whether an anomaly leads to a policy. A rule's own guardrails are checked here if the replicated state
+ * suffices. Each agent checks the rate limits, cooldown and canary scope (actors/enforcer/guardrails/admission-limits.ts,
+ * verdict.ts).
+ */
 import {
   type Cidr,
   familyOf,
@@ -34,15 +36,15 @@ export const guardrailLimits = (
   neverBlock: readonly string[],
 ): GuardrailLimits => ({ ...parameters, neverBlock: neverBlock.map(knownNetwork) });
 
-/** What the rule itself does not say. */
+/** The facts that the guardrails need besides the rule. */
 export type GuardrailSituation = {
-  /** In force before this one. */
+  /** The number of policies already in force. */
   readonly activePolicies: number;
-  /** New ones within the last minute of header time. */
+  /** The number of new policies within the last minute of header time. */
   readonly policiesLastMinute: number;
   /** The evidence lets an attacker choose the address; false where a person decided. */
   readonly spoofable: boolean;
-  /** What operators let through; absent where somebody else looks after that. */
+  /** Networks that operators have allowed; absent if they are checked elsewhere. */
   readonly allowed?: readonly Cidr[];
 };
 
@@ -60,8 +62,8 @@ export type GuardrailCode =
 export type GuardrailError = { readonly code: GuardrailCode; readonly reason: string };
 
 /**
- * A removal passes always: undoing a block harms nobody. An allow is as narrow and as short as a block, and no number of
- * blocks keeps it out.
+ * A removal always passes, because undoing a block harms nobody. An allow has the same limits on prefix length and TTL as a block,
+ * but is exempt from the limits on the number of policies.
  */
 export const checkGuardrails = (
   rule: PolicyRule,
@@ -81,7 +83,7 @@ export const checkGuardrails = (
 
 type Networked = { readonly [F in 'ips' | 'cidrs']?: readonly string[] | undefined };
 
-/** Hosts as networks of one address. Whoever judges a policy asks again and again; rules are values, and stay what they are. */
+/** Returns the targets as networks, including single hosts. It is memoised, because rules are immutable and checked often. */
 export const targetNetworks = oncePer(({ ips = [], cidrs = [] }: Networked): readonly Cidr[] => [
   ...ips.map(knownHost),
   ...cidrs.map(knownCidr),
@@ -110,7 +112,7 @@ const allowProblem = (rule: PolicyRule, limits: GuardrailLimits): GuardrailError
   return ttlProblem(rule, limits) ?? wide.find((problem) => problem !== undefined);
 };
 
-/** The first list, by its code, of which a network touches this one. */
+/** Returns the code of the first list that overlaps the network, and the reason. */
 export const touched = <Code extends string>(
   network: Cidr,
   lists: readonly (readonly [code: Code, networks: readonly Cidr[]])[],
@@ -150,7 +152,7 @@ const targetProblem = (
   return undefined;
 };
 
-/** `cidr_max_prefix_len` narrows further; like the chain's parameter it bounds width. */
+/** A rule's `cidr_max_prefix_len` can tighten the chain's limit. Both give the shortest prefix that is allowed. */
 const shortestPrefix = (network: Cidr, rule: PolicyRule, limits: GuardrailLimits): number => {
   const { family } = familyOf(network);
   const own = rule.guardrails.cidr_max_prefix_len ?? 0;
@@ -201,7 +203,7 @@ const knownHost = (text: string): Cidr => {
   return hostCidr(address);
 };
 
-/** An address alone is the network that holds nothing else. */
+/** A bare address is treated as a network of one host. */
 const knownNetwork = (text: string): Cidr =>
   text.includes('/') ? knownCidr(text) : knownHost(text);
 

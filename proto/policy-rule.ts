@@ -1,7 +1,6 @@
 /**
- * The rule of a policy: `rule_data` of a PolicyUpdateEvent and `params` of a PolicyEvent (docs/wire-formats.md).
- * Unknown fields are refused: a limit that a reader does not know is a limit
- * that it would not keep.
+ * The rule of a policy: `rule_data` of a PolicyUpdateEvent and `params` of a PolicyEvent (docs/wire-formats.md). Unknown fields are
+ * rejected, because a reader cannot enforce a limit that it does not know.
  */
 import { z } from 'zod';
 import { utf8Bytes } from './bytes.ts';
@@ -69,7 +68,7 @@ const criteria = z.strictObject({
   window_s: positive.optional(),
 });
 
-/** A flat list tells addresses and networks by their spelling, namespaces by the prefix `ns:`. */
+/** In a flat list, addresses and networks are recognised by their syntax, and namespaces by the prefix `ns:`. */
 const flatEntry = text.refine(
   (entry) => /^ns:./.test(entry) || parseIp(entry) !== undefined || parseCidr(entry) !== undefined,
   'neither an address nor a network nor ns:<namespace>',
@@ -150,12 +149,12 @@ export type PolicyErrorCode =
 
 export type PolicyError = {
   readonly code: PolicyErrorCode;
-  /** As `guardrails.ttl_seconds`; '' for the whole. */
+  /** A path such as `guardrails.ttl_seconds`; '' for the whole rule. */
   readonly field: string;
   readonly reason: string;
 };
 
-/** Bytes of a stranger to a rule. */
+/** Parses and validates a rule from untrusted bytes. */
 export const parsePolicyRule = (bytes: Uint8Array): Result<PolicyRule, PolicyError> => {
   const json = parseJsonObject(bytes);
   return json.ok ? checkPolicyRule(json.value) : refused('not-json', '', json.error);
@@ -186,7 +185,7 @@ const hasTtl = (data: Json): boolean => {
   return typeof limits === 'object' && limits !== null && 'ttl_seconds' in limits;
 };
 
-/** What a field says about another one. */
+/** Checks the constraints that span several fields. */
 const contradictionOf = (rule: PolicyRule) => {
   const limits = rule.guardrails;
   const within = [
@@ -207,7 +206,7 @@ const contradictionOf = (rule: PolicyRule) => {
 
 const NARROWING = ['direction', 'ports', 'protocols', 'selectors', 'namespace'] as const;
 
-/** An address is let through or is not: half of it would leave open what becomes of a block that it touches. */
+/** An allow must cover whole addresses, because the effect of a partial allow on an overlapping block would be undefined. */
 const halfAllowed = ({ target, guardrails }: PolicyRule) => {
   const narrowed = NARROWING.find((field) => target[field] !== undefined);
   if (narrowed !== undefined) {

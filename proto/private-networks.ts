@@ -4,8 +4,8 @@ import type { Address } from './ip.ts';
 const V4_MAPPED = 0xffff;
 
 /**
- * By the first two bytes, the two before an IPv4 address, and its own first ones: RFC 1918, 6598 and 3927; of IPv6, unique
- * local ones (RFC 4193) and those of the link.
+ * Matches RFC 1918, 6598 and 3927, and IPv6 unique local (RFC 4193) and link-local addresses. `first` is bytes 0 and 1, `mark` is
+ * bytes 10 and 11, and `a` and `b` are the first two octets of a mapped IPv4 address.
  */
 const isUnrouted = (first: number, mark: number, a: number, b: number): boolean => {
   if (first !== 0) return (first & 0xfe00) === 0xfc00 || (first & 0xffc0) === 0xfe80;

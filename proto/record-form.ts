@@ -7,8 +7,8 @@ import { FEATURE_NAMES, FLOW, PACKET, WINDOW } from './flow-batch.ts';
 import { THREATS } from './threats.ts';
 
 /**
- * These lie in bytes that earlier releases leave at 0 and do not read, and 0 accuses nobody. So such nodes may still meet. Without
- * `unfinished`, a slow request shows only when its client adds to it.
+ * These fields occupy bytes that earlier releases leave at 0 and do not read. A 0 accuses no host, so such nodes stay compatible.
+ * Without `unfinished`, a slow request is noticed only when its client sends more of it.
  */
 const IN_SPARE_BYTES: ReadonlySet<string> = new Set([
   'unfinished',

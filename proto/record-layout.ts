@@ -37,7 +37,7 @@ export type Layout<S extends Spec> = {
   readonly set: {
     readonly [K in Numeric<S>]: (view: DataView, row: number, value: number) => void;
   };
-  /** The 16 bytes of an address: a view into the record, to be copied by whoever keeps it. */
+  /** Returns the 16 bytes of an address as a view into the record. Copy them to keep them. */
   readonly address: { readonly [K in Addressed<S>]: (view: DataView, row: number) => Uint8Array };
 };
 
@@ -75,8 +75,8 @@ const writer = (cell: Exclude<Cell, 'address'>, size: number, at: number): Write
 };
 
 /**
- * V8 keeps an object that was filled key by key as a hash table, which is searched at each access; of one made at once
- * it knows where each field is, and compiles offsets as constants.
+ * V8 stores an object that was filled key by key as a hash table, which it searches at each access. An object that is created at
+ * once has a fixed shape, so V8 compiles its field offsets as constants.
  */
 const asFields = <T>(record: Record<string, T>): Record<string, T> =>
   Object.fromEntries(Object.entries(record));

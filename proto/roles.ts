@@ -23,7 +23,7 @@ export const roleBook = (genesis: Pick<Genesis, 'validators' | 'producers'>): Ro
 export const roleOf = ({ roles }: RoleBook, publicKey: Uint8Array): KeyRole | undefined =>
   roles.get(hex(publicKey));
 
-/** The same for whoever asks for the keys of one book. */
+/** Returns `roleOf` bound to one book. */
 export const rolesBy =
   (book: RoleBook) =>
   (publicKey: Uint8Array): KeyRole | undefined =>

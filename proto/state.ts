@@ -1,5 +1,5 @@
 /**
- * What stands in the replicated state: keys and values. Values are canonical JSON (proto/json.ts) of integers and
+ * The keys and values of the replicated state. Values are canonical JSON (proto/json.ts) of integers and
  * text, so that a reader without our code can follow a Merkle proof to its meaning. Times are Unix milliseconds.
  *
  *   anomalies/<id>   evidence/<id>   policies/<id>   active/<target>/<action>   offences/<target>/<action>
@@ -9,7 +9,7 @@ import { fromUtf8, utf8 } from './bytes.ts';
 import type { Genesis } from './genesis.ts';
 import { canonicalJson } from './json.ts';
 
-/** A key that knows what stands under it. */
+/** A key that carries the type of its value. */
 export type StateKey<T> = string & { readonly _value?: T };
 
 export type AnomalyState = {
@@ -26,9 +26,9 @@ export type AnomalyState = {
   readonly height: number;
   /** Header time of the block. */
   readonly committedMs: number;
-  /** The policy derived from it, or ''. */
+  /** The policy derived from the anomaly, or ''. */
   readonly policy: string;
-  /** Why it derived none, or ''. */
+  /** Why no policy was derived, or ''. */
   readonly suppressed: string;
 };
 
@@ -54,14 +54,14 @@ export type PolicyState = {
   readonly target: string;
   /** Addresses and networks, as in the rule, sorted. */
   readonly targets: readonly string[];
-  /** Which offence of the target this answers, from 1; 0 for an operator's policy. */
+  /** The 1-based number of the target's offence that led to this policy; 0 for an operator's policy. */
   readonly offence: number;
-  /** Of the block that wrote this value. */
+  /** Height of the block that wrote this value. */
   readonly height: number;
   readonly committedMs: number;
-  /** Absolute; an agent applies only what is left. */
+  /** The absolute expiry time. An agent applies the policy only for the remaining time. */
   readonly expiresMs: number;
-  /** The anomaly that it answers, or ''. */
+  /** The anomaly that led to the policy, or ''. */
   readonly anomaly: string;
   /** Public key of the producer of the anomaly or the policy, hex. */
   readonly producer: string;
@@ -77,7 +77,7 @@ export type ValidatorState = {
   readonly reputation: number;
   /** Blocks of this validator in the chain up to here. */
   readonly proposed: number;
-  /** Those among them that have a successor in the chain: final wherever this state is. */
+  /** How many of those blocks have a successor in the chain, and so are final whenever this state is. */
   readonly committed: number;
 };
 
@@ -102,12 +102,12 @@ export type TotalsState = {
   readonly policies: number;
   /** Policies in force. */
   readonly active: number;
-  /** Minute of header time (Unix time / 60,000) and the policies that it brought so far. */
+  /** The minute of header time (Unix ms / 60,000), and the number of policies created in it so far. */
   readonly minute: number;
   readonly inMinute: number;
 };
 
-/** What operators let through: one for each allow that has not been swept, oldest first. */
+/** The addresses that operators have allowed: one entry for each allow that has not been swept, oldest first. */
 export type AllowedState = readonly {
   readonly policy: string;
   /** As in the target of the rule. */
@@ -135,7 +135,7 @@ export const nonceStateKey = (
 ): StateKey<NonceState> => `nonces/${minute}/${producer}/${nonce}`;
 export const PARAMS_KEY: StateKey<ParamsState> = 'params';
 export const TOTALS_KEY: StateKey<TotalsState> = 'totals';
-/** Stands there from the first allow on. */
+/** This key exists only after the first allow. */
 export const ALLOWED_KEY: StateKey<AllowedState> = 'allowed';
 
 export const MINUTE_MS = 60_000;
@@ -143,7 +143,7 @@ export const minuteOf = (ms: number): number => Math.floor(ms / MINUTE_MS);
 
 export const encodeState = <T>(value: T): Uint8Array => utf8(canonicalJson(value));
 
-/** For values that a verified proof or our own tree vouches for: throws on anything that is no JSON. */
+/** Decodes a trusted value from a verified proof or our own tree. Throws if it is not JSON. */
 export const decodeState = <T>(_key: StateKey<T>, bytes: Uint8Array): T => {
   const text = fromUtf8(bytes);
   if (text === undefined) throw new Error('a state value that is not UTF-8');

@@ -2,12 +2,12 @@
 
 export type TextEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-/** What stands in decoded text where bytes were none of its encoding. */
+/** The replacement character, which the decoder emits for invalid bytes. */
 export const UNREADABLE = '\uFFFD';
 
 /**
- * By the byte-order mark, else by the zero half of a first character that is ASCII, as that of every table, JSON or
- * YAML document is.
+ * Detects the encoding from the byte-order mark, or else from the zero byte that an ASCII character has in UTF-16. Tables, JSON and
+ * YAML documents all begin with an ASCII character.
  */
 export const encodingOf = (head: Uint8Array): TextEncoding => {
   const [first = 1, second = 1] = head;
@@ -16,15 +16,15 @@ export const encodingOf = (head: Uint8Array): TextEncoding => {
   return 'utf-8';
 };
 
-/** The text without its byte-order mark, each line ended by \n. Bytes that are none become UNREADABLE. */
+/** Decodes text, drops the byte-order mark and converts line endings to \n. Invalid bytes become UNREADABLE. */
 export const textOf = (bytes: Uint8Array): string =>
   new TextDecoder(encodingOf(bytes)).decode(bytes).replace(/\r\n?/g, '\n');
 
 const LINE_MAX = 256;
 
 /**
- * Text of peers, users and traffic as one line of at most `max` characters: what ends a line, steers a terminal or turns the
- * direction of reading becomes a space.
+ * Turns untrusted text into one line of at most `max` characters. Line breaks, terminal control characters and bidirectional
+ * formatting characters become spaces.
  */
 export const plain = (text: string, max: number = LINE_MAX): string => {
   const line = text
@@ -38,6 +38,6 @@ export const plain = (text: string, max: number = LINE_MAX): string => {
 const scalarText = (value: unknown): string =>
   typeof value === 'object' && value !== null ? '[object]' : String(value);
 
-/** A value out of somebody's JSON as text. `String` throws at an object with a field `toString`, and at lists that are deeply nested. */
+/** Converts an untrusted JSON value to text. `String` would throw on a field named `toString` and on deeply nested arrays. */
 export const textOfValue = (value: unknown): string =>
   Array.isArray(value) ? value.map(scalarText).join(',') : scalarText(value);

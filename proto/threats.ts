@@ -33,7 +33,7 @@ export const THREAT_INDEX: { readonly [T in Threat]: number } = {
 export const isThreat = (text: string): text is Threat =>
   (THREATS as readonly string[]).includes(text);
 
-/** A matrix of `subjects` rows in which every engine's answer is still "abstains" (NaN). */
+/** Creates a matrix of `subjects` rows, filled with NaN (the engine abstains). */
 export const newScores = (subjects: number): Float32Array<ArrayBuffer> =>
   new Float32Array(subjects * THREAT_COUNT).fill(Number.NaN);
 

@@ -1,10 +1,10 @@
-/** What an engine answers to one batch, as it travels to the ensemble. */
+/** An engine's verdict on one batch, encoded for the ensemble. */
 import { EMPTY, utf8 } from './bytes.ts';
 import { bytesOf } from './record-layout.ts';
 
 /**
- * Matrices of Float32, subjects x threats, NaN = abstains; `reasons` is UTF-8 JSON, a list of findings. A model says instead
- * what it measures flows by (`Measure`, model-reasons.ts), from which the reasons for any of them follow.
+ * Scores and confidences are Float32 matrices of subjects x threats, where NaN = abstains. `reasons` is a UTF-8 JSON list of
+ * findings. A model instead sends reference values (`Measure`, model-reasons.ts), from which any flow's reasons are computed.
  */
 export type EncodedVerdict = {
   readonly abstained: boolean;
@@ -14,10 +14,10 @@ export type EncodedVerdict = {
   readonly measure?: Uint8Array;
 };
 
-/** Findings of one batch that travel; the scores always do. */
+/** Maximum number of findings that are sent for one batch. All scores are always sent. */
 export const FINDINGS_MAX = 512;
 
-/** The engine has nothing to say of this batch. */
+/** The verdict of an engine that abstains for the whole batch. */
 export const ABSTAINED: EncodedVerdict = {
   abstained: true,
   scores: EMPTY,

@@ -1,10 +1,10 @@
-/** What the hashes of a packet (flow-batch.ts) say of logins to web servers. */
+/** Special values of a packet's hash fields (flow-batch.ts) that describe HTTP logins. */
 
-/** Bit of the clientHash of a web request: what it logs in by stands in a header, and not in a form. */
+/** This bit of a request's clientHash is set if the credentials are in a header instead of a form. */
 export const LOGIN_IN_HEADER = 0x01;
 
-/** ... or may stand in one: nobody can tell whether it is the same as before. */
+/** The clientHash of a request whose headers may hold credentials that cannot be compared with earlier ones. */
 export const UNKNOWN_LOGIN = LOGIN_IN_HEADER;
 
-/** The nameHash of a web answer that sends its reader to a login. */
+/** The nameHash of an HTTP response that redirects to a login page. */
 export const SENT_TO_LOGIN = 1;

@@ -3,26 +3,23 @@ import { layoutOf } from './record-layout.ts';
 
 export const WINDOW_SIDES = ['source', 'destination'] as const;
 export type WindowSide = (typeof WINDOW_SIDES)[number];
-/**
- * 1 s for floods, 10 s for what lasts, 60 s for what is slow (password guessing, careful scans).
- */
+/** The spans are 1 s for floods, 10 s for sustained attacks, and 60 s for slow ones (password guessing, stealthy scans). */
 export const WINDOW_SPANS_MS = [1_000, 10_000, 60_000] as const;
 
 /** A window counts repeated requests by the hundred. */
 export const REPEATS_UNIT = 100;
-/** It has one byte for them. */
+/** The count of repeated requests must fit into one byte. */
 export const REPEATS_MAX = 255;
 
 /**
- * What one address sent (side source) or got (side destination) in one span of capture time.
- * Counters follow packets on packet sources, finished flows on flow sources. "Peer" is the other
- * address. Counters of connections are those that the address began (source) or that were begun
- * towards it (destination), answers included: synAck of a source are the answers that it got, of a
- * destination those that it gave. All counts are lower bounds: sketches and bounded tables forget,
- * never invent.
+ * The traffic that one address sent (side source) or received (side destination) in one span of capture time. Counters are updated
+ * per packet for packet sources, and per finished flow for flow sources. "Peer" means the other address. Connection counters cover
+ * the connections that the address opened (source) or that were opened to it (destination), including responses: synAck counts those
+ * that a source received or a destination sent. All counts are lower bounds, because sketches and bounded tables may lose entries
+ * but never invent them.
  */
 export const WINDOW = layoutOf({
-  /** Begin of the span, capture time, Unix ms. */
+  /** Start of the span, capture time, Unix ms. */
   startMs: 'f64',
   /** Capture time of the first and last packet counted, Unix ms. */
   firstMs: 'f64',
@@ -34,9 +31,9 @@ export const WINDOW = layoutOf({
   /** IP bytes of the reflected packets and of all later fragments. */
   reflectedBytes: 'f64',
   address: 'address',
-  /** The peer with the most packets (heavy hitter). All zeros where a destination got most of its many requests or connections from others. */
+  /** The peer with the most packets. It is all zeros if most of a destination's many requests or connections came from others. */
   topPeer: 'address',
-  /** 1,000 or 10,000. */
+  /** One of WINDOW_SPANS_MS. */
   spanMs: 'u32',
   packets: 'u32',
   /** New flows (5-tuples) in the span, estimated where a sketch counts them. */
@@ -65,60 +62,57 @@ export const WINDOW = layoutOf({
   topPeerPackets: 'u32',
   /** UDP packets of conversations that the other side never answered. */
   unansweredUdp: 'u32',
-  /**
-   * UDP packets from the port of a service that reflects (DNS, NTP, IKE ...) that nobody had asked
-   * for.
-   */
+  /** Unsolicited UDP packets from the port of a service that is used for reflection (DNS, NTP, IKE ...). */
   reflectedPackets: 'u32',
-  /** Logins that were refused, and short finished sessions where one logs in. */
+  /** Refused logins, and short finished sessions with services that require a login. */
   authSessions: 'u32',
-  /** Of these, different names and passwords, and sessions of SSH and remote desktops: what people do not do so often. */
+  /** The authSessions that people rarely repeat often: distinct credentials, and SSH and remote desktop sessions. */
   guesses: 'u32',
-  /** Connections that their initiator reset without having sent a byte: what scanners leave behind. */
+  /** Connections that the initiator reset without sending any data, as scanners do. */
   probes: 'u32',
-  /** TCP segments with flags that no system sends, and packets that are made to bring their receiver down. */
+  /** TCP segments with invalid flag combinations, and packets that are crafted to crash their receiver. */
   oddFlags: 'u32',
   fatalPackets: 'u32',
-  /** TCP segments and answers out of nowhere, and protocols without ports that the address never answers. */
+  /** TCP segments and responses outside any conversation, and packets of portless protocols that the address never answers. */
   strays: 'u32',
-  /** Of synOnly: connections that went on, though no answer to them was seen. Of DHCP: packets of hosts that have just come. */
+  /** The synOnly connections that continued although no response was seen. For DHCP, packets of newly arrived hosts. */
   engaged: 'u32',
-  /** Times that an initiator asked something of a web server or over TLS. */
+  /** Requests that an initiator sent over HTTP or TLS. */
   requests: 'u32',
-  /** Of them, those for the home page of a site. */
+  /** Requests for the home page of a site. */
   homeRequests: 'u32',
-  /** Pages for people that web servers gave, without those that went through a proxy. */
+  /** HTML pages that web servers returned, except those that went through a proxy. */
   pages: 'u32',
-  /** Connections over TLS that ended when hardly more than keys had been exchanged. */
+  /** TLS connections that ended after little more than the handshake. */
   bareKeys: 'u32',
-  /** Answers that there is no such name (DNS): those that the address gave, once an hour for each name. */
+  /** NXDOMAIN responses that the address sent. Each name counts once an hour. */
   lostNames: 'u32',
-  /** Connections that the responder has closed, and whose initiator has never taken notice of it. */
+  /** Connections that the responder closed without any reaction from the initiator. */
   abandoned: 'u32',
-  /** Different ones among them that the server did not have, or refused. */
+  /** Distinct requests that the server refused or answered with "not found". */
   refusedRequests: 'u32',
-  /** Of synOnly, those of clients that the service has answered within the hour, and does not now; of a destination also those of its usual visitors. */
+  /** Unanswered synOnly packets of clients that were served within the hour; for a destination, also those of its usual clients. */
   retries: 'u32',
-  /** Questions for names (DNS). */
+  /** DNS queries. */
   questions: 'u32',
-  /** Answers to a ping that are larger than it was: two programs talk by them. */
+  /** Echo replies that are larger than their request, which indicates an ICMP tunnel. */
   swollenEchoes: 'u32',
   /** Connections whose initiator keeps the other side waiting: requests that do not end, answers that are not read. */
   stalls: 'u32',
-  /** Of these, web requests that somebody adds a few bytes to. */
+  /** The stalls in which the client adds a few bytes to an unfinished HTTP request. */
   slowRequests: 'u32',
-  /** Attempts without an answer so far, or refused: distinct (peer, port), peers and ports. */
+  /** Distinct (peer, port) pairs, peers and ports of connection attempts that were refused or are still unanswered. */
   failedPairs: 'u32',
   failedPeers: 'u32',
   failedPorts: 'u32',
-  /** The same of TCP alone. */
+  /** The same counts for TCP only. */
   failedTcpPairs: 'u32',
   failedTcpPorts: 'u32',
   /** Shannon entropy in bits: of peers, of destination ports, of IP lengths (in classes). */
   entropyPeer: 'f32',
   entropyPort: 'f32',
   entropyLength: 'f32',
-  /** Share 0..1 of the newest packets (of initiators) that are topPeer's, go to topPort, come from topSourcePort. */
+  /** The shares (0..1) of recent initiator packets that belong to topPeer, go to topPort, and come from topSourcePort. */
   topPeerShare: 'f32',
   topPortShare: 'f32',
   topSourcePortShare: 'f32',
@@ -130,27 +124,33 @@ export const WINDOW = layoutOf({
   datagramLogins: 'u8',
   /** Index in WINDOW_SIDES. */
   side: 'u8',
-  /** Different hop limits with which the address completed connections, and two at least of a proxy or of readers: several machines are behind it. */
+  /**
+   * Distinct hop limits in the address's completed connections, or at least 2 for a proxy or with ordinary browsing. More than 1
+   * means that several machines share the address.
+   */
   clientKinds: 'u8',
-  /** Of LOGIN_DOUBT: why authSessions may be no guesses. */
+  /** One of LOGIN_DOUBT: why authSessions may not be password guesses. */
   presumedLogins: 'u8',
-  /** 1 where handshakes may be known by the sizes of flows alone: then they prove nobody's address. */
+  /** 1 if handshakes may have been inferred from flow sizes alone, so that they do not rule out spoofing. */
   presumedFlags: 'u8',
-  /** Of the requests of a source, those that were alike and got answers of one size, in REPEATS_UNIT. Of a destination with several peers, the requests of public clients that send such, while they surge (bots.ts). */
+  /**
+   * For a source, the similar requests whose responses had the same size, in REPEATS_UNIT. For a destination with several peers, the
+   * requests of public clients that behave this way, during a surge (bots.ts).
+   */
   repeats: 'u8',
-  /** What the address did to break into others, or does for whoever broke into it: counts by kind (intrusions.ts). */
+  /** Counts by kind of the signs that the address attacks other hosts or has been compromised (intrusions.ts). */
   intrusions: 'u32',
   /** 1 where a source got web answers of many different sizes within one second of the span: it fetches different files. */
   variedAnswers: 'u8',
   /** 1 where several clients are behind the address of the source, which for a destination is its topPeer. */
   sharedSource: 'u8',
-  /** 1 where that source has requests or logins outside a completed connection, which another machine can make up. */
+  /** 1 if that source has requests or logins outside a completed connection, which another machine could forge. */
   forgeableSource: 'u8',
-  /** Of a destination: the part of synOnly that came within about the last round trip, in percent. */
+  /** For a destination, the percentage of synOnly that arrived within about the last round trip. */
   freshSynPercent: 'u8',
-  /** Of a destination: requests of clients that ask for hardly anything but pages. A few of each client count in a second. */
+  /** For a destination, requests of clients that fetch almost only pages. Only a few per client and second are counted. */
   botPages: 'u16',
-  /** The same of connections, from clients that send nothing in theirs. */
+  /** Like botPages, for the connections of clients that send no data. */
   botConnections: 'u16',
 });
 
@@ -160,7 +160,7 @@ export const windowSide = (view: DataView, row: number): WindowSide =>
 export const repeatedRequests = (view: DataView, row: number): number =>
   REPEATS_UNIT * WINDOW.get.repeats(view, row);
 
-/** So many hosts that answer a source are somebody's ordinary business beside an attack. */
+/** If this many hosts answer a source, it has legitimate traffic besides any attack. */
 const SERVED_BY_MIN = 10;
 
 /** Whether the source of this window has completed connections with many hosts, as a NAT gateway or a proxy does. */
@@ -172,8 +172,8 @@ export const isServedByMany = (view: DataView, row: number): boolean => {
 
 export const LOGIN_DOUBT = {
   none: 0,
-  /** They are known by the sizes of flows, or by a log: nobody has heard the refusals. */
+  /** The failed logins are inferred from flow sizes or from a log. The refusals themselves were not seen. */
   inferred: 1,
-  /** Each was at a service that has let its client in within the hour, so its password may have been changed. */
+  /** Each login failed at a service that accepted the client within the hour, so the password may have been changed. */
   outdated: 2,
 } as const;

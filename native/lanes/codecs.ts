@@ -12,7 +12,7 @@ export const BLOB_INLINE_BYTES = 32 * 1024;
  * The largest `shared` field that is written into the lane itself. A slab would be wasted on less.
  */
 export const SHARED_INLINE_BYTES = 4 * 1024;
-/** More than the largest block with all that came of it: 16 MiB of transactions, and receipts and policies. */
+/** Enough for the largest block (16 MiB of transactions) together with its receipts and policies. */
 export const BLOB_BYTES_MAX = 32 * 1024 * 1024;
 export const TEXT_BYTES_MAX = 0x7fff;
 const TEXT_NATIVE_LENGTH = 32;

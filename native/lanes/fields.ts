@@ -49,7 +49,7 @@ export const str: Field<string> = { code: 'str', size: 0 };
  * allocates nothing when one comes again.
  */
 export const atom: Field<string> = { code: 'atom', size: 0 };
-/** One of a fixed set of words. Takes one byte. */
+/** One of a fixed set of strings. Takes one byte. */
 export const oneOf = <const V extends readonly string[]>(...values: V): Field<V[number]> => ({
   code: 'oneOf',
   size: 1,
@@ -73,7 +73,7 @@ export const optional = <T>(item: Field<T>): Field<T | undefined> => ({
   size: 0,
   item: item as Field<unknown>,
 });
-/** The whole path of an actor. Its receiver gets what `of` is, with that path. */
+/** The absolute path of an actor. The receiver gets an address like `of` with that path. */
 export const addressLike = <T extends NonNullable<Field<unknown>['of']>>(of: T): Field<T> => ({
   code: 'address',
   size: 0,
@@ -82,7 +82,7 @@ export const addressLike = <T extends NonNullable<Field<unknown>['of']>>(of: T):
 /**
  * Bytes in shared memory, passed by reference: the sender writes them once, and every receiver
  * reads them in place (a batch of flows, for example). The sender gives any Uint8Array. When it
- * tells the same array to several actors within one step, the array is written once. The receiver's
+ * sends the same array to several actors within one step, the array is written once. The receiver's
  * view is aligned to 8 bytes and must not be written to. It is valid until the step and the io
  * calls that the step started have ended. Up to 512 KiB.
  */
@@ -91,7 +91,7 @@ export const shared: Field<Uint8Array> = { code: 'shared', size: 8 };
 // biome-ignore lint/suspicious/noExplicitAny: a declaration holds fields of any type
 export type Fields = { readonly [name: string]: Field<any> };
 export type Question<F extends Fields, A extends Fields> = { readonly ask: F; readonly answer: A };
-/** A message that is asked, not told. Declares its answer, too. */
+/** Declares a request that is sent with `ask`, and its answer. */
 export const question = <F extends Fields, A extends Fields>(
   ask: F,
   answer: A,
@@ -150,7 +150,7 @@ export type MessageOf<D extends Declaration> = {
         : never;
 }[keyof D & string];
 
-/** The messages that may be told to it. */
+/** The messages that can be sent to the actor with `tell`. */
 export type TellOf<D extends Declaration> = {
   [K in keyof D & string]: D[K] extends Question<Fields, Fields> | Delivery<Fields>
     ? never
@@ -159,12 +159,12 @@ export type TellOf<D extends Declaration> = {
       : never;
 }[keyof D & string];
 
-/** The messages that may be delivered to it. */
+/** The messages that can be sent to the actor with `deliver`. */
 export type DeliveryOf<D extends Declaration> = {
   [K in keyof D & string]: D[K] extends Delivery<infer F> ? { readonly kind: K } & Body<F> : never;
 }[keyof D & string];
 
-/** The questions that it may be asked. */
+/** The messages that can be sent to the actor with `ask`. */
 export type QuestionOf<D extends Declaration> = {
   [K in keyof D & string]: D[K] extends Question<infer F, Fields>
     ? { readonly kind: K } & Body<F>
@@ -180,11 +180,11 @@ export const isQuestion = (d: Declared): d is Question<Fields, Fields> =>
 export const isDelivery = (d: Declared): d is Delivery<Fields> =>
   'deliver' in d && !('code' in (d.deliver as object));
 
-/** The fields of a message, whether it is told, asked or delivered. */
+/** Returns the fields of a plain message, a question or a delivery. */
 export const fieldsOf = (d: Declared): Fields =>
   isQuestion(d) ? d.ask : isDelivery(d) ? d.deliver : d;
 
-/** What may be written to the addresses that a field has in it. */
+/** Returns the protocol declarations of all addresses that a field contains. */
 export const addressesIn = ({ of, item, fields = {} }: Field<unknown>): readonly Declaration[] => {
   if (of !== undefined) return [of.declaration as Declaration];
   return [...(item === undefined ? [] : [item]), ...Object.values(fields)].flatMap(addressesIn);

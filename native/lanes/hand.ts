@@ -20,26 +20,26 @@ const BROKEN = 7;
 const DELIVERY = 4;
 const SUSPECT_DELIVERY = 5;
 const TOLD = 6;
-/** A 32-bit word again, behind those numbers. It is set during a step whose message did not come by a lane. */
+/** Index of a 32-bit word after those numbers. It is set during a step whose message did not come from a lane. */
 const OWN_STEP = 14;
 /** Two cache lines for each actor. */
 const STRIDE = 32;
 
-/** How often a message may kill before it is poison, unless the actor's settings say otherwise. */
+/** How many crashes make a message poison, unless the actor's settings say otherwise. */
 const ATTEMPTS = 2;
-/** Stands in the place of the number of deaths when the suspect is not to blame for the last one. */
+/** Replaces the crash count when the suspect did not cause the last crash. */
 const BLAMELESS = -1;
 
 export const handsBytes = (actors: number): number => actors * STRIDE * 4;
 
-/** Tells other threads whether an actor handles a message just now. The answer may be a moment old. */
+/** Lets other threads check whether an actor is handling a message. The answer may be slightly stale. */
 export const busyIn = (memory: SharedArrayBuffer): ((actor: number) => boolean) => {
   const words = new Int32Array(memory);
   const word = (actor: number, at: number): number => Atomics.load(words, actor * STRIDE + at);
   return (actor) => (word(actor, INPUT) | word(actor, OWN_STEP)) !== 0;
 };
 
-/** The message by which an actor died: the index of its sender, and its position in that lane. */
+/** The message that an actor was handling when it crashed: the index of its sender, and its position in that lane. */
 export type Suspect = {
   readonly from: number;
   readonly position: number;
@@ -61,9 +61,7 @@ export class Hand {
     this.numbers = new Float64Array(memory, actor * STRIDE * 4, STRIDE / 2);
   }
 
-  /**
-   * Called before steps in a row, and again after one that handled a delivery. `span0` is the first half of their spans.
-   */
+  /** Called before a run of steps, and again after a step that handled a delivery. `span0` is the first half of their span ids. */
   begin(span0: number): void {
     this.words[SPAN] = span0;
     this.numbers[DELIVERY] = 0;
@@ -80,7 +78,7 @@ export class Hand {
     words[INPUT] = from + 1;
   }
 
-  /** The number of the last message of the program whose step has begun. */
+  /** The number of the last message from the host program that the actor has begun to handle. */
   get toldUpTo(): number {
     return this.numbers[TOLD]!;
   }
@@ -89,7 +87,7 @@ export class Hand {
     this.numbers[TOLD] = n;
   }
 
-  /** Steps begin or end whose messages came from a timer, its io or the program. */
+  /** Marks the start or end of steps whose messages came from a timer, the actor's io or the host program. */
   ownStep(isUnderWay: boolean): void {
     this.words[OWN_STEP] = Number(isUnderWay);
   }
@@ -105,7 +103,7 @@ export class Hand {
     this.numbers[DELIVERY] = n;
   }
 
-  /** Any other step begins. Everything that it writes carries this span. */
+  /** Starts a step whose message is not in a lane. Everything that the step writes carries this span. */
   step(span1: number): void {
     this.words[SPAN + 1] = span1;
   }
@@ -168,10 +166,7 @@ export class Hand {
     this.done();
   }
 
-  /**
-   * For the next incarnation: the message by which the last one died. `poison`: it must not be
-   * handled again.
-   */
+  /** Returns the message that the previous incarnation crashed on. If it is `poison`, it must not be handled again. */
   suspect(): (Suspect & { readonly poison: boolean }) | undefined {
     const { words } = this;
     if (words[DEATHS] === 0) return undefined;
@@ -195,7 +190,7 @@ export class Hand {
     this.words[BROKEN] = 0;
   }
 
-  /** Somebody else stands in this place from now on. */
+  /** Clears the slot so that another actor can use it. */
   forget(): void {
     this.words[INPUT] = 0;
     this.clear();

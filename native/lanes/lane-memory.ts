@@ -40,7 +40,7 @@ export const opened = oncePer((memory: SharedArrayBuffer) => {
   };
 });
 
-/** The control words and raw words of a lane, for those who look at it from outside. */
+/** Exposes the control words and the ring of a lane to code that is neither its producer nor its consumer. */
 export const laneView = (memory: SharedArrayBuffer) => {
   const { control, i32: words } = opened(memory);
   return {

@@ -12,7 +12,7 @@ import * as record from './record.ts';
 import type { SlabPool } from './slab.ts';
 import type { Wakers } from './wakers.ts';
 
-// V8 reads an imported constant anew at each use, and compiles a local one in.
+// V8 reloads an imported constant at each use, but inlines a local one.
 const { HEAD, TAKEN, CURSOR, TAIL, SENT, STALLED, WRITTEN } = laneMemory;
 const { REPLY } = record;
 
@@ -20,12 +20,12 @@ const { REPLY } = record;
 const WITH_MESSAGE = 1;
 const WITH_ANSWER = 2;
 
-/** In the place of a length: the next record is at the beginning of the ring. */
+/** Written instead of a record length when the next record is at the beginning of the ring. */
 export const WRAP = -1;
 
 /**
- * Its fields are declared where the constructor sets them, as in the other classes that each message passes: a field that is
- * merely named is undefined first, and V8 then looks at the type of its value whenever it is read.
+ * Fields that the constructor sets use `declare`, as in the other classes on the message path. An ordinary field starts as
+ * undefined, and V8 then checks the type of its value at every read.
  */
 export class Lane {
   declare readonly i32: Int32Array;
@@ -160,7 +160,7 @@ export class Lane {
     return fits ? offset : this.reserveFurther(offset, words, room);
   }
 
-  /** The record does not fit before the end of the ring, or into the room that was seen last. */
+  /** The slow path of `reserve`: the record does not fit before the end of the ring, or into the last known free space. */
   private reserveFurther(offset: number, words: number, room: number): number {
     const end = this.capacity - offset;
     const need = end < words ? end + words : words;
@@ -188,8 +188,8 @@ export class Lane {
   }
 
   /**
-   * Messages that wait for the consumer, or 0 once it has taken the last one. It gives their room back only after it has published
-   * its answers, so `backlog` still counts a question whose answer is here.
+   * Counts the messages that wait for the consumer; 0 once it has taken the last one. The consumer releases their space only after
+   * publishing its answers, so `backlog` may still count a question that has been answered.
    */
   unread(): number {
     return Atomics.load(this.control, CURSOR) === this.tail ? 0 : this.backlog();
@@ -296,7 +296,7 @@ export class Lane {
     return this.head !== this.seenTail && this.i32[offset]! > 0 ? offset : this.lookFurther();
   }
 
-  /** All that was seen has been read, or the next record is at the beginning of the ring. */
+  /** The slow path of `peek`: all known records have been read, or the next record is at the beginning of the ring. */
   private lookFurther(): number {
     for (;;) {
       if (this.head === this.seenTail) {
@@ -319,7 +319,7 @@ export class Lane {
     this.pass(this.i32[at]!, this.i32[at + 2]!);
   }
 
-  /** The same, of a record whose header has been read: its first word and its third. */
+  /** Like `take`, for a caller that has already read the length and sequence number from the header. */
   pass(words: number, sequence: number): void {
     const head = (this.head + words) | 0;
     this.head = head;

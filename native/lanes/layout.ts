@@ -43,18 +43,18 @@ export type Protocol = {
   readonly receive: (lane: Lane, body: number, kind: number) => Message;
   readonly receiveReply: (lane: Lane, body: number, kind: number) => object;
   /**
-   * By kind: its messages may be copied as they lie in a lane, into another lane or to another machine. They are told, and
-   * consist of numbers, fixed bytes, words and texts.
+   * For each kind, whether its records can be copied byte for byte to another lane or machine. That holds for messages that are sent
+   * with `tell` and consist only of numbers, booleans, fixed bytes, `oneOf` values and strings.
    */
   readonly isPlain: readonly boolean[];
   /**
-   * Words of the record whose body starts at word `body`, as its contents say; 0 when they cannot be. Only for plain
-   * messages.
+   * Computes the length in words of the record whose body starts at word `body`, from its contents. Returns 0 if they are invalid.
+   * Works only for plain messages.
    */
   readonly measure: (memory: Memory, body: number, kind: number) => number;
 };
 
-/** Where records lie. */
+/** Views of the memory that holds records. */
 export type Memory = Pick<Lane, 'i32' | 'f64' | 'i64' | 'u8' | 'u16' | 'text'>;
 
 /** The code for one set of fields. `items` collects its nested fields. */
@@ -63,7 +63,7 @@ type Plan = {
   readonly read: (head: string) => string;
   /** Words of the fixed part. */
   readonly words: number;
-  /** Code for the words of a record; undefined where it may lead to other memory. */
+  /** Code that computes the length of a record in words; undefined if the record may refer to slabs. */
   readonly size: string | undefined;
 };
 
@@ -78,7 +78,7 @@ class Writer {
   readonly bound: string[] = [];
   readonly setup: string[] = [];
   readonly read = new Map<string, string>();
-  /** The bytes that stand for one of a few words. */
+  /** The offset of each `oneOf` byte, and how many values it can have. */
   readonly choices: { readonly at: number; readonly count: number }[] = [];
   at = 0;
   constructor(kind: string, items: unknown[]) {
@@ -187,7 +187,7 @@ const textFields = (w: Writer, fields: Fields, names: readonly string[], heads: 
 
 const VIEWS = { i: 'i32', f: 'f64', g: 'i64', u: 'u8', s: 'u16' } as const;
 
-/** Puts the views of the lane's memory before the code that uses them. V8 would load the others, too. */
+/** Prefixes the code with only those views of the lane that it uses, because V8 would load unused ones too. */
 const withViews = (code: string): string => {
   const used = Object.entries(VIEWS).filter(([name]) => code.includes(`${name}[`));
   return `const ${used.map(([name, view]) => `${name}=l.${view},`).join('')}b=o<<2,q=o>>1;${code}`;
@@ -247,10 +247,7 @@ const REPLY_TO = (kind: number): string =>
   `replyTo:{from:l.index,ask:i[o-${HEADER_WORDS - 4}],incarnation:i[o-${HEADER_WORDS - 3}],` +
   `kind:${kind},dueMs:f[(o-${HEADER_WORDS - 6})>>1]},`;
 
-/**
- * In the header of a delivery, the word of the question holds the gap, and the deadline holds the
- * number.
- */
+/** The header of a delivery stores the gap in the question-number field, and the delivery's number in the deadline field. */
 const DELIVERED = `delivery:{from:l.index,n:f[(o-${HEADER_WORDS - 6})>>1],gap:i[o-${HEADER_WORDS - 4}]},`;
 
 const generate = (declaration: Declaration): Protocol => {

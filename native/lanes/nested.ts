@@ -13,7 +13,7 @@ type Codec = {
   /** Writes a value at `at` and returns the next position. */
   readonly write: (value: never, view: DataView, bytes: Uint8Array, at: number) => number;
   readonly read: (view: DataView, bytes: Uint8Array, at: number) => readonly [unknown, number];
-  /** A number: structs write and read it in code of their own. */
+  /** Set for numbers, which the generated code of a struct reads and writes inline. */
   readonly number?: { readonly type: 'Float64' | 'Uint32'; readonly size: number };
 };
 
@@ -113,7 +113,7 @@ const misfitting = (value: unknown): never => {
   throw new RangeError(`${String(value)} does not fit`);
 };
 
-/** Its code is generated, as that of messages is (layout.ts): a loop over the names takes three times as long. */
+/** Generates code, as layout.ts does for messages, because a loop over the field names takes three times as long. */
 const structOf = (parts: readonly (readonly [string, Codec])[]): Codec => {
   const each = (code: (name: string, k: number, number: Codec['number']) => string): string =>
     parts.map(([name, codec], k) => code(JSON.stringify(name), k, codec.number)).join('');
@@ -147,8 +147,8 @@ const structOf = (parts: readonly (readonly [string, Codec])[]): Codec => {
 type Address = { readonly name: string; readonly branch?: string };
 
 /**
- * The whole path of an actor. A shorter address would mean somebody else to its receiver, because
- * each looks in its own branch of the tree first.
+ * Encodes the absolute path of an actor. A relative address could resolve to a different actor at the receiver, because each actor
+ * searches its own branch of the tree first.
  */
 const addressOf = ({ name, declaration }: NonNullable<Field<unknown>['of']>): Codec => {
   const pathOf = ({ branch = '', ...address }: Address): string => {
@@ -236,7 +236,7 @@ const codecOf = (field: Field<unknown>): Codec => {
 
 const cached = oncePer(codecOf);
 
-/** Memory that small values share, with how much of it is taken. */
+/** A buffer pool for small values, and the number of its bytes in use. */
 let shared = new DataView(new ArrayBuffer(0));
 let sharedBytes = new Uint8Array(shared.buffer);
 let taken = 0;
@@ -244,8 +244,8 @@ const SHARED_BYTES = 1 << 16;
 const SMALL_BYTES = 1 << 10;
 
 /**
- * `where` names message and field in errors. What is gone soon may be `brief`: then a small value takes up a part of memory that
- * others share, because to allocate it takes longer than to write it.
+ * `where` names the message and field in errors. Set `brief` for a short-lived result: a small value is then written into the buffer
+ * pool, because allocating takes longer than encoding.
  */
 export const encodeNested = (
   where: string,

@@ -35,7 +35,7 @@ export type Register = {
   end(actor: number, life: 'down' | 'gone', reason?: EndReason): void;
   /** Why the last incarnation that has ended did so. */
   endedBy(actor: number): EndReason;
-  /** The whole system stops, and this actor with it: it may be back when the system starts again. */
+  /** Records that the actor stops because the whole system does, so it may return when the system starts again. */
   leave(actor: number): void;
   isLeaving(actor: number): boolean;
   /**
@@ -46,16 +46,15 @@ export type Register = {
   /** The next incarnation is ready. */
   begin(actor: number): void;
   /**
-   * Allows the thread to restart the actor once without asking the supervisor, or takes that back. `claims`: how many
-   * permissions have been used, as far as the supervisor knows. It does not allow what follows on a crash of which it has
-   * not heard.
+   * Grants or revokes the thread's permission to restart the actor once without asking the supervisor. `claims` is the number of
+   * used permissions that the supervisor knows of. The grant has no effect if there has been a crash that it has not yet seen.
    */
   grant(actor: number, may: boolean, claims: number): void;
   /** How many permissions have been used. */
   claims(actor: number): number;
   /** Uses the permission. Returns false when there is none. */
   claim(actor: number): boolean;
-  /** One more or one fewer writes to the actor; returns how many do. Their share of its mailbox follows from that. */
+  /** Adds or removes a sender and returns the number of senders, which determines each one's share of the mailbox. */
   senders(actor: number, by: 1 | -1): number;
   /**
    * Moves the epoch, because something else has changed that threads check together with the
@@ -67,15 +66,15 @@ export type Register = {
 /** Words for each actor, and what they hold. */
 const WORDS = 5;
 /**
- * Incarnation and life in one word: nobody sees that an actor has ended for good, and still the number of the life before as
- * the one that ended.
+ * The incarnation and its life state share one word, so that no reader sees an actor as gone together with an outdated incarnation
+ * number.
  */
 const STATE = 0;
 const LIFE_BITS = 2;
 const LIFE_MASK = 3;
-/** Permissions to restart that were used, and in the lowest bit whether there is another one. */
+/** The number of used restart permissions. The lowest bit says whether another one is available. */
 const PERMISSION = 1;
-/** Of the last end. */
+/** Why the last incarnation ended. */
 const REASON = 2;
 const SENDERS = 3;
 const LEAVING = 4;
@@ -86,7 +85,7 @@ export const openRegister = (memory: SharedArrayBuffer): Register => {
   const place = (actor: number): number => FIRST + WORDS * actor;
   const isLiving = (state: number): boolean =>
     [LIVES.indexOf('up'), OPENING].includes(state & LIFE_MASK);
-  /** Main thread and actor thread may both have something to say: nothing of it is lost. */
+  /** Uses compare-and-swap, because the main thread and the actor's thread may update the state concurrently. */
   const change = (actor: number, life: number, isEnd = false): void => {
     const at = place(actor) + STATE;
     for (;;) {
@@ -103,7 +102,7 @@ export const openRegister = (memory: SharedArrayBuffer): Register => {
     end: (actor, life, reason = 'shutdown') => {
       const at = place(actor);
       Atomics.and(words, at + PERMISSION, ~1);
-      // Whoever sees the new incarnation finds the reason.
+      // The reason is stored first, so a reader that sees the new incarnation also sees the reason.
       if (isLiving(Atomics.load(words, at + STATE))) {
         Atomics.store(words, at + REASON, REASONS.indexOf(reason));
       }

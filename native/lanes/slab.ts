@@ -63,16 +63,14 @@ export type Copies = Map<number, Uint8Array>;
 const isResult = (value: unknown): value is { readonly value: object } =>
   typeof value === 'object' && value !== null && 'ok' in value && 'value' in value;
 
-/**
- * The arena as one thread uses it. Its lists are emptied item by item: to set the length of an array takes forty times as long.
- */
+/** One thread's view of the arena. Its lists are emptied with `pop`, because setting `length` takes forty times as long. */
 export class SlabPool {
   declare readonly bytes: number;
   declare readonly count: number;
   declare readonly memory: Uint8Array<SharedArrayBuffer>;
   /** `settle` has something to do after the next publishing of lanes. */
   unsettled = false;
-  /** The step in hand has received slabs or written some, so something has to be done when it ends. */
+  /** The current step has received or written slabs, so it needs cleanup when it ends. */
   isUsed = false;
   /** How many slabs the last message that could not be written would have needed, at least. */
   private wanted = 1;
@@ -85,10 +83,7 @@ export class SlabPool {
   private readonly writing: number[] = [];
   /** Slabs that this thread still holds for records that may not be published yet. */
   private readonly committed: number[] = [];
-  /**
-   * Arrays that were written during this step, so that an array that is told to several actors is
-   * written once.
-   */
+  /** The arrays that were written during this step, so that an array sent to several actors is written only once. */
   private readonly cachedArrays: Uint8Array[] = [];
   private readonly cachedSlabs: number[] = [];
   /** References that end when the lanes are published. */

@@ -57,7 +57,7 @@ export const openSweep = (
   const table = arenaTable(arena);
   const suspects = new Map<number, Suspect>();
   let repaired = 0;
-  /** As one piece of memory: there are a hundred thousand words and more, and a busy system is swept at each beat. */
+  /** Copies the ledgers in bulk, because they have 100,000 words or more and a busy system is swept at every heartbeat. */
   const held = (): Int32Array => new Int32Array(table.ledger);
   /**
    * Counts the references of each slab. The ledgers are read before and after the lanes, so that a

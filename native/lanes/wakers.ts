@@ -3,9 +3,9 @@
  * it sleeps. Senders look at it after they have published, because waking a sleeping thread costs
  * 10 us, and looking at the word of a thread that is awake 30 ns.
  *
- * Word 1 says how many threads there have been: memory is reserved for more.
+ * Word 1 says how many threads have been started. Memory is reserved for more.
  *
- * Word 0 counts the threads that could run. Whoever wakes a thread adds one, so a thread that spins
+ * Word 0 counts the threads that could run. Waking a thread adds one, so a thread that spins
  * sees at once that another one needs the core. Each thread also notes when it last had work: where
  * more threads than cores take turns, spinning would only keep the next one waiting.
  */
@@ -38,7 +38,7 @@ export type Wakers = {
   worked(thread: number): number;
   /** How many threads have had work in the last `spanMs`. */
   busy(atMs: number, spanMs: number): number;
-  /** This thread has begun, and counts as runnable from now on. Without a number: all have. */
+  /** Counts a newly started thread as runnable. Without `thread`, all thread slots are treated as in use. */
   join(thread?: number): void;
   /** Wakes a thread if it is asleep. */
   wake(thread: number): void;
@@ -55,8 +55,8 @@ export type Wakers = {
    */
   doze(thread: number, spanMs: number): boolean;
   /**
-   * Wakes a thread in any case. The supervisor calls it after a crash, because the dead thread may
-   * have changed a word and not come to notify.
+   * Wakes a thread unconditionally. The supervisor calls this after a crash, because a thread may have died between changing a word
+   * and notifying its waiter.
    */
   rouse(thread: number): void;
   /** The thread is dead and does not count as runnable any more. */
@@ -98,7 +98,7 @@ export const openWakers = (memory: SharedArrayBuffer): Wakers => {
       return count;
     },
     join: (thread = words.length / STRIDE - 2) => {
-      // Only the main thread begins threads.
+      // There is no race, because only the main thread starts threads.
       if (thread >= words[THREADS]!) Atomics.store(words, THREADS, thread + 1);
       run();
     },

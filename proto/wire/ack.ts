@@ -23,7 +23,7 @@ import {
 export const ACK_RESULTS = ['applied', 'failed'] as const;
 export type AckResult = (typeof ACK_RESULTS)[number];
 
-/** What became of a policy at one agent (`cybermesh.control.v1.PolicyAckEvent`). */
+/** The outcome of a policy at one agent (`cybermesh.control.v1.PolicyAckEvent`). */
 export type PolicyAckEvent = {
   readonly policyId: string;
   readonly scopeIdentifier: string;
@@ -43,7 +43,7 @@ export type PolicyAckEvent = {
   /** The agent. */
   readonly controllerInstance: string;
   readonly fastPath: boolean;
-  /** Of the rule_data that was obeyed. */
+  /** Hash of the rule_data that the agent acted on. */
   readonly ruleHash: Uint8Array;
   /** The raw public key of the sender, 32 bytes. */
   readonly producerId: Uint8Array;
@@ -53,12 +53,12 @@ export type PolicyAckEvent = {
   /** Id of the anomaly behind the policy. */
   readonly sourceEventId: string;
   readonly sentinelEventId: string;
-  /** Acks are idempotent by this. */
+  /** The idempotency key of the acknowledgement. */
   readonly ackEventId: string;
   readonly requestId: string;
   readonly commandId: string;
   readonly workflowId: string;
-  /** Empty where `batchSignature` stands in its place: one of the two is there, never both. */
+  /** Empty if `batchSignature` is set. A message has exactly one of the two. */
   readonly signature: Uint8Array;
   readonly pubkey: Uint8Array;
   readonly alg: string;
@@ -139,6 +139,6 @@ export const ackWire = wireType<PolicyAckEvent>({
 
 export const encodeAck = ackWire.encode;
 
-/** Shape and limits only; `control.ts` says whether to believe it. */
+/** Checks only the structure and limits. `control.ts` authenticates the message. */
 export const decodeAck = (bytes: Uint8Array): Result<PolicyAckEvent, WireError> =>
   decodeMessage(ackWire, bytes);

@@ -45,7 +45,7 @@ export const contentOf = (subject: AiSubject): Uint8Array => {
   }
 };
 
-/** Everything that is signed in a message: its own signature first, then custody in order. */
+/** Returns all signatures of a message: its own first, then those of the custody entries in order. */
 export const claimsOf = (subject: AiSubject): SignatureClaim[] => {
   const { kind, message } = subject;
   const claims = [
@@ -66,7 +66,7 @@ export const claimsOf = (subject: AiSubject): SignatureClaim[] => {
 type Stamped = 'id' | 'contentHash' | 'producerId' | 'signature' | 'pubkey' | 'alg';
 export type Unsigned<K extends AiKind> = Omit<AiMessages[K], Stamped>;
 
-/** Everything that follows from content and key; `ts` and `nonce` are the caller's. */
+/** The fields that are derived from the content and the key. The caller supplies `ts` and `nonce`. */
 type Seal = Pick<AnomalyEvent, Stamped>;
 
 const seal = (

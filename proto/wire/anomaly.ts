@@ -33,7 +33,7 @@ export type AnomalyEvent = {
   readonly severity: number;
   /** 0..1. */
   readonly confidence: number;
-  /** Unix seconds of the release by the rate limiter; capture time stands in the payload. */
+  /** When the rate limiter released the anomaly, in Unix seconds. The capture time is in the payload. */
   readonly ts: number;
   /** SHA-256 of payload. */
   readonly contentHash: Uint8Array;
@@ -92,6 +92,6 @@ export const anomalyWire = wireType<AnomalyEvent>({
 
 export const encodeAnomaly = anomalyWire.encode;
 
-/** Shape and limits only; `verification.ts` says whether to believe it. */
+/** Checks only the structure and limits. `verification.ts` authenticates the message. */
 export const decodeAnomaly = (bytes: Uint8Array): Result<AnomalyEvent, WireError> =>
   decodeMessage(anomalyWire, bytes);

@@ -1,12 +1,12 @@
 /**
- * One signature for many control messages of one kind that are signed together. Ed25519 stands over the root of the Merkle
- * tree of what their own signatures cover; each message carries that signature and the path from itself to the root, so
- * that it is believed alone, wherever it goes. Of the first message of a batch the signature is verified, of the others
- * a few hashes.
+ * One signature for many control messages of one kind that are signed together. Ed25519 signs the root of the Merkle
+ * tree of their signing bytes. Each message carries that signature and the path from itself to the root, so
+ * that it can be verified on its own. The first message of a batch costs a signature verification, and each further one
+ * costs only a few hashes.
  *
- *   batch_signature = signature (64) || messages of the batch (4, big-endian) || place of this one (4)
- *                     || siblings on its way to the root (32 each), its own first
- *   signed          = "control.batch.v1" || domain of the kind || messages of the batch (4) || root (32)
+ *   batch_signature = signature (64) || message count (4, big-endian) || index of this message (4)
+ *                     || sibling hashes from the leaf up to the root (32 each)
+ *   signed          = "control.batch.v1" || domain of the kind || message count (4) || root (32)
  */
 import { concat, equal, u32be, utf8 } from '../bytes.ts';
 import type { Crypto, Sign } from '../crypto.ts';
@@ -15,17 +15,17 @@ import { oncePer } from '../once-per.ts';
 import type { Rule } from './structure.ts';
 
 export const BATCH_DOMAIN = 'control.batch.v1';
-/** More are refused: twelve siblings at most. */
+/** Larger batches are rejected, so a path has at most twelve siblings. */
 export const BATCH_MESSAGES_MAX = 4096;
 const SIBLINGS_MAX = Math.log2(BATCH_MESSAGES_MAX);
 const SIGNATURE_BYTES = 64;
 const HEAD_BYTES = SIGNATURE_BYTES + 8;
 const SIBLING_BYTES = 32;
 const BYTES_MAX = HEAD_BYTES + SIBLINGS_MAX * SIBLING_BYTES;
-/** Batches whose signature is known to be good: readers meet the messages of one after the other. */
+/** How many verified batches are cached. Few are needed, because the messages of a batch arrive consecutively. */
 const KNOWN_MAX = 64;
 
-/** None, or whole. */
+/** A batch signature must be either empty or of a valid length. */
 export const aBatchSignature: Rule<Uint8Array> = ({ length }) => {
   if (length === 0) return undefined;
   const isWhole = length >= HEAD_BYTES && (length - HEAD_BYTES) % SIBLING_BYTES === 0;
@@ -36,8 +36,8 @@ const statement = (domain: string, count: number, root: Uint8Array): Uint8Array 
   concat(utf8(BATCH_DOMAIN), utf8(domain), u32be(count), root);
 
 /**
- * For each message its `batch_signature`, in order. `domain` is that of their kind, `hashes` are SHA-256 of what the own
- * signature of each covers; 1 to BATCH_MESSAGES_MAX.
+ * Returns the `batch_signature` of each message, in order. `domain` is the domain separator of their kind. `hashes` holds the
+ * SHA-256 of each message's signing bytes, for 1 to BATCH_MESSAGES_MAX messages.
  */
 export const signBatch = (
   domain: string,
@@ -49,7 +49,7 @@ export const signBatch = (
   if (count < 1 || count > BATCH_MESSAGES_MAX) throw new Error(`a batch of ${count} messages`);
   const { root, paths } = listPaths(hashes, crypto);
   const signature = sign(statement(domain, count, root));
-  // One piece of memory for all: that of each would cost more than what is written there.
+  // All results share one buffer, because allocating one for each would cost more than filling it.
   const block = new Uint8Array(count * BYTES_MAX);
   const numbers = new DataView(block.buffer);
   return paths.map((path, index) => {
@@ -82,9 +82,9 @@ const isSame = (a: Signed, b: Signed): boolean =>
   a.domain === b.domain &&
   a.count === b.count;
 
-/** Ed25519 that remembers what it found good, whole and by its exact bytes: that changes no outcome. */
+/** Verifies Ed25519 and caches valid signatures. All inputs are compared exactly, so the cache never changes a result. */
 const rememberingVerify = oncePer((crypto: Crypto) => {
-  /** The last used one first. */
+  /** The most recently used batch comes first. */
   const known: Signed[] = [];
   return (one: Signed): boolean => {
     const at = known.findIndex((before) => isSame(before, one));
@@ -92,14 +92,14 @@ const rememberingVerify = oncePer((crypto: Crypto) => {
     if (at >= 0) return true;
     const { publicKey, signature, domain, count, root } = one;
     if (!crypto.verify(publicKey, statement(domain, count, root), signature)) return false;
-    // Copies: what was received does not outlive its step.
+    // The received bytes are copied, because they are valid only during the current step.
     known.unshift({ ...one, publicKey: publicKey.slice(), signature: signature.slice() });
     if (known.length > KNOWN_MAX) known.pop();
     return true;
   };
 });
 
-/** Whether this key has signed a batch of this kind with the message of this hash at the place that `bytes` say. */
+/** Whether the key has signed a batch of this domain that contains `hash` at the index given in `bytes`. */
 export const verifyInBatch = (
   bytes: Uint8Array,
   domain: string,

@@ -5,21 +5,23 @@ import { orderProblem, scanFields, type WireField } from './fields.ts';
 import type { Problem } from './structure.ts';
 import { WIRE_LIMITS } from './topics.ts';
 
-/** Received bytes as a message. With a `problem` the message is what could be read before it. */
+/** A parsed message. If there is a `problem`, the message holds only the fields that could be read. */
 export type Parsed<T> = { readonly message: T; readonly problem: Problem };
 
 /** One kind of message: bytes, shape and limits. */
 export type WireType<T extends object> = {
   /** As in the .proto file. */
   readonly name: string;
-  /** Every field at proto3's default (a word out of a set: one of the set): to build upon. What
-   * is absent in received bytes is '' also there, and its structure says no. */
+  /**
+   * A template with every field at its proto3 default, except that an enumerated string has one of its values. If such a string is
+   * missing from received bytes, it is parsed as '' and `structure` rejects it.
+   */
   readonly empty: T;
-  /** Numbers of the fields that may stand more than once. */
+  /** Numbers of the fields that may occur more than once. */
   readonly repeated: readonly number[];
   /** Fields in ascending number, defaults omitted. Throws only on a value of the wrong type. */
   readonly encode: (message: T) => Uint8Array;
-  /** Never throws. Octets of the message are views of the received ones. */
+  /** Never throws. The byte fields of the message are views of the input. */
   readonly parse: (bytes: Uint8Array) => Parsed<T>;
   /** Lengths and ranges of single fields. */
   readonly structure: (message: T) => Problem;
@@ -63,7 +65,7 @@ export const wireType = <T extends object>(definition: Definition<T>): WireType<
   limits: definition.limits ?? (() => undefined),
 });
 
-/** Size, protobuf, limits and shape, in this order; says nothing about signatures. */
+/** Checks the size, protobuf encoding, structure and limits, in this order. Signatures are not verified. */
 export const decodeMessage = <T extends object>(
   type: WireType<T>,
   bytes: Uint8Array,
@@ -130,7 +132,7 @@ const shape = <T extends object>(empty: T, decoded: object, nested?: Nested<T>):
     if (!Number.isSafeInteger(number)) problem ??= `${field} lies beyond 2^53`;
     return number;
   };
-  // A spread has the layout of `empty` at once; field by field it would become a dictionary.
+  // A spread keeps the V8 shape of `empty`. An object that is built field by field would become a dictionary.
   const message = { ...empty };
   for (const field in message) {
     const value: unknown = Reflect.get(decoded, field) ?? message[field];
@@ -142,7 +144,7 @@ const shape = <T extends object>(empty: T, decoded: object, nested?: Nested<T>):
 const isLong = (value: unknown): value is Long =>
   typeof value === 'object' && value !== null && 'low' in value && 'toNumber' in value;
 
-/** Not a Buffer, whose methods behave otherwise; the same memory. */
+/** Returns a plain Uint8Array view of the same memory, because the methods of Buffer behave differently. */
 const octets = (bytes: Uint8Array): Uint8Array =>
   bytes.constructor === Uint8Array
     ? bytes

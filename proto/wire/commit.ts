@@ -17,14 +17,14 @@ import {
   theAlgorithm,
 } from './structure.ts';
 
-/** A block holds no more transactions. */
+/** The maximum number of transactions in a block. */
 const ANOMALY_IDS_MAX = 5000;
 
-/** A block is final (`cybermesh.control.v1.CommitEvent`); each validator says so by itself. */
+/** Announces that a block is final (`cybermesh.control.v1.CommitEvent`). Each validator publishes its own. */
 export type CommitEvent = {
   readonly height: number;
   readonly blockHash: Uint8Array;
-  /** After the block. */
+  /** The state root after executing the block. */
   readonly stateRoot: Uint8Array;
   readonly txCount: number;
   readonly anomalyCount: number;
@@ -87,6 +87,6 @@ export const commitWire = wireType<CommitEvent>({
 
 export const encodeCommit = commitWire.encode;
 
-/** Shape and limits only; `control.ts` says whether to believe it. */
+/** Checks only the structure and limits. `control.ts` authenticates the message. */
 export const decodeCommit = (bytes: Uint8Array): Result<CommitEvent, WireError> =>
   decodeMessage(commitWire, bytes);

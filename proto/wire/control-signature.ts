@@ -24,10 +24,10 @@ export type ControlWire<T extends object> = {
   readonly wire: WireType<T>;
   /** Field numbers of signature, pubkey and alg: what the signature does not cover. */
   readonly cut: readonly number[];
-  /** Where this kind is signed many at a time: the field of `batch_signature`. */
+  /** The `batch_signature` field, for kinds that are signed in batches. */
   readonly batch?: {
     readonly number: number;
-    /** It stands beside the signature of the message; otherwise in its place. */
+    /** True if the batch signature accompanies the message's own signature, and false if it replaces it. */
     readonly isBeside: boolean;
   };
 };
@@ -46,7 +46,7 @@ export const CONTROL_WIRES: { readonly [K in ControlKind]: ControlWire<ControlMe
   'evidence-request': { wire: evidenceRequestWire, cut: [16, 17, 18] },
 };
 
-/** Joins parts: `concat`, or `concatLent` for whoever keeps them for no longer than a call. */
+/** Either `concat`, or `concatLent` if the caller does not keep the result. */
 type Join = (...parts: readonly Uint8Array[]) => Uint8Array;
 
 const signedBytes = (
@@ -63,9 +63,10 @@ const signedBytes = (
   return ok(join(utf8(CONTROL_DOMAINS[kind]), ...parts));
 };
 
-/** `domain || received bytes with signature, pubkey and alg cut out`. Works on the bytes as they
- * came, so that fields which we do not know stay signed; `malformed` where a field stands twice
- * or out of order, because two readers could then see two messages under one signature. */
+/**
+ * Returns `domain || received bytes without signature, pubkey and alg`. Using the received bytes keeps unknown fields signed. A
+ * duplicate or out-of-order field is `malformed`, because two readers could then see different messages under one signature.
+ */
 export const controlSigningBytes = (
   kind: ControlKind,
   received: Uint8Array,
@@ -73,8 +74,8 @@ export const controlSigningBytes = (
 ): Result<Uint8Array, WireError> => signedBytes(kind, received, CONTROL_WIRES[kind].cut, join);
 
 /**
- * What the signature of a batch covers of a message: the same without `batch_signature`, which the own signature covers as
- * any field that its reader need not know.
+ * Returns the bytes of a message that the batch signature covers: `controlSigningBytes` without `batch_signature`. The message's own
+ * signature does cover that field, like any field that a reader may not know.
  */
 export const batchSigningBytes = (
   kind: ControlKind,

@@ -14,10 +14,10 @@ import { type WireError, type WireErrorCode, wireError } from './errors.ts';
 import type { Problem } from './structure.ts';
 import { CONTROL_DOMAINS, type ControlKind, SIGNATURE_ALGORITHM } from './topics.ts';
 
-/** Whose key it is: validators stand in the committee, the others among genesis' producers. */
+/** The role of a key's owner. Validators are listed in the committee, and the others among the producers in genesis. */
 export type KeyRole = 'validator' | 'detector' | 'operator' | 'enforcer';
 
-/** Who may say what. */
+/** The roles that may send each kind of message. */
 export const CONTROL_ROLES: Readonly<Record<ControlKind, readonly KeyRole[]>> = {
   commit: ['validator'],
   'policy-update': ['validator'],
@@ -45,14 +45,14 @@ export const signControl = <K extends ControlKind>(
 };
 
 /**
- * So many messages share a signature. With twice as many a path is longer by a hash, and the share of the signature half
- * as large: here the two are even.
+ * The maximum number of messages that share a signature. Doubling it adds one hash to each path and halves each message's share of
+ * the signature cost. At this size the two effects balance.
  */
 export const TOGETHER_MAX = 64;
 
 /**
- * As `signControl` for each, in order, for messages that are signed at the same time by the same key. Beside the signature
- * that they share, policies have their own, for readers that know no other; acknowledgements have none.
+ * Like `signControl`, for several messages with the same key, whose order is kept. Policies carry their own signature as well as the
+ * batch signature, for readers that do not support batches. Acknowledgements carry only the batch signature.
  */
 export const signControls = <K extends BatchKind>(
   kind: K,
@@ -90,13 +90,13 @@ const signTogether = <K extends BatchKind>(
   });
 };
 
-/** Shape and limits only. */
+/** Checks only the structure and limits, not the signature. */
 export const decodeControl = <K extends ControlKind>(
   kind: K,
   bytes: Uint8Array,
 ): Result<ControlMessage<K>, WireError> => decodeMessage(CONTROL_WIRES[kind].wire, bytes);
 
-/** What the signature of received bytes claims; undefined where the bytes are malformed. */
+/** Returns the key, signed bytes and signature of a received message, or undefined if it is malformed. */
 export const controlClaim = (kind: ControlKind, bytes: Uint8Array): SignatureClaim | undefined => {
   const message = controlSigningBytes(kind, bytes);
   if (!message.ok) return undefined;
@@ -138,8 +138,8 @@ const ownProblem = ({ kind, bytes, parsed, context }: Subject): Problem => {
 };
 
 /**
- * In this order; the first that fails is what is reported. Of a message that was signed with others the signature of the
- * batch counts, and nothing makes up for a wrong one.
+ * The checks run in this order, and the first failure is reported. If a message has a batch signature, that one must be valid, even
+ * if the message's own signature is.
  */
 export const CONTROL_CHECKS: readonly ControlCheck[] = [
   { name: 'size', code: 'too-large', problem: ({ bytes }) => sizeProblem(bytes) },
@@ -200,7 +200,7 @@ export const CONTROL_CHECKS: readonly ControlCheck[] = [
   },
 ];
 
-/** Never throws on received bytes. A mutant is a verifier with a check left out. */
+/** The verifier never throws on received bytes. Mutation tests pass `checks` with one check left out. */
 export const controlVerifier =
   (checks: readonly ControlCheck[] = CONTROL_CHECKS) =>
   <K extends ControlKind>(
@@ -234,8 +234,8 @@ export const controlVerifier =
 export const verifyControl = controlVerifier();
 
 /**
- * Whether every reader believes a policy: also one that knows nothing of batches, and so the own signature alone. Costs
- * that signature for each message. An acknowledgement of a batch has none, and is refused.
+ * Checks that every reader accepts a policy, including readers that verify only the message's own signature. This costs one
+ * verification per message. A batch-signed acknowledgement has no signature of its own, and is rejected.
  */
 export const verifyForAll = controlVerifier(
   CONTROL_CHECKS.map((check) =>

@@ -5,8 +5,7 @@ import type { AiSubject } from './ai-message.ts';
 import type { Problem } from './structure.ts';
 import { CONFIDENCE_TOLERANCE } from './topics.ts';
 
-/** The first field outside the signed bytes that differs from the hashed content: somebody on the
- * path could have written it. */
+/** Reports the first unsigned field that differs from the hashed content, and so may have been altered in transit. */
 export const envelopeProblem = (subject: AiSubject, content: JsonObject): Problem => {
   switch (subject.kind) {
     case 'anomaly': {

@@ -42,9 +42,9 @@ export type EvidenceRequestEvent = {
   readonly requestReason: string;
   /** Unix seconds; 0 = none. */
   readonly deadlineTs: number;
-  /** Of a validation_result: admitted. */
+  /** In a validation_result, whether the message was admitted. */
   readonly evidenceAccepted: boolean;
-  /** Of a validation_result: the WireErrorCode. */
+  /** In a validation_result, the WireErrorCode. */
   readonly rejectionReason: string;
   readonly evidenceQualityScore: number;
   readonly challengeReason: string;
@@ -112,6 +112,6 @@ export const evidenceRequestWire = wireType<EvidenceRequestEvent>({
 
 export const encodeEvidenceRequest = evidenceRequestWire.encode;
 
-/** Shape and limits only; `control.ts` says whether to believe it. */
+/** Checks only the structure and limits. `control.ts` authenticates the message. */
 export const decodeEvidenceRequest = (bytes: Uint8Array): Result<EvidenceRequestEvent, WireError> =>
   decodeMessage(evidenceRequestWire, bytes);

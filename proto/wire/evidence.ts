@@ -20,7 +20,7 @@ import {
 } from './structure.ts';
 import { WIRE_LIMITS } from './topics.ts';
 
-/** Who had a piece of evidence in hand, signed by that one (`ChainOfCustodyEntry`). */
+/** A record that a party handled a piece of evidence, signed by that party (`ChainOfCustodyEntry`). */
 export type CustodyEntry = {
   /** SHA-256 of what was handed on. */
   readonly refHash: Uint8Array;
@@ -31,11 +31,11 @@ export type CustodyEntry = {
   readonly signature: Uint8Array;
 };
 
-/** What proves an anomaly (`cybermesh.ai.v1.EvidenceEvent`). */
+/** The evidence for an anomaly (`cybermesh.ai.v1.EvidenceEvent`). */
 export type EvidenceEvent = {
   readonly id: string;
   readonly evidenceType: string;
-  /** Hashes of what it speaks of, 32 bytes each. */
+  /** Hashes of the items that the evidence refers to, 32 bytes each. */
   readonly refs: readonly Uint8Array[];
   /** UTF-8 JSON, see `proto/evidence-blob.ts`. */
   readonly proofBlob: Uint8Array;
@@ -104,6 +104,6 @@ export const evidenceWire = wireType<EvidenceEvent>({
 
 export const encodeEvidence = evidenceWire.encode;
 
-/** Shape and limits only; `verification.ts` says whether to believe it. */
+/** Checks only the structure and limits. `verification.ts` authenticates the message. */
 export const decodeEvidence = (bytes: Uint8Array): Result<EvidenceEvent, WireError> =>
   decodeMessage(evidenceWire, bytes);

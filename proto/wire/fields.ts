@@ -1,23 +1,25 @@
-/** The protobuf wire format below the schema: where each field of received bytes starts and ends.
- * Needed where received bytes themselves count: cutting out a signature, refusing duplicates. */
+/**
+ * Finds where each field of a protobuf message starts and ends, without a schema. This is needed to cut a signature out of the
+ * received bytes and to reject duplicate fields.
+ */
 export type WireField = {
   readonly number: number;
   /** 0 varint, 1 eight bytes, 2 length-delimited, 5 four bytes. */
   readonly wireType: number;
   /** Offset of the tag. */
   readonly start: number;
-  /** Offset of the content (behind the length for wire type 2). */
+  /** Offset of the content (after the length for wire type 2). */
   readonly valueStart: number;
-  /** Offset behind the content. */
+  /** Offset just after the content. */
   readonly end: number;
 };
 
 export type FieldScan = {
-  /** In the order received, as far as the bytes make sense. */
+  /** The fields in the order received, up to the first malformed one. */
   readonly fields: readonly WireField[];
-  /** Offset behind the last whole field. */
+  /** Offset just after the last complete field. */
   readonly end: number;
-  /** What is wrong behind `end`; undefined where everything is whole. */
+  /** What is wrong with the bytes after `end`; undefined if all fields are complete. */
   readonly problem: string | undefined;
 };
 
@@ -37,7 +39,7 @@ export const scanFields = (bytes: Uint8Array): FieldScan => {
   return { fields, end: at, problem: undefined };
 };
 
-/** The rule for everything that we read: ascending numbers, none twice but the repeated ones. */
+/** Field numbers must ascend in every received message, and only repeated fields may occur more than once. */
 export const orderProblem = (
   fields: readonly WireField[],
   repeated: readonly number[],

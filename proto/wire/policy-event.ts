@@ -76,6 +76,6 @@ export const policyEventWire = wireType<PolicyEvent>({
 
 export const encodePolicyEvent = policyEventWire.encode;
 
-/** Shape and limits only; `verification.ts` says whether to believe it. */
+/** Checks only the structure and limits. `verification.ts` authenticates the message. */
 export const decodePolicyEvent = (bytes: Uint8Array): Result<PolicyEvent, WireError> =>
   decodeMessage(policyEventWire, bytes);

@@ -25,7 +25,7 @@ import { WIRE_LIMITS } from './topics.ts';
 export const POLICY_UPDATE_ACTIONS = ['add', 'remove', 'update', 'enable', 'disable'] as const;
 export type PolicyUpdateAction = (typeof POLICY_UPDATE_ACTIONS)[number];
 
-/** What enforcement is to do (`cybermesh.control.v1.PolicyUpdateEvent`). */
+/** An instruction to the enforcement agents (`cybermesh.control.v1.PolicyUpdateEvent`). */
 export type PolicyUpdateEvent = {
   readonly policyId: string;
   readonly action: PolicyUpdateAction;
@@ -41,7 +41,7 @@ export type PolicyUpdateEvent = {
   /** Unix seconds. */
   readonly timestamp: number;
   readonly effectiveHeight: number;
-  /** 0 = none: expiry is absolute time, an idle chain stands still. */
+  /** 0 = none. Policies expire at an absolute time, because the height of an idle chain does not grow. */
   readonly expirationHeight: number;
   /** The raw public key of the sender, 32 bytes. */
   readonly producerId: Uint8Array;
@@ -50,7 +50,7 @@ export type PolicyUpdateEvent = {
   readonly alg: string;
   /** See CommitProof; the enforcer refuses a policy without one. */
   readonly commitProof: Uint8Array;
-  /** Of many that were signed together, beside the own signature; empty where it came alone. */
+  /** The signature of the batch, in addition to `signature`; empty if the message was signed alone. */
   readonly batchSignature: Uint8Array;
 };
 
@@ -101,6 +101,6 @@ export const policyUpdateWire = wireType<PolicyUpdateEvent>({
 
 export const encodePolicyUpdate = policyUpdateWire.encode;
 
-/** Shape and limits only; `control.ts` says whether to believe it. */
+/** Checks only the structure and limits. `control.ts` authenticates the message. */
 export const decodePolicyUpdate = (bytes: Uint8Array): Result<PolicyUpdateEvent, WireError> =>
   decodeMessage(policyUpdateWire, bytes);

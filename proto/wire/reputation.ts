@@ -17,7 +17,7 @@ import {
   theAlgorithm,
 } from './structure.ts';
 
-/** What a message of detection turned out to be worth (`cybermesh.control.v1.ReputationEvent`). */
+/** Feedback on the quality of a detector's message (`cybermesh.control.v1.ReputationEvent`). */
 export type ReputationEvent = {
   readonly aiMessageId: string;
   readonly aiProducerId: Uint8Array;
@@ -28,7 +28,7 @@ export type ReputationEvent = {
   readonly confirmed: boolean;
   readonly falsePositive: boolean;
   readonly analystNotes: string;
-  /** 1..10; 0 = not said. */
+  /** 1..10; 0 = not given. */
   readonly incidentSeverity: number;
   readonly preventedAttack: boolean;
   /** Unix seconds. */
@@ -87,6 +87,6 @@ export const reputationWire = wireType<ReputationEvent>({
 
 export const encodeReputation = reputationWire.encode;
 
-/** Shape and limits only; `control.ts` says whether to believe it. */
+/** Checks only the structure and limits. `control.ts` authenticates the message. */
 export const decodeReputation = (bytes: Uint8Array): Result<ReputationEvent, WireError> =>
   decodeMessage(reputationWire, bytes);

@@ -4,8 +4,7 @@ import { claimsOf, kindOfTopic } from './ai-message.ts';
 import { sizeProblem } from './codec.ts';
 import { parseSubject, shapeProblem } from './verification.ts';
 
-/** What is signed in received bytes, to be verified in a batch elsewhere; none where the message
- * fails before its signature counts. */
+/** Extracts a message's signatures for batch verification. Returns none if the message fails an earlier check. */
 export const signaturesOf = (topic: string, bytes: Uint8Array): SignatureClaim[] => {
   const kind = kindOfTopic(topic);
   if (kind === undefined || sizeProblem(bytes) !== undefined) return [];
@@ -14,7 +13,7 @@ export const signaturesOf = (topic: string, bytes: Uint8Array): SignatureClaim[]
   return unfit === undefined ? claimsOf(subject) : [];
 };
 
-/** A Crypto that knows the answers of a batch; what it was not asked about it verifies itself. */
+/** Returns a Crypto that reuses the results of a batch verification, and verifies any other signature itself. */
 export const answeredCrypto = (
   crypto: Crypto,
   claims: readonly SignatureClaim[],

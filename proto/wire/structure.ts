@@ -72,6 +72,6 @@ export const each =
     return undefined;
   };
 
-/** `limits` speak of amounts, where `structure` speaks of shape. */
+/** Checks a size or count for `limits`. The rules above check the form of a field for `structure`. */
 export const atMost = (what: string, amount: number, max: number): Problem =>
   amount > max ? `${what}: ${amount} of at most ${max}` : undefined;

@@ -1,5 +1,4 @@
-/** The names that are facts of the wire. A deployment may rename a topic in its bus; domains that
- * are signed never change. */
+/** The topic names of the wire protocol. A deployment may rename a topic on its bus, but the signed domains never change. */
 export const TOPICS = {
   anomalies: 'ai.anomalies.v1',
   evidence: 'ai.evidence.v1',
@@ -13,15 +12,15 @@ export const TOPICS = {
 } as const;
 
 /**
- * Heads of the audit logs of nodes. Apart from the others because a broker need not have it: a node reads and writes it where
- * its bus names it in `topics`.
+ * Carries the heads of the nodes' audit logs. It is not in TOPICS because a broker need not have it: a node uses it only if its bus
+ * lists it in `topics`.
  */
 export const AUDIT_TOPIC = 'control.audit.v1';
 
 export type TopicName = keyof typeof TOPICS;
 export type Topic = (typeof TOPICS)[TopicName];
 
-/** Where a record stands in its topic. */
+/** The position of a record in its topic. */
 export type BusPosition = { readonly partition: number; readonly offset: number };
 
 /** Kinds of messages that detection and operators send to the validators. */
@@ -33,7 +32,7 @@ export const AI_TOPICS: Readonly<Record<AiKind, Topic>> = {
   policy: TOPICS.policy,
 };
 
-/** First bytes of what an ai.* producer signs: singular, not the topic names. */
+/** The domain separators that prefix the signed bytes of ai.* messages. They are singular, and are not the topic names. */
 export const AI_DOMAINS: Readonly<Record<AiKind, string>> = {
   anomaly: 'ai.anomaly.v1',
   evidence: 'ai.evidence.v1',
@@ -49,7 +48,7 @@ export type ControlKind =
   | 'reputation'
   | 'evidence-request';
 
-/** First bytes of what a control.* producer signs: constants even where a topic is renamed. */
+/** The domain separators that prefix the signed bytes of control.* messages. They stay the same if a topic is renamed. */
 export const CONTROL_DOMAINS: Readonly<Record<ControlKind, Topic>> = {
   commit: TOPICS.commits,
   'policy-update': TOPICS.policyUpdates,
@@ -72,9 +71,9 @@ export const WIRE_LIMITS = {
   stringBytes: 256,
 } as const;
 
-/** A producer's clock may differ from the verifier's by so much, either way. */
+/** The maximum clock skew between a producer and the verifier, in either direction. */
 export const TIMESTAMP_TOLERANCE_S = 300;
-/** Confidence of envelope and payload may differ by so much (decimal text against double). */
+/** The confidence may differ by this much between the envelope (a double) and the payload (decimal text). */
 export const CONFIDENCE_TOLERANCE = 1e-6;
 
 /** Headers of a record on ai.dlq.v1; the value is the original bytes. */

@@ -1,8 +1,7 @@
 /**
- * Whether to believe an ai.* message (docs/wire-formats.md): named checks in a fixed order, each
- * with the code of its failure; of two faults the earlier is reported. Block validity repeats those
- * that need no memory (`DETERMINISTIC_CHECKS`); nonces and known content are state of the chain,
- * which the executor looks up by itself.
+ * Verifies an ai.* message (docs/wire-formats.md). Named checks run in a fixed order, and the code of the first failure is reported.
+ * Block validation repeats the stateless checks (`DETERMINISTIC_CHECKS`). Nonces and known content are part of the chain's state,
+ * which the executor looks up itself.
  */
 import { equal } from '../bytes.ts';
 import type { Crypto } from '../crypto.ts';
@@ -18,7 +17,7 @@ import { type WireError, type WireErrorCode, wireError } from './errors.ts';
 import type { Problem } from './structure.ts';
 import { type AiKind, type BusPosition, TIMESTAMP_TOLERANCE_S } from './topics.ts';
 
-/** A nonce that was seen before; `position` unless it came from a peer. */
+/** A nonce that was seen before. `position` is absent if the message came from a peer. */
 export type NonceSighting = {
   readonly contentHash: Uint8Array;
   readonly position?: BusPosition | undefined;
@@ -37,7 +36,7 @@ export type VerificationContext = {
   readonly nonceSeen: (producerId: Uint8Array, nonce: Uint8Array) => NonceSighting | undefined;
   /** Content that is admitted or committed already. */
   readonly contentKnown: (contentHash: Uint8Array) => boolean;
-  /** Where these bytes were read; absent for those of a peer. */
+  /** The bus position of the message; absent if it came from a peer. */
   readonly position?: BusPosition;
 };
 
@@ -50,7 +49,7 @@ export type VerifiedMessage = AiSubject & {
 type Case = {
   readonly bytes: Uint8Array;
   readonly subject: AiSubject;
-  /** Of the protobuf layer. */
+  /** The error from protobuf decoding. */
   readonly parseProblem: Problem;
   readonly content: Result<JsonObject, string>;
   readonly context: VerificationContext;
@@ -73,7 +72,7 @@ const check = (
   },
 });
 
-/** Who may send what; genesis may open policies to detectors. */
+/** Whether a role may send this kind of message. Genesis may allow detectors to send policies. */
 const mayProduce = (
   kind: AiKind,
   role: KeyRole | undefined,
@@ -114,7 +113,7 @@ const nonceFault = ({ subject: { message }, context }: Case): WireError | undefi
 const samePosition = (a: BusPosition | undefined, b: BusPosition | undefined): boolean =>
   a !== undefined && b !== undefined && a.partition === b.partition && a.offset === b.offset;
 
-/** In this order. */
+/** The checks run in this order. */
 export const CHECKS: readonly Check[] = [
   check('size', 'too-large', ({ bytes }) => sizeProblem(bytes)),
   check('parse', 'malformed', ({ parseProblem }) => parseProblem),
@@ -162,7 +161,7 @@ export const CHECKS: readonly Check[] = [
   ),
 ];
 
-/** What every validator finds alike for the same bytes and header time. */
+/** The checks that give the same result on every validator for the same bytes and header time. */
 export const DETERMINISTIC_CHECKS: readonly Check[] = CHECKS.filter(
   ({ name }) => name !== 'nonce' && name !== 'duplicate',
 );
@@ -173,7 +172,7 @@ export type Verify = (
   context: VerificationContext,
 ) => Result<VerifiedMessage, WireError>;
 
-/** Never throws on received bytes. A mutant is a verifier with a check left out. */
+/** The verifier never throws on received bytes. Mutation tests pass `checks` with one check left out. */
 export const verifier =
   (checks: readonly Check[] = CHECKS): Verify =>
   (topic, bytes, context) => {
@@ -190,7 +189,7 @@ export const verifier =
 export const verify = verifier();
 export const verifyDeterministic = verifier(DETERMINISTIC_CHECKS);
 
-/** Reads once and only what a check asks for: an oversized message is not even parsed. */
+/** Parses lazily and at most once, so an oversized message is never parsed. */
 const caseOf = (kind: AiKind, bytes: Uint8Array, context: VerificationContext): Case => {
   const parsed = once(() => parseSubject(kind, bytes));
   const content = once(() => parseJsonObject(contentOf(parsed().subject)));
@@ -217,7 +216,7 @@ const once = <T>(compute: () => T): (() => T) => {
   };
 };
 
-/** With a problem, the subject is what could be read before it. */
+/** If there is a problem, the subject holds only the fields that could be read. */
 export const parseSubject = (
   kind: AiKind,
   bytes: Uint8Array,
