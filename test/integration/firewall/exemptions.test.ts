@@ -195,6 +195,27 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
       expect(dropped).toBe('limited');
     });
 
+    test.each([false, true])(
+      'a reflection flood is an attack to a limit (released: %s)',
+      async (isReleased) => {
+        const backend = backendIn(gateway);
+        const limits = LIMITED.map((ip) => ({
+          ...entryOf({
+            action: 'rate_limit',
+            criteria,
+            target: { ips: [ip], direction: 'ingress' },
+          }),
+          isReleased,
+        }));
+        await bring(backend, ...limits);
+        expect(await fate(3, REFLECTED)).toBe(isReleased ? 'passes' : 'limited');
+        const census = await backend.inspect(Date.now());
+        if (!census.ok) throw new Error(census.error.reason);
+        for (const { id } of limits)
+          expect(census.value.effects.get(id)?.strangersPerS).toBeGreaterThan(0);
+      },
+    );
+
     test('the firewall takes the widest networks and the ends of both families', async () => {
       const edges = ['0.0.0.0/32', '255.255.255.255/32', '::/80', 'ff00::/8'];
       for (const exempt of [['0.0.0.0/0', '::/0'], edges]) {

@@ -178,11 +178,13 @@ const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[
     const unasked =
       `-m conntrack --ctstate NEW,INVALID -m multiport --sports ${REFLECTOR_PORTS}` +
       ` -m multiport ! --dports ${REFLECTOR_PORTS}`;
+    // Packets are counted before any is dropped. Otherwise the limit would seem idle during a reflection flood.
+    rules.push(countFor(strangers, 'dst', victim));
     if (set.shape === 'net' || set.shape === 'port' || set.shape === `p${UDP}`) {
       const match = set.shape === `p${UDP}` ? victim : `-p udp ${victim}`;
       rules.push(`${match} ${unasked} -j ${CHAIN}-DO-${stageOf(set)}`);
     }
-    rules.push(countFor(strangers, 'dst', victim), ...limitOf(set, victim, 'src', 'victim'));
+    rules.push(...limitOf(set, victim, 'src', 'victim'));
     if (!set.effect.dryRun) rules.push(`${victim} -j RETURN`);
   }
   const chain = `${CHAIN}-${direction === 'in' ? 'IN' : 'OUT'}-LIMIT`;
