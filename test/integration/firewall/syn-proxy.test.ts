@@ -1,12 +1,36 @@
 /** Under a flood of forged SYNs against a limited service the host keeps no half-open connections, and clients get in. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
+import { NO_PROXY } from '#actors/enforcer/backends/proxy-options.ts';
 import { type Served, WEB_PORT } from '#test/kit/harm/commands.ts';
 import { type HarmScene, harmScene } from '#test/kit/harm/scene.ts';
 import { attackers, VICTIM } from '#test/kit/machine/namespaces.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { bring, entryOf, KINDS } from './backends.ts';
 
 const SYN_RECEIVED = '03';
+
+/** The firewall's programs refuse every script that mentions the proxy while `work` runs. */
+const withoutProxy = async (work: () => Promise<unknown>): Promise<void> => {
+  const [folder, { PATH }] = [temporaryFolder(), process.env];
+  for (const name of ['nft', 'iptables-restore']) {
+    const script = `#!/bin/sh
+PATH='${PATH}'
+rules=$(cat)
+case $rules in *synproxy* | *SYNPROXY*) exit 1 ;; esac
+printf '%s\\n' "$rules" | ${name} "$@"`;
+    writeFileSync(path.join(folder.path, name), script, { mode: 0o755 });
+  }
+  process.env.PATH = `${folder.path}:${PATH}`;
+  try {
+    await work();
+  } finally {
+    process.env.PATH = PATH;
+    folder.remove();
+  }
+};
 
 for (const { name, has, needs, backend: backendIn } of KINDS) {
   describe.skipIf(!has)(`${name} ${needs}`, () => {
@@ -27,9 +51,10 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
         ...{ op: 'forge', kind: 'syn', port: WEB_PORT, perS: 1000, to: VICTIM[4], ms: 1000 },
       });
 
-    test('the kernel answers in the place of the service', async () => {
+    test('the kernel answers in the place of the service, although the first probe of its proxy failed', async () => {
       const target = { ips: [VICTIM[4]], protocols: ['tcp'], ports: [WEB_PORT] };
-      await backend.restore([], Date.now());
+      await withoutProxy(() => backend.restore([], Date.now()));
+      expect(backend.limitations()).toEqual([NO_PROXY]);
       await bring(
         backend,
         entryOf({ action: 'rate_limit', target: { ...target, direction: 'ingress' } }),

@@ -166,13 +166,13 @@ const trySets = async (tools: Tools): Promise<Result<void, Fault>> => {
   return tried.ok ? gone : tried;
 };
 
-/** The options of the SYN proxy; undefined where the kernel has none. */
+/** The options of the SYN proxy; undefined where the kernel has none. A failed probe is repeated, because its cause may pass. */
 const proxyOf = async (
   tools: Tools,
   saved: Saved,
   { netns, timeoutMs }: FirewallOptions,
 ): Promise<ProxyOptions | undefined> => {
-  if (tools.proxy === undefined) {
+  if (tools.proxy === undefined || tools.proxy === 'missing') {
     const options = { windowScale: await windowScale(netns, timeoutMs) };
     const tried = await load(tools, saved, (family) =>
       trialScript('security', proxyTrial(family, options)),

@@ -31,8 +31,8 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
     const run = await nft([...options, '-f', '-'], text);
     return run.ok ? ok(undefined) : run;
   };
-  /** The proxy is probed only once. The result is undefined if the kernel has no SYN proxy. */
-  let proxy: Promise<ProxyOptions | undefined> | undefined;
+  /** Undefined until a probe has found the kernel's SYN proxy. A failed probe is repeated, because its cause may pass. */
+  let proxyOptions: ProxyOptions | undefined;
   let lacksProxy = false;
   const findProxy = async (): Promise<ProxyOptions | undefined> => {
     const options = { windowScale: await windowScale(netns, timeoutMs) };
@@ -53,8 +53,7 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
       limitations: () => (lacksProxy ? [NO_PROXY] : []),
       read: (atMs) => read(nft, atMs),
       replace: async (sets, { packets, observed: { clients } }, atMs) => {
-        proxy ??= findProxy();
-        const proxyOptions = await proxy;
+        proxyOptions ??= await findProxy();
         return script(tableScript(sets, { failsafe, packets, clients, proxyOptions }, atMs));
       },
       change: async (changes, atMs) => {
