@@ -134,6 +134,9 @@ export const doubtedOf = (lane: Lane, message: Publish): Entry | undefined => {
   return entry;
 };
 
+/** Placeholder for the offset of a record that was appended, but whose offset the broker no longer reports. */
+export const SOMEWHERE = -1;
+
 /** Ends a batch whose outcome is known. `baseOffset` is undefined if it was not appended. */
 export const settleBatch = (
   lane: Lane,
@@ -142,8 +145,10 @@ export const settleBatch = (
   otherwise: PublishOutcome,
 ): void => {
   lane.flight = undefined;
+  if (baseOffset === undefined) lane.sequence = batch.sequence;
   for (const [k, entry] of batch.entries.entries()) {
-    const offset = baseOffset === undefined ? undefined : baseOffset + k;
+    const offset =
+      baseOffset === undefined || baseOffset === SOMEWHERE ? baseOffset : baseOffset + k;
     if (entry.settle === undefined) {
       if (offset === undefined) doubtedOf(lane, entry.message);
       else entry.landedAt = offset;

@@ -22,6 +22,7 @@ import {
   nextBatch,
   type ProducerId,
   renew,
+  SOMEWHERE,
   settleBatch,
   sizeOf,
   takeBack,
@@ -70,9 +71,6 @@ const scopeOf = (lane: Lane, error: unknown): string => {
   if (error instanceof LeaderMissing) return publishingToPart(lane);
   return kafkaTypeOf(error) === '' ? CONNECTION : publishingTo(lane.topic);
 };
-
-/** Placeholder for the offset of a record that was appended, but whose offset the broker no longer reports. */
-const SOMEWHERE = -1;
 
 type Desk = {
   readonly link: Link;
@@ -307,7 +305,7 @@ export const openProducer = (link: Link, settings: KafkaSettings, health: Health
     publish: (batch) => Promise.all(batch.map((message) => accept(desk, message))),
     close: async () => {
       const idle = async (): Promise<void> => {
-        while (entriesOf(desk).length > 0) await pause(RETRY_FIRST_MS);
+        while (!desk.closed && entriesOf(desk).length > 0) await pause(RETRY_FIRST_MS);
       };
       try {
         await within(settings.closeMs ?? CLOSE_MS, 'Kafka', idle());
