@@ -104,6 +104,7 @@ export class Census {
     } catch (error) {
       const settled = this.members.slice(before.length);
       this.members = before;
+      this.vacate(settled);
       this.release(settled);
       throw error;
     }

@@ -39,6 +39,8 @@ test('a line that is refused leaves no trace, and a thread is free when its last
   expect(refusal(() => all.admit('', actor('first', here)))).toBe('name-taken');
   expect(refusal(() => all.admit('first', actor('a', here)))).toBe('no-such-group');
   expect([all.root, all.members]).toEqual(before);
+  const occupied = all.places.filter(({ vacant }) => !vacant);
+  expect(occupied.map(({ path }) => path)).toEqual(['first', 'group.second']);
   const threads = [0, 1, 2].map((n) => {
     const [member] = all.admit('', actor(`a${n}`, here));
     all.release(all.remove(`a${n}`));
