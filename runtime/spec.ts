@@ -206,7 +206,7 @@ export type SystemSpec = {
    */
   readonly offHeapMb?: number;
   /**
-   * Threads that wait to replace a dead one. With a number, that many are ready and have loaded every module; 0 for none. Without one
+   * Threads that wait to replace a dead one. With a number, that many have loaded all but background actors; 0 for none. Without one
    * there is a single thread that has loaded no actor yet: it costs some 20 MiB and saves a restart the start of a thread.
    */
   readonly spares?: number;

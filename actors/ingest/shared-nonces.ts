@@ -99,7 +99,7 @@ const lateOf = (port: IoPort<Self>) => {
   };
 };
 
-/** Connects to Redis. Without the setting `redis`, returns a stub that shares nothing. */
+/** Connects to Redis. Without the setting `redis`, returns a stand-in that shares nothing. */
 export const openSharedNonces = async (
   config: IngestConfig,
   port: IoPort<Self>,

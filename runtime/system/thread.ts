@@ -86,7 +86,7 @@ export type ThreadSetup = {
   readonly residents: readonly Resident[];
   /** The size of each lane in 32-bit words. */
   readonly laneWords: number;
-  /** Set for the thread of the stand-ins. */
+  /** Used by the thread of the stand-ins. */
   readonly nodes?: Nodes | undefined;
   readonly node: NodeSettings;
 };

@@ -79,8 +79,8 @@ export type Driver = {
     atMs: number,
   ) => Outcome;
   /**
-   * Changes the elements of existing sets, either all or none. If elements were added, it returns the structure that the kernel shows
-   * afterwards, which is cheap to read however many elements there are.
+   * Changes the elements of existing sets; a failure may leave some changed. If elements were added, it returns the structure that the kernel
+   * shows afterwards, which is cheap to read however many elements there are.
    */
   readonly change: (
     changes: readonly SetChange[],

@@ -1,5 +1,5 @@
 /**
- * Follows what became of an operator's order, using signed messages on the bus only: dead letters of validators that
+ * Follows what became of an operator's order, using only messages on the bus: the unsigned dead letters of validators that
  * refused it, the proof of its commit, and the agents' acknowledgements. Pure.
  */
 import { hex } from '#proto/bytes.ts';

@@ -20,7 +20,7 @@ const PAGE_RECORDS = 512;
 const POLL_MS = 100;
 /** How long to keep waiting after the first refusal, because a commit proof may still arrive. */
 const REFUSED_MS = 5000;
-/** How long to wait for the agents' acknowledgements after the commit. */
+/** How long to wait for the agents' acknowledgements of a committed order, from the first answer of a validator. */
 const ACK_MS = 15_000;
 const TRIES = 5;
 

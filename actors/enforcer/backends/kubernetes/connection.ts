@@ -22,7 +22,7 @@ export type ConnectionOptions = {
   readonly kubeconfig: string;
   /** Name of the context in the file. With '' the current context of the file is used. */
   readonly context: string;
-  /** How long one call may take, including its retries. */
+  /** How long one request may take. No retry of a call begins after that time. */
   readonly timeoutMs: number;
 };
 
