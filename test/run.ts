@@ -19,8 +19,18 @@ const BESIDE = [
   { title: 'lint', program: 'biome', args: ['check', '.'] },
 ];
 
+/**
+ * Tests that only compute use the time in which the others wait. They need a vitest of their own for that, because one vitest runs
+ * projects with different numbers of workers one after the other.
+ */
+const SHARDS = [['--project=computing'], ['--project=!computing']];
+
+const args = process.argv.slice(2);
 const first = await runChecks(FIRST);
-const [beside, run] = await Promise.all([runChecks(BESIDE), runTests(process.argv.slice(2))]);
+const [beside, run] = await Promise.all([
+  runChecks(BESIDE),
+  runTests(args.length > 0 ? [args] : SHARDS),
+]);
 const checks = {
   passed: first.passed + beside.passed,
   failed: [...first.failed, ...beside.failed],

@@ -5,6 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ROOT } from '../node/processes.ts';
+import { compiledFolder } from './compiled.ts';
 import { COSTS_FILE, type Cost, costsIn } from './processor-time.ts';
 import { hasFailed, provesAll, REPORT_FILE, type RunReport } from './report.ts';
 
@@ -16,6 +17,8 @@ const AGAIN_MAX = 12;
 /** Each process of Node has four threads that help V8, unless it is told to go by the number of cores. On two they only contend. */
 const NODE_OPTIONS = `--v8-pool-size=0 ${process.env.NODE_OPTIONS ?? ''}`;
 
+type Arguments = readonly string[];
+
 export type TestRun = RunReport & {
   /** Files that failed beside others and passed alone; their outcome is that of the second run. */
   readonly passedAlone: readonly string[];
@@ -23,9 +26,12 @@ export type TestRun = RunReport & {
 };
 
 /** One run of vitest. One that leaves no report has failed, too. */
-const runOnce = async (folder: string, args: readonly string[]): Promise<RunReport> => {
-  const file = path.join(folder, 'report.json');
-  rmSync(file, { force: true });
+const runOnce = async (
+  folder: string,
+  args: Arguments,
+  output: 'inherit' | 'pipe' = 'inherit',
+): Promise<RunReport> => {
+  const file = path.join(mkdtempSync(path.join(folder, 'run-')), 'report.json');
   const env = {
     ...process.env,
     NODE_OPTIONS,
@@ -34,8 +40,12 @@ const runOnce = async (folder: string, args: readonly string[]): Promise<RunRepo
   };
   const reporters = ['--reporter=default', `--reporter=${REPORTER}`];
   const vitest = path.join(ROOT, 'node_modules', '.bin', 'vitest');
-  const options = { cwd: ROOT, env, stdio: 'inherit' } as const;
-  const child = spawn(vitest, ['run', ...reporters, ...args], options);
+  const child = spawn(vitest, ['run', ...reporters, ...args], {
+    cwd: ROOT,
+    env,
+    stdio: ['inherit', output, 'inherit'],
+  });
+  child.stdout?.pipe(process.stdout);
   const [status, signal] = (await once(child, 'close')) as [number | null, string | null];
   const end = `vitest ended with ${signal ?? `code ${status}`}`;
   if (!existsSync(file)) return { files: [], errors: [end], isByName: false };
@@ -44,14 +54,30 @@ const runOnce = async (folder: string, args: readonly string[]): Promise<RunRepo
   return isExplained ? report : { ...report, errors: [end] };
 };
 
-/** `always` goes to every run (which configuration), `args` to the first one alone: the second is of whole files. */
+const runSideBySide = async (folder: string, shards: readonly Arguments[]): Promise<RunReport> => {
+  // On a terminal, each process would draw its progress over that of the others.
+  const output = shards.length > 1 ? 'pipe' : 'inherit';
+  const reports = await Promise.all(shards.map((args) => runOnce(folder, args, output)));
+  return {
+    files: reports.flatMap(({ files }) => files),
+    errors: reports.flatMap(({ errors }) => errors),
+    isByName: reports.some(({ isByName }) => isByName),
+  };
+};
+
+/** Each of `shards` selects the tests of one vitest process. `always` goes to all of them, and to the runs of single files. */
 export const runTests = async (
-  args: readonly string[],
-  always: readonly string[] = [],
+  shards: readonly Arguments[],
+  always: Arguments = [],
 ): Promise<TestRun> => {
+  // Choosing the folder may empty it, which must not happen while a shard uses it.
+  process.env.NODE_COMPILE_CACHE ??= compiledFolder();
   const folder = mkdtempSync(path.join(tmpdir(), 'cybermesh-tests-'));
   try {
-    const first = await runOnce(folder, [...always, ...args]);
+    const first = await runSideBySide(
+      folder,
+      shards.map((args) => [...always, ...args]),
+    );
     const failed = first.files.filter(hasFailed);
     const isWorthIt = first.files.length > 1 && failed.length <= AGAIN_MAX;
     const passedAlone: string[] = [];
