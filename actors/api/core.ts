@@ -225,7 +225,8 @@ const ask = ({ config }: State, id: number, want: Want, ms: number, fx: Fx): voi
     case 'feedback':
       return fx.ask(feedback, { kind: 'summary' }, { kind: 'feedback', id }, ms);
     case 'policies': {
-      const question = { kind: 'list', activeOnly: false, limit: want.limit } as const;
+      const { part: _, ...selection } = want;
+      const question = { kind: 'list', activeOnly: false, ...selection } as const;
       return fx.ask(enforcer, question, { kind: 'policies', id }, ms);
     }
     case 'enforcement':

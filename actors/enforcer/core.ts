@@ -30,9 +30,9 @@ import { listed, summary } from './policies/queries.ts';
 import {
   allDesired,
   allHeld,
+  archive,
   countActive,
   expired,
-  forget,
   newRegistry,
 } from './policies/registry.ts';
 import type { Commands, Fx, Self, State } from './state.ts';
@@ -57,6 +57,7 @@ const opened = (
   const { genesis, committee, pair } = message;
   const { parameters } = genesis;
   state.registry = newRegistry(message.entries);
+  archiveEnded(state, fx, atMs);
   state.admissions = newHistory(message.admitted, atMs);
   state.signer = { pair, instance: config.instance, crypto };
   state.host = message.host;
@@ -118,13 +119,17 @@ const tick = (state: State, fx: Fx, atMs: number): void => {
     const nothing = { apply: [], renewed: [], held: [], refused: [], admitted: [], positions: [] };
     fx.io('enforce', { ...nothing, remove: over, sinceMs: atMs });
   }
-  const forgotten = forget(registry, atMs);
-  if (forgotten.length > 0) {
-    fx.io('save', { entries: [], acks: [], forgotten, positions: [], admitted: [] });
-  }
+  archiveEnded(state, fx, atMs);
   showLevels(state, fx, atMs);
   fx.io('look', null);
   fx.after(state.config.tickMs, { kind: 'tick' }, 'tick');
+};
+
+const archiveEnded = ({ registry }: State, fx: Fx, atMs: number): void => {
+  const forgotten = archive(registry, atMs);
+  if (forgotten.length > 0) {
+    fx.io('save', { entries: [], acks: [], forgotten, positions: [], admitted: [] });
+  }
 };
 
 const compare = (state: State, fx: Fx, atMs: number): void => {

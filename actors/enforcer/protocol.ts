@@ -2,7 +2,7 @@
  * The messages that other actors may send to the enforcement agent: questions about its policies, and orders for the
  * brake. The policies themselves come from the bus.
  */
-import { address, blob, bool, oneOf, question, str, u32 } from '#runtime/actor.ts';
+import { address, blob, bool, list, oneOf, optional, question, str, u32 } from '#runtime/actor.ts';
 
 /** `in-topology` means that `killSwitch` is set in the topology, so the brake stays engaged regardless of the brake file. */
 const HANDLED = oneOf('done', 'failed', 'in-topology');
@@ -11,8 +11,11 @@ const HANDLED = oneOf('done', 'failed', 'in-topology');
 export const DECISIONS_MODULE = new URL('./decisions/decisions-task.ts', import.meta.url).href;
 
 export const enforcer = address('enforcer', {
-  /** Returns at most `limit` policies, newest first, as a JSON list of PolicyView (policies/registry.ts). */
-  list: question({ activeOnly: bool, limit: u32 }, { policies: blob }),
+  /**
+   * Returns at most `limit` policies, newest first, as a JSON list of PolicyView (policies/registry.ts). With `ids`, it returns only
+   * those policies, and also finds them in the agent's history.
+   */
+  list: question({ activeOnly: bool, limit: u32, ids: optional(list(str)) }, { policies: blob }),
   /**
    * Returns JSON with the backend, policy counts by status, coverage, matched packets, brake or kill switch, fault and limitations.
    */

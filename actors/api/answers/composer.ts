@@ -51,7 +51,7 @@ export type Want =
   | { readonly part: 'acks'; readonly policy: string }
   | { readonly part: 'feedback' }
   | { readonly part: 'bus'; readonly call: BusCall }
-  | { readonly part: 'policies'; readonly limit: number }
+  | { readonly part: 'policies'; readonly limit: number; readonly ids?: readonly string[] }
   | { readonly part: 'enforcement' }
   | { readonly part: 'hour' }
   | {

@@ -24,8 +24,6 @@ import {
 } from './composer.ts';
 import { provenIn } from './proven-state.ts';
 
-/** The newest that the agent knows. */
-const AGENT_LIST_MAX = 1000;
 const MS_PER_S = 1000;
 
 const ruleTypeOf = (rule: string): string => {
@@ -51,7 +49,8 @@ const viewOf = (
   height: state.height,
   committedMs: state.committedMs,
   expiresMs: state.expiresMs,
-  enforcement: enforcement ?? null,
+  // The agent's entry may belong to an earlier policy with the same id.
+  enforcement: enforcement && enforcement.expiresMs > state.committedMs ? enforcement : null,
 });
 
 /** By id; empty on a node without an agent. */
@@ -77,14 +76,14 @@ export const composePolicies = (
   const { committed, states } = have;
   if (committed === undefined) {
     const { kind: _, ...page } = request;
-    const agent = { part: 'policies', limit: AGENT_LIST_MAX } as const;
-    return want({ part: 'committed', page, atMs: c.atMs }, agent);
+    return want({ part: 'committed', page, atMs: c.atMs });
   }
   if (!committed.ok) return silent(executorOf(c), committed.error, c);
   const { ids, height } = committed.value;
   const unseen = [TOTALS_KEY, ...ids.map(policyKey)].filter((key) => !states.has(key));
   if (unseen.length > 0) {
-    return want(...unseen.map((key) => ({ part: 'state', key, height }) as const));
+    const agent = { part: 'policies', limit: ids.length, ids } as const;
+    return want(agent, ...unseen.map((key) => ({ part: 'state', key, height }) as const));
   }
   for (const answer of states.values()) {
     if (!answer.ok) return silent(executorOf(c), answer.error, c);
@@ -118,7 +117,7 @@ export const composeAcks = (policy: string, { acks }: Answers, c: Context): Outc
 export const composePolicy = (id: string, have: Answers, c: Context): Outcome => {
   const { head, policies: list, acks } = have;
   if (head === undefined || list === undefined || acks === undefined) {
-    const agent = { part: 'policies', limit: AGENT_LIST_MAX } as const;
+    const agent = { part: 'policies', limit: 1, ids: [id] } as const;
     return want({ part: 'head' }, agent, { part: 'acks', policy: id });
   }
   if (!head.ok) return silent(executorOf(c), head.error, c);

@@ -41,7 +41,7 @@ const policyFields = {
   enforcement: agentPolicy
     .nullable()
     .describe(
-      "Null if this node has no agent, or the policy is not among the agent's newest 1,000",
+      'Null if this node has no agent, or the agent does not know the policy. It remembers the last 1,000 that ended',
     ),
 };
 export const policy = z.strictObject(policyFields).meta({ id: 'Policy' });

@@ -6,7 +6,14 @@ import { readArguments } from '#runtime/cli/arguments.ts';
 import { type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { type ActorView, actorsOf } from '#runtime/topology/view.ts';
 import { readBrake } from '../brake/file.ts';
-import { desired, type Entry, isHeld, type PolicyView, viewOf } from '../policies/registry.ts';
+import {
+  desired,
+  type Entry,
+  HISTORY_MAX,
+  isHeld,
+  type PolicyView,
+  viewOf,
+} from '../policies/registry.ts';
 import { entryOf } from '../store/agent-store.ts';
 import { warnOfNoAgent } from './no-agent.ts';
 
@@ -45,7 +52,7 @@ export const list: Command = {
   summary: 'show the policies that the agents of this node hold',
   usage: `decisions list <topology> [--all] [--set path=value] [-o json]
 
-Reads the stores of the agents, whether or not they are running. --all includes policies that have ended.`,
+Reads the stores of the agents, whether or not they are running. --all includes the last ${HISTORY_MAX} policies that ended.`,
   run: async (args, io) => {
     const parsed = readArguments(args, OPTIONS, ['the topology file']);
     if (!parsed.ok) return refuse(io, list, parsed.error);

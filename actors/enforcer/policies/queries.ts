@@ -6,7 +6,9 @@ import { inForce, isHeld, viewOf } from './registry.ts';
 const encoder = new TextEncoder();
 
 export const listed = (state: State, message: Extract<Self, { kind: 'list' }>, fx: Fx): void => {
-  const views = [...state.registry.entries.values()]
+  const { entries, history } = state.registry;
+  const named = message.ids?.flatMap((id) => entries.get(id) ?? history.get(id) ?? []);
+  const views = (named ?? [...entries.values()])
     .filter((entry) => !message.activeOnly || inForce(entry))
     .sort((a, b) => b.committedMs - a.committedMs || (a.id < b.id ? -1 : 1))
     .slice(0, message.limit)

@@ -9,7 +9,7 @@ export type CommittedPolicy = {
   readonly id: string;
   /** Hex. */
   readonly ruleHash: string;
-  /** Of the block that wrote this value of the policy; 0 where it was kept before that was. */
+  /** The height of the block that wrote this version of the policy; 0 if an earlier release stored it without one. */
   readonly height: number;
   /** Unix milliseconds, from the chain. */
   readonly committedMs: number;
@@ -31,7 +31,7 @@ export type Entry = CommittedPolicy & {
   turn: number;
   /** Packets that it stopped of clients that were there before the attack. */
   knownPackets?: number;
-  /** Of a limit: since when it has had nothing to limit, Unix ms; 0 or absent while it has. */
+  /** For a rate limit, the time since which it has had nothing to limit, Unix ms; 0 or absent while it has. */
   idleSinceMs?: number;
   /** A limit without anything to limit is released: it only watches whether the attack comes back. */
   isReleased?: boolean;
@@ -55,7 +55,7 @@ export const observationsOf = ({ knownPackets, idleSinceMs, isReleased }: Entry)
 export const isLeaving = (entry: Entry): boolean =>
   entry.status === 'removed' && entry.endedAtMs === 0;
 
-/** What the API shows of one. */
+/** A policy as the API shows it. */
 export type PolicyView = {
   readonly id: string;
   readonly action: string;
@@ -73,27 +73,31 @@ export type PolicyView = {
 
 export type Registry = {
   readonly entries: Map<string, Entry>;
+  /** The policies that ended last, oldest first. They are kept for operators to look up, and affect no decision. */
+  readonly history: Map<string, Entry>;
 };
 
 export const newRegistry = (entries: readonly Entry[]): Registry => ({
   entries: new Map(entries.map((entry) => [entry.id, entry])),
+  history: new Map(),
 });
 
 const MINUTE_MS = 60_000;
+export const HISTORY_MAX = 1000;
 
 export const inForce = (entry: Entry): boolean =>
   entry.status === 'applied' || entry.status === 'pending';
 
-/** Those that failed are among them: they come into force without another verdict, as when the brake is released. */
+/** Includes policies that failed, because they come into force without another verdict, as when the brake is released. */
 export function* desiredRules(registry: Registry, atMs: number): Generator<PolicyRule> {
   for (const entry of registry.entries.values()) if (desired(entry, atMs)) yield entry.rule;
 }
 
-/** What the backend should have in force; what it failed to do is tried again until its time is over. */
+/** Whether the backend should enforce the policy. A failed policy is retried until it expires. */
 export const desired = (entry: Entry, atMs: number): boolean =>
   (inForce(entry) || entry.status === 'failed') && entry.expiresMs > atMs;
 
-/** What operators let through now: nothing that touches one of them is in force. */
+/** The current `allow` policies. No policy that overlaps one of them is enforced. */
 export const allowances = (registry: Registry, atMs: number): readonly Entry[] =>
   registry.entries
     .values()
@@ -109,11 +113,11 @@ export const allHeld = (registry: Registry, atMs: number): readonly Entry[] =>
 export const allDesired = (registry: Registry, atMs: number): readonly Entry[] =>
   [...registry.entries.values()].filter((entry) => desired(entry, atMs));
 
-/** Counts for the caps of an agent. One that failed does: it may yet come into force. What lets through blocks nobody. */
+/** Whether the policy counts towards the agent's caps. A failed policy does, since it may still be applied; an `allow` does not. */
 export const isActive = (entry: Entry, atMs: number): boolean =>
   desired(entry, atMs) && entry.rule.action !== 'allow';
 
-/** How many policies are active, and until when they are so many (Unix ms): then the first of them runs out. */
+/** The number of active policies, and the time at which the first of them expires (Unix ms). */
 export const countActive = (
   registry: Registry,
   atMs: number,
@@ -135,15 +139,23 @@ export const expired = (registry: Registry, atMs: number): readonly Entry[] =>
   );
 
 /**
- * Forgets what has ended and could not come back: an old proof of it is refused by its expiry alone. Returns
- * the ids.
+ * Moves policies to the history once they cannot come back, because any proof of them would be refused as expired. Returns the ids
+ * for which the history has no room, and which the store must delete.
  */
-export const forget = (registry: Registry, atMs: number): readonly string[] => {
-  const gone = [...registry.entries.values()].filter(
-    (entry) => !inForce(entry) && entry.expiresMs <= atMs - MINUTE_MS,
-  );
-  for (const entry of gone) registry.entries.delete(entry.id);
-  return gone.map((entry) => entry.id);
+export const archive = ({ entries, history }: Registry, atMs: number): readonly string[] => {
+  const ended = [...entries.values()]
+    .filter((entry) => !inForce(entry) && entry.expiresMs <= atMs - MINUTE_MS)
+    .sort((a, b) => a.expiresMs - b.expiresMs);
+  for (const entry of ended) {
+    entries.delete(entry.id);
+    history.delete(entry.id);
+    history.set(entry.id, entry);
+  }
+  const excess = Math.max(0, history.size - HISTORY_MAX);
+  const oldest = history.keys().take(excess).toArray();
+  for (const id of oldest) history.delete(id);
+  // A new policy that uses an id again has taken over its row in the store.
+  return oldest.filter((id) => !entries.has(id));
 };
 
 export const viewOf = (entry: Entry): PolicyView => {

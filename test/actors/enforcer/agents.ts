@@ -57,8 +57,11 @@ export const agentHome = (startMs: number): Home => {
 };
 
 /** What an agent says of its policies. */
-export const viewsOf = async (agent: Agent): Promise<readonly PolicyView[]> => {
-  await agent.tell({ kind: 'list', activeOnly: false, limit: 100, replyTo: 0 as never });
+export const viewsOf = async (
+  agent: Agent,
+  ids?: readonly string[],
+): Promise<readonly PolicyView[]> => {
+  await agent.tell({ kind: 'list', activeOnly: false, limit: 100, ids, replyTo: 0 as never });
   const [answer] = agent.replies() as readonly { readonly policies: Uint8Array }[];
   return JSON.parse(new TextDecoder().decode(answer?.policies));
 };

@@ -117,3 +117,19 @@ test('an unknown policy is 404, at genesis as later', () => {
   expect(withChain(agents()).problem(unknown).status).toBe(404);
   expect(hostOf({ ...executorAnswers(empty), ...agents() }).problem(unknown).status).toBe(404);
 });
+
+test('the agent is asked for the policies by id, so that newer ones do not hide one that it holds', () => {
+  const host = withChain({
+    'enforcer.list': ({ ids = [] }) => ({
+      policies: json((ids as string[]).map((id) => agentOf(id, { status: 'held' }))),
+    }),
+  });
+  const held = { enforcement: { status: 'held' } };
+  expect(host.view<PolicyList>(allPolicies).policies).toMatchObject([held, held, held]);
+  expect(host.view({ kind: 'policy', id: policyId })).toMatchObject(held);
+});
+
+test('a policy does not get the status of an earlier one with the same id', () => {
+  const host = withChain(agents(agentOf(policyId, { status: 'expired', expiresMs: 1 })));
+  expect(host.view({ kind: 'policy', id: policyId })).toMatchObject({ enforcement: null });
+});
