@@ -3,7 +3,7 @@
  * address built in. DNS answers are recorded here, and each new flow is marked with whether one of them led to its destination
  * (proto/doubts.ts). The flows of a host whose DNS queries were never seen are not marked.
  */
-import { makeRoom } from '#proto/bounded-map.ts';
+import { makeRoom, renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
@@ -21,6 +21,9 @@ const CLIENTS_MAX = 8_192;
 const KNOWS_ITSELF_US = 900e6;
 /** A host usually connects within this time after a DNS answer. */
 const SOON_US = 1e6;
+const DAY_US = 86_400e6;
+/** A host that shares files once a week stays known for it. */
+const SHARES_FOR_US = 8 * DAY_US;
 
 /** A DNS client. `ownUs` is when it last looked up its own address (0 = never), and `lastUs` when it last got any answer. */
 type Client = {
@@ -47,15 +50,17 @@ export type Introductions = {
   /** The CONTEXT bits of the newest name for each network, if that name has any. */
   readonly contexts: Map<number, number>;
   readonly clients: Map<number, Client>;
-  /** Hosts in a peer-to-peer file-sharing network, which connect to arbitrary addresses. */
-  readonly sharers: Set<number>;
+  /** Hosts in a peer-to-peer file-sharing network, which connect to arbitrary addresses, and when each last showed it, µs. */
+  readonly sharers: Map<number, number>;
+  /** The same for hosts that seem external. They are kept apart, because thousands of them would evict the internal ones. */
+  readonly peers: Map<number, number>;
   /** Whether the capture truncates DNS answers, so that their addresses are unknown. */
   isCut: boolean;
 };
 
 export const newIntroductions = (): Introductions => ({
   ...{ places: new Map(), contexts: new Map(), clients: new Map() },
-  ...{ sharers: new Set(), isCut: false },
+  ...{ sharers: new Map(), peers: new Map(), isCut: false },
 });
 
 /** If several names resolve to one network, an ordinary name takes precedence. */
@@ -137,24 +142,37 @@ export const hearName = (
 };
 
 /** Records that the sender of the packet at `at` is in a file-sharing network. */
-export const hearSharer = ({ sharers }: Introductions, view: DataView, at: number): void => {
-  if (sharers.size < CLIENTS_MAX) sharers.add(clientAt(view, at + P.source));
+export const hearSharer = (
+  { sharers, peers, clients }: Introductions,
+  view: DataView,
+  at: number,
+  timeUs: number,
+): void => {
+  const host = clientAt(view, at + P.source);
+  const isInternal = sharers.has(host) || clients.has(host) || isPrivateAt(view, at + P.source);
+  renew(isInternal ? sharers : peers, host, timeUs, CLIENTS_MAX);
 };
 
-/** Whether the host with this address (four words of a FlowTable key) has shared files so far, maybe after its flow began. */
-export const isSharer = ({ sharers }: Introductions, words: Uint32Array): boolean =>
-  sharers.has((words[3]! ^ words[1]!) >>> 0);
+const hasShared = ({ sharers, peers }: Introductions, host: number, timeUs: number): boolean => {
+  const lastUs = sharers.get(host) ?? peers.get(host);
+  return lastUs !== undefined && Math.abs(timeUs - lastUs) <= SHARES_FOR_US;
+};
+
+/** Whether the host with this address (four words of a FlowTable key) has shared files lately, maybe after its flow began. */
+export const isSharer = (heard: Introductions, words: Uint32Array, timeUs: number): boolean =>
+  hasShared(heard, (words[3]! ^ words[1]!) >>> 0, timeUs);
 
 /** The DOUBT bits of a new flow between the addresses at `from` and `to`. */
 export const doubtsOfPlace = (
-  { places, clients, sharers, isCut }: Introductions,
+  heard: Introductions,
   view: DataView,
   from: number,
   to: number,
   timeUs: number,
 ): number => {
+  const { places, clients, isCut } = heard;
   const client = clientAt(view, from);
-  const shares = sharers.has(client) ? DOUBT.shares : 0;
+  const shares = hasShared(heard, client, timeUs) ? DOUBT.shares : 0;
   const asked = clients.get(client);
   if (asked === undefined || isPrivateAt(view, to)) return shares;
   const isRecent = asked.ownUs > 0 && timeUs - asked.ownUs <= KNOWS_ITSELF_US;

@@ -124,13 +124,14 @@ const queueOf = (table: FlowTable, phase: number): Queue =>
 const mark = ({ table, introductions }: State, slot: number): void => {
   const { slab } = table;
   const base = slot * ROW;
-  if (!isSharer(introductions, wordsOf(table, slot, slab[base + S.reversed] === 1))) return;
+  const initiator = wordsOf(table, slot, slab[base + S.reversed] === 1);
+  if (!isSharer(introductions, initiator, slab[base + S.lastUs]!)) return;
   slab[base + S.doubts] = slab[base + S.doubts]! | DOUBT.shares;
 };
 
 const finish = (state: State, slot: number, otherwise: CloseReason): void => {
   const { table, out, introductions } = state;
-  if (introductions.sharers.size > 0) mark(state, slot);
+  if (introductions.sharers.size + introductions.peers.size > 0) mark(state, slot);
   const phase = table.slab[slot * ROW + S.phase]!;
   let reason = otherwise;
   if (phase === PHASE.closedByFin) reason = 'fin';
@@ -299,7 +300,7 @@ const meterPacket = (state: State, view: DataView, row: number): boolean => {
   if ((question & QUESTION.asked) !== 0) hearName(state.introductions, view, at, question, timeUs);
   else if (isNew) introduce(state, base, view, at, forward);
   const isShared = (view.getUint32(at + P.doubts, true) & DOUBT.shares) !== 0;
-  if (isShared) hearSharer(state.introductions, view, at);
+  if (isShared) hearSharer(state.introductions, view, at, timeUs);
   if (inherited !== undefined && table.slab[base + S.bwdNextSequence] === -1) {
     table.slab[base + S.bwdNextSequence] = inherited.sequence;
   }

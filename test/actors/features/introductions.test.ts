@@ -14,6 +14,7 @@ import { CUT_OFF, networkAt } from '#proto/named-networks.ts';
 const { address, offset, set } = PACKET;
 const RESOLVER = '10.0.0.1';
 const ME = '10.0.0.20';
+const DAY_S = 86_400;
 const SITE = '203.0.113.9';
 
 const packetOf = (from: string, to: string): DataView => {
@@ -34,7 +35,7 @@ const listen = () => {
       set.tcpSequence(view, 0, network);
       hearName(heard, view, 0, QUESTION.asked | QUESTION.answer | kind, atS * 1e6);
     },
-    share: (): void => hearSharer(heard, packetOf(ME, SITE), 0),
+    share: (atS = 0, from = ME): void => hearSharer(heard, packetOf(from, SITE), 0, atS * 1e6),
     call: (atS: number, to: string, from = ME): number =>
       doubtsOfPlace(heard, packetOf(from, to), offset.source, offset.destination, atS * 1e6),
   };
@@ -78,4 +79,21 @@ test('a host that shares files is known by that in whatever it begins', () => {
   const { share, call } = listen();
   share();
   expect(call(1, SITE)).toBe(DOUBT.shares);
+});
+
+test('a host stays a file sharer while it shares every week, and no longer', () => {
+  const { share, call } = listen();
+  share();
+  share(7 * DAY_S);
+  expect(call(14 * DAY_S, SITE)).toBe(DOUBT.shares);
+  expect(call(16 * DAY_S, SITE)).toBe(0);
+});
+
+test('a crowd of external peers takes the place of no file sharer, earlier or later', () => {
+  const { share, call } = listen();
+  share();
+  for (let i = 0; i < 9_000; i += 1) share(1, `81.2.${i >> 8}.${i & 255}`);
+  const later = ['10.0.0.21', '81.3.0.1'];
+  for (const host of later) share(2, host);
+  for (const host of [ME, ...later]) expect(call(3, SITE, host)).toBe(DOUBT.shares);
 });
