@@ -54,19 +54,17 @@ export type Introductions = {
   readonly sharers: Map<number, number>;
   /** The same for hosts that seem external. They are kept apart, because thousands of them would evict the internal ones. */
   readonly peers: Map<number, number>;
-  /** Whether the capture truncates DNS answers, so that their addresses are unknown. */
-  isCut: boolean;
+  /** When a DNS answer was last truncated, so that its addresses are unknown, µs; 0 = never. */
+  cutUs: number;
 };
 
 export const newIntroductions = (): Introductions => ({
   ...{ places: new Map(), contexts: new Map(), clients: new Map() },
-  ...{ sharers: new Map(), peers: new Map(), isCut: false },
+  ...{ sharers: new Map(), peers: new Map(), cutUs: 0 },
 });
 
 /** If several names resolve to one network, an ordinary name takes precedence. */
-const note = (heard: Introductions, network: number, kind: number): void => {
-  const { places } = heard;
-  if (network === CUT_OFF) heard.isCut = true;
+const note = ({ places }: Introductions, network: number, kind: number): void => {
   if (network === 0 || network === CUT_OFF) return;
   const known = places.get(network);
   if (known === kind || known === 0) return;
@@ -136,6 +134,7 @@ export const hearName = (
   const context = contextOf(question, client, timeUs);
   for (const field of [P.tcpSequence, P.tcpAcknowledgement]) {
     const network = view.getUint32(at + field, true);
+    if (network === CUT_OFF) heard.cutUs = timeUs;
     note(heard, network, kind);
     noteContext(heard, network, context);
   }
@@ -170,12 +169,14 @@ export const doubtsOfPlace = (
   to: number,
   timeUs: number,
 ): number => {
-  const { places, clients, isCut } = heard;
+  const { places, clients, cutUs } = heard;
   const client = clientAt(view, from);
   const shares = hasShared(heard, client, timeUs) ? DOUBT.shares : 0;
   const asked = clients.get(client);
   if (asked === undefined || isPrivateAt(view, to)) return shares;
   const isRecent = asked.ownUs > 0 && timeUs - asked.ownUs <= KNOWS_ITSELF_US;
+  // Clients cache an answer for up to a day.
+  const isCut = cutUs > 0 && Math.abs(timeUs - cutUs) <= DAY_US;
   const guessed = timeUs - asked.lastUs <= SOON_US ? asked.lastKind : 0;
   const kind = places.get(networkAt(view, to)) ?? (isCut ? guessed : DOUBT.unnamed);
   return shares | kind | (isRecent ? DOUBT.knowsItself : 0);

@@ -97,3 +97,12 @@ test('a crowd of external peers takes the place of no file sharer, earlier or la
   for (const host of later) share(2, host);
   for (const host of [ME, ...later]) expect(call(3, SITE, host)).toBe(DOUBT.shares);
 });
+
+test('one answer that was cut off hides unnamed addresses for a day only', () => {
+  const { answer, call } = listen();
+  answer(1, CUT_OFF);
+  expect(call(DAY_S, SITE)).toBe(0);
+  expect(call(2 * DAY_S, SITE)).toBe(DOUBT.unnamed);
+  answer(3 * DAY_S, CUT_OFF);
+  expect(call(3 * DAY_S + 9, SITE)).toBe(0);
+});
