@@ -30,8 +30,8 @@ type Load = {
 
 export type Thefts = {
   readonly loads: Kept<Load>;
-  /** What each host has fetched from the shares of others within an hour, bytes. */
-  readonly gathered: Map<string, { readonly sinceS: number; bytes: number }>;
+  /** What each host has fetched from the shares of others within an hour, bytes, and when it last did, s. */
+  readonly gathered: Map<string, { readonly sinceS: number; bytes: number; lastS?: number }>;
   /** When each host last loaded a page of a public drop site, s. People do that before they upload. */
   readonly lookers: Map<string, number>;
 };
@@ -64,7 +64,24 @@ export const gather = ({ gathered }: Thefts, contact: Contact): void => {
   const isRecent = known !== undefined && Math.abs(beganS - known.sinceS) <= HOUR_S;
   const now = isRecent ? known : { sinceS: beganS, bytes: 0 };
   now.bytes += downBytes;
-  renew(gathered, source, now, HOSTS_MAX);
+  const lastS = Math.max(contact.endedS, isRecent ? (known.lastS ?? 0) : 0);
+  renew(gathered, source, { ...now, lastS }, HOSTS_MAX);
+};
+
+const gatheredBefore = (gathered: Thefts['gathered'], contact: Contact): number => {
+  const read = gathered.get(contact.source);
+  return read !== undefined && isWithin(HOUR_S, read.lastS ?? read.sinceS, contact)
+    ? read.bytes
+    : 0;
+};
+
+const NO_SIGNS = {
+  doubts: 0,
+  clues: 0,
+  isOddPort: false,
+  isShare: false,
+  isWeb: false,
+  isBlind: false,
 };
 
 const BY_TOOL = DOUBT.tool | DOUBT.anybodys;
@@ -161,11 +178,15 @@ export const carryOff = (
   if (!(upBytes > downBytes) && (doubts & DOUBT.delivers) === 0) return undefined;
   const key = `${source}${target}`;
   const load = keptAt(loads, key, () => ({
-    ...{ sinceS: beganS, upBytes: 0, downBytes: 0, doubts: 0, clues: 0 },
-    ...{ isOddPort: false, isShare: false, isWeb: false, isBlind: false },
+    sinceS: beganS,
+    upBytes: 0,
+    downBytes: 0,
+    ...NO_SIGNS,
   }));
   if (!isWithin(HOUR_S, load.sinceS, contact)) {
     Object.assign(load, { sinceS: beganS, upBytes: 0, downBytes: 0 });
+    // A connection that goes on keeps its signs, because only its start shows the client and the protocol.
+    if (contact.isBegun) Object.assign(load, NO_SIGNS);
   }
   load.upBytes += upBytes;
   load.downBytes += downBytes;
@@ -180,7 +201,7 @@ export const carryOff = (
   if (!isMuch(load)) return undefined;
   settleAt(loads, key);
   if (!isRare(hosts, target, source)) return undefined;
-  const fetched = gathered.get(source)?.bytes ?? 0;
+  const fetched = gatheredBefore(gathered, contact);
   const points = pointsOf(load, fetched);
   const isStranger = points.some(({ name }) => STRANGE.has(name)) || isPassedOn(load, fetched);
   return isStranger && sumOf(points) >= THEFT_POINTS ? points : undefined;

@@ -1,0 +1,42 @@
+/** What a host did long ago neither accuses nor excuses it. */
+import { expect, test } from 'vitest';
+import { config } from '#actors/math/config.ts';
+import { judgeHabits, newHabits } from '#actors/math/habits/habits.ts';
+import { CLUE } from '#proto/clues.ts';
+import { DOUBT } from '#proto/doubts.ts';
+import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
+
+const settings = config.parse({});
+const DAY_S = 86_400;
+
+/** What is found in `now`, moved to `atS`. Another host's traffic shows that the sensor was on all the time. */
+const foundAfter = (
+  past: readonly Flow[],
+  atS: number,
+  now: readonly Flow[],
+  habits = newHabits(settings),
+): readonly string[] => {
+  const others = calls(Math.ceil(atS / 40_000), 40_000, { from: '10.0.0.98', to: '10.0.0.99' });
+  judgeHabits(settings, habits, batchOf([...past, ...others].toSorted((a, b) => a.atS - b.atS)));
+  const found = judgeHabits(
+    settings,
+    habits,
+    batchOf(now.map((one) => ({ ...one, atS: atS + one.atS }))),
+  );
+  return [...new Set(found.map(({ threat }) => threat))];
+};
+
+const READ: Flow = { atS: 0, to: '10.0.0.7', port: 445, down: 100e6 };
+const UPLOAD: Flow = { atS: 0, to: MASTER, up: 5e6 };
+
+test('what was read from a share counts for an hour after the last read', () => {
+  const push = [{ ...UPLOAD, port: 22, doubts: DOUBT.shell }];
+  expect(foundAfter([READ, { ...READ, atS: 3_000 }], 6_000, push)).toEqual(['data_exfil']);
+  expect(foundAfter([READ], 4 * DAY_S, push)).toEqual([]);
+});
+
+test('the signs of an upload last as long as its connection, and do not pass to one days later', () => {
+  const small = [{ ...UPLOAD, up: 900, doubts: DOUBT.dropPlace | DOUBT.tool }];
+  expect(foundAfter(small, 4_000, [{ ...UPLOAD, isLater: true }])).toEqual(['data_exfil']);
+  expect(foundAfter(small, 4 * DAY_S, [{ ...UPLOAD, clues: CLUE.hello }])).toEqual([]);
+});
