@@ -3,6 +3,11 @@ import { renew } from '#proto/bounded-map.ts';
 import { type Clock, newClock, watchedAt } from './clock.ts';
 import { evict } from './kept.ts';
 
+type Mark = 'suspect';
+
+/** A mark ends this long after its last sign, since hosts are cleaned and addresses reassigned. A weekly sign keeps it. */
+export const MARK_LASTS_S = 8 * 86_400;
+
 export type Host = {
   /** When the host was first seen, in watched time, s. */
   readonly sinceS: number;
@@ -28,6 +33,9 @@ export type Host = {
   readonly administers: Map<string, number>;
   /** When `administers` first overflowed, s. */
   overflowS?: number;
+  /** When the host was last seen, and when each of its marks was last confirmed, in watched time, s. */
+  seenS?: number;
+  confirmedS?: { [M in Mark]?: number };
 };
 
 export const SUSPICIONS = [
@@ -57,6 +65,26 @@ export const newHosts = (sizeMax: number): Hosts => ({
   sizeMax,
 });
 
+const confirm = (host: Host, mark: Mark): void => {
+  host.confirmedS ??= {};
+  host.confirmedS[mark] = host.seenS ?? host.sinceS;
+};
+
+const hasLapsed = (host: Host, mark: Mark, nowS: number): boolean => {
+  const atS = host.confirmedS?.[mark];
+  // A mark that was saved without a time counts from now.
+  if (atS === undefined) confirm(host, mark);
+  return atS !== undefined && nowS - atS > MARK_LASTS_S;
+};
+
+const age = (host: Host, nowS: number): void => {
+  host.seenS = nowS;
+  if (host.suspectS > 0 && hasLapsed(host, 'suspect', nowS)) {
+    host.suspectS = 0;
+    host.suspectFor = 'nothing';
+  }
+};
+
 export const hostAt = ({ known, clock, sizeMax }: Hosts, key: string, atS: number): Host => {
   const host: Host = known.get(key) ?? {
     ...{ sinceS: watchedAt(clock, atS), polls: new Map() },
@@ -64,6 +92,7 @@ export const hostAt = ({ known, clock, sizeMax }: Hosts, key: string, atS: numbe
     ...{ suspectS: 0, suspectFor: 'nothing', administers: new Map() },
     ...{ answersNames: false, sought: { sinceS: atS, found: [], lost: [] } },
   };
+  age(host, watchedAt(clock, clock.nowS || atS));
   renew(known, key, host, sizeMax);
   return host;
 };
@@ -99,6 +128,7 @@ export const isRare = (hosts: Hosts, place: string, host: string): boolean => {
 
 /** Marks the host as suspect. Only the first reason is kept. */
 export const suspect = (host: Host, why: Suspicion, atS: number): void => {
+  confirm(host, 'suspect');
   if (host.suspectS > 0) return;
   host.suspectS = atS;
   host.suspectFor = why;

@@ -40,3 +40,14 @@ test('the signs of an upload last as long as its connection, and do not pass to 
   expect(foundAfter(small, 4_000, [{ ...UPLOAD, isLater: true }])).toEqual(['data_exfil']);
   expect(foundAfter(small, 4 * DAY_S, [{ ...UPLOAD, clues: CLUE.hello }])).toEqual([]);
 });
+
+const C2 = ['malware_c2'];
+const many = (length: number, flowOf: (i: number) => Omit<Flow, 'atS'>): Flow[] =>
+  Array.from({ length }, (_, i) => ({ atS: 5 * i, ...flowOf(i) }));
+
+test('a suspicion ends eight days after its last sign', () => {
+  const logins = many(6, (i) => ({ to: `10.0.0.${30 + i}`, port: 22 }));
+  const sign: Flow = { atS: 0, to: MASTER, clues: CLUE.pushed };
+  expect(foundAfter([sign, { ...sign, atS: 7 * DAY_S }], 14 * DAY_S, logins)).toEqual(C2);
+  expect(foundAfter([sign], 9 * DAY_S, logins)).toEqual([]);
+});
