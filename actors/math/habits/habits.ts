@@ -16,7 +16,15 @@ import { type DeadEnds, heedDeadEnd } from './dead-ends.ts';
 import { type Doubts, doubt, newDoubts } from './doubts.ts';
 import { addGuesses, type Guesses, guessesOf } from './guesses.ts';
 import { acquaint, type Home, isHome, networkOf, newHome } from './home.ts';
-import { type Host, type Hosts, hostAt, newHosts, noteAudience, suspect } from './hosts.ts';
+import {
+  type Host,
+  type Hosts,
+  hostAt,
+  newHosts,
+  noteAudience,
+  noteRole,
+  suspect,
+} from './hosts.ts';
 import { heedKnock, type Knocks } from './knocks.ts';
 import { type Leads, newLeads, obey } from './leads.ts';
 import { heedMail, heedReader, type Mailings, type Readers } from './mailings.ts';
@@ -204,7 +212,7 @@ const judgeLead = (
 const judgeInside = (habits: Habits, host: Host, contact: Contact): Reasons | undefined => {
   const { hosts, control } = habits;
   const peer = hostAt(hosts, contact.target, contact.beganS);
-  if (contact.asks !== undefined) peer.answersNames = true;
+  if (contact.asks !== undefined) noteRole(peer, 'answersNames');
   gather(habits.thefts, contact);
   const held = grasp(control, contact);
   const lead = judgeLead(habits, host, contact, true);
@@ -259,8 +267,8 @@ const judgeStranger = (
   contact: Contact,
   subject: number,
 ): Accusation[] => {
-  const host = hosts.known.get(contact.target);
-  if (host !== undefined) host.isCalled = true;
+  const { target, beganS } = contact;
+  if (hosts.known.has(target)) noteRole(hostAt(hosts, target, beganS), 'isCalled');
   const bytes = takeAway(takings, contact);
   if (bytes === undefined) return [];
   return [{ subject, threat: 'data_exfil', reasons: ofTaking(bytes), about: 'both' }];

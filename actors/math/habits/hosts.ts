@@ -3,7 +3,8 @@ import { renew } from '#proto/bounded-map.ts';
 import { type Clock, newClock, watchedAt } from './clock.ts';
 import { evict } from './kept.ts';
 
-type Mark = 'suspect';
+type Role = 'answersNames' | 'isCalled';
+type Mark = Role | 'suspect';
 
 /** A mark ends this long after its last sign, since hosts are cleaned and addresses reassigned. A weekly sign keeps it. */
 export const MARK_LASTS_S = 8 * 86_400;
@@ -79,6 +80,8 @@ const hasLapsed = (host: Host, mark: Mark, nowS: number): boolean => {
 
 const age = (host: Host, nowS: number): void => {
   host.seenS = nowS;
+  if (host.answersNames && hasLapsed(host, 'answersNames', nowS)) host.answersNames = false;
+  if (host.isCalled === true && hasLapsed(host, 'isCalled', nowS)) host.isCalled = false;
   if (host.suspectS > 0 && hasLapsed(host, 'suspect', nowS)) {
     host.suspectS = 0;
     host.suspectFor = 'nothing';
@@ -95,6 +98,12 @@ export const hostAt = ({ known, clock, sizeMax }: Hosts, key: string, atS: numbe
   age(host, watchedAt(clock, clock.nowS || atS));
   renew(known, key, host, sizeMax);
   return host;
+};
+
+/** Records that a host, which `hostAt` has just returned, acts in this role. */
+export const noteRole = (host: Host, role: Role): void => {
+  host[role] = true;
+  confirm(host, role);
 };
 
 const AUDIENCE_MAX = 32;

@@ -51,3 +51,36 @@ test('a suspicion ends eight days after its last sign', () => {
   expect(foundAfter([sign, { ...sign, atS: 7 * DAY_S }], 14 * DAY_S, logins)).toEqual(C2);
   expect(foundAfter([sign], 9 * DAY_S, logins)).toEqual([]);
 });
+
+const ASKED: Flow = { atS: 1, from: '10.0.0.21', to: '10.0.0.20', port: 53, lostDomain: 7 };
+const CALLED: Flow = { atS: 1, from: '198.51.100.9', to: '10.0.0.20' };
+const LOOKUPS = many(45, (i) => ({ to: '10.0.0.53', port: 53, lostDomain: 1 + 1_000 * i }));
+const KNOCKS = many(45, (i) => ({
+  to: `${60 + i}.${i}.3.4`,
+  up: 1_150,
+  clues: CLUE.hello,
+  doubts: DOUBT.blunt,
+}));
+
+test.each([
+  ['resolver', ASKED, LOOKUPS],
+  ['server', CALLED, KNOCKS],
+])('a %s is excused only while it is used as one', (_, use, flows) => {
+  expect(foundAfter([READ, use, { ...use, atS: 7 * DAY_S }], 14 * DAY_S, flows)).toEqual([]);
+  expect(foundAfter([READ, use], 9 * DAY_S, flows)).toEqual(C2);
+});
+
+test('a resolver is still one after the sensor was off for a month', () => {
+  expect(foundAfter([{ ...ASKED, atS: -30 * DAY_S }], 0, LOOKUPS)).toEqual([]);
+});
+
+test('a role that was saved without its time is kept at first, and ends like any other', () => {
+  const habits = newHabits(settings);
+  foundAfter([ASKED], 20 * DAY_S, [ASKED], habits);
+  for (const host of habits.hosts.known.values()) {
+    delete host.seenS;
+    delete host.confirmedS;
+  }
+  expect(foundAfter([], 0, LOOKUPS, habits)).toEqual([]);
+  expect(foundAfter([], 9 * DAY_S, LOOKUPS, habits)).toEqual(C2);
+});
