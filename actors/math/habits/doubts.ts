@@ -11,7 +11,7 @@ import { type Fetches, isSoonAfter } from './after-program.ts';
 import { rhythmOf } from './callbacks.ts';
 import type { Contact } from './contact.ts';
 import { type DeadEnds, isSearching, isStillSearching } from './dead-ends.ts';
-import { type Hosts, isRare } from './hosts.ts';
+import { type Hosts, isRare, MARK_LASTS_S } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 import { isSubmission, type Readers } from './mailings.ts';
 import { type Point, pointsIf, sumOf } from './points.ts';
@@ -368,6 +368,10 @@ export const doubt = (
   if (sum < ACCOMPLICE_POINTS || !isRare(hosts, target, source)) return undefined;
   settleAt(dealings, key);
   const circle = circles.get(source) ?? new Map<string, number>();
+  // Stray peers must not add up over months. A known P2P node keeps its own, or it would be reported after each pause.
+  for (const [peer, atS] of circle) {
+    if (circle.size <= CIRCLE_MAX && beganS - atS > MARK_LASTS_S) circle.delete(peer);
+  }
   renew(circle, target, beganS, 2 * CIRCLE_MAX);
   renew(circles, source, circle, hosts.sizeMax);
   // P2P networks do not consist of web servers that exchange encoded data, so the exemption does not apply to those.

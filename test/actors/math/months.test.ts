@@ -84,3 +84,14 @@ test('a role that was saved without its time is kept at first, and ends like any
   expect(foundAfter([], 0, LOOKUPS, habits)).toEqual([]);
   expect(foundAfter([], 9 * DAY_S, LOOKUPS, habits)).toEqual(C2);
 });
+
+test('suspicious peers that were met over months do not make a host a P2P node', () => {
+  const report: Flow = {
+    ...{ atS: 0, to: MASTER, port: 28_786, up: 140_000, down: 3_000 },
+    ...{ clues: CLUE.unheard, doubts: DOUBT.unnamed },
+  };
+  const peers = (everyS: number): Flow[] =>
+    many(7, (i) => ({ ...report, atS: i * everyS, to: `81.${i}.0.1` }));
+  expect(foundAfter(peers(60), 70 * DAY_S, [report])).toEqual([]);
+  expect(foundAfter(peers(10 * DAY_S), 70 * DAY_S, [report])).toEqual(C2);
+});
