@@ -1,10 +1,11 @@
 /** Answers each batch with the verdict of the rule table; a new table counts from the next batch on. */
 import { ensemble } from '#actors/ensemble/protocol.ts';
 import { unreachable } from '#proto/result.ts';
+import { setScore } from '#proto/threats.ts';
 import { ABSTAINED, encodeVerdict, FINDINGS_MAX } from '#proto/verdict.ts';
 import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { RulesConfig } from './config.ts';
-import { evaluate, type Memory, newMemory } from './evaluate.ts';
+import { evaluate, type Finding, type Judgement, type Memory, newMemory } from './evaluate.ts';
 import type { rules } from './protocol.ts';
 import { parseRules, type RuleSet } from './table.ts';
 
@@ -43,6 +44,29 @@ const onFile = (state: State, text: string, sha256: string, fx: Fx): void => {
   fx.log('info', 'rules loaded', { sha256, rules: windows.length + flows.length });
 };
 
+/**
+ * Selects as many findings as fit in a verdict, round-robin by rule, so that a noisy rule hides no other. Those that name no target
+ * come first, and lose their score if they do not fit, because a score alone would get the target rate-limited.
+ */
+const fitted = ({ scores, confidences, findings }: Judgement): readonly Finding[] => {
+  if (findings.length <= FINDINGS_MAX) return findings;
+  const ranked = [...Map.groupBy(findings, ({ reasons }) => reasons[0]?.feature).values()]
+    .flatMap((group) =>
+      group.map((finding, turn) => ({
+        finding,
+        turn: finding.about === 'source' ? turn - findings.length : turn,
+      })),
+    )
+    .sort((a, b) => a.turn - b.turn)
+    .map(({ finding }) => finding);
+  for (const { subject, threat, about } of ranked.slice(FINDINGS_MAX)) {
+    if (about !== 'source') continue;
+    setScore(scores, subject, threat, Number.NaN);
+    setScore(confidences, subject, threat, Number.NaN);
+  }
+  return ranked.slice(0, FINDINGS_MAX);
+};
+
 const onBatch = (state: State, batch: Extract<Self, { kind: 'batch' }>, fx: Fx): void => {
   const { epoch, seq, flows, windows } = batch;
   if (epoch < state.epoch) return;
@@ -55,11 +79,12 @@ const onBatch = (state: State, batch: Extract<Self, { kind: 'batch' }>, fx: Fx):
     fx.tell(ensemble, { ...verdict, ...ABSTAINED });
     return;
   }
-  const { scores, confidences, findings } = evaluate(state.table, state.memory, batch);
+  const judgement = evaluate(state.table, state.memory, batch);
+  const { scores, confidences, findings } = judgement;
   fx.emit('findings', findings.length);
   fx.tell(ensemble, {
     ...verdict,
-    ...encodeVerdict(scores, confidences, findings.slice(0, FINDINGS_MAX)),
+    ...encodeVerdict(scores, confidences, fitted(judgement)),
   });
 };
 

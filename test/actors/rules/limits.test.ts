@@ -1,0 +1,60 @@
+/** What the rules do where a verdict or a count is full. */
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { config } from '#actors/rules/config.ts';
+import { core, type Self } from '#actors/rules/core.ts';
+import type { Finding } from '#actors/rules/evaluate.ts';
+import { pathOf } from '#actors/rules/io.ts';
+import { floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
+import { scoreAt } from '#proto/threats.ts';
+import { type EncodedVerdict, FINDINGS_MAX } from '#proto/verdict.ts';
+import { recorder } from '#runtime/recorder.ts';
+import { batchOf, calls } from '#test/actors/math/contacts.ts';
+
+const SHIPPED = parse(readFileSync(pathOf('rules.yaml'), 'utf8'));
+const RULE = { threat: 'dos', technique: 'T1499', limit: 1, unit: 'events' };
+const ANY_FLOW = {
+  ...RULE,
+  name: 'flow',
+  windowMs: 60_000,
+  where: [{ statistic: 'packets', atLeast: 1 }],
+};
+
+const engineOf = (flows: readonly object[], windows: readonly object[] = []) => {
+  const state = core.init(config.parse({}));
+  const fx = recorder<Self>();
+  const text = JSON.stringify({ ...SHIPPED, flows, windows });
+  core.step(state, { kind: 'file', text, sha256: 'a' }, fx, 0);
+  expect(state.table).toBeDefined();
+  return { state, fx };
+};
+
+/** The verdict on so many flows and windows, of which each breaks a rule. */
+const verdictOn = (flows: number, windows: number, about?: 'source') => {
+  const aggregates = new Uint8Array(windows * WINDOW.size);
+  const view = recordsOf(aggregates);
+  for (let row = 0; row < windows; row += 1) {
+    WINDOW.set.spanMs(view, row, 1_000);
+    WINDOW.set.packets(view, row, 9);
+  }
+  const rule = { ...RULE, name: 'window', spanMs: 1_000, value: 'packets', about };
+  const { state, fx } = engineOf([ANY_FLOW], [{ ...rule, side: windowSide(view, 0) }]);
+  const head = { kind: 'batch', epoch: 1, seq: 1, end: false } as const;
+  core.step(state, { ...head, ...batchOf(calls(flows, 0.01)), windows, aggregates }, fx, 0);
+  const { reasons, scores } = fx.take().at(-1)!.message as EncodedVerdict;
+  const findings = JSON.parse(Buffer.from(reasons).toString()) as Finding[];
+  expect(findings).toHaveLength(FINDINGS_MAX);
+  return { explained: findings.map(({ subject }) => subject), scores: floatsOf(scores) };
+};
+
+test('a rule that fills a verdict does not take the reasons of another', () => {
+  expect(verdictOn(600, 1).explained).toContain(600);
+  expect(verdictOn(1, 600).explained).toContain(0);
+});
+
+test('a rule that names no target never scores without saying so', () => {
+  const { explained, scores } = verdictOn(9, 600, 'source');
+  const windows = Array.from({ length: 600 }, (_, i) => 9 + i);
+  expect(windows.filter((subject) => scoreAt(scores, subject, 'dos') >= 0.5)).toEqual(explained);
+});
