@@ -8,6 +8,7 @@ import type { RulesConfig } from './config.ts';
 import { evaluate, type Finding, type Judgement, type Memory, newMemory } from './evaluate.ts';
 import type { rules } from './protocol.ts';
 import { parseRules, type RuleSet } from './table.ts';
+import { EVENTS_MAX } from './tally.ts';
 
 export type Self =
   | MessagesTo<typeof rules>
@@ -42,6 +43,14 @@ const onFile = (state: State, text: string, sha256: string, fx: Fx): void => {
   fx.signal({ kind: 'ready' });
   const { windows, flows } = parsed.value;
   fx.log('info', 'rules loaded', { sha256, rules: windows.length + flows.length });
+  for (const { name, limit } of flows) {
+    if (limit <= EVENTS_MAX) continue;
+    fx.log('warn', 'a flow rule can never reach its limit; lower the limit and shorten windowMs', {
+      rule: name,
+      limit,
+      countMax: EVENTS_MAX,
+    });
+  }
 };
 
 /**

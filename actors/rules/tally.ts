@@ -7,7 +7,7 @@ export type Tally = {
 };
 
 /** Counts are capped here, because more events within a window add no information. */
-const EVENTS_MAX = 256;
+export const EVENTS_MAX = 256;
 
 export const newTally = (windowMs: number, keysMax: number): Tally => ({
   windowMs,

@@ -24,10 +24,16 @@ const ANY_FLOW = {
 const engineOf = (flows: readonly object[], windows: readonly object[] = []) => {
   const state = core.init(config.parse({}));
   const fx = recorder<Self>();
+  const lines: string[] = [];
   const text = JSON.stringify({ ...SHIPPED, flows, windows });
-  core.step(state, { kind: 'file', text, sha256: 'a' }, fx, 0);
+  core.step(
+    state,
+    { kind: 'file', text, sha256: 'a' },
+    { ...fx, log: (_level, line) => lines.push(line) },
+    0,
+  );
   expect(state.table).toBeDefined();
-  return { state, fx };
+  return { state, fx, lines };
 };
 
 /** The verdict on so many flows and windows, of which each breaks a rule. */
@@ -57,4 +63,10 @@ test('a rule that names no target never scores without saying so', () => {
   const { explained, scores } = verdictOn(9, 600, 'source');
   const windows = Array.from({ length: 600 }, (_, i) => 9 + i);
   expect(windows.filter((subject) => scoreAt(scores, subject, 'dos') >= 0.5)).toEqual(explained);
+});
+
+test('a flow rule whose limit no count can reach is loaded with a warning', () => {
+  const logOf = (limit: number): string => JSON.stringify(engineOf([{ ...ANY_FLOW, limit }]).lines);
+  expect(logOf(256)).not.toContain('never reach');
+  expect(logOf(257)).toContain('never reach');
 });
