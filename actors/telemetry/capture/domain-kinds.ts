@@ -64,6 +64,10 @@ const MAKERS = `
   amazonalexa.com steampowered.com epicgames.com spotify.com zoom.us webex.com grammarly.com
   datadoghq.com datadoghq.eu newrelic.com nr-data.net splunkcloud.com elastic.co tailscale.com
   tailscale.io atera.com ninjarmm.com n-able.com synology.com qnap.com ui.com meraki.com
+  googleapis.cn teamviewer.cn malwarebytes.org crowdstrike.mil microsoft.com.cn microsoft.com.au
+  microsoft.co.uk trendmicro.co.jp trendmicro.com.cn trendmicro.com.tw trendmicro.com.au
+  kaspersky.co.uk kaspersky.co.jp kaspersky.com.br kaspersky.com.cn bitdefender.de bitdefender.fr
+  bitdefender.ro bitdefender.co.uk logitech.com.cn
 `;
 
 const wordsIn = (text: string): readonly string[] => text.trim().split(/\s+/);
@@ -98,7 +102,17 @@ for (const [domains, bit] of [
   }
 }
 
-/** The bits of QUESTION for a domain; 0 for nearly all. */
+/** The bits of QUESTION for the first twelve characters of a domain; 0 for nearly all. `maker` needs `confirmedKind`. */
 export const kindOfDomain = (head: number, tail: number): number => KINDS.get(head)?.get(tail) ?? 0;
 
-export const kindOfName = (domain: string): number => kindOfDomain(...packedOf(domain));
+const MAKER_DOMAINS: ReadonlySet<string> = new Set(wordsIn(MAKERS));
+
+/**
+ * Anybody can register a domain that begins like a vendor's, so `maker` stays only if the whole domain matches. The other bits excuse
+ * nothing, and also cover a service's mirrors under other endings.
+ */
+export const confirmedKind = (kind: number, domain: string): number =>
+  MAKER_DOMAINS.has(domain) ? kind : kind & ~QUESTION.maker;
+
+export const kindOfName = (domain: string): number =>
+  confirmedKind(kindOfDomain(...packedOf(domain)), domain);

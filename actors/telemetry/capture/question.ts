@@ -4,7 +4,7 @@
  */
 import { DOMAIN_LETTERS, PACKET, QUESTION } from '#proto/flow-batch.ts';
 import { isCheapName } from './cheap-names.ts';
-import { kindOfDomain } from './domain-kinds.ts';
+import { confirmedKind, kindOfDomain } from './domain-kinds.ts';
 
 const { offset: P } = PACKET;
 
@@ -50,6 +50,12 @@ const textOf = (view: DataView, at: number): string => {
   }
   return text;
 };
+
+/** The labels from `at` to the end of the name, with dots between them. */
+const nameFrom = (view: DataView, at: number): string =>
+  at === labels.last
+    ? textOf(view, at)
+    : `${textOf(view, at)}.${nameFrom(view, at + 1 + view.getUint8(at))}`;
 
 /** A real top-level domain is short and has no digits, unless it is internationalised (`xn--`). */
 const TOP_BYTES_MAX = 18;
@@ -133,6 +139,7 @@ export const putQuestion = (
   if ((flags & 0x000f) === NO_SUCH_NAME) question |= QUESTION.noSuchName;
   const [head, tail] = [packed(view, domain, nameEnd, 0), packed(view, domain, nameEnd, 6)];
   question |= kindOfDomain(head, tail);
+  if ((question & QUESTION.maker) !== 0) question = confirmedKind(question, nameFrom(view, domain));
   if (isTyped) question |= costOf(view, domain, view.getUint16(nameEnd + 1), question);
   out.setUint32(base + P.domainHead, head, true);
   out.setUint32(base + P.domainTail, tail, true);

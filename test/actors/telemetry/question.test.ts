@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { asksOf } from '#actors/math/habits/asks.ts';
 import { putQuestion } from '#actors/telemetry/capture/question.ts';
+import { kindOfServerName } from '#actors/telemetry/capture/server-name.ts';
 import { FLOW, PACKET, QUESTION, recordsOf } from '#proto/flow-batch.ts';
 
 const { asked, unusual, answer, noSuchName } = QUESTION;
@@ -51,6 +52,20 @@ test('types that clients seldom need, answers and missing names are told apart',
   expect(kindOf(messageOf('a.example.com', 16))).toBe(asked | unusual);
   expect(kindOf(messageOf('a.example.com', 28, 0x8180))).toBe(asked | answer);
   expect(kindOf(messageOf('a.example.com', 1, 0x8183))).toBe(asked | answer | noSuchName);
+});
+
+test.each([
+  ['a.WindowsUpdate.com', QUESTION.maker],
+  ['hp.com', QUESTION.maker],
+  ['services.googleapis.cn', QUESTION.maker],
+  ['a.trendmicro.co.jp', QUESTION.maker],
+  ['a.windowsupdate-cdn.top', 0],
+  ['crowdstrike.top', 0],
+  ['microsoft.company', 0],
+  ['symantec.com.de', 0],
+])('only the whole domain tells whether %s belongs to a vendor', (name, kind) => {
+  expect(PACKET.get.question(read(messageOf(name)), 0)).toBe(asked | kind);
+  expect(kindOfServerName(name) & QUESTION.maker).toBe(kind);
 });
 
 test('a name is known again whatever its letters look like', () => {
