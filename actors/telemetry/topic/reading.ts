@@ -74,15 +74,17 @@ const tellLack = (work: Work): void => {
   report.log('warn', NO_FLOWS, { topic: source.topic, records: others });
 };
 
+const isAtEnd = ({ next, ends }: Work, partition: number): boolean =>
+  next[partition]! >= (ends[partition] ?? Infinity);
+
 /** Merges the queues by time, and stops if a partition may still have earlier flows. `isAll` overrides that when too many wait. */
 const merge = (work: Work, isAll: boolean): void => {
-  const { queues, order, next, ends } = work;
-  const isAtEnd = (partition: number): boolean => next[partition]! >= (ends[partition] ?? Infinity);
+  const { queues, order } = work;
   for (;;) {
     let first: Placed | undefined;
     for (const [partition, queue] of queues.entries()) {
       const [head] = queue;
-      if (head === undefined && !isAtEnd(partition) && !isAll) return;
+      if (head === undefined && !isAtEnd(work, partition) && !isAll) return;
       if (head !== undefined && !(first !== undefined && first.lastUs <= head.lastUs)) first = head;
     }
     if (first === undefined) return;
@@ -93,7 +95,8 @@ const merge = (work: Work, isAll: boolean): void => {
 
 type Fetched = Extract<Awaited<ReturnType<Bus['fetch']>>, { outcome: 'ok' }>;
 
-const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched): void => {
+/** Returns the number of flows in the page. */
+const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched): number => {
   const { queues, open, from, anew, source, report } = work;
   const decoder = new TextDecoder();
   const starts = startsOf(from);
@@ -101,7 +104,7 @@ const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched):
     queues[partition] ??= [];
     open[partition] ??= new Set();
   }
-  let [count, other] = [0, 0];
+  let [count, other, flows] = [0, 0, 0];
   for (const { partition, offset, value, timestampMs } of page.records) {
     if (offset < (starts[partition] ?? -1)) anew.add(partition);
     if (!anew.has(partition) && isDone(from, partition, offset)) continue;
@@ -114,6 +117,7 @@ const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched):
     } else if ('fault' in told) leaveOut(work, told.fault, partition, offset);
     else {
       work.others = undefined;
+      flows += 1;
       open[partition]!.add(offset);
       queues[partition]!.push({ ...told, partition, offset });
     }
@@ -125,6 +129,7 @@ const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched):
   if (other > 0) report.emit('rows_other', other);
   const waiting = queues.reduce((sum, queue) => sum + queue.length, 0);
   merge(work, waiting > source.flowsMax);
+  return flows;
 };
 
 const stepOf = ({ handshakes, report }: Work, rows: readonly Placed[]): Step => {
@@ -162,7 +167,7 @@ async function* steps(
   const { topic, group } = source;
   const driver = await connect();
   let newsMs = now();
-  /** The time from the last new record to the latest successful fetch. */
+  /** The time from the last new flow to the latest successful fetch; 0 during a backlog, which may hold earlier flows. */
   let quietMs = 0;
   let positions = startsOf(work.from);
   while (!signal.aborted) {
@@ -174,11 +179,12 @@ async function* steps(
     }
     const page = await driver.fetch(topic, group, positions, RECORDS_MAX);
     if (page.outcome === 'ok') {
-      take(work, read, page);
+      // Suricata writes statistics every few seconds, also when no flow ends.
+      if (take(work, read, page) > 0) newsMs = now();
       positions = page.positions;
       const isNews = page.records.length > 0;
-      if (isNews) newsMs = now();
-      quietMs = isNews ? 0 : now() - newsMs;
+      const isBehind = isNews && positions.some((_, partition) => !isAtEnd(work, partition));
+      quietMs = isBehind ? 0 : now() - newsMs;
       if (isNews) continue;
       tellLack(work);
     }

@@ -282,6 +282,36 @@ test('a topic whose records all tell of something else says so once', async () =
   ]);
 });
 
+test('the last flow of a quiet network is handed on while statistics keep coming', async () => {
+  const source = { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' };
+  const settings = config.parse({ source });
+  const topic = settings.source as TopicConfig;
+  const records: object[] = [zeekRecord(1)];
+  const bus = topicOf([records], 40);
+  let passedS = 0;
+  const open: Connect = async (ends) => ({
+    ...bus,
+    fetch: (...request) => {
+      passedS += 8;
+      if (passedS > 2 * topic.waitS) throw new Error('the flow is held back');
+      ends([records.push({ timestamp: '', event_type: 'stats' })]);
+      return bus.fetch(...request);
+    },
+  });
+  const report = { emit: () => undefined, log: () => undefined };
+  const now = () => (T + passedS) * 1e3;
+  const reading = topicReading(topic, { rows: 0 }, settings, report, now, open);
+  expect((await reading.next()).batch.count).toBe(1);
+  await reading.close();
+});
+
+test('a backlog of other records is no quiet time, because earlier flows may follow it', async () => {
+  const others = Array(50).fill({ timestamp: '', event_type: 'stats' });
+  let now = T * 1e3;
+  const run = runOf([zeekRecord(9), ...others, zeekRecord(1)], undefined, () => (now += 1e5));
+  expect((await run(2)).seconds).toEqual([1, 9]);
+});
+
 test('a refusal of the brokers ends the reading with its cause and remedy', async () => {
   const source = { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' };
   const settings = config.parse({ source });
