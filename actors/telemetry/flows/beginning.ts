@@ -7,6 +7,8 @@ export type Table = { readonly layout: Layout; readonly notation: Notation };
 
 export type Beginning = {
   take(line: string): void;
+  /** The rows of a pipe have waited long enough: a day beyond 12 may be days away. */
+  due(): void;
   /** There are no more lines. */
   end(): void;
   /** Why the table cannot be read, once that is known. */
@@ -59,6 +61,9 @@ export const beginningOf = (dates: DateOrder | undefined): Beginning => {
         findHeader(false);
       }
       if (survey?.isDone() === true || waitingChars > WAITING_MAX) decide();
+    },
+    due: () => {
+      if (survey?.isDone(true) === true) decide();
     },
     end: () => {
       const isEmpty = waiting.every((line) => line.trim() === '');

@@ -15,7 +15,7 @@ export type RowCounts = { rows: number; malformed: number };
 export type FlowReader = {
   readonly counts: RowCounts;
   push(chunk: Uint8Array): RowBatch[];
-  /** The batch that is not full yet, if there is one. */
+  /** The waiting rows that can be read, including the batch that is not full yet. */
   begun(): RowBatch[];
   end(): RowBatch[];
   /** Why the file cannot be read, once that is known. */
@@ -72,14 +72,12 @@ export const flowReader = (
   const beginning = beginningOf(dates);
   let table: ReturnType<typeof linesOf> | undefined;
   let endless: string | undefined;
-
   const timeline = newTimeline(ROW_TIMES);
   const cut = (): RowBatch => {
     const batch = writer.take();
     correctStrays(timeline, recordsOf(batch.columns), batch.count, false);
     return batch;
   };
-  const begun = (): RowBatch[] => (writer.isEmpty() ? [] : [cut()]);
   const cutFull = (batches: RowBatch[]): void => {
     if (writer.isFull()) batches.push(cut());
   };
@@ -97,6 +95,13 @@ export const flowReader = (
     table = linesOf(found, writer, counts, onMalformed);
     for (const line of beginning.rows()) take(line, batches);
   };
+  const flush = (decide: () => void, batches: RowBatch[]): RowBatch[] => {
+    if (table === undefined && beginning.fault() === undefined) {
+      decide();
+      begin(batches);
+    }
+    return writer.isEmpty() ? batches : [...batches, cut()];
+  };
   return {
     counts,
     push: (chunk) => {
@@ -113,15 +118,11 @@ export const flowReader = (
       else lines.shorten(LINE_BYTES_MAX * 2);
       return batches;
     },
-    begun,
+    begun: () => flush(beginning.due, []),
     end: () => {
       const batches: RowBatch[] = [];
       for (const line of lines.end()) take(line, batches);
-      if (table === undefined && beginning.fault() === undefined) {
-        beginning.end();
-        begin(batches);
-      }
-      return [...batches, ...begun()];
+      return flush(beginning.end, batches);
     },
     fault: () => beginning.fault() ?? (endless && `${endless}: this is no table`),
     layout: beginning.layout,

@@ -35,8 +35,8 @@ const DAMAGED_SHARE = 0.1;
 
 export type Survey = {
   see(cells: readonly string[]): void;
-  /** More rows would change nothing. */
-  isDone(): boolean;
+  /** More rows would change nothing, or are unlikely to if `isDue`. */
+  isDone(isDue?: boolean): boolean;
   notation(): Result<Notation, string>;
 };
 
@@ -74,8 +74,8 @@ export const surveyOf = (columns: Columns, given?: DateOrder): Survey => {
         early.push(NEEDED.map((index) => cells[columns.features[index]!] ?? ''));
       }
     },
-    isDone: () => {
-      if (hasTimes && given === undefined && !isOrderKnown(dates)) return false;
+    isDone: (isDue = false) => {
+      if (hasTimes && given === undefined && !isOrderKnown(dates, isDue)) return false;
       if (rows < UNIT_ROWS) return false;
       settle();
       return rows >= ROWS_ENOUGH || (isDecided(numbers) && units.rows >= UNIT_ROWS);

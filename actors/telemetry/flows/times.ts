@@ -157,9 +157,15 @@ export const timeOf = (cell: string, order: DateOrder = 'day-first'): number => 
   return dated === undefined ? Number.NaN : midnightUs(dated.date) + clockUs(dated.rest);
 };
 
-export type DateEvidence = { dayFirst: string; monthFirst: string; open: string; clear: boolean };
+export type DateEvidence = {
+  dayFirst: string;
+  monthFirst: string;
+  open: string;
+  clear: boolean;
+  itsOwn: boolean;
+};
 export const noDateEvidence = (): DateEvidence => ({
-  ...{ dayFirst: '', monthFirst: '', open: '', clear: false },
+  ...{ dayFirst: '', monthFirst: '', open: '', clear: false, itsOwn: false },
 });
 
 /** Keeps an example of each date order that occurs in the column. */
@@ -172,12 +178,15 @@ export const seeDate = (seen: DateEvidence, cell: string): void => {
     seen.clear ||= sound('day-first') !== '';
   } else if (Number(first) > 12) seen.dayFirst ||= sound('day-first');
   else if (Number(second) > 12) seen.monthFirst ||= sound('month-first');
-  else if (Number(first) !== Number(second) && !ITS_OWN.test(text))
-    seen.open ||= sound('day-first');
+  else if (ITS_OWN.test(text)) seen.itsOwn ||= sound('day-first') !== '';
+  else if (Number(first) !== Number(second)) seen.open ||= sound('day-first');
 };
 
-export const isOrderKnown = (seen: DateEvidence): boolean =>
-  seen.dayFirst !== '' || seen.monthFirst !== '' || (seen.clear && seen.open === '');
+/** CICFlowMeter's own form decides only if the rows are due, because a later row may still show that the month is first. */
+export const isOrderKnown = (seen: DateEvidence, isDue: boolean): boolean =>
+  seen.dayFirst !== '' ||
+  seen.monthFirst !== '' ||
+  ((seen.clear || (isDue && seen.itsOwn)) && seen.open === '');
 
 /** `given` is the configured order, which applies if the column is ambiguous. */
 export const dateOrderOf = (

@@ -162,6 +162,24 @@ test('where no day tells, the column is refused by name; the setting decides', (
   );
 });
 
+test.each([
+  ['05/07/2017 03:05:00 PM', 200],
+  ['07/07/2017 03:05:00 PM', 200],
+  ['5/7/2017 15:05', 0],
+  ['7/7/2017 15:05', 0],
+])('of 200 rows dated %s in an open pipe, %i are handed on when due', (timestamp, count) => {
+  const reader = flowReader(0, 150, []);
+  const rows = Array(200).fill({ ...ROWS[0], timestamp });
+  const batches = [...reader.push(Buffer.from(`${table(rows)}\n`)), ...reader.begun()];
+  expect(batches.reduce((sum, batch) => sum + batch.count, 0)).toBe(count);
+  expect([reader.begun(), reader.fault()]).toEqual([[], undefined]);
+});
+
+test('in a file, a late day beyond 12 also decides for dates that look like those of CICFlowMeter', () => {
+  const times = [...Array(1_100).fill('07/05/2017 03:05:00 PM'), '07/14/2017 03:05:00 PM'];
+  expect(firstMs(read(dated(...times)))).toBe(JULY_5);
+});
+
 test('CICFlowMeter writes the day first, with two digits and a half of the day', () => {
   expect(firstMs(read(dated('05/07/2017 03:05:00 PM')))).toBe(JULY_5);
 });
