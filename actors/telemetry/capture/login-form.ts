@@ -186,7 +186,9 @@ const hashAt = (view: DataView, at: number, end: number, speech: number, text: s
   if (speech !== SPEECH.other) return 0;
   if (isQueueLogin(view, at, end))
     return ofBody(hashOfLetters(lettersAt(view, at, end, REQUEST_BYTES)));
-  if (isLine(view, at, end)) return ofBody(passwordAt(view, at, end));
+  // A line without a password may still be a short body that ends in a newline.
+  const password = isLine(view, at, end) ? passwordAt(view, at, end) : 0;
+  if (password !== 0) return ofBody(password);
   if (isForm(view, at, end)) return ofBody(credentialsOf(lettersAt(view, at, end, REQUEST_BYTES)));
   if (!isDocument(view, at, end)) return 0;
   return ofBody(ofDocument(lettersAt(view, at, end, REQUEST_BYTES)));

@@ -42,6 +42,14 @@ test.each([
   expect(loginOf(text)).toBe(0);
 });
 
+test.each(['log=admin&pwd=1234\r\n', '{"user":"admin","password":"1234"}\n'])(
+  'a short body in a segment of its own may end like a line: %j',
+  (body) => {
+    expect(loginOf(body)).not.toBe(0);
+    expect(loginOf(body)).toBe(loginOf(post(body.trim())));
+  },
+);
+
 test('whoever breaks in by a login does not guess', () => {
   expect(loginOf(post("log=a'+or+1=1--&pwd=b"), 'queries')).toBe(0);
 });
