@@ -15,8 +15,14 @@ const MAGICS: readonly (readonly [Packing, readonly number[]])[] = [
   ['xz', [0xfd, 0x37, 0x7a, 0x58, 0x5a, 0x00]],
 ];
 
+/** A zstd file may begin with a skippable frame (RFC 8878, 3.1.2), as those of pzstd do. */
+const isSkippable = (head: Uint8Array): boolean =>
+  (head[0] ?? 0) >> 4 === 5 && head[1] === 0x2a && head[2] === 0x4d && head[3] === 0x18;
+
 export const packingOf = (head: Uint8Array): Packing | undefined =>
-  MAGICS.find(([, magic]) => magic.every((byte, index) => head[index] === byte))?.[0];
+  isSkippable(head)
+    ? 'zstd'
+    : MAGICS.find(([, magic]) => magic.every((byte, index) => head[index] === byte))?.[0];
 
 async function* unpackXz(chunks: Chunks): AsyncGenerator<Uint8Array, void, void> {
   const { default: xz } = await import('xz-decompress');
@@ -48,6 +54,14 @@ export const unpack = async function* (
   }
 };
 
+/** Node's decoder stops after the first frame, even if that is a skippable one. */
+const unpackZstdHead = (head: Uint8Array): Uint8Array | undefined => {
+  let rest = Buffer.from(head.buffer, head.byteOffset, head.length);
+  while (isSkippable(rest)) rest = rest.subarray(8 + rest.readUInt32LE(4));
+  if (rest.length === 0) return undefined;
+  return zstdDecompressSync(rest, { finishFlush: constants.ZSTD_e_flush });
+};
+
 /** Decompresses the start of a file synchronously. Returns undefined if that needs a stream, as for xz or damaged data. */
 export const unpackHead = (head: Uint8Array): Uint8Array | undefined => {
   const packing = packingOf(head);
@@ -56,7 +70,7 @@ export const unpackHead = (head: Uint8Array): Uint8Array | undefined => {
   try {
     return packing === 'gzip'
       ? gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH })
-      : zstdDecompressSync(head, { finishFlush: constants.ZSTD_e_flush });
+      : unpackZstdHead(head);
   } catch {
     // Streaming yields the data before the damage, and its reader reports the error.
     return undefined;

@@ -191,13 +191,27 @@ const inTwo = (pack: (bytes: Uint8Array) => Uint8Array): Uint8Array => {
   return Buffer.concat([pack(bytes.subarray(0, half)), pack(bytes.subarray(half))]);
 };
 
+/** pzstd puts a skippable frame before each frame, with the size of that frame. */
+const pzstd = (bytes: Uint8Array): Uint8Array => {
+  const frame = zstdCompressSync(bytes);
+  return Buffer.concat([Buffer.from(Uint32Array.of(0x184d2a50, 4, frame.length).buffer), frame]);
+};
+
 test.each([
   ['gzip', inTwo((bytes) => gzipSync(bytes))],
   ['zstd', inTwo((bytes) => zstdCompressSync(bytes))],
+  ['pzstd', inTwo(pzstd)],
 ])('a capture packed with %s in two parts is read to its end', async (_, bytes) => {
   const file = path.join(folder(), 'packed.pcap');
   writeFileSync(file, bytes);
   expect((await flowsIn(file)).flows).toEqual((await whole()).flows);
+});
+
+test('pieces packed with pzstd are read in the order of their packets', async () => {
+  const place = folder();
+  for (const [i, piece] of pieces.entries())
+    writeFileSync(path.join(place, `${99 - i}.pcap.zst`), pzstd(piece));
+  expect((await flowsIn(place)).flows).toEqual((await whole()).flows);
 });
 
 test.skipIf(!hasPrograms('xz'))('a capture packed with xz is read (needs xz)', async () => {
