@@ -189,6 +189,8 @@ export const openPacketSocket = (name: string, listening: Listening): PacketSock
   const stamp = new Uint8Array(16);
   const stampView = new DataView(stamp.buffer);
   let isDown = false;
+  /** The kernel reports that an interface is down ahead of the frames that still wait. These do not show that it is back. */
+  let hasOldFrames = false;
   /** The interface was removed. The socket receives nothing more, even from a new interface of the same name. */
   let isGone = false;
   let event: InterfaceEvent | undefined;
@@ -201,6 +203,7 @@ export const openPacketSocket = (name: string, listening: Listening): PacketSock
     closeSync(fd);
     ({ fd, index, hardware } = anew);
     isGone = false;
+    hasOldFrames = false;
     if ((LINK_OF.get(hardware) ?? RAW_IP) !== link) {
       throw new Error(`the network interface ${name} has become one of another kind`);
     }
@@ -210,11 +213,13 @@ export const openPacketSocket = (name: string, listening: Listening): PacketSock
     read: (buffer) => {
       const size = libc.recv(fd, buffer, buffer.length, 0) as number;
       if (size >= 0) {
+        if (hasOldFrames) return size;
         if (isDown) event = 'back';
         isDown = false;
         return size;
       }
       const errno = koffi.errno();
+      hasOldFrames = errno === constants.errno.ENETDOWN;
       if (errno === constants.errno.EAGAIN) return 0;
       if (errno !== constants.errno.ENETDOWN) {
         throw new Error(`packets of ${name} cannot be read: ${getSystemErrorName(-errno)}`);

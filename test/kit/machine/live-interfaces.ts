@@ -8,6 +8,7 @@ import { closeSync, openSync } from 'node:fs';
 import koffi from 'koffi';
 import { config, type LiveConfig } from '#actors/telemetry/config.ts';
 import { liveReading } from '#actors/telemetry/live.ts';
+import { FRAME_BYTES_MAX, openPacketSocket } from '#native/packet-socket.ts';
 import { PACKET, recordsOf } from '#proto/flow-batch.ts';
 
 const PORT = 9_000;
@@ -130,6 +131,22 @@ await isBack(wire, '10.8.0.2');
 results.madeAnew = await count(wire, '10.8.0.2');
 wire.close();
 
+// The kernel reports the removal of an interface before it hands out the frames that still wait.
+const behind = openPacketSocket('wire0', { bufferBytes: 1 << 20, promiscuous: false });
+const eventAfterReading = (): string | undefined => {
+  const frame = new Uint8Array(FRAME_BYTES_MAX);
+  for (let i = 0; i < 100; i++) behind.read(frame);
+  return behind.watch();
+};
+await send(PORT, '10.8.0.2');
+ip('link del wire0');
+const events = [eventAfterReading()];
+addWire();
+behind.watch();
+await send(PORT, '10.8.0.2');
+events.push(eventAfterReading());
+behind.close();
+
 // Like a network card, a bridge passes frames for other hosts up only in promiscuous mode.
 ip('link add bridge0 type bridge');
 ip('link set wire1 master bridge0');
@@ -141,5 +158,5 @@ for (const [name, more] of Object.entries({ unasked: { promiscuous: false }, mir
   results[name] = await count(bridge, '10.8.0.2', '10.8.0.3');
   bridge.close();
 }
-console.log(JSON.stringify({ results, log }));
+console.log(JSON.stringify({ results, log, events }));
 process.exit(0);
