@@ -83,7 +83,7 @@ export type SlackSettings = z.output<typeof slack>;
 
 const syslog = z.strictObject({
   host: z.string().min(1).max(255).describe('Name or address of the syslog server'),
-  port: z.int().min(1).max(65_535).default(514).describe('Port of the SMTP server'),
+  port: z.int().min(1).max(65_535).default(514).describe('Port of the syslog server'),
   transport: z.enum(['udp', 'tcp']).default('udp').describe('Transport protocol'),
   facility: z.int().min(0).max(23).default(16).describe('Syslog facility; 16 is local0'),
   format: z
