@@ -55,7 +55,7 @@ const parametersOf = (path: string): readonly Json[] => {
       return {
         name: name === '*' ? 'key' : name,
         in: place,
-        required: place === 'path',
+        required: place === 'path' || (shape.required ?? []).includes(name),
         ...(description !== undefined && { description }),
         schema: rest,
       };

@@ -70,3 +70,10 @@ test('the client follows a stream, and its end ends the request', async () => {
   }
   expect(heights).toEqual([7, 7, 7]);
 });
+
+test('a query parameter is required only if a request without it is refused', () => {
+  expect(openApi('1.2.3', '/api/v1').paths).toMatchObject({
+    '/policies/acks': { get: { parameters: [{ name: 'policy', required: true }] } },
+    '/evidence': { get: { parameters: [{ required: false }, { required: false }] } },
+  });
+});
