@@ -61,6 +61,7 @@ export type Given = {
   /** undefined: no answer until `answer` is called. */
   readonly respond?: (request: Request) => Answer | undefined;
   readonly system?: Partial<SystemView>;
+  readonly pool?: IoPort<Self>['pool'];
   readonly settings?: object;
   /** Of the node; its control socket is there. */
   readonly dataDir?: string;
@@ -101,6 +102,7 @@ export const openHttp = async (given: Given = {}) => {
   const port: IoPort<Self> = {
     ...fakePort,
     now: given.now ?? fakePort.now,
+    pool: given.pool ?? fakePort.pool,
     deliver,
     log: (level, text, fields = {}) => log.push({ level, text, fields }),
     system: { ...calm, ...given.system },
