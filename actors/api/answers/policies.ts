@@ -2,6 +2,7 @@
  * Policies as the chain's state has them under one root, so only what the chain calls active is shown as active. The status from
  * this node's agent is added to that.
  */
+import type { PolicyRule } from '#proto/policy.ts';
 import {
   decodeState,
   type PolicyState,
@@ -26,9 +27,11 @@ import { provenIn } from './proven-state.ts';
 
 const MS_PER_S = 1000;
 
-const ruleTypeOf = (rule: string): string => {
-  const { rule_type } = JSON.parse(rule) as { readonly rule_type?: string };
-  return rule_type ?? '';
+const fieldsOf = (rule: string): Pick<PolicyView, 'type' | 'direction' | 'ports' | 'protocols'> => {
+  const { rule_type: type = '', target } = JSON.parse(rule) as Partial<PolicyRule>;
+  const { direction = null, ports = [], protocols = [] } = target ?? {};
+  const ranges = ports.map((one) => (typeof one === 'number' ? `${one}` : `${one.from}-${one.to}`));
+  return { type, direction, ports: ranges, protocols };
 };
 
 const viewOf = (
@@ -38,7 +41,7 @@ const viewOf = (
   { atMs }: Context,
 ): PolicyView => ({
   id,
-  type: ruleTypeOf(state.rule),
+  ...fieldsOf(state.rule),
   action: state.action,
   targets: state.targets,
   ttlS: Math.round((state.expiresMs - state.committedMs) / MS_PER_S),

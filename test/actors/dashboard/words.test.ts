@@ -35,6 +35,7 @@ const report = (over: Partial<Reported> = {}): Reported => ({
 });
 const answer = (reason = '', over: Partial<Answering> = {}): Answering => ({
   ...{ id: 'p', action: 'drop', anomaly: 'a', targets: ['203.0.113.9'], active: true },
+  ...{ direction: 'ingress', ports: [], protocols: [] },
   ...{ enforcement: { status: 'applied', reason }, ...over },
 });
 const said = (facts: Partial<Facts>): string =>
@@ -147,6 +148,24 @@ test('an agent that only shows what it would do has answered nothing', () => {
   expect(state(answer('', { enforcement: { status: 'held', reason: 'cap' } }))).toBe('held');
   expect(state(answer('', { enforcement: null }))).toBe('agreed');
   expect(state(answer('', { active: false }))).toBe('open');
+});
+
+const LIMIT = { action: 'rate_limit', targets: ['10.0.0.1'] };
+test.for<[string, string, Partial<Answering>, Partial<Reported>?]>([
+  ['a block of its network', 'enforced', { targets: ['203.0.113.0/24'] }],
+  ['a block of its IPv6 network', 'enforced', { targets: ['fd00::/64'] }, { srcIp: 'fd00::9' }],
+  ['a block of another network', 'open', { targets: ['203.0.112.0/24'] }],
+  ['an allowance', 'open', { action: 'allow' }],
+  ['a block of one port', 'narrow', { ports: ['22'] }],
+  ['a block of one protocol', 'narrow', { protocols: ['udp'] }],
+  ['a block of what is sent to the attacker', 'open', { direction: 'egress' }],
+  ['a block of what the victim sends', 'open', { targets: ['10.0.0.1'] }],
+  ['a block of its destination', 'enforced', { targets: ['10.0.0.1'], direction: 'egress' }],
+  ['the limit of an earlier report', 'enforced', { ...LIMIT, anomaly: 'old', ports: ['443'] }],
+  ['a limit that is meant for floods', 'open', LIMIT, { type: 'brute_force' }],
+])('an attack under %s is %s', ([, state, policy, attack]) => {
+  const [one] = attacksOf([report(attack)], [answer('', { anomaly: '', ...policy })]);
+  expect(one?.state).toBe(state);
 });
 
 test('what waits for a person names the harm, and nothing waits where all is well', () => {

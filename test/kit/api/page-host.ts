@@ -24,7 +24,7 @@ const addressOf = (k: number): string =>
   [24, 16, 8, 0].map((bits) => ((ADDRESS_10 + k) >> bits) & 255).join('.');
 
 /** Number `k`, the newest is 0. */
-const policyAt = (k: number, atMs: number): PolicyView => {
+export const policyAt = (k: number, atMs: number): PolicyView => {
   const id = `policy-${k}`;
   const [action, targets, anomaly] = ['drop', [addressOf(k)], `anomaly-${k}`];
   const committedMs = atMs - k * 1000;
@@ -34,6 +34,7 @@ const policyAt = (k: number, atMs: number): PolicyView => {
   return {
     ...{ id, type: 'block', action, targets, anomaly, ...times },
     ...{ ttlS: TTL_S, active: true, status: 'active', offence: 1, height: 1 },
+    ...{ direction: 'ingress', ports: [], protocols: [] },
     enforcement: {
       ...{ id, action, targets, anomaly, ...times, ...applied },
       ...{ anchorHeight: 1, knownPackets: 0 },

@@ -133,6 +133,8 @@ const Shown = ({ anomaly }: { anomaly: WholeAnomaly }) => {
             <section className="card" aria-label="Policy">
               {attack.state === 'unknown' ? (
                 <h2>Whether a policy is in force against it is not known yet</h2>
+              ) : attack.state === 'narrow' ? (
+                <h2>A policy names its address, but only for some ports or protocols</h2>
               ) : (
                 <>
                   <h2>No policy is in force against it</h2>

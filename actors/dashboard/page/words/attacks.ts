@@ -1,4 +1,6 @@
 /** Reports of the detectors, gathered into attacks: one attacker, one target and one kind are one attack, however often reported. */
+import { parseIp } from '#proto/ip.ts';
+import { type Aimed, type Reach, reachOf } from './reach.ts';
 
 export type Reported = {
   readonly id: string;
@@ -15,11 +17,8 @@ export type Reported = {
 };
 
 /** The fields of a policy that are needed to match it to an attack. */
-export type Answering = {
+export type Answering = Aimed & {
   readonly id: string;
-  readonly action: string;
-  readonly anomaly: string;
-  readonly targets: readonly string[];
   readonly active: boolean;
   /** The status at this node's agent; null if there is none. */
   readonly enforcement: { readonly status: string; readonly reason: string } | null;
@@ -41,9 +40,10 @@ export type Attack = {
   readonly answers: readonly Answering[];
   /**
    * enforced: a firewall acts on it; watched: the agent would, but touches no firewall; held: it waits for a person;
-   * agreed: committed, not in force yet; open: no policy is against it now; unknown: this node has not said which there are.
+   * agreed: committed, not in force yet; narrow: a policy names its address, but only some ports or protocols;
+   * open: no policy is against it now; unknown: this node has not said which there are.
    */
-  readonly state: 'enforced' | 'watched' | 'held' | 'agreed' | 'open' | 'unknown';
+  readonly state: 'enforced' | 'watched' | 'held' | 'agreed' | 'narrow' | 'open' | 'unknown';
 };
 
 /** A pause after which the same attacker at the same target is a new attack. */
@@ -66,17 +66,30 @@ export const stateOf = (answers: readonly Answering[]): Attack['state'] => {
 
 type Group = { readonly reports: Reported[] };
 
+type Candidate = { readonly policy: Answering; readonly reach: Reach };
+
 /** Also matches by address, because later reports get no second policy while one covers their source or target. */
-const isAnswer = ({ action, anomaly, targets }: Answering, { reports }: Group): boolean => {
-  const { srcIp, dstIp } = reports[0]!;
-  const isAimed = action !== 'allow' && targets.some((one) => one === srcIp || one === dstIp);
-  return isAimed || reports.some(({ id }) => id === anomaly);
+const answersTo = (
+  { reports }: Group,
+  candidates: readonly Candidate[],
+): Pick<Attack, 'answers' | 'state'> => {
+  const { type, srcIp, dstIp } = reports[0]!;
+  const ends = { type, source: parseIp(srcIp), destination: parseIp(dstIp) };
+  const ids = new Set(reports.map(({ id }) => id));
+  const answers: Answering[] = [];
+  let hasNarrow = false;
+  for (const { policy, reach } of candidates) {
+    const reached = ids.has(policy.anomaly) ? 'whole' : reach(ends);
+    if (reached === 'whole') answers.push(policy);
+    hasNarrow ||= reached === 'narrow' && policy.active;
+  }
+  const state = stateOf(answers);
+  return { answers, state: state === 'open' && hasNarrow ? 'narrow' : state };
 };
 
-const attackOf = (group: Group, policies: readonly Answering[] | undefined): Attack => {
+const attackOf = (group: Group, candidates: readonly Candidate[] | undefined): Attack => {
   const { reports } = group;
   const newest = reports[0]!;
-  const answers = (policies ?? []).filter((policy) => isAnswer(policy, group));
   return {
     ...{ id: newest.id, type: newest.type, srcIp: newest.srcIp, dstIp: newest.dstIp },
     severity: Math.max(...reports.map((one) => one.severity)),
@@ -85,8 +98,9 @@ const attackOf = (group: Group, policies: readonly Answering[] | undefined): Att
     firstMs: reports.at(-1)!.detectedAtMs,
     lastMs: newest.detectedAtMs,
     reports: reports.length,
-    answers,
-    state: policies === undefined ? 'unknown' : stateOf(answers),
+    ...(candidates === undefined
+      ? { answers: [], state: 'unknown' }
+      : answersTo(group, candidates)),
   };
 };
 
@@ -108,7 +122,8 @@ export const attacksOf = (
     groups.push(begun);
     open.set(key, begun);
   }
-  return groups.map((group) => attackOf(group, policies));
+  const candidates = policies?.map((policy) => ({ policy, reach: reachOf(policy) }));
+  return groups.map((group) => attackOf(group, candidates));
 };
 
 export const isUnderWay = ({ lastMs }: Attack, nowMs: number): boolean =>

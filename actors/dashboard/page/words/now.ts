@@ -96,6 +96,9 @@ const answersTo = (current: readonly Attack[], agent: Enforcement | null): reado
   const held = heldOf(current);
   if (answered === 0) {
     if (current.every(({ state }) => state === 'held')) return held;
+    if (current.every(({ state }) => state === 'narrow')) {
+      return [{ text: 'Only some ports or protocols have a policy.', to, tone: 'warn' }];
+    }
     const text = isOne ? 'It is not answered yet.' : 'None of them is answered yet.';
     return [{ text, to, tone: 'bad' }, ...held];
   }

@@ -44,6 +44,7 @@ test('policies are those that the chain knows, newest first, active as the chain
   expect(list.policies.map((one) => one.height)).toEqual([2, 2, 1]);
   expect(list.policies.at(-1)).toMatchObject({
     ...{ id: policyId, type: 'block', action: 'drop', targets: ['198.51.100.7'], ttlS: 600 },
+    ...{ direction: 'ingress', ports: [], protocols: [] },
     ...{ active: true, enforcement: { status: 'applied' } },
   });
   expect(list).toMatchObject({ height: 3, activeInState: 3, next: null });
