@@ -323,3 +323,15 @@ test('an order that is not in force says at which agent and why, or that it may 
   expect(of('unanswered')).toMatch(/may still be agreed on/);
   expect(outcomeSays({})).toBe('Done.');
 });
+
+test('on a node without an agent, policies are asked for again after a new block', () => {
+  const stages = { detections: 3, committed: 3, policies: 2 };
+  const frame = (height: number) => ({
+    atMs: NOW + height * 6000,
+    height,
+    stages,
+    enforcement: null,
+  });
+  const first = newsOf(newsOf(undefined, frame(1)), frame(2));
+  expect(newsOf(first, frame(3)).policies).not.toBe(first.policies);
+});

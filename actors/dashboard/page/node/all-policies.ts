@@ -3,34 +3,72 @@ import { useInfiniteQuery } from '@tanstack/react-query';
 import { useEffect, useMemo } from 'react';
 import type { Policy, PolicyPage } from './answers.ts';
 import { ask } from './api.ts';
-import { usePolicies } from './queries.ts';
+import { useLive } from './live.ts';
+import { AGAIN_MS, isPassing, usePolicies } from './queries.ts';
 
 const FIRST = '/policies?limit=200';
+/** An outdated list waits this long for each of its pages before it is loaded again, so a long one costs the node no more. */
+const PAGE_MS = 2000;
 
-export const useAllPolicies = () => {
-  const pages = useInfiniteQuery({
-    queryKey: ['all policies'],
-    queryFn: ({ pageParam, signal }) => ask<PolicyPage>(pageParam, { signal }),
-    initialPageParam: FIRST,
+/** The pages from `path` on that have been asked for. They are loaded again after policies have begun, ended or changed their status. */
+export const usePolicyPages = (path: string, enabled: boolean) => {
+  const first = usePolicies().data;
+  const byStatus = useLive().overview?.enforcement?.byStatus;
+  const seen = JSON.stringify([first?.activeInState, first?.policies[0]?.id, byStatus]);
+  return useInfiniteQuery({
+    queryKey: ['policy pages', path],
+    queryFn: async ({ pageParam, signal }) => ({
+      ...(await ask<PolicyPage>(pageParam, { signal })),
+      seen,
+    }),
+    initialPageParam: path,
     getNextPageParam: ({ next }) => next,
+    enabled,
     staleTime: 300_000,
+    refetchInterval: ({ state: { data, error } }) => {
+      if (isPassing(error)) return AGAIN_MS;
+      return data !== undefined && data.pages[0]?.seen !== seen && data.pages.length * PAGE_MS;
+    },
   });
+};
+
+/** Asks for one page after the other for as long as more are wanted. */
+export const useFurtherPages = (
+  pages: ReturnType<typeof usePolicyPages>,
+  isWanted: boolean,
+): void => {
   const { data, hasNextPage, isFetching, fetchNextPage, error } = pages;
   // biome-ignore lint/correctness/useExhaustiveDependencies: a page may come so fast that nothing else has changed since the last
   useEffect(() => {
-    if (hasNextPage && !isFetching && error === null) void fetchNextPage();
-  }, [data, hasNextPage, isFetching, fetchNextPage, error]);
-  // Later changes appear in the list of the newest policies, which is refetched whenever their count changes.
-  const first = usePolicies().data;
-  const newest = first?.policies;
-  const policies = useMemo(() => {
-    const byId = new Map<string, Policy>();
-    for (const one of newest ?? []) byId.set(one.id, one);
-    for (const page of data?.pages ?? []) {
-      for (const one of page.policies) if (!byId.has(one.id)) byId.set(one.id, one);
-    }
-    return [...byId.values()].sort((a, b) => b.committedMs - a.committedMs);
-  }, [data, newest]);
+    if (isWanted && hasNextPage && !isFetching && error === null) void fetchNextPage();
+  }, [isWanted, data, hasNextPage, isFetching, fetchNextPage, error]);
+};
+
+/** Each policy once, newest first. `first` is preferred, because it is loaded more often. */
+export const merged = (
+  first: PolicyPage | undefined,
+  pages: readonly PolicyPage[] = [],
+): readonly Policy[] => {
+  const byId = new Map<string, Policy>();
+  for (const page of [first, ...pages]) {
+    for (const one of page?.policies ?? []) if (!byId.has(one.id)) byId.set(one.id, one);
+  }
+  return [...byId.values()].sort((a, b) => b.committedMs - a.committedMs);
+};
+
+/** `nowMs` is the node's time, by which policies expire even if no counter tells of it. */
+export const useAllPolicies = (nowMs: number) => {
+  const { data: first, isPending } = usePolicies();
+  const pages = usePolicyPages(FIRST, !isPending);
+  useFurtherPages(pages, true);
+  const { data, hasNextPage, error } = pages;
+  const policies = useMemo(
+    () =>
+      merged(first, data?.pages).map((one) =>
+        one.active && one.expiresMs <= nowMs ? { ...one, active: false } : one,
+      ),
+    [data, first, nowMs],
+  );
   const isKnown = data !== undefined;
   const inForce = (first ?? data?.pages[0])?.activeInState;
   return { policies, inForce, isWhole: isKnown && !hasNextPage, error, isKnown };

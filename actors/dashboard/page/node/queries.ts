@@ -7,11 +7,11 @@ import { ask, Refusal } from './api.ts';
 import { useLive } from './live.ts';
 
 const RETRIES = 2;
-const AGAIN_MS = 5000;
+export const AGAIN_MS = 5000;
 const OLD_MS = 10_000;
 
 /** Whether the failure is transient: the node is unreachable or temporarily unavailable. Other errors are final. */
-const isPassing = (fault: Error | null): boolean =>
+export const isPassing = (fault: Error | null): boolean =>
   fault instanceof Refusal && [0, 503].includes(fault.status);
 
 export const client = new QueryClient({

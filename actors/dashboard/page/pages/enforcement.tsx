@@ -6,6 +6,7 @@ import type { Agent, Policy } from '../node/answers.ts';
 import { useLive } from '../node/live.ts';
 import { Brake } from '../parts/brake.tsx';
 import { ByHand } from '../parts/by-hand.tsx';
+import { useNow } from '../parts/moment.tsx';
 import { PolicyTable } from '../parts/policy-table.tsx';
 import { Blank, Failed } from '../parts/states.tsx';
 import { count, figure, percent } from '../words/format.ts';
@@ -115,7 +116,7 @@ const Filters = ({ find, state }: { find: string; state: string }) => {
 
 export const Enforcement = () => {
   const { overview } = useLive();
-  const { policies, inForce, isWhole, isKnown, error } = useAllPolicies();
+  const { policies, inForce, isWhole, isKnown, error } = useAllPolicies(useNow(5000));
   const [search] = useSearchParams();
   const find = search.get('find') ?? '';
   const state = search.get('state') ?? '';

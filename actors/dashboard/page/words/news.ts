@@ -13,6 +13,7 @@ export type News = {
 
 type Frame = {
   readonly atMs: number;
+  readonly height?: number | null;
   readonly stages: { readonly [S in 'detections' | 'committed' | 'policies']: number };
   /** How many policies the agent holds back, has put into force, and so on. */
   readonly enforcement: { readonly byStatus: { readonly [status: string]: number } } | null;
@@ -27,7 +28,8 @@ const PACE_MS = 5000;
 export const newsOf = (before: News | undefined, frame: Frame): News => {
   const { atMs, stages, enforcement } = frame;
   const reports = `${stages.detections} ${stages.committed}`;
-  const policies = `${stages.policies} ${JSON.stringify(enforcement?.byStatus)}`;
+  // Without an agent nothing counts removals, so any new block may hold one.
+  const policies = `${stages.policies} ${JSON.stringify(enforcement?.byStatus ?? frame.height)}`;
   const news = { reports, policies, atMs };
   if (before === undefined) return { reports: '', policies: '', atMs };
   const isSame = reports === before.reports && policies === before.policies;

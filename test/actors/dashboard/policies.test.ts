@@ -1,0 +1,57 @@
+/** What the page says of policies as they grow in number, end and are extended. */
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
+import { openPageHost, type PageHost, policyAt, reportAt } from '#test/kit/api/page-host.ts';
+
+const PATIENCE_MS = 120_000;
+const WITH_BROWSER = { skip: !hasBrowser, timeout: PATIENCE_MS };
+let host: PageHost;
+let browser: Browser;
+
+const newPage = async (): Promise<Page> => {
+  const page = await browser.newPage();
+  onTestFinished(() => page.close());
+  page.setDefaultTimeout(PATIENCE_MS);
+  await page.clock.install();
+  return page;
+};
+
+const answer = (page: Page, path: string, json: object) =>
+  page.route(`**/api/v1${path}`, (route) => route.fulfill({ json }));
+
+beforeAll(async () => {
+  if (!hasBrowser) return;
+  host = await openPageHost(500);
+  browser = await openBrowser();
+}, PATIENCE_MS);
+afterAll(async () => {
+  await browser?.close();
+  await host?.close();
+});
+
+test.for(['removed', 'expired'])(
+  'the table notices a policy that is %s (needs chromium)',
+  WITH_BROWSER,
+  async (end) => {
+    const page = await newPage();
+    let policy = policyAt(0, Date.now());
+    await page.route('**/api/v1/policies?*', (route) => {
+      const policies = policy.active || !route.request().url().includes('active=') ? [policy] : [];
+      return route.fulfill({
+        json: { policies, activeInState: Number(policy.active), next: null },
+      });
+    });
+    await page.goto(`${host.url}/enforcement?state=active`);
+    await page.getByText('1 policy shown.').waitFor();
+    if (end === 'removed') {
+      policy = { ...policy, active: false, status: end };
+      for (let second = 0; second < 6; second += 1) host.tell({ policies: 501 });
+    } else {
+      // No counter changes, so only the time tells.
+      await page.route('**/api/v1/{live,dashboard/overview}', (route) => route.abort());
+      await page.clock.fastForward(2 * policy.ttlS * 1000);
+    }
+    await page.getByText('0 policies shown.').waitFor();
+  },
+);
