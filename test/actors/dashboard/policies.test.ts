@@ -55,3 +55,17 @@ test.for(['removed', 'expired'])(
     await page.getByText('0 policies shown.').waitFor();
   },
 );
+
+test.for(['/', '/incidents', '/incidents/anomaly-450'])(
+  '%s finds the policy of an attack behind hundreds of newer ones (needs chromium)',
+  WITH_BROWSER,
+  async (view) => {
+    const page = await newPage();
+    const report = { ...reportAt(450, 0), detectedAtMs: Date.now() };
+    await answer(page, '/anomalies?*', { anomalies: [report], total: 1, next: null });
+    await answer(page, `/anomalies/${report.id}`, report);
+    await page.goto(host.url + view);
+    const chip = page.locator('.chip', { hasText: /no policy|answered/ }).first();
+    expect(await chip.textContent()).toBe('answered');
+  },
+);

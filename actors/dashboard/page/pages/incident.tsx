@@ -1,13 +1,13 @@
 /** One incident: its timeline from the first packet to the firewall, its explanation, its policy with the proof, and actions. */
-import { lazy, Suspense, useState } from 'react';
+import { lazy, Suspense, useMemo, useState } from 'react';
 import { Link, useParams } from 'wouter';
-import type { WholeAnomaly } from '../node/answers.ts';
+import type { Anomaly, WholeAnomaly } from '../node/answers.ts';
 import { Refusal } from '../node/api.ts';
+import { useAttacks } from '../node/attacks.ts';
 import {
   useAnomalies,
   useAnomaly,
   useFirstReport,
-  usePolicies,
   usePolicy,
   useTraffic,
 } from '../node/queries.ts';
@@ -17,7 +17,7 @@ import { Moment, useNow } from '../parts/moment.tsx';
 import { PolicyCard } from '../parts/policy-card.tsx';
 import { Answer, Chip } from '../parts/states.tsx';
 import { TrafficAround } from '../parts/traffic.tsx';
-import { type Attack, attacksOf, isUnderWay } from '../words/attacks.ts';
+import { type Attack, isUnderWay } from '../words/attacks.ts';
 import { count, figure, percent, span } from '../words/format.ts';
 import { ATTACK_STATES, action, threat } from '../words/terms.ts';
 import { wayOf } from '../words/way.ts';
@@ -78,22 +78,23 @@ const Ended = ({ policy, height }: { policy: Agreed; height: number }) => (
 const isForgotten = (fault: Error | null): boolean =>
   fault instanceof Refusal && fault.status === 404;
 
+/** The attack that a report belongs to. The report may be missing from the list of the newest. */
+const useAttackOf = (anomaly: Anomaly, listed: readonly Anomaly[] | undefined): Attack => {
+  const related = useMemo(() => {
+    const alike = (listed ?? []).filter(
+      ({ type, srcIp, dstIp }) =>
+        type === anomaly.type && srcIp === anomaly.srcIp && dstIp === anomaly.dstIp,
+    );
+    return [anomaly, ...alike.filter(({ id }) => id !== anomaly.id)];
+  }, [anomaly, listed]);
+  const atMs = anomaly.detectedAtMs;
+  return useAttacks(related)!.find(({ firstMs, lastMs }) => firstMs <= atMs && atMs <= lastMs)!;
+};
+
 const Shown = ({ anomaly }: { anomaly: WholeAnomaly }) => {
   const nowMs = useNow(5000);
   const { data: reported, isPending } = useAnomalies();
-  const { data: policies } = usePolicies();
-  const attacks = attacksOf(reported?.anomalies ?? [anomaly], policies?.policies);
-  const attack =
-    attacks.find(({ id }) => id === anomaly.id) ??
-    attacks.find(
-      ({ type, srcIp, dstIp, firstMs, lastMs }) =>
-        type === anomaly.type &&
-        srcIp === anomaly.srcIp &&
-        dstIp === anomaly.dstIp &&
-        firstMs <= anomaly.detectedAtMs &&
-        anomaly.detectedAtMs <= lastMs,
-    ) ??
-    attacksOf([anomaly], policies?.policies)[0]!;
+  const attack = useAttackOf(anomaly, reported?.anomalies);
   // The displayed policy stays on the page even after it is removed or expires.
   const [answer, setAnswer] = useState(anomaly.chain?.policy?.id);
   const id = answer ?? attack.answers[0]?.id;

@@ -1,9 +1,10 @@
 /** Every attack that this node knows of, and what was done about it. */
 import { Link, useSearchParams } from 'wouter';
-import { useAnomalies, usePolicies } from '../node/queries.ts';
+import { useAttacks } from '../node/attacks.ts';
+import { useAnomalies } from '../node/queries.ts';
 import { Moment, useNow } from '../parts/moment.tsx';
 import { Answer, Blank, Chip } from '../parts/states.tsx';
-import { type Attack, attacksOf, isUnderWay } from '../words/attacks.ts';
+import { type Attack, isUnderWay } from '../words/attacks.ts';
 import { UNNAMED_TARGET, unnamedSource } from '../words/ends.ts';
 import { count, inWords, span } from '../words/format.ts';
 import { ATTACK_STATES, threat } from '../words/terms.ts';
@@ -80,14 +81,13 @@ const Table = ({ attacks, nowMs }: { attacks: readonly Attack[]; nowMs: number }
 
 export const Incidents = () => {
   const anomalies = useAnomalies();
-  const policies = usePolicies();
+  const all = useAttacks(anomalies.data?.anomalies) ?? [];
   const nowMs = useNow(5000);
   const [search, setSearch] = useSearchParams();
   const words = search.get('find') ?? '';
   return (
     <Answer of={anomalies}>
       {({ anomalies: reported, total }) => {
-        const all = attacksOf(reported, policies.data?.policies);
         const shown = words.trim() === '' ? all : all.filter((one) => contains(one, words.trim()));
         const current = all.filter((one) => isUnderWay(one, nowMs)).length;
         return (

@@ -1,6 +1,7 @@
 /** The first page: is something wrong, what was done, is there anything for me to do. */
 import { Link } from 'wouter';
 import type { Overview } from '../node/answers.ts';
+import { useAttacks } from '../node/attacks.ts';
 import { useLive } from '../node/live.ts';
 import { useAnomalies, usePolicies } from '../node/queries.ts';
 import { AttackCard } from '../parts/attack-card.tsx';
@@ -9,7 +10,7 @@ import { Age, Moment, useNow } from '../parts/moment.tsx';
 import { Pipeline } from '../parts/pipeline.tsx';
 import { Chip } from '../parts/states.tsx';
 import { Waits } from '../parts/waits.tsx';
-import { type Attack, attacksOf, isUnderWay } from '../words/attacks.ts';
+import { type Attack, isUnderWay } from '../words/attacks.ts';
 import { UNNAMED_TARGET } from '../words/ends.ts';
 import { figure, percent } from '../words/format.ts';
 import { headline, heardWeight, type Part } from '../words/now.ts';
@@ -131,13 +132,11 @@ export const Now = () => {
   const { overview, minute } = useLive();
   const anomalies = useAnomalies();
   const policies = usePolicies();
+  const matched = useAttacks(anomalies.data?.anomalies);
   const nowMs = useNow();
   if (overview === undefined) return <h1>Asking the node …</h1>;
-  const reported = anomalies.data?.anomalies;
   // Wait for the policies, or attacks would be shown as having none.
-  const attacks = policies.isPending
-    ? undefined
-    : reported && attacksOf(reported, policies.data?.policies);
+  const attacks = policies.isPending ? undefined : matched;
   const facts = {
     nowMs,
     attacks,
