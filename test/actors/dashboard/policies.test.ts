@@ -69,3 +69,29 @@ test.for(['/', '/incidents', '/incidents/anomaly-450'])(
     expect(await chip.textContent()).toBe('answered');
   },
 );
+
+test.for([
+  [48, 168, 72],
+  [160, 168, 168],
+  [1, 6, 6],
+] as const)(
+  'with %i hours left of at most %i, an extension orders %i (needs chromium)',
+  WITH_BROWSER,
+  async ([leftH, longestH, orderedH]) => {
+    const page = await newPage();
+    const { atMs } = await (await page.request.get(`${host.url}/api/v1/dashboard/overview`)).json();
+    const policy = { ...policyAt(0, atMs), expiresMs: atMs + leftH * 3_600_000 };
+    await answer(page, '/session', { name: 'ann', role: 'operator', untilMs: null, logins: [] });
+    await answer(page, '/openapi.json', { paths: { '/policies/{id}/extend': { post: {} } } });
+    await answer(page, '/genesis', {
+      genesis: { parameters: { ttlLadderS: [60, longestH * 3600] } },
+    });
+    await answer(page, `/policies/${policy.id}`, { ...policy, acks: [], rule: '{}' });
+    await page.goto(`${host.url}/enforcement/${policy.id}`);
+    await page.getByRole('button', { name: 'Extend' }).click();
+    await page.getByLabel('Reason, for the record').fill('it goes on');
+    const sent = page.waitForRequest('**/extend');
+    await page.getByRole('dialog').getByRole('button', { name: 'Extend' }).click();
+    expect((await sent).postDataJSON().forS / 3600).toBeCloseTo(orderedH, 1);
+  },
+);

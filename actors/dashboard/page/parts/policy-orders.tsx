@@ -1,6 +1,9 @@
 /** What a person can do about a policy. Nothing is offered that would change nothing. */
 import { useState } from 'react';
 import type { Policy } from '../node/answers.ts';
+import { useAnswer } from '../node/queries.ts';
+import { span } from '../words/format.ts';
+import { useNow } from './moment.tsx';
 import { Order } from './order.tsx';
 
 const DAY_S = 86_400;
@@ -32,6 +35,32 @@ export const HeldOrders = ({ policy }: { policy: Policy }) => (
   </>
 );
 
+type Lifetimes = { readonly parameters?: { readonly ttlLadderS?: readonly number[] } };
+
+/** An order counts from now, so it asks for the time that is left plus a day, up to the longest lifetime on the chain. */
+const Extension = ({ policy }: { policy: Policy }) => {
+  const leftS = Math.max(0, Math.ceil((policy.expiresMs - useNow()) / 1000));
+  const { data, isFetched } = useAnswer<{ readonly genesis: Lifetimes }>('/genesis');
+  // If the genesis cannot be read, the node refuses what is too long.
+  const longestS = Math.max(...(data?.genesis.parameters?.ttlLadderS ?? [Infinity]));
+  const forS = Math.min(leftS + DAY_S, longestS);
+  if (!isFetched || forS <= leftS) return null;
+  const isCut = forS < leftS + DAY_S;
+  return (
+    <Order
+      needs="operator"
+      path={`${pathOf(policy)}/extend`}
+      body={{ forS }}
+      label={isCut ? 'Extend as far as allowed' : 'Extend by a day'}
+      says={
+        isCut
+          ? `It goes on for ${span(forS * 1000)} from now, the longest that this chain allows.`
+          : 'It goes on for a day after its present end.'
+      }
+    />
+  );
+};
+
 export const PolicyOrders = ({ policy }: { policy: Policy }) => {
   const { active, targets, enforcement } = policy;
   const [removal, setRemoval] = useState('');
@@ -50,13 +79,7 @@ export const PolicyOrders = ({ policy }: { policy: Policy }) => {
           onSaid={setRemoval}
         />
       )}
-      <Order
-        needs="operator"
-        path={`${pathOf(policy)}/extend`}
-        body={{ forS: DAY_S }}
-        label="Extend by a day"
-        says="It goes on for another day."
-      />
+      <Extension policy={policy} />
       {policy.action !== 'allow' && (
         <Order
           needs="operator"
