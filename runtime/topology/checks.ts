@@ -90,20 +90,32 @@ const checkSignificant = (line: Line): Problem[] => {
   return [{ at: node.at, path: `${line.path}.significant`, message }];
 };
 
-/** Checks that do not need valid settings. */
-export const checkLines = (tree: Line): Problem[] => {
-  const lines = linesOf(tree);
-  const problems = lines.filter((line) => line.kind === 'group').flatMap(checkThreads);
-  problems.push(...checkThreadsElsewhere(lines), ...lines.flatMap(checkSignificant));
+/** Every line with the node that runs it, which is '' if none is named. */
+const placed = (line: Line, above = ''): { readonly line: Line; readonly node: string }[] => {
+  const node = text(get(line.settings, 'at')) ?? above;
+  return [{ line, node }, ...line.children.flatMap((child) => placed(child, node))];
+};
+
+/** `lines` are those of one node. */
+const checkThreadCount = (lines: readonly Line[]): Problem[] => {
   let threads = 0;
   const first = lines.find((line) => {
     threads += threadsOf(line);
     return threads > THREADS_MAX;
   });
-  if (first !== undefined) {
-    const all = lines.reduce((n, line) => n + threadsOf(line), 0);
-    const message = `${all} threads; a node has at most ${THREADS_MAX} (share some)`;
-    problems.push({ at: first.at, path: first.path, message });
+  if (first === undefined) return [];
+  const all = lines.reduce((n, line) => n + threadsOf(line), 0);
+  const message = `${all} threads; a node has at most ${THREADS_MAX} (share some)`;
+  return [{ at: first.at, path: first.path, message }];
+};
+
+/** Checks that do not need valid settings. */
+export const checkLines = (tree: Line): Problem[] => {
+  const lines = linesOf(tree);
+  const problems = lines.filter((line) => line.kind === 'group').flatMap(checkThreads);
+  problems.push(...checkThreadsElsewhere(lines), ...lines.flatMap(checkSignificant));
+  for (const ofNode of Map.groupBy(placed(tree), ({ node }) => node).values()) {
+    problems.push(...checkThreadCount(ofNode.map(({ line }) => line)));
   }
   return [...problems, ...lines.flatMap(checkPool)];
 };

@@ -95,3 +95,17 @@ test('two nodes have neither one key nor one address', async () => {
     expect.stringContaining('t.yaml:4:51 nodes.center.key: expected another one than that of site'),
   ]);
 });
+
+test('the limit on threads holds for each node by itself', async () => {
+  const withPoolAt = (at: string) => {
+    const lines = `  at: center
+  children:
+    - { name: a, actor: worker, pool: { size: 40 }, config: { key: k } }
+    - name: far
+      at: ${at}
+      children: [{ name: b, actor: worker, pool: { size: 40 }, config: { key: k } }]`;
+    return faults(`${genesis}\n${nodes}`, lines, { everyNode: true });
+  };
+  expect(await withPoolAt('site')).toEqual([]);
+  expect(await withPoolAt('center')).toEqual([expect.stringContaining('far.b: 80 threads')]);
+});
