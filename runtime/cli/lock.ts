@@ -22,7 +22,7 @@ export type Holder = {
   readonly sinceMs: number;
 };
 
-/** A takeover takes microseconds, so a guard file older than this was left by a crash. */
+/** Taking the lock takes microseconds, so a guard file older than this was left by a crash. */
 const TAKEOVER_STALE_MS = 10_000;
 
 const isAlive = (holder: Holder): boolean => {
@@ -71,8 +71,11 @@ const ageMs = (file: string, nowMs: number): number => {
   }
 };
 
-/** Replaces the lock of a dead holder. An exclusive guard file stops two processes from removing each other's new lock. */
-const takeOver = (file: string, content: string, nowMs: number): boolean => {
+/**
+ * Creates the lock, or replaces that of a dead holder. The lock is only ever written under an exclusive guard file. Whoever has the
+ * guard therefore knows that an empty lock was left by a crash, and is not one that another process is about to write.
+ */
+const claim = (file: string, content: string, nowMs: number): boolean => {
   const guard = `${file}.takeover`;
   if (!create(guard, content)) {
     if (ageMs(guard, nowMs) > TAKEOVER_STALE_MS) rmSync(guard, { force: true });
@@ -119,7 +122,7 @@ export const takeLock = (
     mkdirSync(dataDir, { recursive: true, mode: 0o700 });
     const own: Holder = { pid: process.pid, bornAt: bornAt(process.pid), sinceMs: nowMs };
     const content = `${JSON.stringify(own)}\n`;
-    if (!isServed && (create(file, content) || takeOver(file, content, nowMs))) {
+    if (!isServed && claim(file, content, nowMs)) {
       return ok({ release: () => abandon(file) });
     }
     const held = read(file);

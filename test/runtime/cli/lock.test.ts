@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import fs, { existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
-import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { bornAt } from '#native/processes.ts';
 import { takeLock } from '#runtime/cli/lock.ts';
 import { launch, NODE, temporaryFolder } from '#test/kit/node/processes.ts';
@@ -116,4 +117,32 @@ test('of many processes that start at once over a stale lock, one gets it', asyn
   for (const one of contenders) one.signal('SIGKILL');
   await Promise.all(contenders.map((one) => one.done));
   expect(winners).toHaveLength(1);
+});
+
+test('a lock that its holder has created but not yet written is not taken over', () => {
+  const dataDir = folder();
+  const write = fs.writeFileSync;
+  const taken: boolean[] = [];
+  const restore = (): void => {
+    writing.mockRestore();
+    syncBuiltinESMExports();
+  };
+  const writing = vi.spyOn(fs, 'writeFileSync').mockImplementation((...given) => {
+    if (existsSync(lockOf(dataDir))) {
+      restore();
+      taken.push(takeLock(dataDir, 0).ok);
+    }
+    write(...given);
+  });
+  onTestFinished(restore);
+  syncBuiltinESMExports();
+  taken.push(takeLock(dataDir, 0).ok);
+  expect(taken).toEqual([false, true]);
+});
+
+test('an empty lock that a power cut left is taken over at once', () => {
+  const dataDir = folder();
+  expect(takeLock(dataDir, 0).ok).toBe(true);
+  writeFileSync(lockOf(dataDir), '');
+  expect(takeLock(dataDir, 1).ok).toBe(true);
 });
