@@ -14,12 +14,16 @@ const threadOf = (line: Line): string => text(get(line.settings, 'thread')) ?? '
 
 const isPool = (line: Line): boolean => get(line.settings, 'pool') !== undefined;
 
+/** The unchecked settings of a pool. If they are no map, the schema reports that. */
+const poolOf = (line: Line): { readonly [key: string]: unknown } | undefined => {
+  const node = get(line.settings, 'pool');
+  return node?.type === 'map' ? (plain(node) as { [key: string]: unknown }) : undefined;
+};
+
 /** How many threads a line adds. */
 const threadsOf = (line: Line): number => {
   if (line.kind !== 'actor' || threadOf(line) !== 'own') return 0;
-  const pool = plain(get(line.settings, 'pool')) as
-    | { size?: unknown; threads?: unknown }
-    | undefined;
+  const pool = poolOf(line);
   return pool === undefined ? 1 : Number(pool.threads ?? pool.size) || 1;
 };
 
@@ -123,8 +127,8 @@ export const checkLines = (tree: Line): Problem[] => {
 /** A pool that routes by a key must name it, and it cannot have more threads than members. */
 const checkPool = (line: Line): Problem[] => {
   const node = get(line.settings, 'pool');
-  const pool = plain(node) as { [key: string]: unknown } | undefined;
-  if (node === undefined || pool === undefined || typeof pool !== 'object') return [];
+  const pool = poolOf(line);
+  if (node === undefined || pool === undefined) return [];
   const path = `${line.path}.pool`;
   const hashed = pool.route === 'consistent-hash';
   if (hashed && pool.by === undefined) {

@@ -4,6 +4,8 @@ import { expect, test } from 'vitest';
 import { loadText } from '#runtime/topology/load.ts';
 import { closest, distance } from '#runtime/topology/nearest.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
+import { actorLine, groupLine, pool } from '#runtime/topology/schema.ts';
+import { SECTION_NAMES } from '#runtime/topology/sections.ts';
 
 const actorsRoot = new URL('../fixtures-topology/actors/', import.meta.url);
 const good = readFileSync(new URL('../fixtures-topology/good.yaml', import.meta.url), 'utf8');
@@ -141,4 +143,27 @@ test('no error quotes a password, whatever is wrong with the text around it', as
   ].join('\n');
   expect(problems).not.toContain('hunter2');
   expect(problems.match(/me:\*\*\*@db/g)).toHaveLength(3);
+});
+
+test('a key that is left empty gives errors with places, never an exception', async () => {
+  const withLine = (line: object) => ({ supervise: { children: [{ name: 'a', ...line }] } });
+  const keys = Object.keys({ ...actorLine.shape, ...groupLine.shape, ...pool.shape });
+  for (const key of [...keys, ...SECTION_NAMES, 'use', 'with']) {
+    const empty = { [key]: null };
+    const group = { children: [{ name: 'b', actor: 'bus' }], ...empty };
+    for (const sections of [
+      { supervise: group },
+      withLine(group),
+      withLine({ actor: 'bus', ...empty }),
+      withLine({ actor: 'bus', pool: { size: 2, ...empty } }),
+      { ...withLine({ actor: 'bus' }), ...empty },
+      { ...withLine({ use: 't', ...empty }), templates: { t: group } },
+    ]) {
+      const content = JSON.stringify({ genesis: { create: true }, ...sections });
+      expect(await isOrderly(content), content).toBe(true);
+    }
+  }
+  expect(await problemsIn(good.replace('config: $bus', 'pool: '))).toEqual([
+    expect.stringMatching(/^t\.yaml:16:\d+ bus\.pool: /),
+  ]);
 });
