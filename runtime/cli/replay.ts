@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { inspect } from 'node:util';
+import { inspect, parseArgs } from 'node:util';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Actor } from '#runtime/actor.ts';
 import { decodeValue } from '#runtime/flight/encode.ts';
@@ -107,10 +107,13 @@ const verdict = ({ reproduced, thrown }: Replayed): string => {
 };
 
 const TOPOLOGY = /\.ya?ml$/;
+const TEXT = { type: 'string' } as const;
+/** The options of both forms. Their values say nothing about which form is meant. */
+const WITH_VALUES = { actors: TEXT, data: TEXT, node: TEXT, set: TEXT };
 
 /** The arguments name a decision if they include a topology file, or if the first one is not a path. */
 const isDecision = (args: readonly string[]): boolean => {
-  const words = args.filter((word) => !word.startsWith('-'));
+  const words = parseArgs({ args: [...args], options: WITH_VALUES, strict: false }).positionals;
   const [first = ''] = words;
   return (
     words.some((word) => TOPOLOGY.test(word)) || !(/[/\\]|\.json$/.test(first) || existsSync(first))

@@ -137,6 +137,13 @@ test('a decision is calculated again, and what cannot be is refused with its rea
   expect(missing.err).toContain('there is no such file');
 });
 
+test('the options of replay may stand before the id or the report', async () => {
+  listening((api.address() as AddressInfo).port);
+  expect(await typed([...data, anomaly.id], false, replay)).toMatchObject({ code: 0, err: '' });
+  const report = await typed(['--actors', 'mine', 'none.json'], false, replay);
+  expect(report.err).toContain('none.json: there is no such file');
+});
+
 test('several that fit are named, without what would steer the terminal', async () => {
   listening((api.address() as AddressInfo).port);
   const several = await typed(['p', ...data]);
