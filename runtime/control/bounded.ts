@@ -33,7 +33,7 @@ const numbersText = (value: ArrayBufferView): string => {
     readonly BYTES_PER_ELEMENT?: number;
   };
   if (list.BYTES_PER_ELEMENT === undefined) return `DataView (${value.byteLength} bytes)`;
-  const shown = Array.from(list as ArrayLike<number>).slice(0, NUMBERS_SHOWN);
+  const shown = Array.from({ length: Math.min(list.length, NUMBERS_SHOWN) }, (_, k) => list[k]);
   return `${value.constructor.name}(${list.length}) ${shown.join(' ')}${list.length > NUMBERS_SHOWN ? ' …' : ''}`;
 };
 
@@ -55,8 +55,13 @@ const scalar = (value: unknown, name: string, { textMax }: Bounds): unknown => {
   }
 };
 
-const keyOf = (key: unknown): string =>
-  typeof key === 'string' ? key : key instanceof Uint8Array ? bytesText(key) : String(key);
+const keyOf = (key: unknown): string => {
+  try {
+    return key instanceof Uint8Array ? bytesText(key) : String(key);
+  } catch {
+    return '[object Object]'; // it has no prototype, or a field that hides toString
+  }
+};
 
 const record = (
   entries: Iterable<readonly [string, unknown]>,
@@ -103,7 +108,7 @@ const show = (value: unknown, name: string, walk: Walk): unknown => {
   if (value instanceof Error) return cut(`${value.name}: ${redact(value)}`, walk.bounds.textMax);
   if (value instanceof Uint8Array) return bytesText(value);
   if (ArrayBuffer.isView(value)) return numbersText(value);
-  if (value instanceof Date) return value.toISOString();
+  if (value instanceof Date) return value.toJSON() ?? 'Invalid Date';
   if (walk.above.includes(value)) return '[circular]';
   if (walk.above.length >= walk.bounds.depthMax) return Array.isArray(value) ? '[…]' : '{…}';
   walk.above.push(value);

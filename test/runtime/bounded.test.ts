@@ -58,3 +58,17 @@ test('values of secret names are masked, objects and bytes included', () => {
   expect(shown).not.toContain('hunter2');
   expect(shown).not.toContain('00000000');
 });
+
+test('an invalid date is shown as such', () => {
+  expect(show({ at: new Date(Number.NaN) })).toEqual({ at: 'Invalid Date' });
+});
+
+test('a map is shown even if a key cannot be turned into text', () => {
+  expect(show(new Map([[Object.create(null), 1]]))).toEqual({ '[object Object]': 1 });
+});
+
+test('a typed array is not walked to show its first numbers', () => {
+  const numbers = new Float64Array(100);
+  numbers[Symbol.iterator] = () => expect.unreachable();
+  expect(show(numbers)).toBe('Float64Array(100) 0 0 0 0 0 0 0 0 …');
+});
