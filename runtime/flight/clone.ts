@@ -54,7 +54,9 @@ const counted = (walk: Walk, values: number, bytes = 0): void => {
 };
 
 const copyBytes = (view: ArrayBufferView): ArrayBufferView => {
-  if (view instanceof DataView) return new DataView(view.buffer.slice(0) as ArrayBuffer);
+  if (view instanceof DataView) {
+    return new DataView(view.buffer.slice(view.byteOffset, view.byteOffset + view.byteLength));
+  }
   if (Buffer.isBuffer(view)) return Buffer.from(view);
   return (view as Uint8Array).slice();
 };
@@ -87,7 +89,10 @@ const copyInside = (value: object, walk: Walk): unknown => {
     return copy;
   }
   if (value instanceof Date) return keep(new Date(value));
-  if (value instanceof RegExp || value instanceof URL) return keep(value);
+  if (value instanceof URL) return keep(new URL(value));
+  if (value instanceof RegExp) {
+    return keep(Object.assign(new RegExp(value), { lastIndex: value.lastIndex }));
+  }
   if (value instanceof ArrayBuffer) {
     counted(walk, 1, value.byteLength);
     return keep(value.slice(0));

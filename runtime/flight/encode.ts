@@ -43,17 +43,38 @@ const VIEWS = {
   BigInt64Array,
   BigUint64Array,
   Uint8ClampedArray,
+  DataView,
 } as const;
 type ViewName = keyof typeof VIEWS;
 
-const viewOf = (view: ArrayBufferView): Encoded => {
-  const type = Buffer.isBuffer(view) ? 'Uint8Array' : view.constructor.name;
-  const bytes = Buffer.from(view.buffer as ArrayBuffer, view.byteOffset, view.byteLength);
-  return {
-    $: 'bytes',
-    type: type in VIEWS ? type : 'Uint8Array',
-    base64: bytes.toString('base64'),
-  };
+const isBytes = (value: unknown): value is ArrayBufferView | ArrayBuffer =>
+  ArrayBuffer.isView(value) || value instanceof ArrayBuffer;
+
+const encodeBytes = (value: ArrayBufferView | ArrayBuffer): Encoded => {
+  if (value instanceof ArrayBuffer) {
+    return { $: 'bytes', type: 'ArrayBuffer', base64: Buffer.from(value).toString('base64') };
+  }
+  const { name } = value.constructor;
+  const type = Buffer.isBuffer(value) ? 'Buffer' : name in VIEWS ? name : 'Uint8Array';
+  const bytes = Buffer.from(value.buffer as ArrayBuffer, value.byteOffset, value.byteLength);
+  return { $: 'bytes', type, base64: bytes.toString('base64') };
+};
+
+const decodeBytes = (type: string, base64: string): unknown => {
+  const { buffer } = Uint8Array.from(Buffer.from(base64, 'base64'));
+  if (type === 'ArrayBuffer') return buffer;
+  if (type === 'Buffer') return Buffer.from(buffer);
+  const View: new (buffer: ArrayBuffer) => ArrayBufferView = VIEWS[type as ViewName];
+  return new View(buffer);
+};
+
+/** Masking a secret can leave a text that is no pattern any more. It then stays a text. */
+const decodePattern = (text: string, flags: string, lastIndex: number): RegExp | string => {
+  try {
+    return Object.assign(new RegExp(text, flags), { lastIndex });
+  } catch {
+    return text;
+  }
 };
 
 const scalar = (value: unknown, place: string, names: FunctionNames): Encoded => {
@@ -76,12 +97,16 @@ const scalar = (value: unknown, place: string, names: FunctionNames): Encoded =>
 };
 
 const sizeOf = (value: unknown): number =>
-  typeof value === 'string' ? value.length : ArrayBuffer.isView(value) ? value.byteLength : 0;
+  typeof value === 'string' ? value.length : isBytes(value) ? value.byteLength : 0;
 
 const encode = (value: unknown, place: string, name: string, to: Writer): Encoded => {
   spend(to, sizeOf(value));
   // Texts and keys may be secrets. A number with such a name is only a count.
-  const mayTell = (typeof value === 'string' && value !== '') || ArrayBuffer.isView(value);
+  const mayTell =
+    (typeof value === 'string' && value !== '') ||
+    isBytes(value) ||
+    value instanceof URL ||
+    value instanceof RegExp;
   if (mayTell && isSecret(name)) return MASK;
   if (typeof value !== 'object' || value === null) return scalar(value, place, to.names);
   const known = to.ids.get(value);
@@ -91,7 +116,7 @@ const encode = (value: unknown, place: string, name: string, to: Writer): Encode
   // A secret name holds for everything inside the value.
   const inner = (one: unknown, key: string): Encoded =>
     encode(one, `${place}.${key}`, isSecret(name) ? name : key, to);
-  if (ArrayBuffer.isView(value)) return viewOf(value);
+  if (isBytes(value)) return encodeBytes(value);
   if (Array.isArray(value)) return value.map((one, k) => inner(one, String(k)));
   if (value instanceof Map) {
     const of = [...value].map(([key, one], k) => [
@@ -102,6 +127,11 @@ const encode = (value: unknown, place: string, name: string, to: Writer): Encode
   }
   if (value instanceof Set) return { $: 'set', of: [...value].map((one, k) => inner(one, `${k}`)) };
   if (value instanceof Date) return { $: 'date', ms: value.getTime() };
+  if (value instanceof URL) return { $: 'url', text: String(redact(value.href)) };
+  if (value instanceof RegExp) {
+    const { source, flags, lastIndex } = value;
+    return { $: 'regexp', text: String(redact(source)), flags, lastIndex };
+  }
   if (value instanceof Error) return { $: 'error', text: String(redact(value)) };
   const entries = Object.entries(value).map(([key, one]) => [key, inner(one, key)] as const);
   if ('$' in value) return { $: 'object', of: entries };
@@ -138,12 +168,15 @@ const decodeTagged = (value: { readonly [key: string]: Encoded }, from: Reader):
       return from.supply(String(value.place));
     case 'ref':
       return from.seen[Number(value.id)];
-    case 'bytes': {
-      const bytes = Uint8Array.from(Buffer.from(String(value.base64), 'base64'));
-      return keep(new VIEWS[value.type as ViewName](bytes.buffer));
-    }
+    case 'bytes':
+      return keep(decodeBytes(String(value.type), String(value.base64)));
     case 'date':
-      return keep(new Date(Number(value.ms)));
+      // JSON writes the time of an invalid date as null.
+      return keep(new Date(Number(value.ms ?? Number.NaN)));
+    case 'url':
+      return keep(URL.parse(text) ?? text);
+    case 'regexp':
+      return keep(decodePattern(text, String(value.flags), Number(value.lastIndex)));
     case 'error':
       return keep(new Error(text));
     case 'map': {

@@ -145,3 +145,41 @@ test('a state with closures of its own is told from one with functions that ever
   expect(hidesState(closed(), closed())).toBe(true);
   expect(hidesState({ crypto: { shared } }, { crypto: { shared } })).toBe(false);
 });
+
+const copied = <T>(state: T): T => (cloneState(state, LIMITS) as { value: T }).value;
+const replayed = <T>(state: T): T =>
+  decodeValue(JSON.parse(JSON.stringify(encodeValue(copied(state)))), none) as T;
+
+test.each([
+  ['a Buffer', Buffer.from('abc')],
+  ['a DataView of part of a buffer', new DataView(Uint8Array.of(1, 2, 3, 4).buffer, 1, 2)],
+  ['an ArrayBuffer', Uint8Array.of(1, 2).buffer],
+  ['a RegExp', /a.c/giu],
+  ['a URL', new URL('https://example.org/a?b=c')],
+  ['an invalid Date', new Date(Number.NaN)],
+])('%s comes back as it was', (_, value) => {
+  const [one, same] = replayed([value, value]);
+  expect(one).toStrictEqual(value);
+  expect(same).toBe(one);
+});
+
+test('the copy of a RegExp or a URL stays as it was when the core goes on', () => {
+  const state = { pattern: /a/g, url: new URL('https://example.org/before') };
+  state.pattern.test('aa');
+  const copy = copied(state);
+  state.pattern.test('aa');
+  state.url.pathname = '/after';
+  const { pattern, url } = replayed(copy);
+  expect([pattern.lastIndex, url.pathname]).toEqual([1, '/before']);
+});
+
+test('secrets in a URL, a RegExp or an ArrayBuffer are not written', () => {
+  const back = replayed({
+    url: new URL('postgres://me:hunter2@db/x'),
+    secrets: [new URL('https://example.org/hunter2'), /hunter2/, new ArrayBuffer(4)],
+    pattern: /x?token=(hunter2)/,
+  });
+  expect(String(back.url)).toBe('postgres://me:***@db/x');
+  expect(back.secrets).toEqual(['***', '***', '***']);
+  expect(String(back.pattern)).not.toContain('hunter2');
+});
