@@ -116,6 +116,7 @@ export const runInTurn = (runs: readonly Run[]): Promise<readonly Ran[]> =>
       () => {
         // The helper is hung in the library. The next call starts a new helper, which does not use the library.
         mayCall = false;
+        if (hand === now) hand = undefined;
         now.child.kill('SIGKILL');
         answer(now, id, [{ how: 'late', text: '' }]);
       },

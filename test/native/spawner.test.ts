@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { runInTurn } from '#native/spawner.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { commandOf, isAlive, run, smallOf } from '#test/kit/machine/small-process.ts';
@@ -65,6 +65,15 @@ test('when the small process dies, what was under way has failed, and the next c
   expect(await slow).toMatchObject({ how: 'failed', text: expect.stringMatching(/SIGKILL/) });
   expect(await run(['echo', 'again'])).toMatchObject({ out: 'again\n' });
   expect(smallOf(process.pid)).not.toBe(small);
+});
+
+test('a call right after the small process was given up as hung goes to a new one', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const hung = run(['true']);
+  vi.runOnlyPendingTimers();
+  vi.useRealTimers();
+  expect(await hung).toMatchObject({ how: 'late' });
+  expect(await run(['echo', 'again'])).toMatchObject({ out: 'again\n' });
 });
 
 describe('of a process of its own', () => {
