@@ -95,3 +95,15 @@ export const decodeRecords = (bytes: Uint8Array): BusRecord[] => {
   }
   return records;
 };
+
+/** Where a fetch began in each partition, given its records and the positions after them. */
+export const firstOffsets = (
+  records: readonly BusRecord[],
+  after: readonly number[],
+): readonly number[] => {
+  const first = [...after];
+  for (const { partition, offset } of records) {
+    first[partition] = Math.min(first[partition] ?? offset, offset);
+  }
+  return first;
+};

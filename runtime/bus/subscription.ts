@@ -5,7 +5,7 @@
  */
 import type { Answered, Effects, IoCommands, Resume as ResumeOf } from '../actor.ts';
 import { bus } from './protocol.ts';
-import { type BusRecord, decodeRecords } from './record.ts';
+import { type BusRecord, decodeRecords, firstOffsets } from './record.ts';
 
 export type Subscription = {
   readonly topic: string;
@@ -95,12 +95,16 @@ export const onFetched = (sub: Subscription, result: Answered<typeof bus, 'fetch
   sub.failures = 0;
   const records = decodeRecords(result.value.records);
   sub.positions = result.value.positions;
-  for (let p = sub.marks.length; p < sub.positions.length; p++) {
-    const first = records.find((record) => record.partition === p);
-    sub.marks.push(first?.offset ?? sub.positions[p] ?? 0);
-    sub.open.push([]);
+  // A recreated topic is read from below the marks, and may have fewer partitions. Open records of the old one stay open.
+  sub.marks.splice(sub.positions.length);
+  for (const [p, first] of firstOffsets(records, sub.positions).entries()) {
+    sub.marks[p] = Math.min(sub.marks[p] ?? first, first);
+    sub.open[p] ??= [];
   }
-  for (const record of records) sub.open[record.partition]!.push(record.offset);
+  for (const { partition, offset } of records) {
+    const open = sub.open[partition]!;
+    open.splice(open.findLastIndex((one) => one <= offset) + 1, 0, offset);
+  }
   return { records, retryMs: 0 };
 };
 
@@ -110,7 +114,9 @@ export const done = (sub: Subscription, partition: number, offset: number): void
   const at = open === undefined ? -1 : open.indexOf(offset);
   if (open === undefined || at < 0) return;
   open.splice(at, 1);
-  const mark = open[0] ?? sub.positions[partition]!;
+  const position = sub.positions[partition];
+  if (position === undefined) return;
+  const mark = Math.min(open[0] ?? position, position);
   if (mark > sub.marks[partition]!) {
     sub.marks[partition] = mark;
     sub.moved = true;

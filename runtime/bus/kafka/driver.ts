@@ -9,7 +9,7 @@
 import { pause } from '#native/pause.ts';
 import { type Bus, type FetchOutcome, startsOf } from '../driver.ts';
 import { BEGINNING } from '../protocol.ts';
-import type { BusPosition } from '../record.ts';
+import { type BusPosition, firstOffsets } from '../record.ts';
 import { faultOf, KafkaRefusal, kafkaTypeOf } from './faults.ts';
 import { CONNECTION, type Health, openHealth } from './health.ts';
 import { type Link, openLink } from './link.ts';
@@ -150,7 +150,11 @@ export const openKafka = async (settings: KafkaSettings): Promise<KafkaDriver> =
       try {
         return await answered(desk, topic, async (leftMs): Promise<FetchOutcome> => {
           const from = await beginAt(desk, topic, group, positions);
-          return { outcome: 'ok', ...(await reader.fetch(topic, group, from, recordsMax, leftMs)) };
+          const page = await reader.fetch(topic, group, from, recordsMax, leftMs);
+          const asked = positions.length === 0 ? from : positions;
+          const first = firstOffsets(page.records, page.positions);
+          marks.fetched(topic, group, { asked, first, after: page.positions });
+          return { outcome: 'ok', ...page };
         });
       } catch {
         return { outcome: 'unavailable' }; // the log says why
@@ -166,7 +170,7 @@ export const openKafka = async (settings: KafkaSettings): Promise<KafkaDriver> =
     ends: async (topic, group) => {
       if (!settings.topics.includes(topic)) return { ends: [], committed: [] };
       const [ends, committed] = await answered(desk, topic, () =>
-        Promise.all([offsetsOf(link, topic, LATEST), marks.begin(topic, group)]),
+        Promise.all([offsetsOf(link, topic, LATEST), marks.committed(topic, group)]),
       );
       // The end offset of a partition without a leader is unknown, so its lag is reported as zero.
       return {

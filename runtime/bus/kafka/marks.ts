@@ -9,8 +9,12 @@ import { GROUP_DENIED, KafkaRefusal, kafkaTypeOf, lacking } from './faults.ts';
 import { CONNECTION, type Health } from './health.ts';
 import type { Link } from './link.ts';
 import { EARLIEST, offsetsOf } from './offsets.ts';
+import { noteCommit, noteRead, type Rewinds, rewind, rewound } from './rewinds.ts';
 import type { KafkaSettings } from './settings.ts';
 import { within } from './waiting.ts';
+
+/** Offsets by partition: where a fetch was to begin, where it did begin, and where it ended. */
+type Span = { readonly [name in 'asked' | 'first' | 'after']: readonly number[] };
 
 export type Marks = {
   /**
@@ -18,6 +22,10 @@ export type Marks = {
    * is BEGINNING if that offset cannot be looked up because the partition has no leader.
    */
   readonly begin: (topic: string, group: string) => Promise<readonly number[]>;
+  /** Like `begin`, for measuring lag. A mark that Kafka has deleted still counts, because its consumer may only be idle. */
+  readonly committed: (topic: string, group: string) => Promise<readonly number[]>;
+  /** Takes note of a fetch. If it shows that the topic was recreated, the marks go back with it. */
+  readonly fetched: (topic: string, group: string, span: Span) => void;
   readonly commit: (topic: string, group: string, positions: readonly number[]) => void;
   /** Tries for a short time to commit the pending marks. Never rejects. */
   readonly close: () => Promise<void>;
@@ -44,6 +52,7 @@ type Book = {
   /** The marks that Kafka has, as far as is known, by group and topic. */
   readonly written: Map<string, Pending>;
   readonly waiting: Map<string, Pending>;
+  readonly rewinds: Map<string, Rewinds>;
   readonly timers: Map<string, NodeJS.Timeout>;
   writing: Promise<unknown>;
 };
@@ -51,6 +60,13 @@ type Book = {
 const at = (marks: Map<string, Pending>, group: string): Pending => {
   const found: Pending = marks.get(group) ?? new Map();
   marks.set(group, found);
+  return found;
+};
+
+const rewindsOf = ({ rewinds }: Book, topic: string, group: string): Rewinds => {
+  const name = `${topic} ${group}`;
+  const found: Rewinds = rewinds.get(name) ?? new Map();
+  rewinds.set(name, found);
   return found;
 };
 
@@ -104,14 +120,26 @@ const load = async (book: Book, topic: string, group: string): Promise<readonly 
   }
 };
 
-const begin = async (book: Book, topic: string, group: string): Promise<readonly number[]> => {
+/** `expected` are marks that Kafka had before. It deletes them with their topic, so one that is gone no longer holds. */
+const begin = async (
+  book: Book,
+  topic: string,
+  group: string,
+  expected: readonly number[] = [],
+): Promise<readonly number[]> => {
   const found = await load(book, topic, group);
   const first = found.includes(-1) ? await offsetsOf(book.link, topic, EARLIEST) : [];
   const read = found.map((mark, partition) => (mark < 0 ? (first[partition] ?? BEGINNING) : mark));
+  const rewinds = rewindsOf(book, topic, group);
+  for (const [partition, mark] of expected.entries()) {
+    if (found[partition] === -1 && mark > read[partition]!)
+      rewind(rewinds, partition, read[partition]!);
+  }
   // Marks that were committed while the response was in flight are newer than the response.
   const marks = higher(read, at(book.written, group).get(topic) ?? []).slice(0, read.length);
   at(book.written, group).set(topic, marks);
-  return higher(marks, book.waiting.get(group)?.get(topic) ?? []).slice(0, marks.length);
+  const newest = higher(marks, book.waiting.get(group)?.get(topic) ?? []);
+  return rewound(rewinds, newest.slice(0, marks.length));
 };
 
 const write = async (book: Book, group: string): Promise<void> => {
@@ -122,7 +150,9 @@ const write = async (book: Book, group: string): Promise<void> => {
   const topics = [];
   for (const [topic, positions] of marks) {
     const known = written.get(topic) ?? (await begin(book, topic, group));
-    const newest = higher(known, positions);
+    // A recreated topic may have fewer partitions, and a mark for a missing one fails the request.
+    const highest = higher(known, positions).slice(0, book.link.known(topic)?.length || undefined);
+    const newest = rewound(rewindsOf(book, topic, group), highest);
     const partitions = newest.flatMap((offset, partition) =>
       offset === BEGINNING ? [] : { partition, offset: String(offset) },
     );
@@ -176,11 +206,30 @@ const schedule = (book: Book, group: string, ms: number): void => {
   book.timers.set(group, timer);
 };
 
+const commit = (book: Book, topic: string, group: string, positions: readonly number[]): void => {
+  noteCommit(rewindsOf(book, topic, group), positions);
+  const known = at(book.waiting, group).get(topic) ?? [];
+  at(book.waiting, group).set(topic, higher(known, positions));
+  schedule(book, group, MARKS_MS);
+};
+
+const fetched = (book: Book, topic: string, group: string, { asked, first, after }: Span): void => {
+  const rewinds = rewindsOf(book, topic, group);
+  for (const [partition, offset] of first.entries()) {
+    if (offset >= (asked[partition] ?? BEGINNING)) continue;
+    rewind(rewinds, partition, offset);
+    // An old mark may have reached Kafka after the topic was recreated, so it is overwritten now.
+    if (book.written.get(group)?.has(topic)) commit(book, topic, group, []);
+  }
+  noteRead(rewinds, after);
+};
+
 export const openMarks = (link: Link, settings: KafkaSettings, health: Health): Marks => {
   const book: Book = {
     ...{ link, settings, health },
     written: new Map(),
     waiting: new Map(),
+    rewinds: new Map(),
     timers: new Map(),
     writing: Promise.resolve(),
   };
@@ -188,12 +237,10 @@ export const openMarks = (link: Link, settings: KafkaSettings, health: Health): 
     for (const timer of book.timers.values()) clearTimeout(timer);
   };
   return {
-    begin: (topic, group) => begin(book, topic, group),
-    commit: (topic, group, positions) => {
-      const known = at(book.waiting, group).get(topic) ?? [];
-      at(book.waiting, group).set(topic, higher(known, positions));
-      schedule(book, group, MARKS_MS);
-    },
+    begin: (topic, group) => begin(book, topic, group, book.written.get(group)?.get(topic)),
+    committed: (topic, group) => begin(book, topic, group),
+    fetched: (topic, group, span) => fetched(book, topic, group, span),
+    commit: (topic, group, positions) => commit(book, topic, group, positions),
     close: async () => {
       stop();
       const last = async (): Promise<void> => {

@@ -5,7 +5,7 @@
 import { copyFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Kafka as Client } from 'kafkajs';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { config, type KafkaConfig } from '#actors/bus/config.ts';
 import { kafkaSettings } from '#actors/bus/drivers.ts';
 import { until } from '#test/kit/actors/system.ts';
@@ -85,6 +85,58 @@ onBroker('changes', () => {
     await insist(bus, message('again', 'k', 'after'));
     expect(await readAll(bus, 'again', 1)).toEqual(['after']);
     await bus.close();
+  });
+
+  /** The group has committed offset 3 in a topic, which is then recreated with one partition and `texts`. */
+  const recreated = async (topic: string, partitions: number, texts: readonly string[]) => {
+    const admin = new Client({ brokers: [plainAddress()], logLevel: 0 }).admin();
+    await admin.connect();
+    onTestFinished(() => admin.disconnect());
+    const marked = (mark: number) =>
+      until(
+        async () => {
+          const [found] = await admin
+            .fetchOffsets({ groupId: 'reader' })
+            .then((all) => all.filter((one) => one.topic === topic));
+          return Number(found?.partitions[0]?.offset ?? -1) === mark;
+        },
+        PATIENCE_MS,
+        50,
+      );
+    const maker = await openBus(broker, [topic], { create: { ...CREATE, partitions } });
+    await insist(maker, message(topic, 'k', 'old'));
+    await maker.close();
+    const bus = await openBus(broker, [topic], { ...quick, create: undefined });
+    onTestFinished(() => bus.close());
+    const old = new Array<number>(partitions).fill(3);
+    await until(async () => (await bus.fetch(topic, 'reader', [], 1)).outcome === 'ok');
+    await bus.commit(topic, 'reader', old);
+    await marked(3);
+    await remove(admin, topic);
+    await admin.createTopics({ topics: [{ topic, numPartitions: 1 }], waitForLeaders: false });
+    await marked(-1);
+    for (const text of texts) await insist(bus, message(topic, 'k', text));
+    return { bus, old, marked };
+  };
+
+  test.each([1, 2])(
+    'progress is committed in a recreated topic that had %i partitions',
+    async (partitions) => {
+      const topic = `anew-${partitions}`;
+      const { bus, old, marked } = await recreated(topic, partitions, ['a', 'b']);
+      await until(async () => (await bus.fetch(topic, 'reader', old, 100)).outcome === 'ok');
+      // A commit for the old topic may still be on its way.
+      await bus.commit(topic, 'reader', old);
+      await bus.commit(topic, 'reader', [1]);
+      expect((await bus.ends(topic, 'reader')).committed).toEqual([1]);
+      await marked(1);
+    },
+  );
+
+  test('a consumer that was down while a recreated topic passed its mark skips nothing', async () => {
+    const texts = ['a', 'b', 'c', 'd'];
+    const { bus } = await recreated('passed', 1, texts);
+    expect(await readAll(bus, 'passed', 1)).toEqual(texts);
   });
 
   test('a right that our user lacks is named with its topic or group: refused at the start, waited for in the middle', async () => {

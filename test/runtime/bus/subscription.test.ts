@@ -76,3 +76,16 @@ test('a failed fetch is tried again with growing pauses that end at five seconds
   expect(pauses.slice(0, 3)).toEqual([50, 100, 200]);
   expect(pauses.at(-1)).toBe(5000);
 });
+
+test('marks follow a recreated topic, and records of the old one do not move them past open ones', () => {
+  const sub = subscription({ topic: 't', group: 'g' });
+  onFetched(sub, answer([record(0, 7), record(0, 8), record(1, 3)], [9, 4]));
+  onFetched(sub, answer([record(0, 0), record(0, 1)], [2]));
+  done(sub, 0, 7);
+  done(sub, 1, 3);
+  expect(sub.marks).toEqual([0]);
+  done(sub, 0, 0);
+  done(sub, 0, 1);
+  expect(sub.marks).toEqual([2]);
+  expect(openCount(sub)).toBe(1);
+});
