@@ -4,7 +4,7 @@
  */
 import { fork } from 'node:child_process';
 import { cpSync, existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
-import { setPriority } from 'node:os';
+import { getPriority, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { userCache } from '#native/user-cache.ts';
@@ -28,7 +28,8 @@ const make = (folder: string, signal: AbortSignal): Promise<void> =>
       killSignal: 'SIGKILL',
       signal,
     });
-    if (child.pid !== undefined) setPriority(child.pid, NICE);
+    // The child inherits our priority. If that is lower already, only root could raise it.
+    if (child.pid !== undefined && getPriority() < NICE) setPriority(child.pid, NICE);
     child.once('error', reject);
     child.once('exit', (code) => {
       if (code === 0) resolve();

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -38,4 +39,18 @@ test('nobody waits for a database that is still being made when its actor stops,
   await expect(laid).rejects.toThrow('aborted');
   expect(readdirSync(folder)).toEqual(['empty']);
   expect(readdirSync(cache)).toEqual([]);
+});
+
+test('a node with a low priority, which it may not raise, can begin a new database', () => {
+  const script = `
+    import { setPriority } from 'node:os';
+    import { layNewDatabase } from '${import.meta.resolve('#actors/persistence/new-database.ts')}';
+    if (process.getuid() === 0) process.setuid(65534);
+    process.execPath = '/bin/false'; // It stands in for initdb, and every user may run it.
+    setPriority(19);
+    const folder = process.argv[1];
+    await layNewDatabase(folder, new AbortController().signal, folder);`;
+  const args = ['--input-type=module', '-e', script, path.join(made.path, 'nice')];
+  const { stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  expect(stderr).toContain('initdb ended with 1');
 });
