@@ -264,7 +264,11 @@ const diverged = (message: Extract<Self, { kind: 'diverged' }>, fx: Fx): void =>
   const { height, reason } = message;
   const text = `SQL differs from the chain at height ${height}`;
   fx.emit('divergences', 1);
-  fx.log('error', 'SQL holds another block than the chain: run rebuild-sql', { height, reason });
+  const advice =
+    height === 0
+      ? 'SQL holds another chain: correct database.url, or replace that chain with rebuild-sql --force'
+      : 'SQL holds another block than the chain: run rebuild-sql';
+  fx.log('error', advice, { height, reason });
   fx.signal({ kind: 'notice', topic: 'alarm', text });
   fx.stop('halt', text);
 };

@@ -177,13 +177,26 @@ export const hasAcks = async (database: Database): Promise<boolean> => {
 /** A client or a pool of them. */
 type Asked = { query(text: string): Promise<Pick<pg.QueryResult, 'rows'>> };
 
-/** Rejects with a DivergedError that names both chains if the database belongs to another chain. */
-export const checkGenesis = async (asked: Asked, genesis: Genesis): Promise<void> => {
+/** Names both chains if the database belongs to another one. The hashes decide, because chains may have the same name. */
+export const otherChainIn = async (
+  asked: Asked,
+  genesis: Genesis,
+): Promise<{ readonly theirs: string; readonly ours: string } | undefined> => {
   const { rows } = await asked.query('SELECT chain_id, config_hash FROM genesis');
-  const theirs = rows[0] as { chain_id: string; config_hash: Buffer } | undefined;
-  if (theirs !== undefined && hex(theirs.config_hash) !== hex(configHash(genesis, crypto))) {
-    throw new DivergedError(0, `chain ${theirs.chain_id}`, `chain ${genesis.chainId}`);
-  }
+  const row = rows[0] as { chain_id: string; config_hash: Buffer } | undefined;
+  const hash = hex(configHash(genesis, crypto));
+  if (row === undefined || hex(row.config_hash) === hash) return undefined;
+  return {
+    theirs: `${row.chain_id} (genesis ${hex(row.config_hash)})`,
+    ours: `${genesis.chainId} (genesis ${hash})`,
+  };
+};
+
+/** Rejects with a DivergedError at height 0 if the database belongs to another chain. */
+export const checkGenesis = async (asked: Asked, genesis: Genesis): Promise<void> => {
+  const other = await otherChainIn(asked, genesis);
+  if (other !== undefined)
+    throw new DivergedError(0, `chain ${other.theirs}`, `chain ${other.ours}`);
 };
 
 /** Writes the genesis row. Rejects with DivergedError if the database belongs to another chain. */

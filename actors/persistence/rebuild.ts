@@ -9,6 +9,7 @@ import { type Database, openDatabase } from './database.ts';
 import { claimLease, fenced, releaseLease } from './lease.ts';
 import { PROJECTED_TABLES } from './migrations.ts';
 import {
+  otherChainIn,
   projectCommitted,
   recordGenesis,
   recordValidators,
@@ -31,12 +32,6 @@ const empty = async (database: Database, otherChain: boolean): Promise<void> => 
   const tables = [...PROJECTED_TABLES, 'genesis', ...(otherChain ? ['acks'] : [])];
   // A DELETE would search the tables that refer to `blocks` once for each block, and miss its deadline.
   await database.transaction((client) => client.query(`TRUNCATE ${tables.join(', ')}`));
-};
-
-/** The chain whose genesis SQL holds; undefined in a new database. */
-const chainIn = async (database: Database): Promise<string | undefined> => {
-  const { rows } = await database.query('SELECT chain_id FROM genesis');
-  return rows[0]?.chain_id as string | undefined;
 };
 
 const countRows = async (database: Database): Promise<Rebuilt['tables']> => {
@@ -126,14 +121,13 @@ const rewrite = async (
   chain: ChainFile,
   { genesis, force }: RebuildSettings,
 ): Promise<Rebuilt> => {
-  const holds = await chainIn(database);
-  const isForeign = holds !== undefined && holds !== genesis.chainId;
-  if (isForeign && !force) {
+  const other = await otherChainIn(database, genesis);
+  if (other !== undefined && !force) {
     throw new ForeignChainError(
-      `the database holds the chain ${holds}, this node's is ${genesis.chainId}; --force empties it`,
+      `the database holds the chain ${other.theirs}, this node's is ${other.ours}; --force empties it`,
     );
   }
-  await empty(database, isForeign);
+  await empty(database, other !== undefined);
   const blocks = await fill(database, chain, genesis);
   const { rows } = await database.query('SELECT max(height) AS height FROM blocks');
   const height = Number(rows[0]?.height ?? 0);

@@ -170,7 +170,7 @@ test.skipIf(!canRun)(
     expect(await run.stop()).toBe(0);
     for (const pid of pids) expect(() => process.kill(pid!, 0)).toThrow();
     expect(run.running.output()).not.toContain(run.postgres.password);
-    expect(run.running.output()).not.toContain('SQL holds another block');
+    expect(run.running.output()).not.toContain('SQL holds another');
     const traces = await tracesOf(run);
     areSound(traces, [...calm.expected, ...meanwhile].toSorted());
     // A detector that died between publishing and noting it publishes again, and validators say so of what they have.

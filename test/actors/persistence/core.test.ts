@@ -99,6 +99,15 @@ test('another block at a height halts the projector and names the remedy', () =>
   ]);
 });
 
+test.for([
+  [0, /rebuild-sql --force$/],
+  [7, /rebuild-sql$/],
+] as const)('a difference at height %i advises %s', ([height, advice]) => {
+  const fx = recorder<Self, Commands>(true);
+  core.step(projector().state, { kind: 'diverged', height, reason: 'x' }, fx, 0);
+  expect(fx.take().find(({ effect }) => effect === 'log')?.text).toMatch(advice);
+});
+
 test('a database that is away is tried again with growing pauses, and the work goes on', () => {
   const one = projector();
   one.start();

@@ -71,6 +71,17 @@ test('a server that holds another chain is rebuilt only when told to', async () 
   expect(rebuilt).toMatchObject({ height: 4, blocks: 4, tables: { blocks: 4, validators: 4 } });
 });
 
+test('a chain of the same name with another genesis is another chain, whose acknowledgements go with it', async () => {
+  await recordGenesis(database, { ...genesis, timeMs: genesis.timeMs + 1 });
+  await recordAcks(database, [ackRecord(controlMessage('policy-ack', {}, keys.enforcer))], roles);
+  const before = await dump();
+  const chainFile = join(chainFolder, CHAIN_FILE);
+  const settings = { database: server.settings, chainFile, genesis, force: false, ...LEASE };
+  await expect(rebuild(settings)).rejects.toThrow(/genesis \w+.*genesis \w+.*--force/);
+  expect(await dump()).toBe(before);
+  expect(await rebuild({ ...settings, force: true })).toMatchObject({ tables: { acks: 0 } });
+});
+
 test('a rebuilt projection is the same as the first', async () => {
   await recordGenesis(database, genesis);
   await projectBlocks(database, chain.read(1));
