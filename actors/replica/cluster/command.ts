@@ -94,7 +94,11 @@ const say =
 type Services = { readonly members: readonly Member[]; readonly stop: () => Promise<void> };
 
 /** Prepares the keys, genesis, broker and database, and derives the arguments of each process from them. */
-const prepare = async (wanted: Wanted, io: CliIo): Promise<Result<Services, string>> => {
+const prepare = async (
+  wanted: Wanted,
+  io: CliIo,
+  wish: AbortSignal,
+): Promise<Result<Services, string>> => {
   const { folder, ...rest } = wanted;
   const genesis = prepareChain(folder);
   if (!genesis.ok) return genesis;
@@ -114,10 +118,12 @@ const prepare = async (wanted: Wanted, io: CliIo): Promise<Result<Services, stri
   };
   const tell = say(io);
   const brokers = await given(wanted.brokers?.join(), () =>
-    startBroker((text) => tell('kafka', text)),
+    startBroker((text) => tell('kafka', text), wish),
   );
   if (!brokers.ok) return brokers;
-  const database = await given(wanted.database, () => startDatabase(path.join(folder, 'postgres')));
+  const database = await given(wanted.database, () =>
+    startDatabase(path.join(folder, 'postgres'), wish),
+  );
   if (!database.ok) {
     await stop();
     return database;
@@ -127,20 +133,18 @@ const prepare = async (wanted: Wanted, io: CliIo): Promise<Result<Services, stri
 };
 
 /** Runs the processes until a signal, or until one of them cannot be started. */
-const runMembers = async (members: readonly Member[], io: CliIo): Promise<number> => {
+const runMembers = async (
+  members: readonly Member[],
+  io: CliIo,
+  wish: AbortSignal,
+): Promise<number> => {
   const tell = say(io);
   const ready = new Set<string>();
   const processes = startProcesses(members, tell, (name) => ready.has(name));
+  process.once('exit', processes.kill);
   let isOver = false;
   const stopWish = new Promise<string>((resolve) => {
-    const deafen = onStopSignals({
-      drain: (signal) => resolve(signal),
-      force: () => {
-        deafen();
-        processes.kill();
-        process.exit(EXIT.failure);
-      },
-    });
+    wish.addEventListener('abort', () => resolve(wish.reason));
   });
   const told = (name: string): void => {
     ready.add(name);
@@ -164,14 +168,21 @@ const runMembers = async (members: readonly Member[], io: CliIo): Promise<number
 const run = async (wanted: Wanted, io: CliIo): Promise<number> => {
   const lock = takeLock(wanted.folder, Date.now());
   if (!lock.ok) return failure(io, lock.error);
+  // No signal of the terminal reaches the broker or the database, so this process listens before it starts them.
+  const stopping = new AbortController();
+  const wish = stopping.signal;
+  onStopSignals({
+    drain: (signal) => stopping.abort(signal),
+    force: () => process.exit(EXIT.failure),
+  });
   try {
-    const prepared = await prepare(wanted, io);
-    if (!prepared.ok) return failure(io, prepared.error);
+    const prepared = await prepare(wanted, io, wish);
+    if (!prepared.ok) return wish.aborted ? EXIT.ok : failure(io, prepared.error);
     const { members, stop } = prepared.value;
     const places = members.map(({ args: _, ...place }) => place);
-    writeFileSync(membersFile(wanted.folder), `${JSON.stringify(places, null, 2)}\n`);
     try {
-      return await runMembers(members, io);
+      writeFileSync(membersFile(wanted.folder), `${JSON.stringify(places, null, 2)}\n`);
+      return wish.aborted ? EXIT.ok : await runMembers(members, io, wish);
     } finally {
       await stop();
     }

@@ -27,16 +27,14 @@ const HERE = { host: '127.0.0.1', port: 9092 } as const;
 const BROKER_MS = 300_000;
 const DATABASE_MS = 60_000;
 const STOP_MS = 20_000;
+const INTERRUPTED = 'the start was interrupted';
 const ADDRESS = /\b(?:127\.0\.0\.1|localhost):\d{2,5}\b/;
 
 const ended = (child: ChildProcess): boolean =>
   child.exitCode !== null || child.signalCode !== null;
 
-const stopped = async (child: ChildProcess, signal: NodeJS.Signals): Promise<void> => {
-  if (ended(child)) return;
-  const gone = new Promise<void>((resolve) => {
-    child.once('exit', () => resolve());
-  });
+/** Returns the function that stops a detached child. The child also gets `signal` if this process exits first. */
+const stopperOf = (child: ChildProcess, signal: NodeJS.Signals): (() => Promise<void>) => {
   // The signal goes to the whole process group, so that the children of npm or the server stop too.
   const tell = (name: NodeJS.Signals): void => {
     try {
@@ -45,10 +43,21 @@ const stopped = async (child: ChildProcess, signal: NodeJS.Signals): Promise<voi
       // The process has already exited.
     }
   };
-  tell(signal);
-  const timer = setTimeout(() => tell('SIGKILL'), STOP_MS);
-  await gone;
-  clearTimeout(timer);
+  const ask = (): void => tell(signal);
+  process.once('exit', ask);
+  const gone = new Promise<void>((resolve) => {
+    child.once('exit', () => {
+      process.off('exit', ask);
+      resolve();
+    });
+  });
+  return async () => {
+    if (ended(child)) return;
+    ask();
+    const timer = setTimeout(() => tell('SIGKILL'), STOP_MS);
+    await gone;
+    clearTimeout(timer);
+  };
 };
 
 const hasScript = (name: string): boolean => {
@@ -73,23 +82,32 @@ const isOpen = (host: string, port: number): Promise<boolean> =>
   });
 
 /** Uses the broker that already runs on this machine, or else starts one with `npm run kafka`. */
-export const startBroker = async (say: Say): Promise<Result<Service<string>, string>> => {
+export const startBroker = async (
+  say: Say,
+  wish: AbortSignal,
+): Promise<Result<Service<string>, string>> => {
   if (await isOpen(HERE.host, HERE.port)) {
     return ok({ value: `${HERE.host}:${HERE.port}`, stop: async () => undefined });
   }
-  return hasScript('kafka') ? runBroker(say) : err('no broker is given: use --brokers host:port');
+  return hasScript('kafka')
+    ? runBroker(say, wish)
+    : err('no broker is given: use --brokers host:port');
 };
 
-/** Runs `npm run kafka`, and takes the first address in its output as the broker's address. */
-const runBroker = (say: Say): Promise<Result<Service<string>, string>> => {
+/** Runs `npm run kafka`, and takes the first address in its output as the broker's address. Gives up when `wish` aborts. */
+export const runBroker = async (
+  say: Say,
+  wish: AbortSignal,
+): Promise<Result<Service<string>, string>> => {
+  if (wish.aborted) return err(INTERRUPTED);
   const child = spawn('npm', ['run', '--silent', 'kafka'], {
     cwd: ROOT,
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   });
-  return new Promise((resolve) => {
+  const stop = stopperOf(child, 'SIGTERM');
+  const started = await new Promise<Result<Service<string>, string>>((resolve) => {
     const timer = setTimeout(() => {
-      child.kill('SIGKILL');
       resolve(err(`the broker is not there after ${BROKER_MS / 1000} s; or use --brokers`));
     }, BROKER_MS);
     const give = (result: Result<Service<string>, string>): void => {
@@ -100,14 +118,17 @@ const runBroker = (say: Say): Promise<Result<Service<string>, string>> => {
       say(line);
       const address = ADDRESS.exec(line)?.[0];
       if (address !== undefined) {
-        give(ok({ value: address, stop: () => stopped(child, 'SIGTERM') }));
+        give(ok({ value: address, stop }));
       }
     };
     createInterface({ input: child.stdout }).on('line', hear);
     createInterface({ input: child.stderr }).on('line', say);
     child.once('error', (fault) => give(err(`npm run kafka: ${fault.message}`)));
     child.once('exit', () => give(err('the broker ended: use --brokers host:port')));
+    wish.addEventListener('abort', () => give(err(INTERRUPTED)));
   });
+  if (!started.ok) await stop();
+  return started;
 };
 
 /** Where Debian keeps the programs of its newest PostgreSQL; undefined where it is not installed. */
@@ -154,8 +175,11 @@ const cluster = (bin: string, folder: string, as: Owner): void => {
   execFileSync(path.join(bin, 'initdb'), [...how, '-D', path.join(folder, 'data')], options);
 };
 
-/** Starts a private PostgreSQL server in `folder`. It listens only on a Unix socket in that folder. */
-export const startDatabase = async (folder: string): Promise<Result<Service<string>, string>> => {
+/** Starts a private PostgreSQL server in `folder`. It listens only on a Unix socket in that folder. Gives up when `wish` aborts. */
+export const startDatabase = async (
+  folder: string,
+  wish: AbortSignal,
+): Promise<Result<Service<string>, string>> => {
   const bin = postgresBin();
   const hint = 'use --database postgres://user@host/database';
   if (bin === undefined)
@@ -179,11 +203,12 @@ export const startDatabase = async (folder: string): Promise<Result<Service<stri
   const url = `postgres://cybermesh@localhost/postgres?host=${encodeURIComponent(folder)}`;
   const deadline = performance.now() + DATABASE_MS;
   // SIGINT is PostgreSQL's fast shutdown: it does not wait for its clients.
-  const stop = () => stopped(child, 'SIGINT');
-  while (performance.now() < deadline && !ended(child)) {
+  const stop = stopperOf(child, 'SIGINT');
+  while (performance.now() < deadline && !ended(child) && !wish.aborted) {
     if (await answers(url)) return ok({ value: url, stop });
     await new Promise((resolve) => setTimeout(resolve, 200));
   }
   await stop();
+  if (wish.aborted) return err(INTERRUPTED);
   return err(`PostgreSQL does not start, see ${logFile}; or ${hint}`);
 };

@@ -1,0 +1,68 @@
+/** The broker and the database that `cluster` starts have process groups of their own, which no Ctrl-C reaches. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { startDatabase } from '#actors/replica/cluster/services.ts';
+import { freePort } from '#test/kit/machine/ports.ts';
+import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
+import { hasPostgres, NEEDS_POSTGRES } from '#test/kit/servers/postgres.ts';
+
+/** A folder, and the file in it that names the process of a service for as long as that runs. */
+const placeOf = (name: string) => {
+  const folder = temporaryFolder('services-');
+  const pidFile = path.join(folder.path, name);
+  const isRunning = (): boolean => existsSync(pidFile);
+  onTestFinished(async () => {
+    if (isRunning()) process.kill(Number.parseInt(readFileSync(pidFile, 'utf8'), 10));
+    await expect.poll(isRunning).toBe(false);
+    folder.remove();
+  });
+  return { folder: folder.path, isRunning };
+};
+
+test.skipIf(!hasPostgres)(
+  `Ctrl-C stops a database that is still awaited ${NEEDS_POSTGRES}`,
+  async () => {
+    const { folder, isRunning } = placeOf('postgres/data/postmaster.pid');
+    const made = await startDatabase(path.join(folder, 'postgres'), new AbortController().signal);
+    if (!made.ok) throw new Error(made.error);
+    await made.value.stop();
+    // The server lets nobody in, so the cluster keeps waiting for it.
+    writeFileSync(path.join(folder, 'postgres/data/pg_hba.conf'), 'local all all reject\n');
+    const args = ['cluster', '--data', folder, '--brokers', `127.0.0.1:${await freePort()}`];
+    const child = spawn(process.execPath, ['runtime/index.js', ...args], {
+      cwd: ROOT,
+      stdio: 'ignore',
+    });
+    const ended = once(child, 'exit');
+    await expect.poll(() => isRunning() || child.exitCode !== null).toBe(true);
+    child.kill('SIGINT');
+    const [code] = await ended;
+    expect({ code, isRunning: isRunning() }).toEqual({ code: 0, isRunning: false });
+  },
+);
+
+test.for([
+  ['is interrupted', 'wish.abort()'],
+  ['exits at once', 'process.exit()'],
+])('a broker that is still starting stops when the cluster %s', async ([, action]) => {
+  const { folder, isRunning } = placeOf('npm.pid');
+  const npm = `#!/bin/sh
+    trap 'rm "$0.pid"; exit' TERM
+    echo $$ > "$0.pid"
+    echo starting
+    exec 2> /dev/null
+    while true; do sleep 1; done`;
+  writeFileSync(path.join(folder, 'npm'), npm, { mode: 0o755 });
+  const script = `
+    import { runBroker } from '#actors/replica/cluster/services.ts';
+    const wish = new AbortController();
+    await runBroker(() => ${action}, wish.signal);
+    process.exitCode = wish.signal.aborted ? 0 : 1;`;
+  const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
+  const child = spawn(process.execPath, ['--input-type=module', '-e', script], { cwd: ROOT, env });
+  expect(await once(child, 'exit')).toEqual([0, null]);
+  await expect.poll(isRunning).toBe(false);
+});
