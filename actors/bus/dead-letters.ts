@@ -99,6 +99,12 @@ const originOf = ({ topic, partition, offset }: DeadLetter): string =>
 
 const isDone = ({ headers }: DeadLetter): boolean => DONE_HEADER in headers;
 
+/** Keeps the newest `max` letters in their order. Kafka fetches each partition at its own pace, so these need not be the last. */
+const newestOf = (letters: readonly DeadLetter[], max: number): DeadLetter[] => {
+  const newest = new Set(letters.toSorted((a, b) => a.atMs - b.atMs).slice(-max));
+  return letters.filter((one) => newest.has(one));
+};
+
 /**
  * Returns at most the newest `max` matching letters that have not been replayed, oldest first within a partition.
  * `names` maps a topic to its name on the broker. Rejects with a readable message if the bus cannot be read.
@@ -114,11 +120,11 @@ export const readLetters = async (
   for await (const records of pagesOf(bus, topic)) {
     for (const one of records.map(letterOf)) if (isDone(one)) done.add(originOf(one));
   }
-  const letters: DeadLetter[] = [];
+  let letters: DeadLetter[] = [];
   for await (const records of pagesOf(bus, topic)) {
     const open = records.map(letterOf).filter((one) => !done.has(originOf(one)));
     letters.push(...open.filter((one) => isWanted(one, wanted)));
-    if (letters.length > max) letters.splice(0, letters.length - max);
+    if (letters.length > max) letters = newestOf(letters, max);
   }
   return letters;
 };

@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { config } from '#actors/bus/config.ts';
-import { letterOf, replay } from '#actors/bus/dead-letters.ts';
+import { letterOf, readLetters, replay } from '#actors/bus/dead-letters.ts';
 import { EMBEDDED_FILE, openDriver } from '#actors/bus/drivers.ts';
 import { lagGauges } from '#actors/bus/lag.ts';
 import { DLQ_HEADERS, TOPICS } from '#proto/wire/topics.ts';
@@ -95,6 +95,27 @@ test('dead letters are listed with code, origin and reason, all or those of a co
   ]);
   expect((await dlq('list')).out).toMatch(/timestamp +ai\.anomalies\.v1\/2\/5 +why/);
   expect((await dlq('list', '--topic', TOPICS.policy)).out).toMatch(/no dead letters/);
+});
+
+test('the newest letters are kept, in the order of their partition, whichever partition is fetched last', async () => {
+  const pages = [
+    [10, 50, 40],
+    [20, 30],
+  ].map((times, partition) =>
+    times.map((timestampMs, offset) => ({
+      ...letter('timestamp', timestampMs, ''),
+      partition,
+      offset,
+      timestampMs,
+    })),
+  );
+  const ends: Bus['ends'] = async () => ({ ends: [3, 2], committed: [0, 0] });
+  const fetch: Bus['fetch'] = async (_topic, _group, from) =>
+    from.length === 0
+      ? { outcome: 'ok', records: pages[0]!, positions: [3, 0] }
+      : { outcome: 'ok', records: pages[1]!, positions: [3, 2] };
+  const letters = await readLetters({ ends, fetch } as Bus, (topic) => topic, {}, 2);
+  expect(letters.map(({ atMs }) => atMs)).toEqual([50, 40]);
 });
 
 test('one is shown with its bytes', async () => {
