@@ -12,10 +12,11 @@ const sum = (values: Iterable<number>): number => {
   return all;
 };
 
-/** Calls `gauge` when a lag changes. With more than 64 groups, only the gauge of the largest lag is updated. */
+/** Calls `gauge` when a lag changes. Groups after the first 64 count only for the gauge of the largest lag. */
 export const lagGauges = (gauge: (name: string, value: number) => void) => {
   const groups = new Map<string, Map<string, number>>();
   const sums = new Map<string, number>();
+  const shown = new Set<string>();
   return (topic: string, group: string, records: number): void => {
     const topics = groups.get(group) ?? new Map<string, number>();
     groups.set(group, topics);
@@ -23,7 +24,8 @@ export const lagGauges = (gauge: (name: string, value: number) => void) => {
     topics.set(topic, records);
     const behind = sum(topics.values());
     sums.set(group, behind);
-    if (sums.size <= GROUPS_MAX) gauge(`${LARGEST}_${word(group)}`.slice(0, NAME_MAX), behind);
+    if (shown.size < GROUPS_MAX) shown.add(group);
+    if (shown.has(group)) gauge(`${LARGEST}_${word(group)}`.slice(0, NAME_MAX), behind);
     gauge(LARGEST, Math.max(...sums.values()));
   };
 };

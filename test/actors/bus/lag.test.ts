@@ -2,7 +2,7 @@ import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { config } from '#actors/bus/config.ts';
 import { openDriver } from '#actors/bus/drivers.ts';
-import { lagsOf } from '#actors/bus/lag.ts';
+import { lagGauges, lagsOf } from '#actors/bus/lag.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
@@ -40,4 +40,15 @@ test('the lag of a consumer that asks for nothing more grows with its topic', as
     [topic, 'validator-v1', 6],
   ]);
   await bus.close();
+});
+
+test('the first 64 groups keep their gauges when more appear, which count for the largest lag only', () => {
+  const gauges = new Map<string, number>();
+  const lag = lagGauges((name, value) => void gauges.set(name, value));
+  for (let k = 1; k <= 65; k++) lag('t', `g${k}`, 1);
+  lag('t', 'g64', 7);
+  lag('t', 'g65', 9);
+  expect(gauges.get('lag_records_g64')).toBe(7);
+  expect(gauges.has('lag_records_g65')).toBe(false);
+  expect(gauges.get('lag_records')).toBe(9);
 });
