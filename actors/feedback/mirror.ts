@@ -51,6 +51,7 @@ const queriesOf = (store: Store) => ({
   done: store.statement<[string, number]>('DELETE FROM mirror_due WHERE id = ? AND version = ?'),
   count: store.statement<[], { readonly n: number }>('SELECT count(*) AS n FROM mirror_due'),
   mark: store.statement<[], { readonly value: string }>('SELECT value FROM mirror_mark'),
+  dropMark: store.statement<[]>('DELETE FROM mirror_mark'),
   setMark: store.statement<[string]>('INSERT OR REPLACE INTO mirror_mark VALUES (1, ?)'),
 });
 
@@ -223,10 +224,12 @@ export const openMirror = async (
   settings: RedisSettings | undefined,
   port: IoPort<Self>,
 ): Promise<LifecycleMirror> => {
+  const queries = queriesOf(store);
   if (settings === undefined) {
+    // This run queues nothing, so the next run with Redis has to write all anomalies again.
+    queries.dropMark.run();
     return { due: () => undefined, flush: () => undefined, close: () => Promise.resolve() };
   }
-  const queries = queriesOf(store);
   port.gauge('redis_connected', 0);
   const link = await openRedis(settings, DEADLINE_MS, {
     onUp: () => {

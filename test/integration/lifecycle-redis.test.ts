@@ -126,6 +126,20 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     await expect.poll(() => count('PUBLISHED')).toBe(2);
   });
 
+  test('what changed in a run without Redis is written by the next run with the same Redis', async () => {
+    const dataDir = freshFolder();
+    const first = await feedbackOf(settings(), dataDir);
+    first.put(anomaly('a', 'DETECTED', 'PUBLISHED'));
+    await expect.poll(() => count('PUBLISHED')).toBe(1);
+    await first.close();
+    const second = await feedbackOf(undefined, dataDir);
+    second.put(anomaly('a', 'DETECTED', 'PUBLISHED', 'ADMITTED'));
+    await second.close();
+    const { said } = await feedbackOf(settings(), dataDir);
+    await expect.poll(() => said.join('\n')).toContain('is written to Redis');
+    expect(await server.send('HGET', 'anomaly:a', 'state')).toBe('ADMITTED');
+  });
+
   test('a wrong password is named with its remedy', async () => {
     const { said } = await feedbackOf({ url: server.url.replace('//', '//:hunter2@') });
     await expect.poll(() => said.join('\n')).toMatch(/WRONGPASS.*correct it in passwordFile/);
