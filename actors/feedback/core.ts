@@ -12,8 +12,8 @@ import { bus } from '#runtime/bus/protocol.ts';
 import { newReading, readOn, received, saved, saveNow } from '#runtime/bus/reading.ts';
 import { completeIfSettled, onProjector, tellOpen } from './completion.ts';
 import type { FeedbackConfig } from './config.ts';
-import { newLedger, settle, takeChanges, touched, unacked } from './ledger.ts';
-import { elapse } from './lifecycle.ts';
+import { applyDeadlines, ENDS_DEADLINE_MS, onBacklog } from './deadlines.ts';
+import { newLedger, settle, takeChanges, unacked } from './ledger.ts';
 import { learning } from './protocol.ts';
 import { hear } from './records.ts';
 import {
@@ -27,7 +27,6 @@ import {
   type State,
 } from './state.ts';
 
-const ENDS_DEADLINE_MS = 2000;
 const DRAINED_SWEEP_MS = 100;
 const KEEP_HEIGHTS = 64;
 const SAVE_MS = 200;
@@ -85,12 +84,7 @@ const onSaved = (state: State, records: readonly Finished[], fx: Fx, atMs: numbe
 /** Applies deadlines, forgets settled blocks and updates the gauges. */
 const sweep = (state: State, fx: Fx, atMs: number): void => {
   const { ledger, config } = state;
-  for (const anomaly of [...ledger.open.values()]) {
-    const to = elapse(anomaly, config, atMs);
-    if (to === undefined) continue;
-    touched(ledger, anomaly, config.acceptanceWindow);
-    fx.emit(`anomalies_${to.toLowerCase()}`, 1);
-  }
+  applyDeadlines(state, fx, atMs);
   settle(ledger, KEEP_HEIGHTS);
   showLevels(state, fx);
   save(state, fx);
@@ -159,6 +153,8 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       return sweep(state, fx, atMs);
     case 'ends':
       return onEnds(state, message.result, fx, atMs);
+    case 'backlog':
+      return onBacklog(state, message);
     case 'projector':
       return onProjector(state, message.result, fx, atMs);
     case 'list':
@@ -210,6 +206,7 @@ export const createCore = (crypto: Crypto): Core<FeedbackConfig, State, Self, Co
     detected: new Map(),
     committedAtMs: new Map(),
     roles: undefined,
+    backlog: undefined,
     drained: false,
     complete: false,
     busCaughtUp: false,

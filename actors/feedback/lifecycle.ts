@@ -138,8 +138,8 @@ export const report = (
 
 export type Deadlines = { readonly timeoutMs: number; readonly expiryMs: number };
 
-/** Applies the deadlines: PUBLISHED times out without an answer, and both open states expire. */
-export const elapse = (
+/** The state that a missed deadline leads to: PUBLISHED times out without an answer, and both open states expire. */
+export const overdue = (
   anomaly: Anomaly,
   deadlines: Deadlines,
   atMs: number,
@@ -148,5 +148,15 @@ export const elapse = (
   const age = atMs - since;
   const to: LifecycleState = age >= deadlines.expiryMs ? 'EXPIRED' : 'TIMEOUT';
   const due = to === 'EXPIRED' || (anomaly.state === 'PUBLISHED' && age >= deadlines.timeoutMs);
-  return due && transition(anomaly, to, atMs, 'deadline') ? to : undefined;
+  return due ? to : undefined;
+};
+
+/** Applies the deadlines, and returns the new state if there is one. */
+export const elapse = (
+  anomaly: Anomaly,
+  deadlines: Deadlines,
+  atMs: number,
+): LifecycleState | undefined => {
+  const to = overdue(anomaly, deadlines, atMs);
+  return to !== undefined && transition(anomaly, to, atMs, 'deadline') ? to : undefined;
 };

@@ -37,6 +37,17 @@ export const HEARD = [
 
 export type HeardTopic = (typeof HEARD)[number];
 
+/** The topics on which validators report what became of an anomaly. */
+export const REPORTING = ['evidenceRequests', 'commits'] as const;
+
+type ReportingTopic = (typeof REPORTING)[number];
+
+/** The end offsets, by partition, below which are all reports that were on the bus at `asOfMs` (Unix ms). */
+export type Backlog = {
+  readonly asOfMs: number;
+  readonly ends: { [T in ReportingTopic]?: readonly number[] };
+};
+
 export type Opened = {
   readonly genesis: Genesis;
   /** The offsets at which each topic resumes, by partition; never empty. */
@@ -56,6 +67,12 @@ export type Self =
   | { readonly kind: 'saved'; readonly records: readonly Finished[] }
   | { readonly kind: 'sweep' }
   | { readonly kind: 'ends'; readonly result: Answered<typeof bus, 'ends'> }
+  | {
+      readonly kind: 'backlog';
+      readonly topic: ReportingTopic;
+      readonly asOfMs: number;
+      readonly result: Answered<typeof bus, 'ends'>;
+    }
   | { readonly kind: 'projector'; readonly result: Answered<typeof persistence, 'status'> }
   | {
       readonly kind: 'listed';
@@ -113,6 +130,8 @@ export type State = {
   /** When the first commit report for each height reached the bus, Unix ms. The newest 4,096 are kept. */
   readonly committedAtMs: Map<number, number>;
   roles: RoleBook | undefined;
+  /** What has to be read before deadlines apply; undefined while no anomaly is overdue. */
+  backlog: Backlog | undefined;
   /** A finite source has ended; the run is complete when all that it caused is settled. */
   drained: boolean;
   complete: boolean;

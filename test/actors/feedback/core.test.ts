@@ -5,6 +5,7 @@ import type { Commands, HeardTopic, Self } from '#actors/feedback/state.ts';
 import { crypto } from '#native/crypto.ts';
 import { hex, utf8 } from '#proto/bytes.ts';
 import { err, ok } from '#proto/result.ts';
+import { TOPICS } from '#proto/wire/topics.ts';
 import { BEGINNING } from '#runtime/bus/protocol.ts';
 import { encodeRecords } from '#runtime/bus/record.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';
@@ -260,9 +261,42 @@ test('a run whose end is long in coming says what it waits for, less and less of
   ]);
 });
 
+/** A sweep, after which the bus names these ends for the topics that it is asked about. */
+const sweepAt = (atMs: number, ends: { readonly [topic: string]: number } = {}): void => {
+  fx.take();
+  core.step(state, { kind: 'sweep' }, fx, atMs);
+  for (const { message, resume } of fx.take().filter(({ effect }) => effect === 'ask')) {
+    const result = ok({ ends: [ends[(message as { topic: string }).topic] ?? 0], committed: [0] });
+    core.step(state, { ...(resume as Self), result } as Self, fx, atMs);
+  }
+};
+
+test('after a long stop an anomaly waits for the bus, and for the commits that are on it', () => {
+  arrive('anomalies', anomaly());
+  for (const atMs of [600_000, 601_000]) core.step(state, { kind: 'sweep' }, fx, atMs);
+  for (const atMs of [602_000, 603_000]) sweepAt(atMs, { [TOPICS.commits]: 3 });
+  expect(stateOf()).toBe('PUBLISHED');
+  arrive('commits', commit(0), commit(1));
+  expect(state.ledger.outcomes).toEqual([true]);
+});
+
+test.for([
+  ['keeps growing', 2, 9],
+  ['is created anew', 9, 2],
+] as const)('a topic that %s does not put off a timeout for ever', ([, first, later]) => {
+  arrive('anomalies', anomaly());
+  sweepAt(600_000, { [TOPICS.evidenceRequests]: first });
+  sweepAt(601_000, { [TOPICS.evidenceRequests]: later });
+  expect(stateOf()).toBe('PUBLISHED');
+  arrive('evidenceRequests', verdict(0, true));
+  sweepAt(602_000);
+  expect(stateOf()).toBe('finished');
+});
+
 test('an anomaly that nobody answers times out after five minutes', () => {
   arrive('anomalies', anomaly());
-  core.step(state, { kind: 'sweep' }, fx, 5 + 300_000);
+  sweepAt(5 + 300_000);
+  core.step(state, { kind: 'sweep' }, fx, 5 + 301_000);
   expect(stateOf()).toBe('finished');
   const save = fx.take().find((e) => e.effect === 'io' && e.command === 'save');
   const { changes } = save!.argument as Commands['save'];
