@@ -91,6 +91,21 @@ export const treeIn = (store: Store): { readonly tree: Tree; readonly isStored: 
   return { tree: update(null, changes(), crypto), isStored: false };
 };
 
+/** A leaf is the hash of a key and the hash of its value. */
+const LEAF_BYTES = 64;
+
+const leafCount = (tree: Tree): number => {
+  if (tree === null) return 0;
+  if (tree.kind === 'page') return tree.leaves.length / LEAF_BYTES;
+  return leafCount(tree.left) + leafCount(tree.right);
+};
+
+/** Says how many values a state of this many rows has lost, if any. The tree has only hashes, so it cannot name their keys. */
+export const lossOf = (tree: Tree, rows: number): string | undefined => {
+  const leaves = leafCount(tree);
+  return rows < leaves ? `the state has lost ${leaves - rows} of its ${leaves} values` : undefined;
+};
+
 type BlockRow = {
   readonly height: number;
   readonly hash: string;
@@ -146,12 +161,16 @@ const checkState = (store: Store, file: string): void => {
     throw new DamagedChainError(file, 'the state has another root than the newest block');
   }
   const state = store.statement<[], { key: string; value: Uint8Array }>('SELECT * FROM state');
+  let rows = 0;
   for (const { key, value } of state.each()) {
+    rows += 1;
     const hash = valueHashOf(tree, key, crypto);
     if (hash === null || !equal(hash, crypto.sha256(value))) {
       throw new DamagedChainError(file, `the state has another value of ${key}`);
     }
   }
+  const loss = lossOf(tree, rows);
+  if (loss !== undefined) throw new DamagedChainError(file, loss);
 };
 
 /** Throws StoreError. Nobody else may have the file open. */

@@ -4,6 +4,7 @@ import {
   CONTENT_HASH,
   IS_DETECTION,
   IS_LASTING,
+  lossOf,
   treeIn,
 } from '#native/chain-file.ts';
 import { crypto } from '#native/crypto.ts';
@@ -27,6 +28,10 @@ const DUES_MAX = 100_000;
 
 const EVIDENCE = evidenceKey('');
 
+/** Detections are counted in their index, which is about a tenth of their size. */
+const COUNT_STATE = `SELECT (SELECT count(*) FROM state INDEXED BY state_committed WHERE ${IS_DETECTION})
+  + (SELECT count(*) FROM state WHERE key >= 'nonces/') AS n`;
+
 type Row = { readonly key: string; readonly value: Uint8Array };
 
 export const statementsOf = (store: Store) => ({
@@ -40,6 +45,7 @@ export const statementsOf = (store: Store) => ({
   ),
   remove: store.statement<[string]>('DELETE FROM state WHERE key = ?'),
   clear: store.statement<[]>('DELETE FROM state'),
+  count: store.statement<[], { n: number }>(COUNT_STATE),
   range: store.statement<[string, string], Row>(
     'SELECT key, value FROM state WHERE key >= ? AND key < ?',
   ),
@@ -155,6 +161,8 @@ export const storedOf = (
   const nonces = sql.keys.all('nonces/', endOf('nonces'));
   const { dues, untilMs } = duesOf(sql, 0, timeMs, parameters.anomalyTtlMs);
   const tree = treeOf(store, sql);
+  const loss = lossOf(tree, sql.count.get()?.n ?? 0);
+  if (loss !== undefined) throw new Error(`the chain store is damaged: ${loss}`);
   return {
     tree,
     values: valuesOf(sql, tree),

@@ -79,6 +79,17 @@ test('no value of the state can be changed unseen', async () => {
   ).toContain('root');
 });
 
+test.for(['totals', 'policies/*', 'anomalies/*', 'nonces/*'])(
+  'no row %s of the state can be lost unseen',
+  async (keys) => {
+    const lost = altered(
+      `DELETE FROM state WHERE key = (SELECT min(key) FROM state WHERE key GLOB '${keys}')`,
+    );
+    expect.soft(check(lost)).toContain('the state has lost 1 of');
+    await expect(executorHost(lost, genesis)).rejects.toThrow('the state has lost 1 of');
+  },
+);
+
 /** What peers, the projection, dispatch and the API get from a running validator. */
 const served = async (folder: string, fromHeight: number): Promise<readonly number[]> => {
   const host = await executorHost(folder, genesis);
