@@ -40,7 +40,7 @@ export const setNice = (nice: number): boolean => {
     return true;
   } catch (cause) {
     const { info } = cause as { readonly info?: { readonly code?: string } };
-    if (nice < 0 && REFUSED.has(info?.code)) return false;
+    if (REFUSED.has(info?.code)) return false;
     throw cause;
   }
 };

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { expect, test } from 'vitest';
 import { kernelThread, waitedMs } from '#native/processor.ts';
@@ -28,4 +28,14 @@ test.skipIf(process.platform !== 'linux')(
 test('of a thread that nobody knows nothing is told', () => {
   expect(waitedMs(0)).toBe(0);
   expect(waitedMs(2 ** 30)).toBe(0);
+});
+
+test('a thread that has inherited a lower priority than it asks for keeps that, unless it is privileged', () => {
+  const script = `import { setNice } from '#native/processor.ts';
+setNice(19);
+if (process.getuid() === 0) process.setuid(65534);
+console.log(String(setNice(5)));`;
+  expect(String(execFileSync(process.execPath, ['--input-type=module', '-e', script]))).toBe(
+    'false\n',
+  );
 });
