@@ -382,3 +382,13 @@ test('nobody votes for a block that could not be stored or read back', () => {
   // Fewer of them get as far as the last check, which this forgery cannot pass.
   expect(forged(chain, chain.head, txs.slice(0, 30))).toBe('state-root');
 });
+
+// Validators must agree with earlier releases on this, so it cannot change within a chain.
+test.each([
+  { target: { ips: ['198.51.100.7'], direction: 'egress' as const } },
+  { target: { ips: ['198.51.100.7'] }, guardrails: { ttl_seconds: 600, dry_run: true } },
+])('a drop for the other direction, or as a dry run, suppresses a derived one: %j', (rule) => {
+  const chain = chainOf(testGenesis());
+  const txs = [policyTx(rule, { counter: 1 }), anomalyTx({}, { counter: 2 })];
+  expect(buildOn(chain, chain.head, txs).version.receipts[1]?.suppressed).toBe('active');
+});
