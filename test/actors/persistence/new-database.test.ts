@@ -45,12 +45,16 @@ test('a node with a low priority, which it may not raise, can begin a new databa
   const script = `
     import { setPriority } from 'node:os';
     import { layNewDatabase } from '${import.meta.resolve('#actors/persistence/new-database.ts')}';
-    if (process.getuid() === 0) process.setuid(65534);
-    process.execPath = '/bin/false'; // It stands in for initdb, and every user may run it.
+    process.execPath = '/bin/false'; // It stands in for initdb.
     setPriority(19);
     const folder = process.argv[1];
     await layNewDatabase(folder, new AbortController().signal, folder);`;
   const args = ['--input-type=module', '-e', script, path.join(made.path, 'nice')];
-  const { stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  // Root gives up only this privilege, because another user might not be able to read the checkout.
+  const limited =
+    process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-sys_nice', '--inh-caps=-sys_nice'] : [];
+  const { stderr } = spawnSync('env', [...limited, process.execPath, ...args], {
+    encoding: 'utf8',
+  });
   expect(stderr).toContain('initdb ended with 1');
 });
