@@ -81,7 +81,10 @@ export const isAnsweredFlood = (repeats: Repeats, second: number): boolean => {
   return repeats.requests.length >= FLOOD_LENGTH;
 };
 
-/** A run of this length takes two requests a second: the screens and devices that poll are slower. */
+/**
+ * A short run loses one request each second, so it grows only if the client is faster than the screens and devices that poll. The
+ * jitter of those reaches a lower limit.
+ */
 const HABIT_LENGTH = 6;
 
 export const isRepeating = (repeats: Repeats, second: number): boolean => {

@@ -207,3 +207,22 @@ test('clients that all begin to repeat one request are a flood, unless they alwa
   expect((await judged(repeaters(65))).incidents.map(({ threat }) => threat)).toEqual(['ddos']);
   expect((await judged(repeaters(0))).incidents).toEqual([]);
 });
+
+test('a crowd that begins to poll about once a second is no flood', async () => {
+  const { incidents } = await judged((scene) => {
+    const { rng, beganUs } = scene;
+    const site = { server: scene.inside(3), port: 443 };
+    visitors(scene, site, 3, beganUs, beganUs + 95e6);
+    for (let k = 0; k < 300; k += 1) {
+      const ends = { client: scene.outside(), atUs: beganUs + 60e6 + rng.between(0, 2e6) };
+      const line = talk(scene, { ...site, ...ends, tripUs: 2_000 });
+      line.open();
+      while (line.nowUs() < beganUs + 95e6) {
+        line.say('client', 200, '\x17\x03\x03');
+        line.say('server', 900, '\x17\x03\x03');
+        line.wait(rng.between(497_500, 1_497_500));
+      }
+    }
+  });
+  expect(incidents).toEqual([]);
+});
