@@ -1,10 +1,21 @@
 /** The record of a window, as features hands it to the engines (flow-batch.ts). */
+import { type Address, type Cidr, isV4 } from './ip.ts';
 import { layoutOf } from './record-layout.ts';
 
-export const WINDOW_SIDES = ['source', 'destination'] as const;
-export type WindowSide = (typeof WINDOW_SIDES)[number];
+export const WINDOW_SIDES = ['source', 'destination', 'network'] as const;
+/** The two windows that a host has. */
+export type WindowSide = 'source' | 'destination';
 /** The spans are 1 s for floods, 10 s for sustained attacks, and 60 s for slow ones (password guessing, stealthy scans). */
 export const WINDOW_SPANS_MS = [1_000, 10_000, 60_000] as const;
+
+/** The window of a network sums those of its flooded hosts, which count as its peers. It has only this span. */
+export const NETWORK_SPAN_MS = 10_000;
+
+/** The /24 or /64 whose window includes this address. */
+export const networkOf = (address: Address): Cidr => {
+  const bits = isV4(address) ? 120 : 64;
+  return { address: address.slice().fill(0, bits / 8), bits };
+};
 
 /** A window counts repeated requests by the hundred. */
 export const REPEATS_UNIT = 100;
@@ -154,7 +165,9 @@ export const WINDOW = layoutOf({
   botConnections: 'u16',
 });
 
-export const windowSide = (view: DataView, row: number): WindowSide =>
+export type WindowStatistic = (view: DataView, row: number) => number;
+
+export const windowSide = (view: DataView, row: number): (typeof WINDOW_SIDES)[number] =>
   WINDOW_SIDES[WINDOW.get.side(view, row)] ?? 'source';
 
 export const repeatedRequests = (view: DataView, row: number): number =>

@@ -14,11 +14,12 @@ import {
   windowSide,
 } from '#proto/flow-batch.ts';
 import { isGroup } from '#proto/group-address.ts';
-import { formatIp } from '#proto/ip.ts';
+import { formatCidr, formatIp } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
 import { nameAt } from '#proto/known-addresses.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Threat } from '#proto/threats.ts';
+import { networkOf } from '#proto/window.ts';
 
 /** Evidence from TCP that a source address is real. All fields are 0 for traffic that can be spoofed. */
 export type Proof = {
@@ -37,7 +38,7 @@ export type Subject = {
   /** '' where there are many. */
   readonly source: string;
   readonly target: string;
-  /** The target of a finding that concerns only the source. It is shown to operators, but policies must not use it. */
+  /** The target of a finding that concerns only the source, or a flooded network. It is shown to operators, but policies must not use it. */
   readonly peer?: string;
   readonly ports: readonly number[];
   /** The port of a window's login sessions; 0 or absent if it has none. */
@@ -229,7 +230,7 @@ const hasSoleReceiver = (view: DataView, row: number): boolean => {
   return get.topPeerShare(view, row) >= SOLE_SHARE && !isTunnelAside;
 };
 
-export const windowSubject = (view: DataView, row: number): Subject => {
+const hostSubject = (view: DataView, row: number): Subject => {
   const { get, address, size, offset } = WINDOW;
   const own = nameAt(view, row * size + offset.address);
   const protocol = protocolOf(view, row);
@@ -260,6 +261,14 @@ export const windowSubject = (view: DataView, row: number): Subject => {
     packets: get.packets(view, row),
     bytes: get.bytes(view, row),
   };
+};
+
+/** A derived policy names a single address, so a network is shown to operators but is no target. */
+export const windowSubject = (view: DataView, row: number): Subject => {
+  const subject = hostSubject(view, row);
+  if (windowSide(view, row) !== 'network') return subject;
+  const peer = formatCidr(networkOf(WINDOW.address.address(view, row)));
+  return { ...subject, source: '', target: '', peer };
 };
 
 const figure = (value: number): number => (Number.isFinite(value) ? value : 0);

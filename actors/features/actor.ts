@@ -13,5 +13,11 @@ export default defineActor({
   core,
   io,
   sends: [ensemble, rules, math, ml, telemetry],
-  counters: ['stale_batches', 'vectors_refused', 'window_packets_late', 'windows_dropped'],
+  counters: [
+    'stale_batches',
+    'vectors_refused',
+    'window_hosts_evicted',
+    'window_packets_late',
+    'windows_dropped',
+  ],
 });

@@ -215,6 +215,10 @@ const passed = (state: State, message: Batch, fx: Fx): void => {
   if (late > state.late) fx.emit('window_packets_late', late - state.late);
   state.dropped = dropped;
   state.late = late;
+  const { sources, destinations } = state.windows;
+  const evicted = sources.evicted + destinations.evicted;
+  if (evicted > 0) fx.emit('window_hosts_evicted', evicted);
+  sources.evicted = destinations.evicted = 0;
 };
 
 const onPackets = (state: State, message: Packets, fx: Fx): void => {
@@ -227,7 +231,7 @@ const onPackets = (state: State, message: Packets, fx: Fx): void => {
   for (let row = 0; row < message.count; row++) {
     observePacket(state.windows, view, row);
     // Closing a second may produce many records. They are sent early, so that the next second has room for its own.
-    if (pendingWindows(state.windows) > WINDOWS_MAX / 2) send(state, NOTHING, GOES_ON, fx);
+    while (pendingWindows(state.windows) > WINDOWS_MAX / 2) send(state, NOTHING, GOES_ON, fx);
   }
   if (message.flush) {
     state.meter.flush();
@@ -257,7 +261,7 @@ const onRows = (state: State, message: Rows, fx: Fx): void => {
     if (isKnown && isFlow) observeFlow(state.windows, view, row, vectors);
     else if (isExchange(view, row)) observeExchange(state.windows, view, row);
     if (isFlow) packets += FLOW.get.packets(view, row);
-    if (pendingWindows(state.windows) > WINDOWS_MAX / 2) send(state, NOTHING, GOES_ON, fx);
+    while (pendingWindows(state.windows) > WINDOWS_MAX / 2) send(state, NOTHING, GOES_ON, fx);
   }
   if (message.flush) flushWindows(state.windows);
   // Only the windows need the login hashes. They are removed because the engines may run on other machines.

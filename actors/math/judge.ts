@@ -266,6 +266,8 @@ const judgeWindow = (
 ): void => {
   const spanMs = get.spanMs(view, row);
   const side = windowSide(view, row);
+  // A network has a window only while it is flooded, so there is no baseline to compare with.
+  if (side === 'network') return;
   if (spanMs > SPANS_MAX_MS) {
     if (side !== 'source') return;
     for (const outcome of slowOutcomesOf(view, row)) accuse(judgement, subject, outcome);

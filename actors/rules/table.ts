@@ -3,12 +3,8 @@ import { parseDocument, visit } from 'yaml';
 import { z } from 'zod';
 import { err, ok, type Result } from '#proto/result.ts';
 import { THREATS } from '#proto/threats.ts';
-import {
-  FLOW_STATISTICS,
-  type FlowStatistic,
-  WINDOW_STATISTICS,
-  type WindowStatistic,
-} from './statistics.ts';
+import { NETWORK_SPAN_MS, WINDOW_SIDES, type WindowStatistic } from '#proto/window.ts';
+import { FLOW_STATISTICS, type FlowStatistic, WINDOW_STATISTICS } from './statistics.ts';
 
 const name = z.string().regex(/^[a-z][a-z0-9_]{0,63}$/, 'lower case, digits and _');
 const technique = z.string().regex(/^T\d{4}(\.\d{3})?$/, 'an ATT&CK technique, as T1046');
@@ -35,7 +31,7 @@ const schema = z.strictObject({
     .array(
       z.strictObject({
         ...common,
-        side: z.enum(['source', 'destination']),
+        side: z.enum(WINDOW_SIDES),
         spanMs: z.union([z.literal(1_000), z.literal(10_000), z.literal(60_000)]),
         value: z.string(),
         where: z.array(conditionSchema).max(8).default([]),
@@ -125,6 +121,9 @@ const bindWindows = (parsed: Parsed, problems: string[]): WindowRule[] =>
       problems.push(`windows[${i}].value: no statistic is called ${value}`);
       return [];
     }
+    if (rest.side === 'network' && rest.spanMs !== NETWORK_SPAN_MS) {
+      problems.push(`windows[${i}].spanMs: networks have only windows of ${NETWORK_SPAN_MS}`);
+    }
     const conditions = bind(WINDOW_STATISTICS, where, `windows[${i}]`, problems);
     return [{ ...rest, feature: value, of, where: conditions }];
   });
@@ -162,6 +161,10 @@ export const parseRules = (text: string, sha256: string): Result<RuleSet, string
       windows.filter((rule) => rule.side === side),
       ({ spanMs }) => spanMs,
     );
-  const windowsBy = { source: bySpan('source'), destination: bySpan('destination') };
+  const windowsBy = {
+    source: bySpan('source'),
+    destination: bySpan('destination'),
+    network: bySpan('network'),
+  };
   return ok({ sha256, severity, ddosSourcesMin, windows, windowsBy, flows });
 };

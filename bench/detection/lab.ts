@@ -2,11 +2,12 @@
  * Claim: what is found of each kind of attack that the lab makes, how soon after its first packet, and how often an incident
  * is right.
  *
- *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--coverage] [--busy visits] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--timeouts kind] [--zeek | --eve | --suricata] [part of a name ...]
+ *   node bench/detection/lab.ts [--split development|test] [--variants 20] [--first 1] [--ml] [--all] [--coverage] [--busy visits] [--hosts count] [--mirror fault] [--router] [--sampling 1] [--quirk kind] [--timeouts kind] [--zeek | --eve | --suricata] [part of a name ...]
  *
  * `--first`: the number of the first variant, for seeds that nobody has seen. `--all` names each variant that was missed, or of which something else was reported, too.
  * `--coverage` adds the floods that last or change, and for each flood how much of it the policies apply to.
  * `--busy`: the target is a web server with so many visits a second, of about 30 packets each.
+ * `--hosts`: so many other clients are active. Only the first 30 seconds of an attack are judged.
  * `--mirror`: as a faulty mirror port shows it: in, out, loses-5, loses-25, behind-nat, twice or four-times. `--router`: as the flows
  * that a router exports; the times are then those of the flows' first packets, without the router's delay.
  * `--sampling`: of a router that looks at one packet of so many. `--quirk`: of one that tells each flow twice, has no-flags, zero-flags or first-flags,
@@ -17,6 +18,7 @@
 import { parseArgs } from 'node:util';
 import { atBusyServer } from '#test/lab/busy-server.ts';
 import { CAMPAIGNS } from '#test/lab/campaigns.ts';
+import { inLargeNetwork } from '#test/lab/large-network.ts';
 import { isMirrorFault, MIRROR_FAULTS, mirrored } from '#test/lab/mirror-port.ts';
 import { TIMEOUTS, type Timeouts } from '#test/lab/router.ts';
 import { isRouterQuirk, ROUTER_QUIRKS } from '#test/lab/router-quirks.ts';
@@ -106,6 +108,7 @@ const OPTIONS = {
   suricata: { type: 'boolean', default: false },
   sampling: { type: 'string', default: '1' },
   busy: { type: 'string', default: '' },
+  hosts: { type: 'string', default: '' },
   mirror: { type: 'string' },
   quirk: { type: 'string' },
   timeouts: { type: 'string' },
@@ -113,7 +116,10 @@ const OPTIONS = {
 
 type Values = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
 
-const countOf = (values: Values, name: 'variants' | 'first' | 'sampling' | 'busy'): number => {
+const countOf = (
+  values: Values,
+  name: 'variants' | 'first' | 'sampling' | 'busy' | 'hosts',
+): number => {
   if (/^[1-9]\d{0,8}$/.test(values[name])) return Number(values[name]);
   throw new Error(`--${name} takes a whole number from 1 on`);
 };
@@ -166,6 +172,7 @@ const main = async (): Promise<void> => {
   const scenarios = [...SCENARIOS, ...(values.coverage ? CAMPAIGNS : [])]
     .filter(wanted)
     .map((one) => (values.busy === '' ? one : atBusyServer(one, countOf(values, 'busy'))))
+    .map((one) => (values.hosts === '' ? one : inLargeNetwork(one, countOf(values, 'hosts'))))
     .map((one) => sensed(values, one));
   if (scenarios.length === 0) throw new Error(`no scenario is called ${positionals.join(' or ')}`);
   const [first, variants] = [countOf(values, 'first'), countOf(values, 'variants')];

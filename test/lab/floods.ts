@@ -14,14 +14,16 @@ const { syn, ack, psh, fin, rst, urg } = TCP_FLAG;
 const LASTS_S = 2.5;
 const PER_SECOND = [500, 4_000] as const;
 
-type Shape = (scene: Scene, victim: Address) => () => Omit<LabPacket, 'timeUs' | 'to'>;
+export type Shape = (scene: Scene) => () => Omit<LabPacket, 'timeUs' | 'to'>;
 
-const flood =
-  (shape: Shape) =>
-  (scene: Scene): void => {
+/** Floods one host. `shape` makes its packets, which can also be sent elsewhere. */
+type Flood = ((scene: Scene) => void) & { readonly shape: Shape };
+
+const flood = (shape: Shape): Flood => {
+  const make = (scene: Scene): void => {
     const { rng, inside, beganUs, packets } = scene;
     const victim = inside(rng.between(2, 250));
-    const next = shape(scene, victim);
+    const next = shape(scene);
     const gapUs = 1e6 / spread(rng, ...PER_SECOND);
     const count = Math.round((LASTS_S * 1e6) / gapUs);
     for (let i = 0; i < count; i += 1) {
@@ -29,6 +31,8 @@ const flood =
       packets.push({ ...next(), timeUs, to: victim });
     }
   };
+  return Object.assign(make, { shape });
+};
 
 type Senders = { readonly next: () => Address; readonly areMany: boolean };
 

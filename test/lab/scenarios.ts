@@ -1,6 +1,7 @@
 /** All that the lab can make: a name, the class that it is evidence of, and how. */
 import { random } from '#actors/telemetry/synthetic/random.ts';
 import { type Allowed, hourlyScans, ROUNDS, scannerAllowed } from './allowed-scanner.ts';
+import { carpetBombing } from './carpet-bombing.ts';
 import { EXPLOITS, exploiting, obeying, wordy } from './exploits.ts';
 import * as floods from './floods.ts';
 import { before, callbacks, pingChannel, spreading, theft } from './intruders.ts';
@@ -108,6 +109,7 @@ const denials: readonly Scenario[] = (
     ['fragment-flood', floods.fragmentFlood, V4],
     ['protocol-flood', floods.protocolFlood, ANY],
     ['amplification', floods.amplification, ANY],
+    ['carpet-bombing', carpetBombing, ANY],
     ['reflector', floods.reflecting, BOTH_WAYS],
     ['dhcp-starvation', floods.starvation, OFFICE],
     ['arp-storm', floods.arpStorm, OFFICE],

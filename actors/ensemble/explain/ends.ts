@@ -5,18 +5,20 @@
 
 import { z } from 'zod';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
-import { formatIp, parseIp } from '#proto/ip.ts';
+import { formatCidr, formatIp, parseCidr, parseIp } from '#proto/ip.ts';
 import type { Json } from '#proto/json.ts';
 import { lookupTable } from '#proto/lookup-table.ts';
+import { networkOf } from '#proto/window.ts';
 import { NAMES_MAX } from '../names.ts';
 import { percent } from './figures.ts';
 
-/** Addresses in canonical form, which is safe to use in a filter. A list is empty if the addresses are many or unknown. */
+/** Addresses, or flooded networks as targets, in canonical form, which is safe to use in a filter. A list is empty if the addresses are many or unknown. */
 export type Ends = { readonly sources: readonly string[]; readonly targets: readonly string[] };
 
 const names = z.array(z.string()).max(NAMES_MAX);
 const recordedEnds = z.object({ ends: z.object({ sources: names, targets: names }) });
 const flow = z.object({ subject: z.object({ source: z.string(), destination: z.string() }) });
+const carpet = z.object({ subject: z.object({ side: z.literal('network'), address: z.string() }) });
 const sender = z.object({
   subject: z.object({ side: z.literal('source'), topPeer: z.string(), topPeerShare: z.number() }),
 });
@@ -38,12 +40,21 @@ const recordedIn = ({ flows }: AnomalyPayload, evidence: Json): Ends => {
   return { sources: only ? [only.source] : [], targets: only ? [only.destination] : [] };
 };
 
+/** The networks over which a flood was spread. If there were too many to record, it is the one that triggered the report. */
+export const networksIn = (evidence: Json): readonly string[] => {
+  const newest = parseIp(carpet.safeParse(evidence).data?.subject.address ?? '');
+  if (newest === undefined) return [];
+  const recorded = recordedEnds.safeParse(evidence).data?.ends.targets ?? [];
+  const networks = recorded.flatMap((text) => parseCidr(text) ?? []);
+  return (networks.length > 0 ? networks : [networkOf(newest)]).map(formatCidr);
+};
+
 export const endsOf = (payload: AnomalyPayload, evidence: Json): Ends => {
   const { src_ip, dst_ip } = payload;
   const { sources, targets } = recordedIn(payload, evidence);
   return {
     sources: addressesIn(src_ip === '' ? sources : [src_ip]),
-    targets: addressesIn(dst_ip === '' ? targets : [dst_ip]),
+    targets: [...addressesIn(dst_ip === '' ? targets : [dst_ip]), ...networksIn(evidence)],
   };
 };
 
@@ -85,11 +96,15 @@ const SENDERS = lookupTable<string>({
   ddos: 'many addresses',
 });
 
+const CARPET_ADVICE =
+  'The flood is spread over many hosts (carpet bombing), and may include further networks. If it fills your uplink, only your provider can filter it.';
+
 export const endWords = (payload: AnomalyPayload, evidence: Json): EndWords => {
   const { sources, targets } = endsOf(payload, evidence);
   const withheld = withheldIn(evidence);
   const orProtected = withheld?.length === 0 ? '' : ' (or a protected one)';
-  const senders = SENDERS[payload.type] ?? 'several addresses';
+  const isCarpet = networksIn(evidence).length > 0;
+  const senders = isCarpet ? 'external addresses' : (SENDERS[payload.type] ?? 'several addresses');
   const hints = targets.length === 0 ? hintOf(evidence) : [];
   const receivers = hints.length > 0 ? 'one or more addresses' : 'several addresses';
   return {
@@ -97,6 +112,7 @@ export const endWords = (payload: AnomalyPayload, evidence: Json): EndWords => {
     to: listed(targets) || payload.dst_ip || `${receivers}${orProtected}`,
     notes: [
       ...hints,
+      ...(isCarpet ? [CARPET_ADVICE] : []),
       ...(withheld?.length
         ? [`The detector's settings protect ${withheld.join(', ')} from being blocked.`]
         : []),

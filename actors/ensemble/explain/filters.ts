@@ -85,9 +85,10 @@ const isV6 = (address: string): boolean => address.includes(':');
 
 const host = (address: string, side: 'dst' | 'either'): Filter => {
   const layer = isV6(address) ? 'ipv6' : 'ip';
+  const kind = address.includes('/') ? 'net' : 'host';
   return side === 'dst'
-    ? { bpf: `dst host ${address}`, display: `${layer}.dst == ${address}` }
-    : { bpf: `host ${address}`, display: `${layer}.addr == ${address}` };
+    ? { bpf: `dst ${kind} ${address}`, display: `${layer}.dst == ${address}` }
+    : { bpf: `${kind} ${address}`, display: `${layer}.addr == ${address}` };
 };
 
 const arpSender = (address: string): Filter => ({

@@ -145,6 +145,14 @@ export const SLOW = [
   ...[C.oddFlags, C.fatalPackets],
 ];
 
+/** Whether one of the SLOW counters has changed since `fromSecond`, which includes the packets that are not in the rings yet. */
+export const hasSlowEvents = (
+  { numbers, at, width, slowSecond }: Counted,
+  fromSecond: number,
+): boolean =>
+  slowSecond >= fromSecond ||
+  SLOW.some((counter) => counter < width && numbers[at + counter] !== 0);
+
 /** Moves the current bucket into the rings. This must happen before they are read, and before another second is counted. */
 export const settle = (counted: Counted): void => {
   const { numbers, at, width } = counted;

@@ -1,11 +1,13 @@
 /**
  * A bounded table of the hosts on one side, sources or destinations. An address is only a candidate until its third packet, so a
  * flood from spoofed sources costs one number for each. A full table evicts the least active of a few neighbouring entries
- * (space-saving with sampling, in a fixed order).
+ * (space-saving with sampling, in a fixed order), and spares those that may be attacking slowly.
  */
 import { makeRoom } from '#proto/bounded-map.ts';
 import type { WindowSide } from '#proto/flow-batch.ts';
+import { hasSlowEvents } from './counters.ts';
 import {
+  FAILED_PAIRS,
   HOST_NUMBERS,
   type Host,
   type HostMemory,
@@ -15,6 +17,7 @@ import {
   recycle,
   weightOf,
 } from './host.ts';
+import { hitLately } from './sketch.ts';
 
 /** A number for IPv4, text for IPv6: never equal for two addresses. */
 type Key = number | string;
@@ -29,7 +32,11 @@ export type HostTable = {
   readonly taken: Set<number>;
   readonly candidates: Map<Key, number>;
   readonly hostsMax: number;
+  /** The other indexes in `places`. They are used first, so that memory follows the number of active hosts. */
+  free: number[];
   hand: number;
+  /** The hosts that have lost their entry to another, for the metrics. */
+  evicted: number;
 };
 
 /** An address gets a full entry after this many packets. */
@@ -46,13 +53,17 @@ export const newHostTable = (side: WindowSide, hostsMax: number): HostTable => (
   taken: new Set(),
   candidates: new Map(),
   hostsMax,
+  free: [],
   hand: 0,
+  evicted: 0,
 });
 
 export const clearHostTable = (table: HostTable): void => {
   table.index.fill(0);
   table.candidates.clear();
-  for (const place of table.taken) table.places[place]!.isTaken = false;
+  // The places are handed out in the same order as in a new table, so that a file gives the same result after another.
+  table.free = [...table.places.keys()].reverse();
+  for (const host of table.places) host.dirty = false;
   table.taken.clear();
   table.hand = 0;
 };
@@ -103,26 +114,50 @@ const leave = ({ index, places, taken }: HostTable, place: number): void => {
   }
   index[gap] = 0;
   taken.delete(place);
-  places[place]!.isTaken = false;
 };
 
-const freePlace = (table: HostTable): number => {
-  const { places, hostsMax, side } = table;
-  if (places.length < hostsMax) {
-    places.push(newHost(side, table.memory, places.length));
-    return places.length - 1;
-  }
-  // A host whose records are still due is evicted only if those of all its neighbours are due too.
-  const weight = (place: number): number =>
-    weightOf(places[place]!) + (places[place]!.dirty ? 1e9 : 0);
-  let lightest = -1;
+/** A host's weight is about five times its packets a second. This much is added for records that would be lost with it. */
+const DUE_WEIGHT = 16;
+/** Slow attackers are the lightest hosts of all. The bonus is bounded, so that forged probes do not evict the source of a flood. */
+const SUSPECT_WEIGHT = 256;
+const SUSPECT_FOR_S = 20;
+
+/** Whether a source has recent failed attempts, refused logins, stalls or exploits, which later ones would add to. */
+const isSuspect = (host: Host, second: number): boolean => {
+  const fromSecond = second - SUSPECT_FOR_S;
+  if (host.side !== 'source' || host.lastSecond < fromSecond) return false;
+  return (
+    hasSlowEvents(host, fromSecond) ||
+    host.signs !== undefined ||
+    hitLately(host.words, FAILED_PAIRS, host.wordsAt) > 0
+  );
+};
+
+/** Frees the place of the least valuable of a few neighbours. */
+const evict = (table: HostTable, second: number): number => {
+  const { places } = table;
+  let lightest = 0;
+  let least = Number.POSITIVE_INFINITY;
   for (let i = 0; i < NEIGHBOURS; i += 1) {
     const at = table.hand;
-    table.hand = (table.hand + 1) % places.length;
-    if (!places[at]!.isTaken) return at;
-    if (lightest < 0 || weight(at) < weight(lightest)) lightest = at;
+    table.hand = (at + 1) % places.length;
+    const host = places[at]!;
+    let weight = weightOf(host, second) + (host.dirty ? DUE_WEIGHT : 0);
+    if (weight < least && isSuspect(host, second)) weight += SUSPECT_WEIGHT;
+    if (weight >= least) continue;
+    lightest = at;
+    least = weight;
   }
+  leave(table, lightest);
+  table.evicted += 1;
   return lightest;
+};
+
+const freePlace = (table: HostTable, second: number): number => {
+  const { places, free, hostsMax, side } = table;
+  if (free.length > 0) return free.pop()!;
+  if (places.length === hostsMax) return evict(table, second);
+  return places.push(newHost(side, table.memory, places.length)) - 1;
 };
 
 /** Counts a packet of a candidate. Returns true when the address has enough packets for a full entry. */
@@ -143,12 +178,12 @@ export const touch = (
   hash: number,
   view: DataView,
   offset: number,
+  second: number,
 ): Host | undefined => {
   const known = find(table, hash, view, offset);
   if (known !== undefined || !isPromoted(table, keyOf(view, offset))) return known;
-  const place = freePlace(table);
+  const place = freePlace(table, second);
   const host = table.places[place]!;
-  if (host.isTaken) leave(table, place);
   recycle(host, hash, view, offset);
   enter(table, place);
   return host;
@@ -158,6 +193,8 @@ export const touch = (
 export const forget = (table: HostTable, second: number): void => {
   for (const place of table.taken) {
     const { dirty, lastSecond } = table.places[place]!;
-    if (!dirty && lastSecond < second) leave(table, place);
+    if (dirty || lastSecond >= second) continue;
+    leave(table, place);
+    table.free.push(place);
   }
 };

@@ -128,8 +128,6 @@ export type Host = Counted &
     readonly address: Uint8Array;
     /** The `hashAddress` of the address. */
     hash: number;
-    /** Whether the entry belongs to an address. Otherwise it is free for reuse. */
-    isTaken: boolean;
     /** Second up to which histograms and heavy hitters are aged. */
     agedSecond: number;
     lastSecond: number;
@@ -137,6 +135,7 @@ export type Host = Counted &
     burst: number;
     burstSecond: number;
     burstNext: number;
+    /** The entry is on the list of those whose records are due. It stays there when another address takes it. */
     dirty: boolean;
     authPort: number;
     /** When a login was last refused over UDP, where the source can be spoofed. */
@@ -199,7 +198,6 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
     side,
     address: new Uint8Array(words.buffer, 4 * (wordsAt + OWN_ADDRESS), 4 * ADDRESS_WORDS),
     hash: 0,
-    isTaken: false,
     authPort: 0,
     datagramLoginSecond: 0,
     strangerSecond: 0,
@@ -246,7 +244,6 @@ export const newHost = (side: WindowSide, { numbers, blocks }: HostMemory, place
 export const recycle = (host: Host, hash: number, view: DataView, offset: number): void => {
   const { words, wordsAt } = host;
   host.hash = hash;
-  host.isTaken = true;
   for (let i = 0; i < 16; i += 1) host.address[i] = view.getUint8(offset + i);
   words.fill(0, wordsAt + PEER_ADDRESSES, wordsAt + SKETCHES);
   for (const items of host.side === 'source' ? SOURCE_SKETCHES : DESTINATION_SKETCHES) {
@@ -271,7 +268,6 @@ export const recycle = (host: Host, hash: number, view: DataView, offset: number
   forgetRepeats(host.repeats);
   host.signs = host.crowd = undefined;
   host.burst = host.burstSecond = host.burstNext = 0;
-  host.dirty = false;
 };
 
 /** Whether the address of the host whose numbers begin `at` is the one at `offset` of `view`. */
@@ -346,7 +342,9 @@ export const isNewRefusal = (host: Host, request: number): boolean => {
   return true;
 };
 
-export const weightOf = ({ numbers, at }: Host): number => numbers[at + WEIGHT]!;
+/** The stored weight fades only when the host is active, so the time since then is applied here. */
+export const weightOf = ({ numbers, at, agedSecond }: Host, second: number): number =>
+  numbers[at + WEIGHT]! * keptAfter(Math.max(0, second - agedSecond));
 
 export const gainWeight = ({ numbers, at }: Host): void => {
   numbers[at + WEIGHT] = numbers[at + WEIGHT]! + 1;

@@ -30,6 +30,7 @@ import { type History, remember } from './history.ts';
 import { fade, gainWeight, type Host } from './host.ts';
 import { clearHostTable, find, forget, type HostTable, newHostTable, touch } from './host-table.ts';
 import { describeWindow } from './initiators.ts';
+import { floodedNetworks, writeNetwork } from './networks.ts';
 import { type Border, newBorder } from './one-way.ts';
 import { type Entropies, entropiesOf, newEntropies, withholdFresh, writeWindow } from './record.ts';
 import { forgetRoutines, newRoutines, type Routines } from './routines.ts';
@@ -42,6 +43,8 @@ import { newUplink, type Uplink } from './uplink.ts';
 const BURST_FIRST = 32;
 /** Fewer attempts cannot be a scan, so their outcome is not worth further records. */
 const WITHHELD_MIN = 3;
+/** A second ends with up to three records for each host on each side. The operating system allocates only the pages that are used. */
+export const PENDING_MAX = 32 * WINDOWS_MAX;
 const FORGET_AFTER_S = 60;
 const FORGET_EVERY_S = 10;
 
@@ -95,7 +98,7 @@ export type Windows = {
 };
 
 export const createWindows = (settings: WindowSettings): Windows => {
-  const pending = new Uint8Array(WINDOWS_MAX * WINDOW.size);
+  const pending = new Uint8Array(PENDING_MAX * WINDOW.size);
   return {
     settings,
     authPorts: new Set(settings.authPorts),
@@ -174,7 +177,7 @@ const emitSpan = (
   nowUs: number,
 ): void => {
   if (windows.isInMinutes && spanMs < 60_000) return;
-  if (windows.pendingCount >= WINDOWS_MAX) {
+  if (windows.pendingCount >= PENDING_MAX) {
     windows.dropped += 1;
     return;
   }
@@ -226,6 +229,7 @@ const emit = (windows: Windows, host: Host, early: boolean, nowUs: number): void
  */
 const closeSecond = (windows: Windows, nowUs = Number.POSITIVE_INFINITY): void => {
   const { dirty } = windows;
+  const firstRow = windows.pendingCount;
   let kept = 0;
   for (const host of dirty) {
     windows.isWithheld = false;
@@ -234,6 +238,10 @@ const closeSecond = (windows: Windows, nowUs = Number.POSITIVE_INFINITY): void =
     if (host.dirty) dirty[kept++] = host;
   }
   dirty.length = kept;
+  for (const rows of floodedNetworks(windows.pendingView, firstRow, windows.pendingCount)) {
+    if (windows.pendingCount >= PENDING_MAX) windows.dropped += 1;
+    else writeNetwork(windows.pendingView, windows.pendingCount++, rows);
+  }
 };
 
 const rememberStep = ({ history, sources, destinations, second }: Windows): void => {
@@ -294,7 +302,7 @@ export const open = (
   offset: number,
 ): Host | undefined => {
   const table = side === 'source' ? windows.sources : windows.destinations;
-  const host = touch(table, hash, view, offset);
+  const host = touch(table, hash, view, offset, windows.second);
   if (host === undefined) return undefined;
   const { second, timeUs } = windows.moment;
   countAt(host, second, timeUs);

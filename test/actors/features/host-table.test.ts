@@ -24,7 +24,7 @@ test('a table finds exactly the hosts that it has not forgotten, each with its o
       const seen = new Map<number, number>();
       for (const [number, second, isForgetting] of steps) {
         const view = viewOf(number);
-        const host = touch(table, hashOf(number), view, 8);
+        const host = touch(table, hashOf(number), view, 8, 1);
         const count = (seen.get(number) ?? 0) + 1;
         seen.set(number, count);
         if (!model.has(number) && count >= PACKETS_UNTIL_REMEMBERED) {
@@ -51,9 +51,9 @@ test('in a full table the lightest of a few neighbours gives way, and is not fou
   const table = newHostTable('source', 16);
   const remember = (number: number): Host | undefined => {
     for (let i = 1; i < PACKETS_UNTIL_REMEMBERED; i += 1) {
-      touch(table, hashOf(number), viewOf(number), 8);
+      touch(table, hashOf(number), viewOf(number), 8, 1);
     }
-    return touch(table, hashOf(number), viewOf(number), 8);
+    return touch(table, hashOf(number), viewOf(number), 8, 1);
   };
   const hosts = Array.from({ length: 16 }, (_, number) => remember(number)!);
   hosts.forEach((host, number) => {

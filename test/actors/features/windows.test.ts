@@ -10,7 +10,12 @@ import {
   mix,
   unmark,
 } from '#actors/features/windows/sketch.ts';
-import { pendingWindows, resetWindows, takeWindows } from '#actors/features/windows/windows.ts';
+import {
+  PENDING_MAX,
+  pendingWindows,
+  resetWindows,
+  takeWindows,
+} from '#actors/features/windows/windows.ts';
 import { recordsOf, WINDOW, WINDOWS_MAX } from '#proto/flow-batch.ts';
 import {
   ACK,
@@ -338,9 +343,11 @@ test('what does not fit is counted as dropped, never written past the end', () =
     scan(`10.2.${i >> 8}.${i & 255}`, B, 20, 0),
   );
   const view = recordsOf(packetRecords(packets.flat()));
+  windows.pendingCount = PENDING_MAX - 100;
   for (let row = 0; row < 18_000; row += 1) observePacket(windows, view, row);
   observePacket(windows, recordsOf(packetRecords([{ atMs: 5_000, from: A, to: B }])), 0);
-  expect(pendingWindows(windows)).toBeLessThanOrEqual(WINDOWS_MAX);
+  expect(pendingWindows(windows)).toBe(PENDING_MAX);
+  expect(windows.dropped).toBeGreaterThan(2_000);
   const taken = takeWindows(windows, 10);
   expect(rowsOf(taken)).toHaveLength(10);
 });

@@ -1,0 +1,80 @@
+/**
+ * Carpet bombing spreads a flood over a whole network, so that each host stays below its limits. The window of such a network is summed
+ * once a second from the records of its hosts, which costs single packets nothing.
+ */
+import { hex } from '#proto/bytes.ts';
+import { remembering } from '#proto/known-addresses.ts';
+import { isPrivateAt } from '#proto/private-networks.ts';
+import { halfOpen, isFlood, unasked } from '#proto/unsolicited.ts';
+import {
+  NETWORK_SPAN_MS,
+  networkOf,
+  WINDOW,
+  WINDOW_SIDES,
+  type WindowStatistic,
+  windowSide,
+} from '#proto/window.ts';
+import { isOneHouse } from './acquaintances.ts';
+
+const { get, set, address, size, offset } = WINDOW;
+
+/** With fewer hosts, a flood that matters reaches the limits of each. */
+const HOSTS_MIN = 16;
+/** Monitors and the background noise of the Internet send a host less than this within a window. */
+const UNASKED_MIN = 20;
+/** A busy server always gets some late and lost packets, among far more ordinary ones. */
+const UNASKED_SHARE_MIN = 0.5;
+const STREAMS_MAX = 4;
+
+/** Whether the host receives a few one-way streams, as each phone of an office does during an announcement. */
+const isListening = (view: DataView, row: number): boolean =>
+  get.unansweredUdp(view, row) >= unasked(view, row) / 2 &&
+  Math.max(get.distinctPeers(view, row), get.flows(view, row)) <= STREAMS_MAX;
+
+/** The members of a cluster probe each other all the time, and keep doing so when some of them are down. */
+const isFromOutside = (view: DataView, row: number): boolean => {
+  const peerAt = row * size + offset.topPeer;
+  return !isPrivateAt(view, peerAt) && !isOneHouse(view, peerAt, row * size + offset.address);
+};
+
+const isFlooded = (view: DataView, row: number): boolean =>
+  get.spanMs(view, row) === NETWORK_SPAN_MS &&
+  windowSide(view, row) === 'destination' &&
+  unasked(view, row) >= Math.max(UNASKED_MIN, UNASKED_SHARE_MIN * get.packets(view, row)) &&
+  isFlood(view, row) === 1 &&
+  isFromOutside(view, row) &&
+  !isListening(view, row);
+
+const networkAt = remembering((host) => hex(networkOf(host).address));
+
+/** For each network with many flooded hosts, their rows among the records of one second. */
+export const floodedNetworks = (view: DataView, firstRow: number, endRow: number): number[][] => {
+  const flooded: number[] = [];
+  for (let row = firstRow; row < endRow; row += 1) if (isFlooded(view, row)) flooded.push(row);
+  if (flooded.length < HOSTS_MIN) return [];
+  const networks = Map.groupBy(flooded, (row) => networkAt(view, row * size + offset.address));
+  return [...networks.values()].filter((rows) => rows.length >= HOSTS_MIN);
+};
+
+const SUMMED = [
+  ...(['packets', 'bytes', 'flows', 'tcpPackets', 'udpPackets', 'otherPackets'] as const),
+  ...(['strays', 'unansweredUdp', 'reflectedPackets', 'icmpPackets', 'fragments'] as const),
+];
+
+/** Writes the window of the network whose hosts are in `hosts`. `row` must be zeroed. */
+export const writeNetwork = (view: DataView, row: number, hosts: readonly number[]): void => {
+  const each = (of: WindowStatistic): number[] => hosts.map((host) => of(view, host));
+  const sum = (of: WindowStatistic): number => each(of).reduce((all, one) => all + one);
+  const first = hosts[0]!;
+  address.address(view, row).set(networkOf(address.address(view, first)).address);
+  set.side(view, row, WINDOW_SIDES.indexOf('network'));
+  set.spanMs(view, row, NETWORK_SPAN_MS);
+  set.startMs(view, row, get.startMs(view, first));
+  set.firstMs(view, row, Math.min(...each(get.firstMs)));
+  set.lastMs(view, row, Math.max(...each(get.lastMs)));
+  for (const name of SUMMED) set[name](view, row, sum(get[name]));
+  // What excuses a SYN is known only host by host, so the excused ones are left out here.
+  set.synOnly(view, row, sum(halfOpen));
+  set.distinctPeers(view, row, hosts.length);
+  set.topPeerShare(view, row, Math.max(...each(unasked)) / sum(unasked));
+};

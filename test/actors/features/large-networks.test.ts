@@ -1,0 +1,92 @@
+/** More hosts are active than a batch has records, or than a table has entries. */
+import { expect, test } from 'vitest';
+import { config } from '#actors/features/config.ts';
+import { core, type Self } from '#actors/features/core.ts';
+import { WINDOWS_MAX } from '#proto/flow-batch.ts';
+import { recorder } from '#runtime/recorder.ts';
+import {
+  newWindows,
+  type Packet,
+  packetRecords,
+  rowsOf,
+  SYN,
+  windowsOf,
+} from '#test/kit/traffic/traffic.ts';
+
+const SCANNER = '203.0.113.9';
+const clientOf = (k: number): string => `10.2.${k >> 7}.${1 + (k & 127)}`;
+
+/** Each client exchanges `perSecond` datagrams with one server. */
+const chatter = (clients: number, perSecond: number, lastsS: number): Packet[] =>
+  Array.from({ length: clients * perSecond * lastsS }, (_, i) => {
+    const alike = {
+      atMs: (1000 * i) / (clients * perSecond),
+      protocol: 17,
+      fromPort: 9_000,
+      toPort: 9_000,
+    };
+    const [client, server] = [clientOf(i % clients), '10.1.0.1'];
+    return [
+      { ...alike, from: client, to: server },
+      { ...alike, from: server, to: client },
+    ];
+  }).flat();
+
+const effectsOf = (packets: readonly Packet[], settings = {}) => {
+  const fx = recorder<Self>(true);
+  const head = { epoch: 1, seq: 1, count: packets.length, capture: 'pcap', flush: true, end: true };
+  const message = { kind: 'packets', ...head, packets: packetRecords(packets) } as const;
+  core.step(core.init(config.parse(settings)), message, fx, 0);
+  return fx.take();
+};
+
+test('the windows of all hosts reach the engines, in as many batches as that takes', () => {
+  const batches = effectsOf(chatter(600, 20, 1))
+    .filter(({ to }) => to === 'rules')
+    .map(({ message }) => rowsOf((message as { aggregates: Uint8Array }).aggregates));
+  expect(Math.max(...batches.map(({ length }) => length))).toBe(WINDOWS_MAX);
+  const ofClients = batches.flat().filter(({ address }) => address.startsWith('10.2.'));
+  const windows = new Set(
+    ofClients.map(({ address, of }) => `${address} ${of('side')} ${of('spanMs')}`),
+  );
+  expect(windows.size).toBe(600 * 2 * 2);
+});
+
+test('a slow scanner is not evicted by busier hosts that do nothing wrong', () => {
+  const probes = Array.from({ length: 25 }, (_, k) => ({
+    ...{ atMs: 1_500 + 1_100 * k, from: SCANNER, to: `10.9.0.${k + 1}`, toPort: 22, flags: SYN },
+  }));
+  const packets = [...chatter(150, 3, 30), ...probes].sort((a, b) => a.atMs - b.atMs);
+  const rows = rowsOf(windowsOf(packets, newWindows({ hostsMax: 64 })));
+  const failed = rows
+    .filter(({ address }) => address === SCANNER)
+    .map(({ of }) => of('failedPairs'));
+  expect(Math.max(...failed)).toBeGreaterThanOrEqual(20);
+});
+
+test('a host that takes the entry of another gets its records once', () => {
+  const late = chatter(1, 20, 1)
+    .map((one) => ({ ...one, atMs: 999, from: SCANNER }))
+    .slice(0, 20);
+  const rows = rowsOf(windowsOf([...chatter(16, 4, 1), ...late], newWindows({ hostsMax: 16 })));
+  const spans = rows.filter(({ address }) => address === SCANNER).map(({ of }) => of('spanMs'));
+  expect(spans).toEqual([1_000, 10_000]);
+});
+
+test('the entries of hosts that have left are used again before more memory is taken', () => {
+  const visits = Array.from({ length: 3 * 500 }, (_, i) => ({
+    ...{ atMs: 1_000 * i, from: clientOf(Math.floor(i / 3)), to: '10.1.0.1' },
+  }));
+  const windows = newWindows();
+  windowsOf(visits, windows);
+  expect(windows.sources.places.length).toBeLessThan(30);
+});
+
+test.each([
+  [16, true],
+  [64, false],
+])('evictions from a table of %i are counted: %s', (hostsMax, isCounted) => {
+  const effects = effectsOf(chatter(40, 4, 1), { windows: { hostsMax } });
+  const counters = effects.filter(({ effect }) => effect === 'emit');
+  expect(JSON.stringify(counters).includes('window_hosts_evicted')).toBe(isCounted);
+});
