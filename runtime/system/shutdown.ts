@@ -38,7 +38,7 @@ const THREAD_END_MS = 5000;
 const shareOf = (leftMs: number, waiting: number): number => (waiting > 0 ? leftMs / 2 : leftMs);
 
 export type ShutdownReport = {
-  /** Paths in the order in which they stopped. */
+  /** Paths in the order in which they stopped, without those that had stopped before the shutdown. */
   readonly order: readonly string[];
   /** Paths that did not finish in their time. */
   readonly late: readonly string[];
@@ -87,6 +87,7 @@ export type ShutdownListener = {
 };
 
 type Course = {
+  readonly stoppedBefore: ReadonlySet<Member>;
   readonly order: string[];
   readonly late: Set<string>;
   readonly stuck: string[];
@@ -108,6 +109,7 @@ const drainPhase = async (
     const readMs = Math.min(budgetOf(member), mayMs()) / 2;
     if (told !== undefined) await withDeadline(told, readMs, member.place.path).catch(() => {});
     const inTime = await drainOne(population, member, mayMs(), on.ended);
+    if (course.stoppedBefore.has(member)) continue;
     if (member.state === 'stopped' && inTime) course.order.push(member.place.path);
     if (!inTime && budgetOf(member) > 0) course.late.add(member.place.path);
   }
@@ -120,7 +122,8 @@ export const shutDown = async (
   { phases, stopMs }: ShutdownTimes,
   on: ShutdownListener,
 ): Promise<ShutdownReport> => {
-  const course: Course = { order: [], late: new Set(), stuck: [] };
+  const stoppedBefore = new Set(population.members.filter((m) => m.state === 'stopped'));
+  const course: Course = { stoppedBefore, order: [], late: new Set(), stuck: [] };
   const { order, late, stuck } = course;
   for (const member of population.members) {
     if (!population.isGone(member)) population.register.leave(member.place.index);

@@ -1,6 +1,6 @@
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { actor, type TestSystem, testSystem } from '#test/kit/actors/system.ts';
-import { fixture } from '../driver.ts';
+import { fixture, openDriver } from '../driver.ts';
 
 let system: TestSystem | undefined;
 afterEach(async () => {
@@ -73,3 +73,19 @@ test('one whose io never closes leaves the others the time to close theirs', asy
   expect(stopped.late).toContain('hung');
   expect(stopped.late).not.toContain('a');
 });
+
+test.each([60_000, 0])(
+  'an actor that had ended before is not in the report, with %i ms for its phase',
+  async (deadlineMs) => {
+    const driver = openDriver('driver', ['']);
+    onTestFinished(() => driver.close());
+    const ended = actor('echo', fixture('echo'), { restart: 'transient' });
+    const s = await testSystem([ended, driver.spec], { shutdown: [{ name: 'flows', deadlineMs }] });
+    system = s;
+    driver.run({ do: 'tell', to: '', message: { kind: 'end' } });
+    await s.until(() => s.tree().children![0]!.state === 'stopped');
+    const { order, late } = await s.stop();
+    expect(order).toEqual(['driver']);
+    expect(late).not.toContain('echo');
+  },
+);
