@@ -1,7 +1,8 @@
 /**
  * Reads records for consumers that keep their own positions. They are not members of a consumer group, so nothing is ever
- * rebalanced. One request brings about FETCH_BYTES of all partitions together. Records that a consumer has not asked for
- * yet are kept here until its next request, at most that many bytes for each topic and group.
+ * rebalanced. Records that a consumer has not asked for yet are kept here until its next request: at most one page for each topic
+ * and group. A page has about FETCH_BYTES of all partitions together, and more if batches are large (see `fetchAll`).
+ * The broker counts compressed bytes, so a page of compressed batches can take far more memory than that.
  */
 import type { FetchedMessage, FetchedPartition } from 'kafkajs/src/broker/index.js';
 import filterAbortedMessages from 'kafkajs/src/consumer/filterAbortedMessages.js';
