@@ -71,15 +71,25 @@ const ageMs = (file: string, nowMs: number): number => {
   }
 };
 
+/** A guard that names no process may be about to be written, so only its age tells. The clock may have been set back since. */
+const isAbandoned = (guard: string, nowMs: number): boolean => {
+  const [held, age] = [read(guard), ageMs(guard, nowMs)];
+  if (held === undefined) return Math.abs(age) > TAKEOVER_STALE_MS;
+  return !isAlive(held) || age > TAKEOVER_STALE_MS;
+};
+
 /**
  * Creates the lock, or replaces that of a dead holder. The lock is only ever written under an exclusive guard file. Whoever has the
  * guard therefore knows that an empty lock was left by a crash, and is not one that another process is about to write.
+ * An abandoned guard is passed over for the next name, and removed only once the lock is held. If it were replaced, two processes
+ * that both found it could remove each other's new guard.
  */
-const claim = (file: string, content: string, nowMs: number): boolean => {
-  const guard = `${file}.takeover`;
+const claim = (file: string, content: string, nowMs: number, passed = 0): boolean => {
+  const guard = `${file}.takeover${passed === 0 ? '' : passed}`;
   if (!create(guard, content)) {
-    if (ageMs(guard, nowMs) > TAKEOVER_STALE_MS) rmSync(guard, { force: true });
-    return false;
+    const isTaken = isAbandoned(guard, nowMs) && claim(file, content, nowMs, passed + 1);
+    if (isTaken) rmSync(guard, { force: true });
+    return isTaken;
   }
   try {
     const held = read(file);

@@ -1,4 +1,4 @@
-import fs, { existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import fs, { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
@@ -82,18 +82,31 @@ test('a torn lock is taken over', () => {
   expect(takeLock(dataDir, 1).ok).toBe(true);
 });
 
-test('a takeover that a crash left unfinished blocks for ten seconds and no longer', () => {
+const DEAD = JSON.stringify({ pid: 2 ** 22 + 1, bornAt: '1', sinceMs: 0 });
+
+/** A data folder as a process leaves it that crashes while it takes the lock. */
+const crashedWith = (content: string) => {
   const dataDir = folder();
-  expect(takeLock(dataDir, 0).ok).toBe(true);
-  writeFileSync(lockOf(dataDir), '');
   const guard = `${lockOf(dataDir)}.takeover`;
-  writeFileSync(guard, '');
-  expect(takeLock(dataDir, Date.now()).ok).toBe(false);
-  const old = Date.now() / 1000 - 60;
-  utimesSync(guard, old, old);
-  expect(takeLock(dataDir, Date.now()).ok).toBe(false);
-  expect(takeLock(dataDir, Date.now()).ok).toBe(true);
+  fs.mkdirSync(dataDir);
+  writeFileSync(guard, content);
+  return { dataDir, atMs: fs.statSync(guard).mtimeMs };
+};
+
+test('a process that died while it took the lock holds up nobody', () => {
+  const { dataDir, atMs } = crashedWith(DEAD);
+  expect(takeLock(dataDir, atMs).ok).toBe(true);
+  expect(fs.readdirSync(dataDir)).toEqual(['node.lock']);
 });
+
+test.each([11_000, -11_000])(
+  'a takeover that names no process blocks until the clock has moved by %i ms',
+  (movedMs) => {
+    const { dataDir, atMs } = crashedWith('');
+    expect(takeLock(dataDir, atMs + 9000).ok).toBe(false);
+    expect(takeLock(dataDir, atMs + movedMs).ok).toBe(true);
+  },
+);
 
 test('a data folder that cannot be made is an error by name', () => {
   const lock = takeLock('/dev/null/data', 0);
@@ -119,8 +132,11 @@ test('of many processes that start at once over a stale lock, one gets it', asyn
   expect(winners).toHaveLength(1);
 });
 
-test('a lock that its holder has created but not yet written is not taken over', () => {
-  const dataDir = folder();
+test.each([
+  ['in a new folder', folder],
+  ['after a crash', () => crashedWith(DEAD).dataDir],
+])('a lock that is created but not yet written is not taken over, %s', (_, make) => {
+  const dataDir = make();
   const write = fs.writeFileSync;
   const taken: boolean[] = [];
   const restore = (): void => {
