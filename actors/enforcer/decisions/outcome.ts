@@ -30,7 +30,7 @@ export type Acknowledged = {
 export type OrderState = {
   /** The height of the block that contains the order; undefined until its commit is proven. */
   height: number | undefined;
-  /** One for each validator that refused the record, oldest first. */
+  /** The dead letters of the record, oldest first, and no more than there are validators. */
   readonly refusals: { readonly code: string; readonly detail: string }[];
   /** The latest acknowledgement of each agent, by the agent's key and name. */
   readonly acks: Map<string, Acknowledged>;
@@ -50,12 +50,17 @@ export const newOrderState = (): OrderState => ({
 export const OUTCOME_TOPICS = [TOPICS.dlq, TOPICS.policyUpdates, TOPICS.policyAcks] as const;
 
 /** Records a refusal under its most specific code. For the code `guardrail`, that is the guardrail's name in the detail. */
-const refused = (state: OrderState, order: Order, { headers }: BusRecord): void => {
+const refused = (
+  state: OrderState,
+  order: Order,
+  { headers }: BusRecord,
+  validators: number,
+): void => {
   const isOurs =
     headers[DLQ_HEADERS.topic] === TOPICS.policy &&
     Number(headers[DLQ_HEADERS.partition]) === order.partition &&
     Number(headers[DLQ_HEADERS.offset]) === order.offset;
-  if (!isOurs) return;
+  if (!isOurs || state.refusals.length >= validators) return;
   const [code = 'unknown', detail = ''] = [headers[DLQ_HEADERS.code], headers[DLQ_HEADERS.detail]];
   state.refusals.push(code === 'guardrail' ? { code: detail, detail: '' } : { code, detail });
 };
@@ -107,7 +112,7 @@ export const recordMessage = (
   record: BusRecord,
   chainTrust: ChainTrust,
 ): void => {
-  if (topic === TOPICS.dlq) refused(state, order, record);
+  if (topic === TOPICS.dlq) refused(state, order, record, chainTrust.roles.validators);
   else if (topic === TOPICS.policyUpdates) committed(state, order, record, chainTrust);
   else if (topic === TOPICS.policyAcks) acknowledged(state, order, record, chainTrust);
 };
@@ -120,8 +125,9 @@ export const verdictOf = ({ height, refusals }: OrderState): Verdict => {
   return refusals.length > 0 ? 'refused' : 'unanswered';
 };
 
-/** True if no further answer is expected: every validator has refused the order, or every enforcer of the genesis has answered. */
-export const isSettled = (state: OrderState, validators: number, enforcers: number): boolean =>
-  state.height === undefined
-    ? state.refusals.length >= validators
-    : state.answered.size >= enforcers;
+/**
+ * True if the order is committed and every enforcer of the genesis has answered. Dead letters settle nothing: they are unsigned and
+ * may be repeated, so their number does not show that every validator has refused.
+ */
+export const isSettled = (state: OrderState, enforcers: number): boolean =>
+  state.height !== undefined && state.answered.size >= enforcers;

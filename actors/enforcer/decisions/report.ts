@@ -70,7 +70,11 @@ const linesOf = (one: Outcome, validators: number): readonly string[] => {
   if (one.fate === 'unanswered') return [`${name}: no answer in time; ${LATER}`];
   if (one.fate === 'refused') {
     const detail = one.detail === '' ? '' : ` (${one.detail})`;
-    return [`${name}: refused by ${one.refusedBy} of ${validators}: ${one.code}${detail}`];
+    const doubt = one.refusedBy < validators ? [`  ${LATER}`] : [];
+    return [
+      `${name}: refused by ${one.refusedBy} of ${validators}: ${one.code}${detail}`,
+      ...doubt,
+    ];
   }
   const acks = one.acks.flatMap((ack) => {
     const { agent, result, code, reason, heldBy, remedy } = ack;

@@ -50,7 +50,7 @@ export const submitOrders = async (
       .map((one) => [one.publicKey, one.name]),
   );
   const validators = genesis.validators.length;
-  const patience = { waitMs, validators, enforcers: enforcers.size };
+  const patience = { waitMs, enforcers: enforcers.size };
   const signed = signOrders(rules, key, Date.now());
   const followed = await publishAndTrack(bus, signed, chainTrust, patience);
   if (!followed.ok) return failure(io, followed.error);

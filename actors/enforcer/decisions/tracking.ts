@@ -57,7 +57,6 @@ export type TrackedOrder = {
 
 export type AnswerLimits = {
   readonly waitMs: number;
-  readonly validators: number;
   readonly enforcers: number;
 };
 
@@ -118,7 +117,7 @@ export const publishAndTrack = async (
   bus: Bus,
   orders: readonly Signed[],
   chainTrust: ChainTrust,
-  { waitMs, validators, enforcers }: AnswerLimits,
+  { waitMs, enforcers }: AnswerLimits,
 ): Promise<Result<readonly TrackedOrder[], string>> => {
   const readers: Reader[] = [];
   for (const topic of OUTCOME_TOPICS) readers.push({ topic, positions: await endsOf(bus, topic) });
@@ -135,7 +134,7 @@ export const publishAndTrack = async (
           recordMessage(state, order, reader.topic, record, chainTrust);
       }
     }
-    const open = states.filter((state) => !isSettled(state, validators, enforcers));
+    const open = states.filter((state) => !isSettled(state, enforcers));
     const nowMs = performance.now();
     if (open.length === 0 || nowMs >= deadlineOf(open, endMs, sinceMs, nowMs)) return published;
     await pause(POLL_MS);

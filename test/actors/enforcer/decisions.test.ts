@@ -227,7 +227,7 @@ test('an acknowledgement counts from an enforcer of the genesis, for this very r
   const proven = [TOPICS.policyUpdates, recordOf(updateOf(ordered.added))] as const;
   const done = heard(proven, [TOPICS.policyAcks, ackOf()]);
   expect([...done.acks.values()]).toMatchObject([{ agent: 'agent-1', result: 'applied' }]);
-  expect(isSettled(done, 4, 1)).toBe(true);
+  expect(isSettled(done, 1)).toBe(true);
   for (const foreign of [
     ackOf({}, 'stranger'),
     ackOf({}, 'detector'),
@@ -236,7 +236,7 @@ test('an acknowledgement counts from an enforcer of the genesis, for this very r
   ]) {
     const state = heard(proven, [TOPICS.policyAcks, foreign]);
     expect(state.acks.size).toBe(0);
-    expect(isSettled(state, 4, 1)).toBe(false);
+    expect(isSettled(state, 1)).toBe(false);
   }
 });
 
