@@ -105,3 +105,22 @@ export const stayingOpen = (rule: PolicyRule, { config }: AgentSettings): readon
     });
   });
 };
+
+/** The committee derives drops of one whole address, and rate limits of one address that may name ports and a protocol. */
+const couldBeDerived = ({ action, target }: PolicyRule): boolean => {
+  const { ips, cidrs, ports, protocols } = target;
+  if (ips?.length !== 1 || cidrs !== undefined) return false;
+  return action === 'rate_limit' || (action === 'drop' && (ports ?? protocols) === undefined);
+};
+
+/** A warning if the rule suppresses derived policies that would stop traffic which the rule itself lets pass. */
+export const suppressionBy = (rule: PolicyRule): string | undefined => {
+  if (!couldBeDerived(rule)) return undefined;
+  const { ips, direction, ports, protocols } = rule.target;
+  const where = (ports ?? protocols) === undefined ? '' : ' on the same ports and protocols';
+  const effect = `while this order is in force, the committee derives no ${rule.action} for ${ips![0]}${where}`;
+  if (rule.guardrails.dry_run === true) return `${effect}, although the order only observes`;
+  if (direction !== 'ingress' && direction !== 'egress') return undefined;
+  const other = direction === 'egress' ? 'from' : 'to';
+  return `${effect}, not even for traffic ${other} it; leave out --direction to cover both`;
+};

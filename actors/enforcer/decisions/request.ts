@@ -7,7 +7,7 @@ import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import { config } from '../config.ts';
 import { surveyor } from '../guardrails/host-survey.ts';
 import { type HostNetwork, NO_HOST } from '../guardrails/protected-addresses.ts';
-import { type AgentSettings, objectionTo, stayingOpen } from './precheck.ts';
+import { type AgentSettings, objectionTo, stayingOpen, suppressionBy } from './precheck.ts';
 import { failure } from './report.ts';
 import { operatorOf } from './signing.ts';
 import { showRules, submitOrders, withBus } from './submission.ts';
@@ -85,6 +85,8 @@ const hostNetworkHere = async (agents: readonly AgentSettings[]): Promise<HostNe
 };
 
 const notes = (io: CliIo, rule: PolicyRule, agents: readonly AgentSettings[]): void => {
+  const suppression = suppressionBy(rule);
+  if (suppression !== undefined) io.err(`warning: ${suppression}`);
   for (const agent of agents) {
     const open = stayingOpen(rule, agent);
     if (open.length > 0)
