@@ -15,10 +15,9 @@ import type { FeedbackConfig } from './config.ts';
 import { applyDeadlines, ENDS_DEADLINE_MS, onBacklog } from './deadlines.ts';
 import { newLedger, settle, takeChanges, unacked } from './ledger.ts';
 import { learning } from './protocol.ts';
-import { hear } from './records.ts';
+import { hear, recall } from './records.ts';
 import {
   type Commands,
-  type Finished,
   type Fx,
   HEARD,
   type HeardTopic,
@@ -46,7 +45,7 @@ const showLevels = ({ ledger, config }: State, fx: Fx): void => {
   fx.gauge('acceptance', committed / ledger.outcomes.length);
 };
 
-const opened = (state: State, message: Opened, fx: Fx): void => {
+const opened = (state: State, message: Opened, fx: Fx, atMs: number): void => {
   const { ledger } = state;
   for (const anomaly of message.open) ledger.open.set(anomaly.id, anomaly);
   for (const entry of message.heights) ledger.heights.set(entry.height, entry);
@@ -54,6 +53,7 @@ const opened = (state: State, message: Opened, fx: Fx): void => {
   ledger.outcomes.push(...message.outcomes);
   for (const [id, final] of message.finished) ledger.finished.set(id, final);
   state.roles = roleBook(message.genesis);
+  recall(state, message.missed, fx, atMs);
   for (const topic of HEARD) {
     // The group's committed offset is not used, because another detector in this group may have read records missing here.
     state.reading.subs[topic].positions = message.positions[topic];
@@ -74,8 +74,16 @@ const save = (state: State, fx: Fx): void => {
   fx.io('save', { changes: takeChanges(ledger), records });
 };
 
-const onSaved = (state: State, records: readonly Finished[], fx: Fx, atMs: number): void => {
+const onSaved = (
+  state: State,
+  { records, missed }: Extract<Self, { kind: 'saved' }>,
+  fx: Fx,
+  atMs: number,
+): void => {
   saved(state.reading, records, fx);
+  recall(state, missed, fx, atMs);
+  // No record is waiting to cause this save, and a finite run may end now.
+  if (missed.reports.length > 0) save(state, fx);
   // Resumes the topics that were paused at the limit. The others already have a fetch pending.
   for (const topic of HEARD) pollTopic(state, topic, fx);
   completeIfSettled(state, fx, atMs);
@@ -134,7 +142,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       state.drained = true;
       return fx.after(0, { kind: 'sweep' }, 'sweep');
     case 'opened':
-      return opened(state, message, fx);
+      return opened(state, message, fx, atMs);
     case 'poll':
       return pollTopic(state, message.topic, fx);
     case 'fetched': {
@@ -146,7 +154,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       return;
     }
     case 'saved':
-      return onSaved(state, message.records, fx, atMs);
+      return onSaved(state, message, fx, atMs);
     case 'save':
       return save(state, fx);
     case 'sweep':

@@ -1,6 +1,7 @@
 /**
  * Ends the anomalies that have missed a deadline. That is final, so the reports that are on the bus by then are read first: after a
  * stop or an outage the answer may have been there all along. While the bus cannot be read, no deadline applies.
+ * Nor does one apply to an anomaly until it is saved, because the store answers with the reports that came before it.
  */
 import { bus } from '#runtime/bus/protocol.ts';
 import { touched } from './ledger.ts';
@@ -16,6 +17,7 @@ const isRead = ({ reading }: State, { ends }: Backlog): boolean =>
 
 const endOverdue = ({ ledger, config }: State, fx: Fx, asOfMs: number): void => {
   for (const anomaly of [...ledger.open.values()]) {
+    if (ledger.changes.anomalies.has(anomaly.id)) continue;
     const to = elapse(anomaly, config, asOfMs);
     if (to === undefined) continue;
     touched(ledger, anomaly, config.acceptanceWindow);
@@ -26,7 +28,7 @@ const endOverdue = ({ ledger, config }: State, fx: Fx, asOfMs: number): void => 
 /** Called for each sweep. The bus is asked only while an anomaly is overdue. */
 export const applyDeadlines = (state: State, fx: Fx, atMs: number): void => {
   const { ledger, config, backlog } = state;
-  if (backlog !== undefined && isRead(state, backlog)) {
+  if (backlog !== undefined && !state.reading.saving && isRead(state, backlog)) {
     endOverdue(state, fx, backlog.asOfMs);
     state.backlog = undefined;
   }

@@ -6,6 +6,7 @@ import { TOPICS } from '#proto/wire/topics.ts';
 import type { Io } from '#runtime/actor.ts';
 import { type ReadMarks, readMarks } from '#runtime/bus/read-marks.ts';
 import type { FeedbackConfig } from './config.ts';
+import { type EarlyReports, openEarlyReports } from './early-reports.ts';
 import { type Judgements, openJudgements } from './judging/judgements.ts';
 import { type Calibrator, openCalibrator } from './learning/calibrator.ts';
 import { openChanges, type Thresholds } from './learning/changes.ts';
@@ -19,7 +20,14 @@ import {
 import { type Anomaly, type AnomalyView, isTerminal, viewOf } from './lifecycle.ts';
 import { type LifecycleMirror, openMirror } from './mirror.ts';
 import type { LifecycleState } from './protocol.ts';
-import { type Commands, type Finished, HEARD, type HeardTopic, type Self } from './state.ts';
+import {
+  type Commands,
+  type Finished,
+  HEARD,
+  type HeardTopic,
+  type Missed,
+  type Self,
+} from './state.ts';
 import { MIGRATIONS, STORE_FILE } from './store.ts';
 
 /** Acknowledgements are kept for twice the longest policy duration on the escalation ladder. */
@@ -33,7 +41,26 @@ type Body = { readonly body: string };
 
 const parsed = <T>(rows: readonly Body[]): T[] => rows.map((row) => JSON.parse(row.body) as T);
 
-const writer = (store: Store, marks: ReadMarks, mirror: LifecycleMirror) => {
+/**
+ * Memory forgets policies, so a track may lack the height or the acknowledgement that is stored. Both are kept. The function
+ * returns the acknowledgement if the track lacked it.
+ */
+const policyWriter = (store: Store) => {
+  const read = store.statement<[string], Body>('SELECT body FROM policies WHERE id = ?');
+  const write = store.statement<[string, string, string]>(
+    `INSERT INTO policies VALUES (?, ?, ?) ON CONFLICT (id) DO UPDATE SET
+     acked = excluded.acked, body = excluded.body`,
+  );
+  return (track: PolicyTrack): Missed['acks'] => {
+    const { id } = track;
+    const [stored = track] = parsed<PolicyTrack>(read.all(id));
+    const [height, acked] = [track.height || stored.height, track.acked || stored.acked];
+    write.run(id, acked, JSON.stringify({ ...track, height, acked }));
+    return acked === track.acked ? [] : [{ id, acked }];
+  };
+};
+
+const writer = (store: Store, marks: ReadMarks, early: EarlyReports, mirror: LifecycleMirror) => {
   const anomaly = store.statement<[string, string, number, number, number, string]>(
     `INSERT INTO anomalies VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO UPDATE SET
      state = excluded.state, ended = excluded.ended, body = excluded.body`,
@@ -41,17 +68,14 @@ const writer = (store: Store, marks: ReadMarks, mirror: LifecycleMirror) => {
   const height = store.statement<[number, string]>(
     'INSERT INTO heights VALUES (?, ?) ON CONFLICT (height) DO UPDATE SET body = excluded.body',
   );
-  const policy = store.statement<[string, string, string]>(
-    `INSERT INTO policies VALUES (?, ?, ?) ON CONFLICT (id) DO UPDATE SET
-     acked = excluded.acked, body = excluded.body`,
-  );
+  const policy = policyWriter(store);
   const ack = store.statement<[string, string, number, string]>(
     `INSERT INTO acks VALUES (?, ?, ?, ?) ON CONFLICT (policy, agent) DO UPDATE SET
      heard_ms = excluded.heard_ms, body = excluded.body`,
   );
   const forget = store.statement<[number]>('DELETE FROM acks WHERE heard_ms < ?');
   const harm = store.statement<[string, number]>('INSERT OR REPLACE INTO harms VALUES (?, ?)');
-  return (changes: Changes, records: readonly Finished[]): void =>
+  return (changes: Changes, records: readonly Finished[]): Missed =>
     store.transaction(() => {
       for (const topic of HEARD) {
         marks.move(
@@ -65,17 +89,19 @@ const writer = (store: Store, marks: ReadMarks, mirror: LifecycleMirror) => {
         mirror.due(a.id);
       }
       for (const h of changes.heights.values()) height.run(h.height, JSON.stringify(h));
-      for (const p of changes.policies.values()) policy.run(p.id, p.acked, JSON.stringify(p));
+      const acks = [...changes.policies.values()].flatMap(policy);
       for (const word of changes.acks.values()) {
         const { policy: id, key, agent, heardAtMs } = word;
         ack.run(id, `${key} ${agent}`, heardAtMs, JSON.stringify(word));
         forget.run(heardAtMs - ACKS_KEPT_MS);
       }
       for (const [id, heardAtMs] of changes.harms) harm.run(id, heardAtMs);
+      early.save(changes.early, changes.anomalies.values());
+      return { reports: early.missedBy(changes.anomalies.values()), acks };
     });
 };
 
-const reader = (store: Store, marks: ReadMarks, config: FeedbackConfig) => {
+const reader = (store: Store, marks: ReadMarks, early: EarlyReports, config: FeedbackConfig) => {
   const open = store.statement<[], Body>(
     'SELECT body FROM anomalies WHERE ended = 0 ORDER BY at_ms',
   );
@@ -93,11 +119,13 @@ const reader = (store: Store, marks: ReadMarks, config: FeedbackConfig) => {
   return () => {
     const recent = parsed<HeightWords>(heights.all(HEIGHTS_KEPT));
     const kept = new Set(recent.map((entry) => entry.height));
+    const anomalies = parsed<Anomaly>(open.all());
     const tracks = parsed<PolicyTrack>(policies.all());
     const positions = HEARD.map((topic) => [topic, marks.positions(TOPICS[topic])] as const);
     return {
       positions: Object.fromEntries(positions) as Record<HeardTopic, readonly number[]>,
-      open: parsed<Anomaly>(open.all()),
+      open: anomalies,
+      missed: { reports: early.missedBy(anomalies), acks: [] },
       finished: finished
         .all(FINISHED_MAX)
         .map((row) => [row.id, row.state as LifecycleState] as const)
@@ -154,8 +182,9 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
   const genesis = readGenesis(port.node.genesis);
   const mirror = await openMirror(store, config.redis, port);
   const marks = readMarks(store);
-  const save = writer(store, marks, mirror);
-  const load = reader(store, marks, config);
+  const early = openEarlyReports(store);
+  const save = writer(store, marks, early, mirror);
+  const load = reader(store, marks, early, config);
   const judgements = openJudgements(store);
   const changes = openChanges(store);
   const list = lister(store, judgements);
@@ -176,8 +205,8 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
     commands: {
       open: () => deliver({ kind: 'opened', genesis, ...load() }),
       save: ({ changes: changed, records }) => {
-        save(changed, records);
-        deliver({ kind: 'saved', records });
+        const missed = save(changed, records);
+        deliver({ kind: 'saved', records, missed });
         mirror.flush();
       },
       list: (question) => deliver({ kind: 'listed', replyTo: question.replyTo, ...list(question) }),

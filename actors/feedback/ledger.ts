@@ -40,7 +40,11 @@ export type AgentWord = {
   readonly heardAtMs: number;
 };
 
+/** A report that was read before the anomaly with this id. */
+export type EarlyReport = { readonly id: string; readonly word: Report };
+
 export type Changes = {
+  readonly early: EarlyReport[];
   readonly anomalies: Map<string, Anomaly>;
   readonly heights: Map<number, HeightWords>;
   readonly policies: Map<string, PolicyTrack>;
@@ -66,12 +70,13 @@ export type Ledger = {
   changes: Changes;
 };
 
-/** The limit on reports and acknowledgements whose subject is not known yet or already forgotten. The newest are kept. */
+/** The limit on reports and acknowledgements whose subject is not known yet or already forgotten. Older ones are only in the store. */
 export const EARLY_MAX = 10_000;
 const HEIGHTS_MAX = 4096;
 export const FINISHED_MAX = 100_000;
 
 const noChanges = (): Changes => ({
+  early: [],
   anomalies: new Map(),
   heights: new Map(),
   policies: new Map(),
@@ -134,7 +139,9 @@ export const say = (
   if (ledger.finished.has(id)) return [];
   if (anomaly === undefined) {
     const words = ledger.early.get(id) ?? [];
+    if (words.some((one) => one.kind === word.kind && one.validator === word.validator)) return [];
     words.push(word);
+    ledger.changes.early.push({ id, word });
     ledger.early.set(id, words);
     bounded(ledger.early, EARLY_MAX);
     return [];

@@ -90,15 +90,18 @@ export type Report =
   | { readonly kind: 'rejected'; readonly validator: string; readonly reason: string }
   | { readonly kind: 'committed'; readonly validator: string; readonly height: number };
 
-const once = <T extends { readonly validator: string }>(list: T[], entry: T): void => {
-  if (!list.some((known) => known.validator === entry.validator)) list.push(entry);
+/** Only a validator's first report of each kind counts. */
+export const hasCounted = (anomaly: Anomaly, { kind, validator }: Report): boolean => {
+  if (kind === 'admitted') return anomaly.admittedBy.includes(validator);
+  const counted = kind === 'rejected' ? anomaly.rejectedBy : anomaly.committedBy;
+  return counted.some((known) => known.validator === validator);
 };
 
 const count = (anomaly: Anomaly, report: Report): void => {
-  if (report.kind === 'admitted') {
-    if (!anomaly.admittedBy.includes(report.validator)) anomaly.admittedBy.push(report.validator);
-  } else if (report.kind === 'rejected') once(anomaly.rejectedBy, report);
-  else once(anomaly.committedBy, report);
+  if (hasCounted(anomaly, report)) return;
+  if (report.kind === 'admitted') anomaly.admittedBy.push(report.validator);
+  else if (report.kind === 'rejected') anomaly.rejectedBy.push(report);
+  else anomaly.committedBy.push(report);
 };
 
 /** Counts one validator's report, and makes every transition that f+1 reports support. Returns the new states. */

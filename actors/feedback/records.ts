@@ -10,7 +10,7 @@ import type { ControlKind } from '#proto/wire/topics.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 import { disputes, sawAck, sawPolicy, say, sayHeight, touched } from './ledger.ts';
 import { type Anomaly, type Report, report } from './lifecycle.ts';
-import type { Fx, HeardTopic, State } from './state.ts';
+import type { Fx, HeardTopic, Missed, State } from './state.ts';
 
 const MS_PER_S = 1000;
 /** Commit times are kept for this many blocks. No latency is measured for the policies of older blocks. */
@@ -59,6 +59,19 @@ const tell = (state: State, id: string, word: Report, record: BusRecord, fx: Fx,
     if (moved !== 'COMMITTED' || before === undefined) continue;
     fx.emit('flow_to_commit_seconds', Math.max(0, atMs - before.detectedAtMs) / MS_PER_S);
     fx.emit('commit_to_feedback_seconds', Math.max(0, atMs - record.timestampMs) / MS_PER_S);
+  }
+};
+
+/** Applies the answers that the store has kept. The records behind them were verified when they were read. */
+export const recall = (state: State, { reports, acks }: Missed, fx: Fx, atMs: number): void => {
+  for (const { id, word } of reports) {
+    for (const moved of say(state.ledger, id, word, context(state, atMs))) {
+      fx.emit(`anomalies_${moved.toLowerCase()}`, 1);
+    }
+  }
+  for (const { id, acked } of acks) {
+    const track = state.ledger.policies.get(id);
+    if (track?.acked === '') track.acked = acked;
   }
 };
 

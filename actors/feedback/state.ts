@@ -8,7 +8,7 @@ import type { Reading, ReadingSelf, RecordPosition } from '#runtime/bus/reading.
 import type { persistence } from '../persistence/protocol.ts';
 import type { FeedbackConfig } from './config.ts';
 import type { Change } from './learning/changes.ts';
-import type { Changes, HeightWords, Ledger, PolicyTrack } from './ledger.ts';
+import type { Changes, EarlyReport, HeightWords, Ledger, PolicyTrack } from './ledger.ts';
 import type { Anomaly } from './lifecycle.ts';
 import type { feedback, LifecycleState } from './protocol.ts';
 
@@ -48,7 +48,14 @@ export type Backlog = {
   readonly ends: { [T in ReportingTopic]?: readonly number[] };
 };
 
+/** What the store knows about open anomalies and policies, and memory does not. */
+export type Missed = {
+  readonly reports: readonly EarlyReport[];
+  readonly acks: readonly Pick<PolicyTrack, 'id' | 'acked'>[];
+};
+
 export type Opened = {
+  readonly missed: Missed;
   readonly genesis: Genesis;
   /** The offsets at which each topic resumes, by partition; never empty. */
   readonly positions: { readonly [T in HeardTopic]: readonly number[] };
@@ -64,7 +71,7 @@ export type Self =
   | Incoming
   | ({ readonly kind: 'opened' } & Opened)
   | ReadingSelf<HeardTopic>
-  | { readonly kind: 'saved'; readonly records: readonly Finished[] }
+  | { readonly kind: 'saved'; readonly records: readonly Finished[]; readonly missed: Missed }
   | { readonly kind: 'sweep' }
   | { readonly kind: 'ends'; readonly result: Answered<typeof bus, 'ends'> }
   | {

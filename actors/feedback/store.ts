@@ -1,5 +1,6 @@
 /** The SQLite file of feedback: its name and its tables. */
 import { READ_MARKS_TABLE } from '#runtime/bus/read-marks.ts';
+import { EARLY_REPORTS_TABLE } from './early-reports.ts';
 import { JUDGEMENTS_TABLE } from './judging/judgements.ts';
 import { CHANGES_TABLE, HARMS_TABLE } from './learning/changes.ts';
 import { MIRROR_MIGRATION } from './mirror.ts';
@@ -22,4 +23,5 @@ export const MIGRATIONS = [
   JUDGEMENTS_TABLE,
   CHANGES_TABLE,
   HARMS_TABLE,
+  EARLY_REPORTS_TABLE,
 ];

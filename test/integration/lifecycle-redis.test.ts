@@ -44,7 +44,13 @@ const feedbackOf = async (redis: object | undefined, dataDir = freshFolder()) =>
   closing.push(() => adapter.close?.());
   const put = (...anomalies: Anomaly[]): void => {
     const changed = new Map(anomalies.map((one) => [one.id, one]));
-    const nothing = { heights: new Map(), policies: new Map(), acks: new Map(), harms: new Map() };
+    const nothing = {
+      heights: new Map(),
+      policies: new Map(),
+      acks: new Map(),
+      harms: new Map(),
+      early: [],
+    };
     const changes = { anomalies: changed, ...nothing };
     void save({ changes, records: [] });
   };

@@ -50,6 +50,7 @@ const lifecycle = async (redis: object) => {
       acks: new Map(),
       policies: new Map(),
       harms: new Map(),
+      early: [],
     };
     void adapter.commands.save({ changes, records: [] });
   };

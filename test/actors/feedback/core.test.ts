@@ -50,7 +50,7 @@ const arrive = (topic: HeardTopic, ...values: Uint8Array[]): void => {
   core.step(state, { kind: 'save' }, fx, 10);
   const save = fx.take().find((e) => e.effect === 'io' && e.command === 'save');
   const { records: finished } = save!.argument as Commands['save'];
-  core.step(state, { kind: 'saved', records: finished }, fx, 11);
+  core.step(state, { kind: 'saved', records: finished, missed: NOTHING_STORED.missed }, fx, 11);
 };
 const stateOf = () =>
   state.ledger.finished.has(id) ? 'finished' : state.ledger.open.get(id)?.state;

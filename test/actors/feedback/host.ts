@@ -15,7 +15,13 @@ export const stored = (id: string, srcIp = '198.51.100.7', confidence = 0.9) => 
   ...{ detectedAtMs: 1, state: 'PUBLISHED' as const, transitions: [], height: 0 },
   ...{ admittedBy: [], rejectedBy: [], committedBy: [] },
 });
-const NOTHING = { heights: new Map(), policies: new Map(), acks: new Map(), harms: new Map() };
+const NOTHING = {
+  heights: new Map(),
+  policies: new Map(),
+  acks: new Map(),
+  harms: new Map(),
+  early: [],
+};
 
 /** The store knows these anomalies. */
 export const open = async (folder: string, ...anomalies: ReturnType<typeof stored>[]) => {

@@ -11,6 +11,7 @@ import { storeOfRelease } from './stores.ts';
 const NOTHING = {
   ...{ anomalies: new Map(), heights: new Map(), policies: new Map(), acks: new Map() },
   harms: new Map(),
+  early: [],
 };
 
 test('how far each topic is read stands in its own store, whatever others of its group have read', async () => {

@@ -7,6 +7,7 @@ import { BEGINNING } from '#runtime/bus/protocol.ts';
 /** What the store of a feedback says that has heard nothing yet. */
 export const NOTHING_STORED = {
   ...{ open: [], heights: [], policies: [], outcomes: [], finished: [] },
+  missed: { reports: [], acks: [] },
   positions: Object.fromEntries(HEARD.map((topic) => [topic, [BEGINNING]])) as unknown as Record<
     HeardTopic,
     readonly number[]

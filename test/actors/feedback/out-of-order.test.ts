@@ -1,0 +1,122 @@
+/** Topics are read independently, so an answer can come long before or after its subject. Core and io run over a real store. */
+import { expect, onTestFinished, test } from 'vitest';
+import { config } from '#actors/feedback/config.ts';
+import { createCore } from '#actors/feedback/core.ts';
+import { io } from '#actors/feedback/io.ts';
+import { EARLY_MAX, say, settle, unacked, unseenPolicies } from '#actors/feedback/ledger.ts';
+import type { Commands, HeardTopic, Self } from '#actors/feedback/state.ts';
+import { crypto } from '#native/crypto.ts';
+import { ok } from '#proto/result.ts';
+import { encodeRecords } from '#runtime/bus/record.ts';
+import { recorder } from '#runtime/recorder.ts';
+import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
+import { ackAt, anomaly, commit, genesis, id, policy, verdict } from './signed-messages.ts';
+
+const LATE_MS = 600_000;
+
+const start = async (folder = freshFolder()) => {
+  const mailbox: Self[] = [];
+  const settings = config.parse({});
+  const adapter = await io(settings, portOf<Self>(folder, genesis, mailbox));
+  let isOpen = true;
+  onTestFinished(async () => (isOpen ? adapter.close?.() : undefined));
+  const core = createCore(crypto);
+  const state = core.init(settings);
+  const fx = recorder<Self, Commands>();
+  const step = async (message: Self): Promise<void> => {
+    core.step(state, message, fx, LATE_MS);
+    for (const { command, argument } of fx.take()) {
+      if (command === 'save') await adapter.commands.save(argument as Commands['save']);
+    }
+  };
+  const hear = (topic: HeardTopic, ...values: Uint8Array[]): Promise<void> => {
+    const place = { partition: 0, timestampMs: 5, key: '', headers: {} };
+    const records = encodeRecords(values.map((value, offset) => ({ ...place, offset, value })));
+    const result = ok({ outcome: 'ok' as const, records, positions: [values.length] });
+    return step({ kind: 'fetched', topic, result });
+  };
+  const save = async (): Promise<void> => {
+    await step({ kind: 'save' });
+    for (const message of mailbox.splice(0)) await step(message);
+  };
+  /** The core does not learn of the last save, as in a crash. */
+  const stop = async (): Promise<string> => {
+    await step({ kind: 'save' });
+    isOpen = false;
+    await adapter.close?.();
+    return folder;
+  };
+  await adapter.commands.open(null);
+  await save();
+  return { state, ledger: state.ledger, step, hear, save, stop };
+};
+
+/** The commits of the anomaly were read before a restart, and the anomaly has just been read. */
+const restarted = async () => {
+  const first = await start();
+  await first.hear('commits', commit(0), commit(1));
+  const second = await start(await first.stop());
+  await second.hear('anomalies', anomaly());
+  return second;
+};
+
+test('commits count however far they are read ahead of their anomalies', async () => {
+  const { ledger, hear, save } = await start();
+  await hear('commits', commit(0), commit(1));
+  const word = { kind: 'committed', validator: 'v', height: 2 } as const;
+  const context = { validators: 4, windowMax: 10, atMs: 0 };
+  for (let n = 0; n < EARLY_MAX; n++) say(ledger, `later-${n}`, word, context);
+  await hear('anomalies', anomaly());
+  await save();
+  expect(ledger.finished.get(id)).toBe('COMMITTED');
+});
+
+test('commits that were read before a restart count, and no deadline comes before them', async () => {
+  const { state, ledger, step, save } = await restarted();
+  for (let sweeps = 0; sweeps < 2; sweeps++) {
+    state.backlog = { asOfMs: LATE_MS, ends: { commits: [0], evidenceRequests: [0] } };
+    await step({ kind: 'sweep' });
+  }
+  await save();
+  expect(ledger.finished.get(id)).toBe('COMMITTED');
+});
+
+test('they count after a crash just when their anomaly was saved', async () => {
+  const { ledger } = await start(await (await restarted()).stop());
+  expect(ledger.finished.get(id)).toBe('COMMITTED');
+});
+
+test('an early report is held once, and applied once', async () => {
+  const { ledger, hear, save } = await start();
+  await hear('evidenceRequests', verdict(0, true), verdict(0, true));
+  expect(ledger.early.get(id)).toHaveLength(1);
+  await hear('anomalies', anomaly());
+  await save();
+  expect(ledger.changes.anomalies.size).toBe(0);
+});
+
+test('an acknowledgement that was read before a restart counts for its policy', async () => {
+  const first = await start();
+  await first.hear('policyAcks', ackAt(1));
+  const { ledger, hear, save } = await start(await first.stop());
+  await hear('policyUpdates', policy);
+  await save();
+  expect(unacked(ledger)).toBe(0);
+});
+
+test.each([
+  ['policyUpdates', policy],
+  ['policyAcks', ackAt(2)],
+] as const)('a late record of %s makes no run wait for a settled policy', async (topic, late) => {
+  const { ledger, hear, save, stop } = await start();
+  await hear('commits', commit(0, 1), commit(1, 1));
+  await hear('policyUpdates', policy);
+  await hear('policyAcks', ackAt(1));
+  await save();
+  settle(ledger, 0);
+  await hear(topic, late);
+  await save();
+  for (const one of [ledger, (await start(await stop())).ledger]) {
+    expect([unacked(one), unseenPolicies(one)]).toEqual([0, 0]);
+  }
+});
