@@ -10,14 +10,14 @@ import type { Message } from './message.ts';
 import type { Route } from './routes.ts';
 
 /**
- * The lower 12 bits of a question's number are its slot. The other 20 are a generation, which
+ * The lower 12 bits of a question's number are its slot. The next 19 are a generation, which
  * changes each time the slot is used, so that a late answer is not mistaken for the answer to a
- * newer question.
+ * newer question. The sign bit stays clear, because a negative number means that there is no room.
  */
 export const OPEN_ASKS_MAX = 4096;
 const SLOT_BITS = 12;
 const SLOT_MASK = OPEN_ASKS_MAX - 1;
-const GENERATION_MASK = 0xfffff;
+const GENERATION_MASK = 0x7ffff;
 
 /** The slot of the question with this number. */
 export const slotOf = (ask: number): number => ask & SLOT_MASK;
