@@ -119,7 +119,7 @@ export class Line implements Way, Outbox {
     // A broken stream may have lost or duplicated a frame. The sender notices the break and begins a new session, whose greeting
     // follows the frames that were still queued.
     if (view.getUint32(5) !== this.read) return;
-    this.read++;
+    this.read = (this.read + 1) >>> 0; // It wraps around as the number in the header does.
     for (const item of itemsFrom(frame, HEADER_BYTES, view)) this.take(item);
   }
 

@@ -180,3 +180,16 @@ test('a node speaks for its own actors only', async () => {
   await settle(nodes);
   expect(home.said.map(({ item }) => item.from)).toEqual([SCORER]);
 });
+
+test('a session outlasts the 32 bits in which its frames are numbered', async () => {
+  const nodes = pair({ score: row }, { score: row });
+  await settle(nodes);
+  const [home, away] = nodes;
+  Object.assign(home.line, { written: 2 ** 32 - 2 });
+  Object.assign(away.line, { read: 2 ** 32 - 2 });
+  for (let k = 0; k < 4; k++) {
+    home.line.send(plainItem('tell', SENDER, { to: SCORER }));
+    await settle(nodes);
+  }
+  expect(away.said).toHaveLength(4);
+});
