@@ -207,7 +207,9 @@ export class Routes {
     const isGone = target < 0 || this.register.life(target) === 'gone';
     const known = this.lanes.get(target);
     const isMissing = known === undefined || known.answersOnly;
-    const out = (isMissing && !isGone ? this.lay(target, declaration) : undefined) ?? known;
+    // A remote actor that has ended for good runs again when its node restarts, and the route is kept until then.
+    const mayRun = !isGone || this.places[target]?.at !== undefined;
+    const out = (isMissing && mayRun ? this.lay(target, declaration) : undefined) ?? known;
     return {
       target,
       lane: out === undefined || out.answersOnly ? undefined : out.lane,

@@ -42,8 +42,8 @@ const placesOf = (me: string, nodes: Nodes, lines: readonly Line[]): readonly Ac
     }),
   ].map((place, index) => ({ ...place, index, thread: 0, mailbox: MAILBOX }));
 
-const memoryFor = (actors: number) => ({
-  ...sharedMemory({ count: 64, bytes: 65_536 }, 1, actors),
+const memoryFor = (actors: number, slabs: number) => ({
+  ...sharedMemory({ count: slabs, bytes: 65_536 }, 1, actors),
   sight: {
     control: new SharedArrayBuffer(controlBytes()),
     ring: new SharedArrayBuffer(ringBytes()),
@@ -76,9 +76,10 @@ export const startNode = async (
   lines: readonly Line[],
   network: typeof openNetwork,
   crashed: (text: string) => void,
+  slabs = 64,
 ) => {
   const places = [...placesOf(me, nodes, lines)];
-  const memory = memoryFor(places.length + GUESTS);
+  const memory = memoryFor(places.length + GUESTS, slabs);
   const register = openRegister(memory.register);
   const own = places.filter(({ at }) => at === undefined).map(({ index }) => index);
   const module = (name: string) => lines.find((line) => line.name === name);
@@ -154,6 +155,7 @@ export const startNode = async (
         message,
         1,
       ),
+    suspend: thread.suspend.bind(thread),
     /** The next crash is mended at once on its thread, or waits for a decision. */
     grant: (may: boolean): void => {
       for (const actor of own) register.grant(actor, may, register.claims(actor));

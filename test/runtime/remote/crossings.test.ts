@@ -1,0 +1,86 @@
+/** Questions, credit, large messages and restarts in combination, between two nodes in this process. */
+import path from 'node:path';
+import { afterAll, afterEach, expect, test } from 'vitest';
+import { writeKeyPair } from '#native/crypto.ts';
+import { until } from '#test/kit/actors/system.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { random } from '#test/kit/simulator/random.ts';
+import { fakeNetwork } from './fake-network.ts';
+import { type FakeNode, startNode } from './fake-node.ts';
+import { type Step, to } from './obedient.ts';
+
+const made = temporaryFolder('crossings-');
+const keyFile = path.join(made.path, 'node.pem');
+writeKeyPair(keyFile);
+const running = new Map<string, FakeNode>();
+afterEach(() => {
+  for (const node of running.values()) node.kill();
+});
+afterAll(made.remove);
+
+const AT = { ann: 'home', amy: 'home', bob: 'away', ben: 'away' } as const;
+type Name = keyof typeof AT;
+type Fx = Parameters<Step>[1];
+const NEVER_MS = 600_000;
+const bulk = (size: number) => ({ head: new Uint8Array(size), tail: new Uint8Array(size) });
+const nodeOf = (name: Name): FakeNode => running.get(AT[name])!;
+
+/** Resolves when the actor has run the script in a step. */
+const run = (name: Name, script: (fx: Fx) => void): Promise<void> =>
+  new Promise((done) => {
+    const message = { kind: 'run', script, done };
+    nodeOf(name).tell(name, message);
+  });
+
+/** Resolves to `ok` or to the failure of the question or delivery that the script sends. */
+const outcome = (name: Name, script: (fx: Fx, resume: object) => void): Promise<string> =>
+  new Promise((done) => void run(name, (fx) => script(fx, { kind: 'outcome', done })));
+
+const ask = (from: Name, whom: Name, size = 0): Promise<string> =>
+  outcome(from, (fx, resume) => fx.ask(to(whom), { kind: 'fetch', size }, resume, NEVER_MS));
+
+const openPair = async (slabs?: number) => {
+  const network = fakeNetwork(random(1));
+  const errors: string[] = [];
+  const notes: Record<string, number[]> = { ann: [], amy: [], bob: [], ben: [] };
+  const lines = Object.entries(AT).map(([name, at]) => {
+    const step: Step = ({ kind, result, done, script, ...message }, fx) => {
+      done?.(result?.reason ?? result?.error ?? 'ok');
+      script?.(fx);
+      if (kind === 'note') notes[name]!.push(message.n);
+      if (kind === 'job') fx.confirm(message.delivery);
+      if (kind === 'fetch') fx.reply(message.replyTo, bulk(message.size));
+    };
+    return { name, at, module: new URL('./obedient.ts', import.meta.url).href, config: { step } };
+  });
+  const all = ['home', 'away'].map((name) => ({ name, address: '', key: '' }));
+  const begin = async (me: string): Promise<void> => {
+    const nodes = { me, all, keyFile, unreachableMs: NEVER_MS };
+    const crashed = (text: string): void => void errors.push(text);
+    running.set(me, await startNode(me, nodes, lines, network.open(me), crashed, slabs));
+  };
+  const meet = (): Promise<unknown> =>
+    until(async () => {
+      await Promise.all([network.mend('home', 'away'), network.mend('away', 'home')]);
+      return [...running.values()].every(({ register, indexOf }) =>
+        lines.every(({ name }) => register.life(indexOf(name)) === 'up'),
+      );
+    });
+  for (const { name } of all) await begin(name);
+  await meet();
+  return { network, errors, notes, begin, meet };
+};
+
+test('an actor that had ended for good is reached again after the restart of its node', async () => {
+  const { network, begin, meet } = await openPair();
+  const [home, away] = [nodeOf('ann'), nodeOf('bob')];
+  await away.remove('bob');
+  await ask('ann', 'ben');
+  await until(() => home.register.life(home.indexOf('bob')) === 'gone');
+  expect(await ask('ann', 'bob')).toBe('no-such-actor');
+  away.kill();
+  await network.end('away');
+  await begin('away');
+  await meet();
+  expect(await ask('ann', 'bob')).toBe('ok');
+});
