@@ -286,6 +286,7 @@ export class Line implements Way, Outbox {
       this.owed.set(item.to, owed);
       if (owed > GRANTED_BYTES) this.stage.ignore(this.mailboxes.get(item.to)!);
     }
+    if (item.body.length > FRAME_BYTES) this.flush(); // It may need a whole frame.
     if (this.outbox.length === 0) void NOW.then(this.leave);
     this.outbox.push(item);
     if (item.what === 'ask' || item.what === 'answer') this.isAwaited = true;

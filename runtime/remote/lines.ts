@@ -9,10 +9,9 @@ import { Line } from './line.ts';
 import { listeningOf } from './listening.ts';
 import { type Ground, Stage } from './stage.ts';
 import { Absences, isOfAddress, listenError, otherKeyText, strangerText } from './troubles.ts';
+import { FRAME_BYTES_MAX } from './wire.ts';
 
 const PROTOCOL = '/cybermesh/actors/1';
-/** The size of the largest message plus the rest of its frame. */
-const FRAME_BYTES_MAX = 33 << 20;
 /** These limits exceed what all stand-ins together can have in flight, so the queue never drops a frame. */
 const QUEUE = { queueFramesMax: 1 << 20, queueBytesMax: 2 ** 31 };
 

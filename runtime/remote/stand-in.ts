@@ -7,12 +7,13 @@ import { encodeNested } from '#native/lanes/nested.ts';
 import type { EndReason } from '#native/lanes/register.ts';
 import type { Result } from '#proto/result.ts';
 import type { Actor, Address, Delivered, DeliveryOutcome, ReplyTo } from '../actor.ts';
+import type { Declined } from '../mailbox/declining.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message, Received } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
 import { PassingOn } from './passing-on.ts';
 import { tellRecords } from './records.ts';
-import { costOf, fieldsFrom, type Item, layoutsOf, PROGRAM } from './wire.ts';
+import { BODY_BYTES_MAX, costOf, fieldsFrom, type Item, layoutsOf, PROGRAM } from './wire.ts';
 
 /** What a stand-in needs of the connection to the node of its actor. */
 export type Way = {
@@ -104,10 +105,15 @@ const placeOf = (layouts: ReturnType<typeof layoutsOf>, kind: string): number =>
   return -1;
 };
 
+const UNKNOWN = 'its node runs a release that does not know this message';
+const tooLarge = ({ length }: Uint8Array): string =>
+  `with ${length} bytes it is too large for another node, limit ${BODY_BYTES_MAX}`;
+
 /** Notifies the sender that the message was not handled. Otherwise, confirming a later delivery would confirm this one too. */
-const refuseUnknown = ({ mailbox }: Life, { kind, replyTo, delivery }: Received, fx: Fx): void => {
-  fx.log('error', `${kind}: its node runs a release that does not know this message`);
-  if (replyTo !== undefined) mailbox!.fx.decline(replyTo, 'no-such-actor');
+const refuse = ({ mailbox }: Life, message: Received, failure: Declined, why: string): void => {
+  const { kind, replyTo, delivery } = message;
+  mailbox!.fx.log('error', `${kind}: ${why}`);
+  if (replyTo !== undefined) mailbox!.fx.decline(replyTo, failure);
   if (delivery !== undefined) mailbox!.fx.refuse(delivery);
 };
 
@@ -120,8 +126,9 @@ const pass = (life: Life, message: Received, fx: Fx): void => {
   const from = sender < 0 ? PROGRAM : sender;
   const layouts = layoutsOf(way.declarationOf(me));
   const at = placeOf(layouts, kind);
-  if (at < 0) return refuseUnknown(life, message, fx);
+  if (at < 0) return refuse(life, message, 'no-such-actor', UNKNOWN);
   const body = encodeNested(kind, layouts[at]!.message, message, true);
+  if (body.length > BODY_BYTES_MAX) return refuse(life, message, 'mailbox-full', tooLarge(body));
   const trace = out.trace();
   const costs = costOf({ body });
   if (replyTo === undefined && delivery === undefined)
@@ -269,6 +276,10 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
       }
       const { kind, answer } = layoutsOf(way.declarationOf(to))[item.kind]!;
       const body = encodeNested(kind, answer, result.value, true);
+      if (body.length > BODY_BYTES_MAX) {
+        fx.log('error', `the answer to ${kind}: ${tooLarge(body)}`);
+        return way.send(plainItem('no-room', to, { n: item.n }));
+      }
       const trace = life.mailbox!.out.trace();
       return way.send(plainItem('answer', to, { kind: item.kind, n: item.n, trace, body }));
     }

@@ -42,6 +42,10 @@ export type Item = {
   readonly body: Uint8Array;
 };
 export const ITEMS_MAX = 4096;
+/** A node that receives a larger frame closes the connection. */
+export const FRAME_BYTES_MAX = 33 << 20;
+/** The largest body that fits into a frame of its own. A lane takes more, because it limits each blob and not their sum. */
+export const BODY_BYTES_MAX = FRAME_BYTES_MAX - 128;
 /** The memory overhead of a queued message, in addition to its body. */
 const ITEM_BYTES = 256;
 export const costOf = ({ body }: Pick<Item, 'body'>): number => ITEM_BYTES + body.length;

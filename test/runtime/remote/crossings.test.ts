@@ -84,3 +84,20 @@ test('an actor that had ended for good is reached again after the restart of its
   await meet();
   expect(await ask('ann', 'bob')).toBe('ok');
 });
+
+test('a message or an answer that no frame can hold fails, and later ones arrive', async () => {
+  const { errors } = await openPair(600);
+  const LARGE = 17 << 20;
+  const deliver = (n: number, size: number): Promise<string> =>
+    outcome('ann', (fx, resume) =>
+      fx.deliver(to('bob'), { kind: 'job', ...bulk(size) }, n, resume),
+    );
+  expect(await deliver(1, LARGE)).toBe('poison');
+  expect(await deliver(2, 0)).toBe('ok');
+  const weighed = outcome('ann', (fx, resume) =>
+    fx.ask(to('bob'), { kind: 'weigh', ...bulk(LARGE) }, resume, NEVER_MS),
+  );
+  expect(await weighed).toBe('mailbox-full');
+  expect(await ask('ann', 'bob', LARGE)).toBe('mailbox-full');
+  expect(errors).toEqual(Array(3).fill(expect.stringContaining('too large for another node')));
+});
