@@ -9,7 +9,8 @@ import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { Outbox } from './attention.ts';
-import { Credit, GRANTED_BYTES } from './credit.ts';
+import { Credit } from './credit.ts';
+import { Debts } from './debts.ts';
 import { KEPT_BYTES } from './frames.ts';
 import { Guests } from './guests.ts';
 import { type Hello, helloOf, newSession } from './hello.ts';
@@ -47,8 +48,7 @@ export class Line implements Way, Outbox {
   private reported: Hello['loads'];
   private readonly mailboxes = new Map<number, Mailbox>();
   private readonly standIns = new Map<number, StandIn>();
-  /** Bytes in flight to each of the peer's actors. */
-  private readonly owed = new Map<number, number>();
+  private readonly debts = new Debts((item) => this.post(item));
   private credit = new Credit();
   private outbox: Item[] = [];
   private outboxBytes = 0;
@@ -181,6 +181,7 @@ export class Line implements Way, Outbox {
     this.guests.lose();
     const program = this.isRefused ? -1 : this.stage.programOf(this.name);
     for (const [index, mailbox] of this.mailboxes) {
+      this.debts.forget(index);
       if (index === program) this.leftovers.passOn(mailbox);
       else this.leftovers.drop(mailbox);
     }
@@ -198,7 +199,6 @@ export class Line implements Way, Outbox {
     const isAlike = this.layout === LAYOUT && this.roster.layoutOf(index) === undefined;
     if (isAlike) mailbox.relay = this.relay.out(index);
     this.mailboxes.set(index, mailbox);
-    this.owed.set(index, 0);
   }
 
   /** Ends the stand-in after the current step. If the remote actor restarts, queued messages go to the next incarnation. */
@@ -206,16 +206,14 @@ export class Line implements Way, Outbox {
     queueMicrotask(() => {
       const mailbox = this.mailboxes.get(index);
       if (mailbox === undefined) return;
-      const owed = this.owed.get(index)!;
       const isGone = n === 1;
       const unconfirmed = mailbox.deliveries.unconfirmed();
       this.mailboxes.delete(index);
       this.stage.fall(index, REASONS[kind] ?? 'crash', isGone);
-      if (isGone) return;
+      if (isGone) return this.debts.forget(index);
       this.rise(index, this.standIns.get(index));
-      this.owed.set(index, owed);
       const next = this.mailboxes.get(index)!;
-      if (owed > GRANTED_BYTES) this.stage.ignore(next);
+      if (this.debts.isSpent(index)) this.stage.ignore(next);
       // The restarted actor redelivers these, but its node treats them as duplicates and waits for the outcome of the originals.
       for (const { to, n: number, message, resume } of unconfirmed) {
         next.run('deliver', () => next.fx.deliver(this.here(to), message, number, resume));
@@ -239,8 +237,7 @@ export class Line implements Way, Outbox {
     const cause = CAUSE.message;
     switch (item.what) {
       case 'taken':
-        this.owed.set(from, this.owed.get(from)! - item.n);
-        if (this.owed.get(from)! <= GRANTED_BYTES / 2) this.stage.listen(mailbox);
+        if (this.debts.repaid(from, item.n)) this.stage.listen(mailbox);
         return;
       case 'load':
         return this.loads.heard(from, item);
@@ -282,10 +279,12 @@ export class Line implements Way, Outbox {
     if (!this.isUp || (item.what === 'no-room' && !this.hearsNoRoom)) return;
     if (costs > 0) {
       this.loads.sent(item);
-      const owed = this.owed.get(item.to)! + costs;
-      this.owed.set(item.to, owed);
-      if (owed > GRANTED_BYTES) this.stage.ignore(this.mailboxes.get(item.to)!);
-    }
+      if (!this.debts.spend(item, costs)) this.stage.ignore(this.mailboxes.get(item.to)!);
+    } else if (item.what === 'answer') this.debts.answer(item);
+    else this.post(item);
+  }
+
+  private post(item: Item): void {
     if (item.body.length > FRAME_BYTES) this.flush(); // It may need a whole frame.
     if (this.outbox.length === 0) void NOW.then(this.leave);
     this.outbox.push(item);
@@ -300,6 +299,7 @@ export class Line implements Way, Outbox {
     // A stopping node may start again, so deliveries to its actors must wait, as they do after a node crash.
     const isForGood = isGone && !this.stage.isLeaving(actor);
     if (isForGood && this.stage.hasUnsent(actor, this.mailboxes)) return false;
+    if (this.debts.hasUnsent(actor)) return false;
     // Reporting the end now would fail the peer's requests before their answers arrive.
     for (const { asking } of this.mailboxes.values()) if (asking.awaitsLastOf(actor)) return false;
     this.loads.report(actor); // This goes first, so that no remote watcher still sees the actor as idle.

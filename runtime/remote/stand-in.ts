@@ -281,7 +281,7 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
         return way.send(plainItem('no-room', to, { n: item.n }));
       }
       const trace = life.mailbox!.out.trace();
-      return way.send(plainItem('answer', to, { kind: item.kind, n: item.n, trace, body }));
+      return way.send(plainItem('answer', to, { to: me, kind: item.kind, n: item.n, trace, body }));
     }
     case '\0confirmed': {
       const { n, to, result } = own;

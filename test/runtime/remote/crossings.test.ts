@@ -101,3 +101,32 @@ test('a message or an answer that no frame can hold fails, and later ones arrive
   expect(await ask('ann', 'bob', LARGE)).toBe('mailbox-full');
   expect(errors).toEqual(Array(3).fill(expect.stringContaining('too large for another node')));
 });
+
+const suspend = (name: Name, isSuspended = true): void =>
+  nodeOf(name).suspend(nodeOf(name).indexOf(name), isSuspended);
+
+const flood = (from: Name, whom: Name, count: number, size: number): Promise<void> =>
+  run(from, (fx) => {
+    const bytes = new Uint8Array(size);
+    for (let n = 0; n < count; n++) fx.tell(to(whom), { kind: 'note', n, bytes });
+  });
+
+test('a node that has run out of slabs keeps to its credit, and loses nothing', async () => {
+  const { errors, notes } = await openPair(8);
+  await Promise.all([ask('bob', 'amy'), ask('ann', 'bob')]);
+  suspend('amy');
+  await flood('bob', 'amy', 12, 60_000);
+  await run('bob', () => {});
+  await ask('ben', 'ann'); // The question travels behind the notes.
+  suspend('bob');
+  // The stand-in of bob waits for a slab, so it moves all of these out of its lane.
+  await flood('ann', 'bob', 1_000, 3_000);
+  await ask('ann', 'ben');
+  suspend('amy', false);
+  await until(() => notes.amy!.length === 12);
+  await ask('amy', 'ben');
+  suspend('bob', false);
+  await until(() => errors.length > 0 || notes.bob!.length === 1_000);
+  expect(errors).toEqual([]);
+  expect(notes.bob).toEqual(Array.from({ length: 1_000 }, (_, n) => n));
+});
