@@ -33,7 +33,12 @@ type Asker = ActorContext & {
   readonly inputs: Lane[];
 };
 
+/** The answers at the front of lanes that are paused (unheard.ts). */
+export type PausedAnswers = { isDue(): boolean; read(): void };
+
 export class Asking {
+  /** Set while the actor's lanes are paused. */
+  paused: PausedAnswers | undefined;
   declare private readonly mailbox: Asker;
   declare private readonly host: Host;
   declare private readonly asks: Asks;
@@ -54,9 +59,9 @@ export class Asking {
     return this.asks.open + this.queue.length;
   }
 
-  /** Above 0 while `pump` may have work: some questions are unsent, or await the last answers of an actor that has ended. */
+  /** Above 0 while `pump` may have work: some questions are unsent, or await answers in paused lanes or from an ended actor. */
   get waiting(): number {
-    return this.queue.length + this.last.length;
+    return this.queue.length + this.last.length + (this.paused === undefined ? 0 : this.asks.open);
   }
 
   /** `name` is the receiver's name in log lines and dead letters. */
@@ -138,6 +143,7 @@ export class Asking {
 
   /** Sends the questions that waited, as far as there is room, and fails those that will get no answer. */
   pump(): void {
+    this.paused?.read();
     this.failUnanswered();
     const { out } = this.mailbox;
     const own = { trace: out.origin(), deadline: out.deadline, span1: out.span1 };
@@ -163,7 +169,7 @@ export class Asking {
    * as that changes.
    */
   wants(): boolean {
-    if (this.last.isDue) return true;
+    if (this.last.isDue || this.paused?.isDue()) return true;
     for (const entry of this.queue.heads()) {
       if (!this.asks.hasRoom(entry)) continue; // an answer or a deadline makes room
       const lane = entry.route.lane!;

@@ -15,6 +15,7 @@ import type { Shell } from '../thread/shell.ts';
 import type { Telling } from '../thread/telling.ts';
 import { SWITCHES } from '../trace/sight.ts';
 import { Attention, type Outbox } from './attention.ts';
+import { freeAnswersOf } from './free-answers.ts';
 import { programPath } from './spread.ts';
 
 /** What the thread gives to its stand-ins. */
@@ -244,11 +245,13 @@ export class Stage {
   /** Stops reading the stand-in's lanes, which applies backpressure to its senders. Messages from the remote actor still flow. */
   ignore(mailbox: Mailbox): void {
     stopReading(mailbox.inputs);
+    mailbox.asking.paused ??= freeAnswersOf(mailbox);
     this.ground.host.program.queues.detach(mailbox);
   }
 
   listen(mailbox: Mailbox): void {
     if (!readAgain(mailbox.inputs)) return;
+    mailbox.asking.paused = undefined;
     this.ground.host.program.queues.attach(mailbox);
     this.ground.shell.soon();
   }

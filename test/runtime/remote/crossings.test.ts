@@ -130,3 +130,17 @@ test('a node that has run out of slabs keeps to its credit, and loses nothing', 
   expect(errors).toEqual([]);
   expect(notes.bob).toEqual(Array.from({ length: 1_000 }, (_, n) => n));
 });
+
+test('an actor whose credit one sender has used up still gets the answers of others', async () => {
+  const { notes } = await openPair();
+  await Promise.all([ask('bob', 'amy'), ask('ann', 'bob'), ask('ann', 'ben')]);
+  // The stand-in of ann waits for ben, so it returns no credit for what it has to tell bob.
+  suspend('ben');
+  await flood('ann', 'ben', 20, 3_000);
+  await ask('ann', 'amy');
+  await ask('amy', 'bob');
+  await flood('ann', 'bob', 1, 2 << 20);
+  await ask('ann', 'amy');
+  expect(await ask('bob', 'amy')).toBe('ok');
+  expect(notes.bob).toEqual([]);
+});
