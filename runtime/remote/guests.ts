@@ -136,6 +136,7 @@ export class Guests {
       number: () => way.number(),
       deliverer: (actor) => way.deliverer(actor),
       ended: (actor, reason) => way.ended(actor, reason),
+      asks: (question, via) => way.asks(question, via),
       refuse: (fault) => way.refuse(fault),
     });
     const mailbox = stage.rise(place, standIn.actor);

@@ -4,7 +4,7 @@
  * count as terminated with the reason `unreachable`.
  */
 import type { EndReason } from '#native/lanes/register.ts';
-import type { Declaration } from '../actor.ts';
+import type { Declaration, ReplyTo } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
 import { CAUSE } from '../trace/ring.ts';
@@ -49,6 +49,8 @@ export class Line implements Way, Outbox {
   private readonly mailboxes = new Map<number, Mailbox>();
   private readonly standIns = new Map<number, StandIn>();
   private readonly debts = new Debts((item) => this.post(item));
+  /** For each actor here, the incarnation before which no end remains to be reported to the peer. */
+  private readonly announced = new Map<number, number>();
   private credit = new Credit();
   private outbox: Item[] = [];
   private outboxBytes = 0;
@@ -167,8 +169,11 @@ export class Line implements Way, Outbox {
       else stage.log('error', fault);
     }
     const own = this.mailboxes.get(stage.programOf(this.name));
-    for (const actor of stage.residents())
+    for (const actor of stage.residents()) {
+      const unreported = stage.isUp(actor) ? 0 : 1;
+      this.announced.set(actor, Math.max(0, stage.incarnation(actor) - unreported));
       own?.watches.add([actor], { kind: '\0ended', actor } as Message);
+    }
     stage.log('info', `${this.name} is reached`);
   }
 
@@ -294,19 +299,38 @@ export class Line implements Way, Outbox {
   }
 
   ended(actor: number, reason: EndReason | undefined): boolean {
+    const incarnation = this.stage.incarnation(actor);
     const isGone = this.stage.isGone(actor);
-    const kind = REASONS.indexOf(reason ?? 'crash');
-    // A stopping node may start again, so deliveries to its actors must wait, as they do after a node crash.
-    const isForGood = isGone && !this.stage.isLeaving(actor);
-    if (isForGood && this.stage.hasUnsent(actor, this.mailboxes)) return false;
-    if (this.debts.hasUnsent(actor)) return false;
-    // Reporting the end now would fail the peer's requests before their answers arrive.
-    for (const { asking } of this.mailboxes.values()) if (asking.awaitsLastOf(actor)) return false;
-    this.loads.report(actor); // This goes first, so that no remote watcher still sees the actor as idle.
-    this.send(plainItem('ended', actor, { kind, n: isForGood ? 1 : 0 }));
+    if (isGone || incarnation !== this.announced.get(actor)) {
+      // A stopping node may start again, so deliveries to its actors must wait, as they do after a node crash.
+      const isForGood = isGone && !this.stage.isLeaving(actor);
+      if (isForGood && this.stage.hasUnsent(actor, this.mailboxes)) return false;
+      // Reporting the end now would fail the peer's requests before their answers arrive.
+      if (this.debts.hasUnsent(actor) || this.awaitingLastOf(actor).size > 0) return false;
+      this.announce(actor, incarnation, reason ?? 'crash', isForGood);
+    }
     const own = this.mailboxes.get(this.stage.programOf(this.name));
     if (!isGone) own?.watches.add([actor], { kind: '\0ended', actor } as Message);
     return true;
+  }
+
+  /** The peer drops an actor's questions when it hears of its end, so that news must precede those of the next incarnation. */
+  asks({ from, incarnation }: ReplyTo<unknown>, via: number): void {
+    if (incarnation <= (this.announced.get(from) ?? incarnation)) return;
+    const others = this.awaitingLastOf(from);
+    others.delete(via); // It has read all that came before this question.
+    if (this.debts.hasUnsent(from) || this.stage.hasUnsent(from, others)) return;
+    this.announce(from, incarnation, this.stage.endedBy(from), false);
+  }
+
+  private awaitingLastOf(actor: number): Map<number, Mailbox> {
+    return new Map([...this.mailboxes].filter(([, { asking }]) => asking.awaitsLastOf(actor)));
+  }
+
+  private announce(actor: number, next: number, reason: EndReason, isForGood: boolean): void {
+    this.announced.set(actor, next);
+    this.loads.report(actor); // This goes first, so that no remote watcher still sees the actor as idle.
+    this.send(plainItem('ended', actor, { kind: REASONS.indexOf(reason), n: isForGood ? 1 : 0 }));
   }
 
   here(actor: number): ReturnType<Stage['addressOf']> {

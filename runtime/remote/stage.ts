@@ -155,6 +155,14 @@ export class Stage {
     return this.ground.machine.register.life(actor) === 'up';
   }
 
+  incarnation(actor: number): number {
+    return this.ground.machine.register.incarnation(actor);
+  }
+
+  endedBy(actor: number): EndReason {
+    return this.ground.machine.register.endedBy(actor);
+  }
+
   isGone(actor: number): boolean {
     return this.ground.machine.register.life(actor) === 'gone';
   }

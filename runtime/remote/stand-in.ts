@@ -34,6 +34,8 @@ export type Way = {
    * because the peer accepts no message from an actor that has ended permanently.
    */
   ended(actor: number, reason: EndReason | undefined): boolean;
+  /** Called before the stand-in `via` sends this question. */
+  asks(question: ReplyTo<unknown>, via: number): void;
   /** Called when the remote actor has ended and all its earlier messages have been forwarded. */
   left(actor: number, item: Item): void;
   /** Called when the peer has violated the protocol. */
@@ -134,6 +136,7 @@ const pass = (life: Life, message: Received, fx: Fx): void => {
   if (replyTo === undefined && delivery === undefined)
     return way.send(plainItem('tell', from, { to: me, kind: at, trace, body }), costs);
   if (replyTo !== undefined) {
+    way.asks(replyTo, me);
     const n = way.number();
     life.questions.set(n, { replyTo: replyTo as ReplyTo<object>, kind: at });
     fx.whenCancelled(replyTo, { kind: '\0given-up', n, from } as never);

@@ -144,3 +144,25 @@ test('an actor whose credit one sender has used up still gets the answers of oth
   expect(await ask('bob', 'amy')).toBe('ok');
   expect(notes.bob).toEqual([]);
 });
+
+test('a question that an actor asks right after its restart is answered', async () => {
+  await openPair();
+  await Promise.all([ask('ann', 'bob'), ask('ben', 'amy'), ask('amy', 'ben')]);
+  // The program's stand-in reports terminations, and here it is late, as when one of its tells waits for room.
+  const home = nodeOf('ann');
+  home.suspend(home.indexOf('nodes.away'), true);
+  const ended = outcome('ben', (fx, resume) => fx.watch(to('ann'), resume));
+  await ask('ben', 'amy');
+  suspend('bob');
+  await run('ann', () => {
+    throw new Error('told to fall');
+  });
+  const asked = ask('ann', 'bob');
+  await ask('ann', 'amy');
+  await ask('amy', 'ben'); // This question travels behind the other.
+  home.suspend(home.indexOf('nodes.away'), false);
+  await ended;
+  await ask('amy', 'ben');
+  suspend('bob', false);
+  expect(await asked).toBe('ok');
+});

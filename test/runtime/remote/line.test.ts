@@ -41,6 +41,8 @@ const node = (name: string, own: number, scorer: Declaration, other: () => Node)
     standInsOf: () => [1 - own],
     programOf: () => -1,
     residents: () => [own],
+    incarnation: () => 0,
+    isUp: () => true,
     balanced: () => [],
     pathOf: (index: number) => PATHS[index],
     declarationOf: (index: number) => declarations[index],
