@@ -95,15 +95,29 @@ const isNamedAfter = (name: string): ((other: string) => boolean) => {
 
 const PACKED = /\.(?:gz|zst|xz)$/;
 
+/** The names that the kubelet gives, which sort by time. */
+const STAMPED = /\.20\d{6}-\d{6}(?:\.gz)?$/;
+
+/**
+ * The kubelet compresses a file one rotation later and does not keep its time, so it may look newer than its successor. Other
+ * names do not show their order: numbers count up or down, and dates may begin with the day.
+ */
+const newestFirst = (files: readonly SourceFile[]): readonly SourceFile[] =>
+  files.every(({ name }) => STAMPED.test(name))
+    ? files.toSorted((one, other) => byName(other.name, one.name))
+    : files.toSorted(
+        (one, other) => other.modifiedMs - one.modifiedMs || byName(one.name, other.name),
+      );
+
 /** The rotated files in the log's folder, newest first. A compressed file is incomplete while its original still exists. */
 const rotatedOf = (log: string): readonly SourceFile[] => {
   const [folder, name] = [path.dirname(log), path.basename(log)];
   if (!existsSync(folder)) return [];
   const family = new Set(readdirSync(folder).filter(isNamedAfter(name)));
-  return [...family]
+  const files = [...family]
     .filter((one) => one !== name && !(PACKED.test(one) && family.has(one.replace(PACKED, ''))))
-    .flatMap((one) => fileAt(path.join(folder, one)) ?? [])
-    .sort((one, other) => other.modifiedMs - one.modifiedMs || byName(one.name, other.name));
+    .flatMap((one) => fileAt(path.join(folder, one)) ?? []);
+  return newestFirst(files);
 };
 
 /**

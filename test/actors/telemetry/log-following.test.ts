@@ -92,3 +92,13 @@ test('a log whose folder is gone, as that of a Zeek that has stopped, is waited 
   const run = await readOn(path.join(logFolder(), 'current', 'conn.log'), BEHIND_A);
   expect(run).toMatchObject({ lines: [], place: BEHIND_A });
 });
+
+test('a file that is compressed after its successor has ended, as by the kubelet, keeps its turn', async () => {
+  const log = written({
+    '0.log.20231114-120000': 'c\n',
+    '0.log.20231114-110000.gz': gzipSync('a\nb\n'),
+    '0.log': 'd\n',
+  });
+  expect.soft((await readOn(log, placeOf(Buffer.from('c\n'), 2, true))).lines).toEqual(['d']);
+  expect((await readOn(log, BEHIND_A)).lines).toEqual(['b', 'c', 'd']);
+});
