@@ -53,16 +53,26 @@ export const logLines = (from: number): LogLines => {
     end += bytes;
     return { text, end };
   };
+  /**
+   * Skips the zeros before a line. A log that is truncated while its writer does not append (`program > log`) has them in place of
+   * its old content, and a power cut leaves some too.
+   */
+  const afterZeros = (chunk: Uint8Array, start: number): number => {
+    let at = start;
+    while (openBytes === 0 && at < chunk.length && chunk[at] === 0) at += 1;
+    end += at - start;
+    return at;
+  };
   return {
     push: function* (chunk) {
       let at = 0;
       for (const next of endsIn(chunk)) {
-        const line = close(chunk.subarray(at, next));
+        const line = close(chunk.subarray(afterZeros(chunk, at), next));
         end += 1;
         at = next + 1;
         yield { text: line.text, end };
       }
-      const left = chunk.subarray(at);
+      const left = chunk.subarray(afterZeros(chunk, at));
       // Once a line is too long, only its length is kept.
       if (openBytes + left.length <= LOG_LINE_BYTES_MAX) open.push(Buffer.from(left));
       else open = [];

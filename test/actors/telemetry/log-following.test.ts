@@ -102,3 +102,12 @@ test('a file that is compressed after its successor has ended, as by the kubelet
   expect.soft((await readOn(log, placeOf(Buffer.from('c\n'), 2, true))).lines).toEqual(['d']);
   expect((await readOn(log, BEHIND_A)).lines).toEqual(['b', 'c', 'd']);
 });
+
+test.each([2, 2 << 20])(
+  'the %i zeros that truncation leaves under a writer that does not append are no part of a line',
+  async (bytes) => {
+    const log = written({ 'eve.json.1': 'a\n', 'eve.json': `${'\0'.repeat(bytes)}b\nc\n` });
+    const { lines, place } = await readOn(log, BEHIND_A);
+    expect([lines, place?.offset]).toEqual([['b', 'c'], bytes + 4]);
+  },
+);
