@@ -210,6 +210,8 @@ describe('times', () => {
     [`1798331617.403764 vm ${D}`, 0.403764],
     [`Sun 2026-12-27 00:33:37 UTC vm ${D}`, 0.5],
     [`Sun 2026-12-27 01:33:37 CET vm ${D}`, 0.5],
+    [`Sun Dec 27 01:33:37 2026 daemon.info ${D}`, 0.5],
+    [`Mon Dec  7 01:33:37 2026 daemon.info ${D}`, 0.5 - 20 * 24 * HOUR_S],
     [`[1798331617] unbound[247:0] info: ${U}`, 0.5],
     [`Dec 27 01:33:37 unbound[319:0] reply: ${U}`, 0.5],
     [`Dec 27 01:33:37 vm daemon.info unbound: [391:0] info: ${U}`, 0.5],

@@ -22,6 +22,8 @@ const FORMS: readonly RegExp[] = [
   String.raw`\[?(?<epoch>\d{10})(?<fraction>\.\d{1,9})?\]?`,
   // `journalctl -o short-full`. Its zone abbreviations are ambiguous, except for UTC and GMT.
   String.raw`\p{L}{3} ${DATE} ${CLOCK} (?:(?<zone>UTC|GMT)|[A-Z]{3,5}|[+-]\d{2,4})`,
+  // OpenWrt's `logread`.
+  String.raw`\p{L}{3} (?<name>\p{L}{3}) {1,2}(?<day>\d\d?) ${CLOCK} (?<year>\d{4})`,
 ].map((form) => new RegExp(`^${form}(?= |$)`, 'u'));
 
 const matchOf = (text: string): RegExpExecArray | undefined => {
