@@ -4,7 +4,7 @@
  */
 import { newScale, type Scale } from './scaled-counts.ts';
 import { newSequence, type Sequence } from './sequence.ts';
-import { newTemplates, type Templates } from './templates.ts';
+import { newTemplates, type Template, type Templates } from './templates.ts';
 import type { Totals } from './total-counts.ts';
 
 /** Counts how many answered connections an exporter reported in both directions, and how many in only one. */
@@ -160,13 +160,19 @@ export const keepUnread = (domains: Domains, domain: Domain, set: Unread): void 
   domains.giveUp(1, domain);
 };
 
-/** The sets that waited for template `id`. */
-export const takeUnread = (domains: Domains, domain: Domain, id: number): readonly Unread[] => {
-  const taken = domain.unread.filter((set) => set.id === id);
-  if (taken.length === 0) return taken;
-  domain.unread = domain.unread.filter((set) => set.id !== id);
+/** Removes and returns the waiting sets of options, or of flows, whose templates are known by now. */
+export const takeUnread = (
+  domains: Domains,
+  domain: Domain,
+  areOptions: boolean,
+): readonly (Unread & { readonly template: Template })[] => {
+  const { byId } = domain.templates;
+  const isDue = ({ id }: Unread): boolean => byId.get(id)?.isOptions === areOptions;
+  const taken = domain.unread.filter(isDue);
+  if (taken.length === 0) return [];
+  domain.unread = domain.unread.filter((set) => !isDue(set));
   for (const { bytes } of taken) domains.unreadBytes -= bytes.length;
-  return taken;
+  return taken.map((set) => ({ ...set, template: byId.get(set.id)! }));
 };
 
 export const setSampling = (domain: Domain, sampler: number, every: number): void => {

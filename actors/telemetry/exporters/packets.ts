@@ -209,11 +209,16 @@ const readSet = (
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
-/** Reads the records that waited for this template. Their packets were already counted on arrival. */
-const readWaiting = (message: Message, id: number): void => {
-  const template = message.domain.templates.byId.get(id);
-  if (template === undefined) return;
-  for (const { bytes, clock } of takeUnread(message.domains, message.domain, id)) {
+/**
+ * Reads the records whose templates have arrived since. Flows wait for the options that follow their template in its packet, which
+ * give the sampling rate and the boot time. Their packets were already counted on arrival.
+ */
+const readWaiting = (message: Message, areOptions: boolean): void => {
+  for (const { template, bytes, clock } of takeUnread(
+    message.domains,
+    message.domain,
+    areOptions,
+  )) {
     readSet({ ...message, clock }, template, viewOf(bytes), 0, bytes.length);
   }
 };
@@ -239,13 +244,14 @@ const readSets = (
     at = end;
     if (kinds.includes(id)) {
       const kind = { isOptions: id === kinds[1], isIpfix };
-      const learned = (template: number): void => readWaiting(message, template);
-      if (!learnTemplates(domain.templates, view, first, end, kind, learned)) isSound = false;
+      if (!learnTemplates(domain.templates, view, first, end, kind)) isSound = false;
+      readWaiting(message, true);
       continue;
     }
     if (id < 256) continue;
     const template = domain.templates.byId.get(id);
     if (template !== undefined) {
+      if (!template.isOptions) readWaiting(message, false);
       const read = readSet(message, template, view, first, end);
       if (records !== undefined) records += read;
       continue;
@@ -333,7 +339,9 @@ const readFlows = (
     return undefined;
   }
   const isIpfix = version === 10;
-  const records = readSets({ domains, domain, clock, cells, told, isIpfix }, packet, headBytes);
+  const message = { domains, domain, clock, cells, told, isIpfix };
+  const records = readSets(message, packet, headBytes);
+  readWaiting(message, false);
   // Version 9 numbers packets, IPFIX numbers records.
   const number = view.getUint32(isIpfix ? 8 : 12, false);
   const count = isIpfix ? (records === false ? undefined : records) : 1;

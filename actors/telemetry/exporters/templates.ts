@@ -94,7 +94,7 @@ const headAt = (view: DataView, at: number, isOptions: boolean, isIpfix: boolean
 };
 
 /**
- * Stores the templates of a set, and calls `learned` with the id of each. Returns false if the set is malformed, in which case the
+ * Stores the templates of a set. Returns false if the set is malformed, in which case the
  * templates before the error are kept.
  */
 export const learnTemplates = (
@@ -103,7 +103,6 @@ export const learnTemplates = (
   from: number,
   end: number,
   { isOptions, isIpfix }: { readonly isOptions: boolean; readonly isIpfix: boolean },
-  learned: (id: number) => void,
 ): boolean => {
   let at = from;
   // Zeros, and a remainder shorter than a header, are padding.
@@ -128,7 +127,6 @@ export const learnTemplates = (
     const fields = compacted(withoutScopes(found.fields, head.scopes));
     const { bytesMin, ids } = found;
     remember(templates, head.id, { fields, bytesMin, isOptions, isOfUlogd: isOfUlogd(ids) });
-    learned(head.id);
     at = found.next;
   }
   return true;

@@ -169,3 +169,21 @@ test("a sampler that a domain does not know is one that its exporter has announc
   read(ipfix([...FLOW, SAMPLER], 0));
   expect(flows.map(({ sampling }) => sampling)).toEqual([100, 1, 1, 100]);
 });
+
+test('records that waited for their template get the sampling rate that follows it in its packet, and keep their turn', () => {
+  const rate: Cell = [34, 4, 100];
+  const { read, flows } = readOf(packetIpfix(HEAD, dataOf(256, FLOW)));
+  read(
+    packetIpfix(
+      HEAD,
+      set(2, template(256, fieldsOf(FLOW))),
+      optionsIpfix(300, fieldsOf([SAMPLER]), fieldsOf([rate])),
+      dataOf(300, [SAMPLER, rate]),
+      dataOf(256, FLOW.with(-1, [11, 2, 123])),
+    ),
+  );
+  expect(flows.map((flow) => `${flow.destinationPort} ${flow.sampling}`)).toEqual([
+    '53 100',
+    '123 100',
+  ]);
+});
