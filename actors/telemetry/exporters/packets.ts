@@ -257,7 +257,8 @@ const readSets = (
       continue;
     }
     records = undefined;
-    keepUnread(domains, domain, { id, bytes: packet.slice(first, end), clock });
+    // The `slice` of a Buffer is no copy, and would keep the whole packet in memory.
+    keepUnread(domains, domain, { id, bytes: new Uint8Array(packet.subarray(first, end)), clock });
   }
   return isSound && records;
 };

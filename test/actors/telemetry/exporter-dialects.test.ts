@@ -187,3 +187,11 @@ test('records that waited for their template get the sampling rate that follows 
     '123 100',
   ]);
 });
+
+test('a set that waits for its template does not hold on to the packet, whose size no limit counts', () => {
+  const packet = Buffer.from(packet9(HEAD, dataOf(256, FLOW)));
+  const { read, flows } = readOf(packet);
+  packet.fill(0);
+  read(packet9(HEAD, set(0, template(256, fieldsOf(FLOW)))));
+  expect(flows).toHaveLength(1);
+});
