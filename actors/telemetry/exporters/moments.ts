@@ -38,6 +38,17 @@ export const untilOf = ({ sentUs, offUs }: Clock): number => sentUs + offUs + OF
 export const sinceStart = ({ sentUs, uptimeMs = 0 }: Clock, then: number): number =>
   sentUs - ((uptimeMs - then) | 0) * 1e3;
 
+/** Reordering and delays explain this much of an unexpected uptime. */
+const ASTRAY_MS = 10_000;
+
+/** Whether the uptime has gone back. After 25 days that looks like a wrap, but one that would need more time than has passed. */
+export const hasRestarted = (before: Clock, now: Clock): boolean => {
+  if (before.uptimeMs === undefined || now.uptimeMs === undefined) return false;
+  const stepMs = (now.uptimeMs - before.uptimeMs) | 0;
+  const passedMs = Math.max(0, untilOf(now) - untilOf(before)) / 1e3;
+  return stepMs < -ASTRAY_MS || (now.uptimeMs < before.uptimeMs && stepMs > passedMs + ASTRAY_MS);
+};
+
 const ROUND_US = 2 ** 32 * 1e3;
 
 type Times = {

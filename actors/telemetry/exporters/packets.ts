@@ -18,7 +18,7 @@ import {
 import { type Cells, chooseFamily, hasBothEnds, N, newCells, translate } from './elements.ts';
 import { completeEvent, isMereEvent } from './firewall-events.ts';
 import { ALL_EMPTY, CUT_OFF, NO_ADDRESS, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
-import { clockOf, timesOf, untilOf } from './moments.ts';
+import { clockOf, hasRestarted, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Said, type Way } from './record.ts';
 import { samplingIn } from './sampling.ts';
 import { unscaled } from './scaled-counts.ts';
@@ -263,12 +263,9 @@ const readSets = (
   return isSound && records;
 };
 
-/** If the uptime goes back further than reordering can explain, the exporter has restarted and its templates are obsolete. */
-const BACK_MS = 10_000;
-
-const noteStart = (domains: Domains, domain: Domain, uptimeMs: number, told: Told): void => {
-  const before = domain.clock?.uptimeMs;
-  if (before === undefined || ((uptimeMs - before) | 0) >= -BACK_MS) return;
+/** The templates of an exporter that has restarted are obsolete. */
+const noteStart = (domains: Domains, domain: Domain, clock: Clock, told: Told): void => {
+  if (domain.clock === undefined || !hasRestarted(domain.clock, clock)) return;
   domain.sequence.last = undefined;
   domain.templates = newTemplates();
   domain.samplings.clear();
@@ -328,7 +325,7 @@ const readFlows = (
     domain.isClockTold = true;
     told.say(`the clock of an exporter is off by ${-clock.offUs / 1e6} s`, domain.name);
   }
-  if (clock.uptimeMs !== undefined) noteStart(domains, domain, clock.uptimeMs, told);
+  noteStart(domains, domain, clock, told);
   domain.clock = clock;
   if (version === 5) {
     const count = version5(view, clock, (flow) => {

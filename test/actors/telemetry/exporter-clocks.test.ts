@@ -74,3 +74,19 @@ test.each([version9, ipfix])(
     expect(flows.map(({ lastUs }) => lastUs)).toEqual(Array(3).fill((SECONDS + 5) * 1e6));
   },
 );
+
+const DAY_MS = 86_400_000;
+
+test.each([
+  ['after 30 days', 30 * DAY_MS, ['an exporter started anew']],
+  ['as it wraps around', 2 ** 32 - 60_000, []],
+])(
+  'an uptime that begins again %s is a restart only if it has not wrapped',
+  (_, uptimeMs, warnings) => {
+    const { read, said, flows } = reader();
+    read(packet9({ seconds: SECONDS, uptimeMs }, set(0, template(256, ENDS))));
+    const head = { seconds: SECONDS + 120, uptimeMs: 60_000, sequence: 1 };
+    read(packet9(head, data(256, ENDS, QUESTION)), undefined, head.seconds);
+    expect([said, flows.length]).toEqual([warnings, 1 - warnings.length]);
+  },
+);
