@@ -56,6 +56,7 @@ export const N = {
   totalPackets: 36,
   backTotalBytes: 37,
   backTotalPackets: 38,
+  durationUs: 39,
 } as const;
 const NUMBERS = Object.keys(N).length;
 
@@ -212,6 +213,8 @@ const ELEMENTS: ReadonlyMap<number, Put> = new Map([
   [158, number(N.firstAgoUs)],
   [159, number(N.lastAgoUs)],
   [160, number(N.bootUs, 1e3)],
+  [161, number(N.durationUs, 1e3)],
+  [162, number(N.durationUs)],
   [176, icmpPart(256)],
   [177, icmpPart(1)],
   [178, icmpPart(256)],

@@ -80,13 +80,16 @@ export const timesOf = (numbers: Float64Array, clock: Clock, bootUs: number | un
   const start = Number.isNaN(numbers[N.bootUs]) ? (bootUs ?? Number.NaN) : numbers[N.bootUs]!;
   const firstUptime = numbers[N.firstUptime]!;
   const lastUptime = numbers[N.lastUptime]!;
-  const last = momentOf(numbers[N.lastUs]!, numbers[N.lastAgoUs]!, lastUptime, clock, start);
-  const first = momentOf(numbers[N.firstUs]!, numbers[N.firstAgoUs]!, firstUptime, clock, start);
+  const ended = momentOf(numbers[N.lastUs]!, numbers[N.lastAgoUs]!, lastUptime, clock, start);
+  const began = momentOf(numbers[N.firstUs]!, numbers[N.firstAgoUs]!, firstUptime, clock, start);
+  const durationUs = numbers[N.durationUs]!;
+  const last = Number.isNaN(ended) ? began + durationUs : ended;
+  const first = Number.isNaN(began) ? ended - durationUs : began;
   if (!Number.isNaN(first) && !Number.isNaN(last)) {
     return { firstUs: first + offUs, lastUs: last + offUs, isTimeUnknown: false };
   }
   // The duration is known even if the exporter's boot time is not.
-  const tookMs = lastUptime - firstUptime;
+  const tookUs = durationUs || ((lastUptime - firstUptime) | 0) * 1e3;
   const lastUs = (Number.isNaN(last) ? sentUs : last) + offUs;
-  return { firstUs: lastUs - (tookMs > 0 ? tookMs * 1e3 : 0), lastUs, isTimeUnknown: true };
+  return { firstUs: lastUs - Math.max(0, tookUs), lastUs, isTimeUnknown: true };
 };

@@ -90,3 +90,20 @@ test.each([
     expect([said, flows.length]).toEqual([warnings, 1 - warnings.length]);
   },
 );
+
+const MS = SECONDS * 1e3;
+
+test.each<[string, Field, Field, number, number, number]>([
+  ['its start and milliseconds', [152, 8], [161, 4], MS - 9_000, 7_000, MS - 2_000],
+  ['its end and microseconds', [153, 8], [162, 4], MS - 2_000, 7e6, MS - 2_000],
+  ['uptimes that wrap, without a boot time', [22, 4], [21, 4], 2 ** 32 - 3_000, 4_000, MS],
+])(
+  'a flow of IPFIX keeps the duration that it tells by %s',
+  (_, one, other, first, second, lastMs) => {
+    const { read, flows } = reader();
+    const fields = [...ENDS, one, other];
+    const record = data(256, fields, [...QUESTION, first, second]);
+    read(packetIpfix({ seconds: SECONDS }, set(2, template(256, fields)), record));
+    expect(flows).toMatchObject([{ firstUs: (lastMs - 7_000) * 1e3, lastUs: lastMs * 1e3 }]);
+  },
+);
