@@ -16,9 +16,9 @@ export type Datagram = {
   readonly at: number;
 };
 
-const ADDRESS_BYTES: { readonly [type: number]: number } = { 1: 4, 2: 16 };
+const ADDRESS_BYTES: { readonly [type: number]: number } = { 0: 0, 1: 4, 2: 16 };
 
-/** The head of a datagram of version 5; undefined where it is cut off or has an agent without an address. */
+/** The head of a datagram of version 5; undefined where it is cut off or its agent's address is of no defined type. */
 export const datagramOf = (view: DataView): Datagram | undefined => {
   if (view.byteLength < 8) return undefined;
   const addressBytes = ADDRESS_BYTES[view.getUint32(4, false)];
