@@ -145,7 +145,9 @@ export const sampleReader = (): SampleReader => {
     frame.view = view;
     frame.at = at + 16;
     frame.captured = bytes;
-    frame.originalBytes = bytes;
+    // The frame's length includes what the agent has stripped, such as the checksum.
+    const wholeBytes = view.getUint32(at + 4, false) - view.getUint32(at + 8, false);
+    frame.originalBytes = Math.max(bytes, wholeBytes);
     frame.link = link;
     const begin = datagramOffset(frame);
     if (begin < 0) return undefined;

@@ -264,6 +264,13 @@ test('sFlow: an agent may have an address of the type unknown, which has no byte
   expect(flows).toHaveLength(1);
 });
 
+test('sFlow: a packet whose length is left to segmentation offload is as long as its frame, not as its sample', () => {
+  const { read, flows } = reader();
+  const frame = joined(SYN, new Uint8Array(9_014 - SYN.length)).fill(0, 16, 18);
+  read(packetSflow(1, frameSample(1, frame)));
+  expect(flows[0]?.forward.bytes).toBe(9_000);
+});
+
 test('sFlow: packets whose addresses the switch has read itself', () => {
   const { read, flows } = reader();
   const fields = joined(
