@@ -186,7 +186,7 @@ export const samplingOf = (
   { samplings, exporter }: Domain,
   sampler: number | undefined,
 ): number => {
-  const [only] = samplings.size === 1 ? samplings.values() : [];
+  const only = samplings.size === 1 ? samplings.values().next().value : undefined;
   return (
     samplings.get(sampler ?? 0) ??
     (sampler === undefined ? only : exporter.samplings.get(sampler)) ??

@@ -3,6 +3,7 @@
  * same up to 127. Everything else in a record is skipped by its length.
  */
 import { isV4 } from '#proto/ip.ts';
+import { unreachable } from '#proto/result.ts';
 import { ADDRESSES_BYTES } from './record.ts';
 
 /** Indexes into `Cells.numbers`. Values that a record lacks are NaN. */
@@ -112,7 +113,12 @@ export const translate = ({ numbers, addresses, addressView }: Cells): void => {
   numbers[N.destinationPort] = numbers[N.translatedPort] || numbers[N.destinationPort]!;
 };
 
-type Put = (cells: Cells, view: DataView, at: number, length: number) => void;
+/** How a field is read, and its index in N. It is data, because V8 cannot inline a different function for each field. */
+export type Element = {
+  readonly form: 'number' | 'alternative' | 'address4' | 'address6' | 'ntp' | 'part' | 'float';
+  readonly place: number;
+  readonly scale: number;
+};
 
 /** Exporters may shorten any number (RFC 7011, 6.2). */
 export const unsigned = (view: DataView, at: number, length: number): number => {
@@ -123,64 +129,78 @@ export const unsigned = (view: DataView, at: number, length: number): number => 
   return value;
 };
 
-const number =
-  (place: number, scale = 1): Put =>
-  ({ numbers }, view, at, length) => {
-    if (length >= 1 && length <= 8) numbers[place] = unsigned(view, at, length) * scale;
-  };
-
-const float =
-  (place: number): Put =>
-  ({ numbers }, view, at, length) => {
-    if (length === 8) numbers[place] = view.getFloat64(at, false);
-    if (length === 4) numbers[place] = view.getFloat32(at, false);
-  };
+const number = (place: number, scale = 1): Element => ({ form: 'number', place, scale });
+const float = (place: number): Element => ({ form: 'float', place, scale: 1 });
+const ntp = (place: number): Element => ({ form: 'ntp', place, scale: 1 });
+const address4 = (place: number): Element => ({ form: 'address4', place, scale: 1 });
+const address6 = (place: number): Element => ({ form: 'address6', place, scale: 1 });
+/** One of several fields for the same thing, such as the ports of TCP and of UDP: those that do not apply are 0. */
+const alternative = (place: number): Element => ({ form: 'alternative', place, scale: 1 });
+/** An ICMP type or code that is sent as a separate field. */
+const icmpPart = (scale: number): Element => ({ form: 'part', place: N.icmp, scale });
 
 const NTP_EPOCH_S = 2_208_988_800;
+
 /** Seconds since 1900 and a fraction of 2^32 (RFC 7011, 6.1.9). pmacct writes seconds since 1970 and microseconds, in 8 bytes each. */
-const ntp =
-  (place: number): Put =>
-  ({ numbers }, view, at, length) => {
-    if (length === 16) numbers[place] = unsigned(view, at, 8) * 1e6 + unsigned(view, at + 8, 8);
-    if (length !== 8) return;
-    const seconds = view.getUint32(at, false) - NTP_EPOCH_S;
-    numbers[place] = (seconds + view.getUint32(at + 4, false) / 2 ** 32) * 1e6;
-  };
+const ntpUs = (view: DataView, at: number, length: 8 | 16): number => {
+  if (length === 16) return unsigned(view, at, 8) * 1e6 + unsigned(view, at + 8, 8);
+  const seconds = view.getUint32(at, false) - NTP_EPOCH_S;
+  return (seconds + view.getUint32(at + 4, false) / 2 ** 32) * 1e6;
+};
 
-const address4 =
-  (place: number): Put =>
-  ({ numbers }, view, at, length) => {
-    if (length === 4) numbers[place] = view.getUint32(at, false);
-  };
+const putAddress6 = (
+  { numbers, addresses }: Cells,
+  place: number,
+  view: DataView,
+  at: number,
+): void => {
+  const from = place === N.source6 ? 0 : 16;
+  let bits = 0;
+  for (let i = 0; i < 16; i++) {
+    addresses[from + i] = view.getUint8(at + i);
+    bits |= addresses[from + i]!;
+  }
+  numbers[place] = bits;
+};
 
-const address6 =
-  (place: number, from: number): Put =>
-  ({ numbers, addresses }, view, at, length) => {
-    if (length !== 16) return;
-    let bits = 0;
-    for (let i = 0; i < 16; i++) {
-      addresses[from + i] = view.getUint8(at + i);
-      bits |= addresses[from + i]!;
-    }
-    numbers[place] = bits;
-  };
+/** Reads a field into the cells, unless its length is impossible. */
+export const putElement = (
+  cells: Cells,
+  { form, place, scale }: Element,
+  view: DataView,
+  at: number,
+  length: number,
+): void => {
+  const { numbers } = cells;
+  switch (form) {
+    case 'number':
+      if (length >= 1 && length <= 8) numbers[place] = unsigned(view, at, length) * scale;
+      return;
+    case 'alternative':
+      if (length >= 1 && length <= 8) numbers[place] ||= unsigned(view, at, length);
+      return;
+    case 'address4':
+      if (length === 4) numbers[place] = view.getUint32(at, false);
+      return;
+    case 'address6':
+      if (length === 16) putAddress6(cells, place, view, at);
+      return;
+    case 'ntp':
+      if (length === 8 || length === 16) numbers[place] = ntpUs(view, at, length);
+      return;
+    case 'part':
+      if (length === 1) numbers[place]! |= view.getUint8(at) * scale;
+      return;
+    case 'float':
+      if (length === 8) numbers[place] = view.getFloat64(at, false);
+      if (length === 4) numbers[place] = view.getFloat32(at, false);
+      return;
+    default:
+      unreachable(form);
+  }
+};
 
-/** One of several fields for the same thing, such as the ports of TCP and of UDP: those that do not apply are 0. */
-const alternative =
-  (place: number): Put =>
-  ({ numbers }, view, at, length) => {
-    if (length >= 1 && length <= 8) numbers[place] ||= unsigned(view, at, length);
-  };
-
-/** Reads an ICMP type or code that is sent as a separate field. */
-const icmpPart =
-  (scale: number): Put =>
-  ({ numbers }, view, at, length) => {
-    if (length !== 1) return;
-    numbers[N.icmp] = numbers[N.icmp]! | (view.getUint8(at) * scale);
-  };
-
-const ELEMENTS: ReadonlyMap<number, Put> = new Map([
+const ELEMENTS: ReadonlyMap<number, Element> = new Map([
   [1, number(N.bytes)],
   [2, number(N.packets)],
   [4, number(N.protocol)],
@@ -193,8 +213,8 @@ const ELEMENTS: ReadonlyMap<number, Put> = new Map([
   [22, number(N.firstUptime)],
   [23, number(N.otherBytes)],
   [24, number(N.otherPackets)],
-  [27, address6(N.source6, 0)],
-  [28, address6(N.destination6, 16)],
+  [27, address6(N.source6)],
+  [28, address6(N.destination6)],
   [32, alternative(N.icmp)],
   [34, number(N.samplingInterval)],
   [48, number(N.sampler)],
@@ -241,7 +261,7 @@ const ELEMENTS: ReadonlyMap<number, Put> = new Map([
 
 /** The enterprise number of the elements for the reverse direction (RFC 5103). */
 const REVERSE = 29_305;
-const REVERSED: ReadonlyMap<number, Put> = new Map([
+const REVERSED: ReadonlyMap<number, Element> = new Map([
   [1, number(N.backBytes)],
   [2, number(N.backPackets)],
   [6, number(N.backFlags)],
@@ -249,9 +269,8 @@ const REVERSED: ReadonlyMap<number, Put> = new Map([
   [86, number(N.backTotalPackets)],
 ]);
 
-/** Returns the decoder for a field, or undefined if the field is not needed. `enterprise` 0 is IANA. */
-export const elementOf = (id: number, enterprise: number): Put | undefined => {
+/** Returns how to read a field, or undefined if the field is not needed. `enterprise` 0 is IANA. */
+export const elementOf = (id: number, enterprise: number): Element | undefined => {
   if (enterprise === 0) return ELEMENTS.get(id);
   return enterprise === REVERSE ? REVERSED.get(id) : undefined;
 };
-export type { Put };

@@ -1,8 +1,8 @@
 /** The templates of one observation domain, which define the fields of its records. Their number and size are bounded. */
-import { type Cells, clearCells, elementOf, type Put } from './elements.ts';
+import { type Cells, clearCells, type Element, elementOf, putElement } from './elements.ts';
 import { isOfUlogd } from './ulogd.ts';
 
-type Field = { readonly put: Put | undefined; readonly length: number };
+type Field = { readonly element: Element | undefined; readonly length: number };
 export type Template = {
   readonly fields: readonly Field[];
   /** The size of the shortest record. A shorter remainder of a set is padding. */
@@ -57,7 +57,7 @@ const fieldsAt = (view: DataView, at: number, end: number, count: number, isIpfi
     const enterprise = isForeign ? view.getUint32(next - 4, false) : 0;
     ids.push(id);
     fields.push({
-      put: elementOf(isForeign ? id & ~ENTERPRISE_BIT : id, enterprise),
+      element: elementOf(isForeign ? id & ~ENTERPRISE_BIT : id, enterprise),
       length,
     });
     bytesMin += length === VARIABLE ? 1 : length;
@@ -67,7 +67,7 @@ const fieldsAt = (view: DataView, at: number, end: number, count: number, isIpfi
 
 /** NetFlow v9 scope fields (system, interface ...) have their own numbering, so they must not be read as elements. */
 const withoutScopes = (fields: readonly Field[], scopes: number): readonly Field[] =>
-  fields.map((field, index) => (index < scopes ? { ...field, put: undefined } : field));
+  fields.map((field, index) => (index < scopes ? { ...field, element: undefined } : field));
 
 /** Merges adjacent unused fields so that they are skipped in one step, unless one has a variable length. */
 const compacted = (fields: readonly Field[]): readonly Field[] => {
@@ -75,8 +75,8 @@ const compacted = (fields: readonly Field[]): readonly Field[] => {
   for (const field of fields) {
     const before = kept.at(-1);
     const length = (before?.length ?? VARIABLE) + field.length;
-    if (length < VARIABLE && before?.put === undefined && field.put === undefined) {
-      kept[kept.length - 1] = { put: undefined, length };
+    if (length < VARIABLE && before?.element === undefined && field.element === undefined) {
+      kept[kept.length - 1] = { element: undefined, length };
     } else kept.push(field);
   }
   return kept;
@@ -142,7 +142,7 @@ export const readRecord = (
 ): number => {
   clearCells(cells);
   let next = at;
-  for (const { put, length } of template.fields) {
+  for (const { element, length } of template.fields) {
     let bytes = length;
     if (length === VARIABLE) {
       if (next + 1 > end) return -1;
@@ -155,7 +155,7 @@ export const readRecord = (
       }
     }
     if (next + bytes > end) return -1;
-    put?.(cells, view, next, bytes);
+    if (element !== undefined) putElement(cells, element, view, next, bytes);
     next += bytes;
   }
   return next;
