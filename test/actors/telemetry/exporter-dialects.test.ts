@@ -3,15 +3,19 @@ import { expect, test } from 'vitest';
 import {
   data,
   type Field,
+  frameSample,
   joined,
+  number,
   optionsIpfix,
   packet9,
   packetIpfix,
+  packetSflow,
   set,
   template,
   type Value,
 } from '#test/kit/traffic/exporter-packets.ts';
 import { ends, reader, SECONDS } from '#test/kit/traffic/exporter-reader.ts';
+import { ethernet, ip4, tcp } from '#test/kit/traffic/packets.ts';
 
 const HEAD = { seconds: SECONDS, uptimeMs: 100_000 };
 
@@ -194,4 +198,22 @@ test('a set that waits for its template does not hold on to the packet, whose si
   packet.fill(0);
   read(packet9(HEAD, set(0, template(256, fieldsOf(FLOW)))));
   expect(flows).toHaveLength(1);
+});
+
+const SYN = Uint8Array.from(
+  ethernet(ip4('198.18.1.12', '10.5.12.254', 6, tcp({ from: 50_001, to: 443, flags: 'S' }))),
+);
+
+test('sFlow: an agent may have an address of the type unknown, which has no bytes', () => {
+  const { read, flows } = reader();
+  const rest = packetSflow(1, frameSample(1, SYN)).subarray(12);
+  read(joined(number(5, 4), number(0, 4), rest));
+  expect(flows).toHaveLength(1);
+});
+
+test('sFlow: a packet whose length is left to segmentation offload is as long as its frame, not as its sample', () => {
+  const { read, flows } = reader();
+  const frame = joined(SYN, new Uint8Array(9_014 - SYN.length)).fill(0, 16, 18);
+  read(packetSflow(1, frameSample(1, frame)));
+  expect(flows[0]?.forward.bytes).toBe(9_000);
 });

@@ -257,20 +257,6 @@ test('sFlow: packets by their first bytes, in both forms of samples, and counter
   expect(counters).toEqual({ exporter_packets: 3, exporter_packets_lost: 3 });
 });
 
-test('sFlow: an agent may have an address of the type unknown, which has no bytes', () => {
-  const { read, flows } = reader();
-  const rest = packetSflow(1, frameSample(1, SYN)).subarray(12);
-  read(joined(number(5, 4), number(0, 4), rest));
-  expect(flows).toHaveLength(1);
-});
-
-test('sFlow: a packet whose length is left to segmentation offload is as long as its frame, not as its sample', () => {
-  const { read, flows } = reader();
-  const frame = joined(SYN, new Uint8Array(9_014 - SYN.length)).fill(0, 16, 18);
-  read(packetSflow(1, frameSample(1, frame)));
-  expect(flows[0]?.forward.bytes).toBe(9_000);
-});
-
 test('sFlow: packets whose addresses the switch has read itself', () => {
   const { read, flows } = reader();
   const fields = joined(
