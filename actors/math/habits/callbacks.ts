@@ -9,10 +9,10 @@ import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
-import { watchedAt } from './clock.ts';
+import { isWithin, watchedAt } from './clock.ts';
 import { type Contact, isCoded, isOpen } from './contact.ts';
 import { type Host, type Hosts, isRare, suspect } from './hosts.ts';
-import { evict, type Kept, keptAt, newKept, settleAt } from './kept.ts';
+import { evictFresh, favourAt, type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
 /** The most recent connections (calls) from one host to one address and port. */
 export type Series = {
@@ -30,11 +30,13 @@ export type Series = {
   isOrdinary?: boolean;
   /** The number of connections that began clearly between two calls. It decays with each further call. */
   between?: number;
+  /** The newest call was too large for a beacon, or went to a popular server. */
+  isHarmless?: boolean;
 };
 
 export type Callbacks = {
   readonly series: Kept<Series>;
-  /** Watched time of the newest single call that was evicted, s. */
+  /** Watched time of the newest single call that was evicted and may have been a beacon, s. */
   forgottenS?: number;
 };
 export const newCallbacks = (pairsMax: number): Callbacks => ({ series: newKept(pairsMax) });
@@ -191,14 +193,30 @@ const seriesAt = (
 ): Series =>
   keptAt(callbacks.series, key, () => {
     const { series: kept, forgottenS = 0 } = callbacks;
-    const evicted = evict(kept.fresh, kept.sizeMax)?.[1];
-    if (evicted) callbacks.forgottenS = Math.max(forgottenS, watchedAt(clock, evicted.sinceS));
+    const evicted = evictFresh(kept);
+    if (evicted && evicted.isHarmless !== true)
+      callbacks.forgottenS = Math.max(forgottenS, watchedAt(clock, evicted.sinceS));
     const watchedS = watchedAt(clock, beganS);
     return {
       ...{ sinceS: beganS, fromPort: -1, atS: [], upBytes: [], downBytes: [] },
       ...{ knownForS: watchedS - host.sinceS, rememberedS: watchedS - forgottenS },
     };
   });
+
+/** Keeps browsing from evicting possible beacons. All calls of a host that may be reported matter, since it may be a monitor. */
+const retain = (
+  kept: Kept<Series>,
+  key: string,
+  series: Series,
+  { beaconS }: Host,
+  contact: Contact,
+): void => {
+  const matters =
+    series.isHarmless !== true ||
+    (beaconS !== undefined && isWithin(POLLS_FOR_S, beaconS, contact));
+  if (series.atS.length > 1 && (matters || kept.settled.size < kept.sizeMax)) settleAt(kept, key);
+  else if (matters) favourAt(kept, key);
+};
 
 const ROUTINES_MAX = 32;
 
@@ -226,10 +244,12 @@ export const listen = (
   if (contact.clues !== 0 || isSsh(contact)) series.isOrdinary = isOrdinary(contact);
   const rare = isRare(hosts, contact.target, contact.source);
   if (!add(series, contact)) return undefined;
-  if (series.atS.length === 2) settleAt(callbacks.series, key);
+  series.isHarmless = !rare || contact.upBytes + contact.downBytes > SMALL_TALK_BYTES;
+  retain(callbacks.series, key, series, host, contact);
   const plain = rhythmOf(series);
   const rhythm = plain ?? hiddenRhythmOf(series);
   if (rhythm === undefined) return undefined;
+  settleAt(callbacks.series, key);
   const { median: gapS, share: gapSpread } = rhythm;
   const isExcused = isMonitor(host, key, gapS, contact.beganS) || !rare;
   const isNew = isNewAt(host, key, series, gapS);
@@ -241,6 +261,7 @@ export const listen = (
   if (plain === undefined && sizeSpread > HIDDEN_SIZE_SPREAD_MAX) return undefined;
   const isStranger = (contact.clues & (CLUE.lone | CLUE.numbered)) !== 0;
   if (!isStranger && isStream(series, gapS)) return undefined;
+  host.beaconS = contact.beganS;
   const calls = series.atS.length;
   if (calls >= SUSPECT_CALLS) suspect(host, 'callbacks', series.sinceS);
   const usualMin = isCoded(contact) ? CODED_CALLS : ACCUSED_CALLS;

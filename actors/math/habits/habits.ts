@@ -213,7 +213,7 @@ const judgeInside = (habits: Habits, host: Host, contact: Contact): Reasons | un
   const { hosts, control } = habits;
   const peer = hostAt(hosts, contact.target, contact.beganS);
   if (contact.asks !== undefined) noteRole(peer, 'answersNames');
-  gather(habits.thefts, contact);
+  gather(habits.thefts, hosts.sizeMax, contact);
   const held = grasp(control, contact);
   const lead = judgeLead(habits, host, contact, true);
   const opened = openShares(habits.shares, contact);

@@ -16,6 +16,8 @@ export type Host = {
   readonly polls: Map<string, number>;
   /** Keys of its regular calls that were not new. Their series may be evicted while the host is away. */
   routines?: Map<string, true>;
+  /** When it last made a regular call that nothing excused, s. */
+  beaconS?: number;
   /** Uploaded payload bytes in the current hour, the previous hour, and the largest earlier hour, whose value decays. */
   hour: number;
   hourBytes: number;
@@ -111,9 +113,12 @@ const AUDIENCE_MAX = 32;
 const POPULAR_SHARE = 0.1;
 const POPULAR_FROM = 2;
 
+const rareMaxOf = (known: Hosts['known']): number =>
+  Math.min(Math.max(POPULAR_FROM, POPULAR_SHARE * known.size), AUDIENCE_MAX - 1);
+
 /** Records that the host contacts `place` (an address, network or domain), and returns the number of hosts that do. */
 export const noteAudience = (
-  { audiences, popular, sizeMax }: Hosts,
+  { known, audiences, popular, sizeMax }: Hosts,
   place: string,
   host: string,
 ): number => {
@@ -122,7 +127,9 @@ export const noteAudience = (
     audience = popular.get(place) ?? [];
     popular.delete(place);
     const evicted = evict(audiences, 4 * sizeMax);
-    if (evicted && evicted[1].length > POPULAR_FROM) renew(popular, ...evicted, sizeMax);
+    // In a large network countless places have a few visitors, and they must not evict the popular ones.
+    const few = popular.size < sizeMax ? POPULAR_FROM : rareMaxOf(known);
+    if (evicted && evicted[1].length > few) renew(popular, ...evicted, sizeMax);
   }
   if (audience.length < AUDIENCE_MAX && !audience.includes(host)) audience.push(host);
   renew(audiences, place, audience, 4 * sizeMax);
@@ -130,10 +137,8 @@ export const noteAudience = (
 };
 
 /** Records that the host contacts `place`, and returns whether hardly any other host does. */
-export const isRare = (hosts: Hosts, place: string, host: string): boolean => {
-  const few = Math.max(POPULAR_FROM, POPULAR_SHARE * hosts.known.size);
-  return noteAudience(hosts, place, host) <= Math.min(few, AUDIENCE_MAX - 1);
-};
+export const isRare = (hosts: Hosts, place: string, host: string): boolean =>
+  noteAudience(hosts, place, host) <= rareMaxOf(hosts.known);
 
 /** Marks the host as suspect. Only the first reason is kept. */
 export const suspect = (host: Host, why: Suspicion, atS: number): void => {

@@ -7,7 +7,7 @@
 import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Host, type Hosts, isRare } from './hosts.ts';
-import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
+import { favourAt, type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
 /** The queries of one host under one domain within an hour. */
 type Asked = {
@@ -120,6 +120,7 @@ export const overhear = (
     isOneWay(asked, NO_ANSWER_PER_QUESTION_MAX) &&
     (hosts.audiences.get(domain)?.length ?? 0) <= SPEAKERS_MAX;
   if (host.answersNames || !(rare || isLongest) || !isAnswered) return undefined;
+  if (isLong || unusual > 0) favourAt(kept, key);
   const unusualShare = asked.unusual / asked.questions;
   const { questions: count, downBytes: bytes } = asked;
   if (!isLong && isTold(asked)) {

@@ -9,7 +9,7 @@ import { DOUBT } from '#proto/doubts.ts';
 import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Hosts, isRare } from './hosts.ts';
-import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
+import { favourAt, type Kept, keptAt, newKept, settleAt } from './kept.ts';
 import { type Point, pointsIf, sumOf } from './points.ts';
 import { isService, isTlsPort, WEB } from './services.ts';
 
@@ -57,7 +57,7 @@ const HOSTS_MAX = 256;
 const UNNAMED = CLUE.numbered | CLUE.nameless;
 
 /** Records how much a host reads from internal shares. */
-export const gather = ({ gathered }: Thefts, contact: Contact): void => {
+export const gather = ({ gathered }: Thefts, hostsMax: number, contact: Contact): void => {
   const { source, toPort, beganS, downBytes } = contact;
   if (!SHARES.has(toPort) || !(downBytes > 0)) return;
   const known = gathered.get(source);
@@ -65,7 +65,7 @@ export const gather = ({ gathered }: Thefts, contact: Contact): void => {
   const now = isRecent ? known : { sinceS: beganS, bytes: 0 };
   now.bytes += downBytes;
   const lastS = Math.max(contact.endedS, isRecent ? (known.lastS ?? 0) : 0);
-  renew(gathered, source, { ...now, lastS }, HOSTS_MAX);
+  renew(gathered, source, { ...now, lastS }, hostsMax);
 };
 
 const gatheredBefore = (gathered: Thefts['gathered'], contact: Contact): number => {
@@ -198,6 +198,8 @@ export const carryOff = (
   load.isShare ||= SHARES.has(toPort);
   load.isWeb ||= WEB.has(toPort);
   load.isBlind ||= isBlind;
+  if (upBytes >= ODD_WAY_TIMES_MORE * downBytes || (doubts & DOUBT.delivers) !== 0)
+    favourAt(loads, key);
   if (!isMuch(load)) return undefined;
   settleAt(loads, key);
   if (!isRare(hosts, target, source)) return undefined;

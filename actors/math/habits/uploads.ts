@@ -7,7 +7,7 @@ import { watchedAt } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { networkOf } from './home.ts';
 import { type Host, type Hosts, isRare } from './hosts.ts';
-import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
+import { favourAt, type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
 /** The payload between a host and an external network, in the current and the previous hour. */
 type Exchange = { hour: number; up: number; down: number; upBefore: number; downBefore: number };
@@ -72,6 +72,7 @@ export const weigh = (
   exchange.up += contact.upBytes;
   exchange.down += contact.downBytes;
   if (exchange.up >= REMEMBERED_BYTES) settleAt(exchanges, key);
+  else if (rare && exchange.up > DIRECTION_TIMES * exchange.down) favourAt(exchanges, key);
   const upBytes = exchange.up + exchange.upBefore;
   const downBytes = exchange.down + exchange.downBefore;
   const { pastBytes } = host;

@@ -31,6 +31,8 @@ export type Flow = {
   readonly segments?: number;
   /** The domain of a question to a name server, as a number; it does not exist. */
   readonly lostDomain?: number;
+  /** A question for a new name of so many characters, below a domain that exists. */
+  readonly name?: { readonly domain: number; readonly bytes: number };
   /** A later part of a long conversation. */
   readonly isLater?: boolean;
 };
@@ -62,6 +64,7 @@ export const batchOf = (flows: readonly Flow[]) => {
         wakes = 0,
         segments = 9,
         lostDomain,
+        name,
         isLater = false,
       },
       row,
@@ -74,6 +77,12 @@ export const batchOf = (flows: readonly Flow[]) => {
         set.questions(view, row, 1);
         set.noSuchNames(view, row, 1);
         set.domainHead(view, row, lostDomain);
+      }
+      if (name !== undefined) {
+        set.questions(view, row, 1);
+        set.domainHead(view, row, name.domain);
+        set.nameBytes(view, row, name.bytes);
+        set.nameHash(view, row, row);
       }
       address.source(view, row).set(parseIp(from)!);
       address.destination(view, row).set(parseIp(to)!);

@@ -144,6 +144,6 @@ test('habits are bounded, and who calls again and again is not pushed out by who
   expect(judgeHabits(few, habits, batchOf(all)).length).toBeGreaterThan(0);
   expect(habits.hosts.known.size).toBeLessThanOrEqual(64);
   expect(habits.hosts.audiences.size).toBeLessThanOrEqual(4 * 64);
-  const { fresh, settled } = habits.callbacks.series;
-  expect(fresh.size + settled.size).toBeLessThanOrEqual(64);
+  const { fresh, favoured, settled } = habits.callbacks.series;
+  expect(fresh.size + (favoured?.size ?? 0) + settled.size).toBeLessThanOrEqual(64);
 });
