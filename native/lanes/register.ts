@@ -29,6 +29,7 @@ const OPENING = 3;
 export type Register = {
   /** Grows with every change. */
   epoch(): number;
+  /** Counts on when another actor takes the place, and wraps around to 0 at 2^30. It is never negative. */
   incarnation(actor: number): number;
   life(actor: number): Life;
   /** The incarnation has ended. */
@@ -90,14 +91,14 @@ export const openRegister = (memory: SharedArrayBuffer): Register => {
     const at = place(actor) + STATE;
     for (;;) {
       const was = Atomics.load(words, at);
-      const incarnation = (was >> LIFE_BITS) + (isEnd && isLiving(was) ? 1 : 0);
+      const incarnation = (was >>> LIFE_BITS) + (isEnd && isLiving(was) ? 1 : 0);
       const state = (incarnation << LIFE_BITS) | life;
       if (Atomics.compareExchange(words, at, was, state) === was) return;
     }
   };
   return {
     epoch: () => Atomics.load(words, EPOCH),
-    incarnation: (actor) => Atomics.load(words, place(actor) + STATE) >> LIFE_BITS,
+    incarnation: (actor) => Atomics.load(words, place(actor) + STATE) >>> LIFE_BITS,
     life: (actor) => LIVES[Atomics.load(words, place(actor) + STATE) & LIFE_MASK] ?? 'down',
     end: (actor, life, reason = 'shutdown') => {
       const at = place(actor);
