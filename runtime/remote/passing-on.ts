@@ -29,6 +29,12 @@ export class PassingOn {
     this.open--;
   }
 
+  /** Remembers the outcome in case the delivery is sent again. As between local actors, only the most recent ones are kept. */
+  poisoned(n: number): void {
+    this.poison.add(n);
+    if (this.poison.size > UNCONFIRMED_MAX) this.poison.delete(this.poison.values().next().value!);
+  }
+
   /** Removes the waiting deliveries after their sender has ended permanently, so that their credit can be returned. */
   abandon(): readonly Item[] {
     return Array.from({ length: this.waiting.length }, () => this.waiting.shift().item);

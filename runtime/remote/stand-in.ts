@@ -293,7 +293,7 @@ const step = (life: Life, message: Received | Own, fx: Fx): void => {
       passOn(life, to, fx);
       if (!result.ok && result.reason !== 'poison') return; // The receiver has ended permanently, which is reported separately.
       said.done = n;
-      if (!result.ok) said.poison.add(n);
+      if (!result.ok) said.poisoned(n);
       return way.send(plainItem(result.ok ? 'confirm' : 'poison', to, { n, to: me }));
     }
     case '\0given-up':
