@@ -131,9 +131,9 @@ type TopicContext = {
 const rest = (ms: number, { closing }: TopicContext): Promise<void> => pause(ms, closing);
 
 /** Publishes letters to the topic, and notifies the core when the brokers have acknowledged them. */
-const writer = (place: TopicContext) => {
+export const writer = (place: TopicContext) => {
   const { topic, driver, port, closing } = place;
-  const waiting: Sent[] = [];
+  let waiting: Sent[] = [];
   let most = LETTERS_MAX;
   let writing: Promise<void> | undefined;
   const refuse = ({ letter, delivery }: Sent): void => {
@@ -157,7 +157,7 @@ const writer = (place: TopicContext) => {
       const refused = large.filter(({ length }) => length === 1).flat();
       most = large.length > 0 ? 1 : LETTERS_MAX;
       const gone = new Set([...kept, ...refused]);
-      waiting.splice(0, waiting.length, ...waiting.filter((one) => !gone.has(one)));
+      waiting = waiting.filter((one) => !gone.has(one));
       refused.forEach(refuse);
       port.deliver({ kind: '\0kept', deliveries: kept.map(({ delivery }) => delivery) });
       if (gone.size === 0 && most > 1) await rest(AGAIN_MS, place);

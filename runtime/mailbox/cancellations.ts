@@ -61,10 +61,9 @@ export class Cancellations {
 
   /** The earliest deadline that has not been reported yet, or Infinity. */
   nextDueMs(): number {
-    const due = this.items.map(({ to, fired }) =>
-      fired ? Number.POSITIVE_INFINITY : (to.dueMs ?? Number.POSITIVE_INFINITY),
-    );
-    return Math.min(Number.POSITIVE_INFINITY, ...due);
+    let dueMs = Number.POSITIVE_INFINITY;
+    for (const { to, fired } of this.items) if (!fired) dueMs = Math.min(dueMs, to.dueMs ?? dueMs);
+    return dueMs;
   }
 
   clear(): void {
