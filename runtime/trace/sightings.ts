@@ -98,6 +98,7 @@ export class Sightings {
   private readonly install: (specs: readonly TapSpec[]) => void;
   private readonly taps = new Map<number, Tap>();
   private nextTap = 1;
+  private unshownInAll = 0;
   private ratio: number;
   private cancelEnd: (() => void) | undefined;
 
@@ -276,8 +277,11 @@ export class Sightings {
     return setTimeout(() => this.closeTap(id), LEASE_MS).unref();
   }
 
+  /** The threads count in 32 bits, which a live trace of a busy actor outlasts, so only their growth is used. */
   private unshown(): number {
-    return this.rings.reduce((sum, ring) => sum + unshownIn(ring), 0);
+    const counted = this.rings.reduce((sum, ring) => sum + unshownIn(ring), 0);
+    this.unshownInAll += (counted - this.unshownInAll) >>> 0;
+    return this.unshownInAll;
   }
 
   private renew(): void {

@@ -118,3 +118,16 @@ test('the first spans of a thread that began after the exporter are exported too
   expect(sightings.spansSince(marks).spans).toHaveLength(1);
   expect(sightings.spansSince(marks).spans).toHaveLength(0);
 });
+
+test('a live trace counts what it leaves out beyond the 32 bits in which a thread does', () => {
+  const sightings = new Sightings([], { carried: true, ratio: 0 }, () => {});
+  const unshown = new Int32Array(sightings.memoryOf(0).ring, 8, 1);
+  unshown[0] = 2 ** 32 - 1;
+  const tap = sightings.openTap({ perSecondMax: 1 });
+  const counts = [1, 2, 3].map(() => {
+    Atomics.add(unshown, 0, 2e9);
+    return sightings.readTap(tap).leftOut;
+  });
+  sightings.closeTap(tap);
+  expect(counts).toEqual([2e9, 4e9, 6e9]);
+});
