@@ -1,10 +1,17 @@
 /** A wait that can be aborted. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
+/** A timer of Node that is longer than this fires at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
 /** Resolves after `ms`, or as soon as `signal` is aborted. The caller can check the signal to see which happened. */
 export const pause = async (ms: number, signal?: AbortSignal): Promise<void> => {
   try {
-    await sleep(ms, undefined, { signal });
+    let leftMs = ms;
+    for (; leftMs > TIMER_MS_MAX; leftMs -= TIMER_MS_MAX) {
+      await sleep(TIMER_MS_MAX, undefined, { signal });
+    }
+    await sleep(leftMs, undefined, { signal });
   } catch (fault) {
     if (signal?.aborted !== true) throw fault;
   }

@@ -15,3 +15,11 @@ test('what is no pause is an error, and not a pause that was called off', async 
   const noSignal = {} as AbortSignal;
   await expect(pause(1, noSignal)).rejects.toThrow(/AbortSignal/);
 });
+
+test('a pause that is longer than a timer of Node does not end at once', async () => {
+  const over = new AbortController();
+  const long = pause(2 ** 31, over.signal).then(() => 'long');
+  expect(await Promise.race([long, pause(1).then(() => 'short')])).toBe('short');
+  over.abort();
+  await long;
+});
