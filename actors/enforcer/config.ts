@@ -83,7 +83,9 @@ const settings = z.strictObject({
     .int()
     .min(100)
     .default(30_000)
-    .describe('Timeout of one call to nft, iptables or the Kubernetes API'),
+    .describe(
+      'Timeout of one call to nft, iptables or the Kubernetes API; more than a week counts as a week',
+    ),
   kubernetes: kubernetes
     .prefault({})
     .describe(

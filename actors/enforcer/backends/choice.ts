@@ -5,6 +5,9 @@ import type { EnforcerConfig } from '../config.ts';
 import { parseFailsafe } from '../guardrails/failsafe-ports.ts';
 import type { Backend } from './backend.ts';
 
+/** A week. The timeouts of programs that run in turn are added up, and a timer of more than 24.8 days fires at once. */
+const TIMEOUT_MS_MAX = 7 * 86_400_000;
+
 export const backendOf = async (
   config: Pick<
     EnforcerConfig,
@@ -16,7 +19,7 @@ export const backendOf = async (
   const options = {
     failsafe: config.failsafePorts.flatMap((text) => parseFailsafe(text) ?? []),
     netns: config.netns,
-    timeoutMs: config.firewallTimeoutMs,
+    timeoutMs: Math.min(config.firewallTimeoutMs, TIMEOUT_MS_MAX),
     now,
   };
   const { backend } = config;
