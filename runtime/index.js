@@ -47,7 +47,7 @@ const hasOwnFlags =
   process.execArgv.length > 0 || /semi.space/.test(process.env.NODE_OPTIONS ?? '');
 const needsFlag = hasLiveView && !hasOwnFlags;
 const again = [
-  ...(needsFlag ? ['--max-semi-space-size=8'] : process.execArgv),
+  ...(needsFlag ? ['--max-semi-space-size=4'] : process.execArgv),
   fileURLToPath(import.meta.url),
   ...process.argv.slice(2),
 ];

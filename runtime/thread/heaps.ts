@@ -12,7 +12,7 @@ const SEMI_SPACE_MIN_MIB = 4;
  * V8 doubles a young generation whenever enough has survived in it, so that of any steadily working thread reaches 128 MiB within
  * minutes. This limit counts three semi-spaces, of which two are in memory.
  */
-const YOUNG_MAX_MIB = 24;
+const YOUNG_MAX_MIB = 12;
 
 /** Without a limit on its heap, a thread keeps V8's own sizes. */
 export const heapLimits = (memoryMb: number | undefined): ResourceLimits =>

@@ -19,7 +19,7 @@ for (let n = 0; n < 3e6; n += 1) {
 writeFileSync(${JSON.stringify(file)}, String(most / 2 ** 20));
 export default { self: { name: 'a', declaration: {} }, core: { init: () => null, step: () => {} }, sends: [] };`;
 
-test('the young generation of a thread with a heap limit stays at about 16 MiB', async () => {
+test('the young generation of a thread with a heap limit stays at about 8 MiB', async () => {
   const folder = temporaryFolder();
   onTestFinished(folder.remove);
   const [module, most] = [path.join(folder.path, 'a.mjs'), path.join(folder.path, 'most')];
@@ -27,6 +27,6 @@ test('the young generation of a thread with a heap limit stays at about 16 MiB',
   const children = [{ name: 'a', module }];
   const system = await startSystem({ dataDir: folder.path, spares: 0, memoryMb: 2048, children });
   await system.stop();
-  // V8 may hold some pages beyond the two semi-spaces. Their next size would be 32 MiB.
-  expect(Number(readFileSync(most, 'utf8'))).toBeLessThan(20);
+  // V8 may hold some pages beyond the two semi-spaces. Their next size would be 16 MiB.
+  expect(Number(readFileSync(most, 'utf8'))).toBeLessThan(12);
 });

@@ -224,7 +224,7 @@ test.skipIf(!hasScript)('a node whose terminal hangs up still drains (needs scri
   await run.saw(/CyberMesh tick[^\n]*\n\s*flows/);
   const { pid } = JSON.parse(readFileSync(path.join(dataDir, 'node.lock'), 'utf8'));
   // The launcher has limited the young generation of the thread that draws.
-  expect(readFileSync(`/proc/${pid}/cmdline`, 'utf8')).toContain('--max-semi-space-size=8');
+  expect(readFileSync(`/proc/${pid}/cmdline`, 'utf8')).toContain('--max-semi-space-size=4');
   run.signal('SIGKILL');
   await expect.poll(() => isRunning(pid)).toBe(false);
   expect(existsSync(path.join(dataDir, 'node.lock'))).toBe(false);
