@@ -163,7 +163,8 @@ const longestZeros = (groups: readonly number[]): { start: number; length: numbe
 
 const maskOf = (bits: number): number => (0xff00 >> bits) & 0xff;
 
-const masked = (address: Address, bits: number): Address =>
+/** A copy of the address with all but its first `bits` cleared. */
+export const masked = (address: Address, bits: number): Address =>
   address.map((byte, i) => byte & maskOf(Math.min(8, Math.max(0, bits - i * 8))));
 
 const samePrefix = (a: Address, b: Address, bits: number): boolean => {

@@ -1,5 +1,5 @@
 /** The record of a window, as features hands it to the engines (flow-batch.ts). */
-import { type Address, type Cidr, isV4 } from './ip.ts';
+import { type Address, type Cidr, isV4, masked } from './ip.ts';
 import { layoutOf } from './record-layout.ts';
 
 export const WINDOW_SIDES = ['source', 'destination', 'network'] as const;
@@ -14,7 +14,7 @@ export const NETWORK_SPAN_MS = 10_000;
 /** The /24 or /64 whose window includes this address. */
 export const networkOf = (address: Address): Cidr => {
   const bits = isV4(address) ? 120 : 64;
-  return { address: address.slice().fill(0, bits / 8), bits };
+  return { address: masked(address, bits), bits };
 };
 
 /** A window counts repeated requests by the hundred. */

@@ -4,28 +4,9 @@ import { type Scene, spread } from './scene.ts';
 
 const LASTS_S = 12;
 
-export type Carpet = {
-  readonly shape: floods.Shape;
-  readonly hosts: number;
-  readonly perSecond: number;
-  readonly lastsS: number;
-};
-
-export const layCarpet = (scene: Scene, { shape, hosts, perSecond, lastsS }: Carpet): void => {
-  const { rng, inside, beganUs, packets } = scene;
-  const victims = Array.from({ length: hosts }, (_, k) => inside(k + 1));
-  const isInTurn = rng.unit() < 0.5;
-  const next = shape(scene);
-  for (let i = 0; i < lastsS * perSecond; i += 1) {
-    const timeUs = Math.round(beganUs + 2e6 + (1e6 / perSecond) * (i + rng.unit()));
-    const to = victims[isInTurn ? i % hosts : rng.between(0, hosts - 1)]!;
-    packets.push({ ...next(), timeUs, to });
-  }
-};
-
 /** 2,000 to 6,000 packets a second, to 100 to 250 addresses. */
 export const carpetBombing = (scene: Scene): void => {
-  const { rng } = scene;
+  const { rng, inside, beganUs, packets } = scene;
   const { shape } = rng.pick([
     floods.synFlood,
     floods.ackFlood,
@@ -35,5 +16,12 @@ export const carpetBombing = (scene: Scene): void => {
     floods.amplification,
   ]);
   const [hosts, perSecond] = [rng.between(100, 250), spread(rng, 2_000, 6_000)];
-  layCarpet(scene, { shape, hosts, perSecond, lastsS: LASTS_S });
+  const victims = Array.from({ length: hosts }, (_, k) => inside(k + 1));
+  const isInTurn = rng.unit() < 0.5;
+  const next = shape(scene);
+  for (let i = 0; i < LASTS_S * perSecond; i += 1) {
+    const timeUs = Math.round(beganUs + 2e6 + (1e6 / perSecond) * (i + rng.unit()));
+    const to = victims[isInTurn ? i % hosts : rng.between(0, hosts - 1)]!;
+    packets.push({ ...next(), timeUs, to });
+  }
 };

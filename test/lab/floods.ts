@@ -14,7 +14,7 @@ const { syn, ack, psh, fin, rst, urg } = TCP_FLAG;
 const LASTS_S = 2.5;
 const PER_SECOND = [500, 4_000] as const;
 
-export type Shape = (scene: Scene) => () => Omit<LabPacket, 'timeUs' | 'to'>;
+type Shape = (scene: Scene) => () => Omit<LabPacket, 'timeUs' | 'to'>;
 
 /** Floods one host. `shape` makes its packets, which can also be sent elsewhere. */
 type Flood = ((scene: Scene) => void) & { readonly shape: Shape };

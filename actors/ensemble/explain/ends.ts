@@ -41,7 +41,7 @@ const recordedIn = ({ flows }: AnomalyPayload, evidence: Json): Ends => {
 };
 
 /** The networks over which a flood was spread. If there were too many to record, it is the one that triggered the report. */
-export const networksIn = (evidence: Json): readonly string[] => {
+const networksIn = (evidence: Json): readonly string[] => {
   const newest = parseIp(carpet.safeParse(evidence).data?.subject.address ?? '');
   if (newest === undefined) return [];
   const recorded = recordedEnds.safeParse(evidence).data?.ends.targets ?? [];

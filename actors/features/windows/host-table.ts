@@ -32,7 +32,7 @@ export type HostTable = {
   readonly taken: Set<number>;
   readonly candidates: Map<Key, number>;
   readonly hostsMax: number;
-  /** The other indexes in `places`. They are used first, so that memory follows the number of active hosts. */
+  /** The indexes in `places` that are not in use. They are used first, so that memory follows the number of active hosts. */
   free: number[];
   hand: number;
   /** The hosts that have lost their entry to another, for the metrics. */
