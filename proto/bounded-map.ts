@@ -1,15 +1,13 @@
-/** Bounded maps that evict their oldest entry. */
+/** Small maps that evict their least recently used entry. Large ones are in lru.ts, which says why. */
 
-/** Removes the oldest entry where there is no room for another one. */
-export const makeRoom = <K>(map: Map<K, unknown>, sizeMax: number): void => {
-  if (map.size < sizeMax) return;
-  const oldest = map.keys().next();
-  if (!oldest.done) map.delete(oldest.value);
-};
+/** Up to this size, the holes that deleted entries leave cost about a microsecond. */
+const SMALL_MAX = 1_024;
 
 /** Sets an entry and makes it the newest. */
 export const renew = <K, V>(map: Map<K, V>, key: K, value: V, sizeMax: number): void => {
+  if (sizeMax > SMALL_MAX) throw new RangeError(`a table of ${sizeMax} entries must be an Lru`);
   map.delete(key);
-  makeRoom(map, sizeMax);
+  const oldest = map.size < sizeMax ? undefined : map.keys().next();
+  if (oldest?.done === false) map.delete(oldest.value);
   map.set(key, value);
 };

@@ -2,6 +2,7 @@
  * Collects the verdicts on each batch, decides the batches in order and passes detections to the signer. Telemetry may read on once
  * the signer has answered for every detection of a batch. All state belongs to one epoch.
  */
+
 import { type feedback, learning } from '#actors/feedback/protocol.ts';
 import { math } from '#actors/math/protocol.ts';
 import { ml } from '#actors/ml/protocol.ts';
@@ -10,6 +11,7 @@ import { signer } from '#actors/signer/protocol.ts';
 import { telemetry } from '#actors/telemetry/protocol.ts';
 import type { Crypto } from '#proto/crypto.ts';
 import { parseCidr } from '#proto/ip.ts';
+import { newLru, sizeOf } from '#proto/lru.ts';
 import { unreachable } from '#proto/result.ts';
 import { THREATS } from '#proto/threats.ts';
 import type { Address, Answered, Core, Effects, Listing, MessagesTo } from '#runtime/actor.ts';
@@ -107,7 +109,7 @@ const freshDeciding = (config: EnsembleConfig, crypto: Pick<Crypto, 'sha256'>): 
   networks: config.protected.flatMap((text) => parseCidr(text) ?? []),
   incidents: newIncidents(),
   recall: newRecall(RECALL_ENTRIES_MAX),
-  loads: PACKET_SOURCES.has(config.capture.source) ? new Map() : undefined,
+  loads: PACKET_SOURCES.has(config.capture.source) ? newLru() : undefined,
   growth: new Map(),
   crypto,
 });
@@ -195,7 +197,7 @@ const decideReady = (state: State, fx: Fx): void => {
     if (batch.end) state.ended = true;
   }
   fx.gauge('batches_pending', state.pending.length);
-  fx.gauge('incidents_open', state.deciding.incidents.open.size);
+  fx.gauge('incidents_open', sizeOf(state.deciding.incidents.open));
   send(state, fx);
   settle(state, fx);
 };

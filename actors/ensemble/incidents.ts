@@ -1,5 +1,5 @@
 /** One attack is one incident: all sightings of the same source, target and threat within the cool-down. */
-import { renew } from '#proto/bounded-map.ts';
+import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Threat } from '#proto/threats.ts';
 import type { EnsembleConfig } from './config.ts';
@@ -10,36 +10,29 @@ import { reports } from './reporting.ts';
 import { isProven, type Subject } from './subjects.ts';
 
 type Newest = {
-  key: string;
-  /** The addresses that were last entered in `named`. */
-  source: string;
-  target: string;
   about: Subject | undefined;
   threat: Threat | undefined;
   keys: Keys | undefined;
 };
 
 export type Incidents = {
-  readonly open: Map<string, Incident>;
+  readonly open: Lru<string, Incident>;
   /** When an address was last part of an incident with a specific threat, in ms of capture time. */
-  readonly named: Map<string, number>;
+  readonly named: Lru<string, number>;
   /** By target, the key of the newest single-source flood. */
-  readonly lone: Map<string, string>;
+  readonly lone: Lru<string, string>;
   readonly limits: RateLimits;
   begun: number;
-  /** A cache of the last sighting. During a flood it repeats, and its entries are already the most recent in the maps. */
+  /** A cache of the last sighting. During a flood it repeats. */
   readonly newest: Newest;
 };
 export const newIncidents = (): Incidents => ({
-  open: new Map(),
-  named: new Map(),
-  lone: new Map(),
-  limits: new Map(),
+  open: newLru(),
+  named: newLru(),
+  lone: newLru(),
+  limits: newLru(),
   begun: 0,
-  newest: {
-    ...{ key: '', source: '', target: '' },
-    ...{ about: undefined, threat: undefined, keys: undefined },
-  },
+  newest: { about: undefined, threat: undefined, keys: undefined },
 });
 
 /** `own` is the key of the sighting's own incident. If that is not open, the sighting joins one of `others` if it can. */
@@ -86,7 +79,7 @@ export const isFlooding = (
   { open }: Incidents,
   subject: Subject,
 ): boolean => {
-  const flood = open.get(`dos|${subject.source}>${subject.target}`);
+  const flood = peek(open, `dos|${subject.source}>${subject.target}`);
   if (flood === undefined || !accusersOf(flood, '').includes('rules')) return false;
   return subject.firstMs > flood.toldMs && gapMs(flood, subject) <= config.coolDownS * 1000;
 };
@@ -94,7 +87,7 @@ export const isFlooding = (
 /** A host in an incident with a specific threat is not also reported as a generic anomaly. */
 const isNamed = (config: EnsembleConfig, incidents: Incidents, subject: Subject): boolean =>
   [subject.source, subject.target].some((address) => {
-    const atMs = incidents.named.get(address);
+    const atMs = peek(incidents.named, address);
     return atMs !== undefined && Math.abs(subject.lastMs - atMs) <= config.coolDownS * 1000;
   });
 
@@ -108,7 +101,7 @@ const isPartOfFlood = (
   { subject, vote }: Sighting,
 ): boolean => {
   if (vote.threat !== 'port_scan' || subject.target === '') return false;
-  const flood = open.get(`ddos|*>${subject.target}`) ?? open.get(`dos|*>${subject.target}`);
+  const flood = peek(open, `ddos|*>${subject.target}`) ?? peek(open, `dos|*>${subject.target}`);
   if (flood === undefined || isProven(vote.threat, subject)) return false;
   return gapMs(flood, subject) <= config.coolDownS * 1000;
 };
@@ -122,7 +115,7 @@ const isKnownAttack = (
   const { source, target } = subject;
   if (vote.threat !== 'malware_c2' || source === '' || target === '') return false;
   return [`brute_force|${source}`, `port_scan|${source}`, `dos|${source}>${target}`].some((key) => {
-    const known = open.get(key);
+    const known = peek(open, key);
     if (known === undefined || !known.targets.has(target)) return false;
     return gapMs(known, subject) <= config.coolDownS * 1000;
   });
@@ -135,14 +128,14 @@ const find = (
   { subject, vote }: Sighting,
 ): string | undefined => {
   const isOpen = (key: string): boolean => {
-    const known = incidents.open.get(key);
+    const known = peek(incidents.open, key);
     return known !== undefined && gapMs(known, subject) <= coolDownMs(config, vote.threat);
   };
   if (isOpen(own)) return own;
   return others.find((key) => {
     if (!isOpen(key)) return false;
     if (subject.kind === 'flow') return true;
-    const sole = soleName(incidents.open.get(key)?.sources ?? new Map());
+    const sole = soleName(peek(incidents.open, key)?.sources ?? new Map());
     return sole === (vote.threat === 'ddos' ? '' : subject.source);
   });
 };
@@ -169,11 +162,11 @@ const keysOf = (
   if (vote.threat !== 'dos' || subject.kind === 'flow') return keys;
   const { source, target } = subject;
   if (source !== '' && target !== '') {
-    renew(incidents.lone, target, keys.own, config.incidentsMax);
+    touch(incidents.lone, target, keys.own, config.incidentsMax);
     return keys;
   }
-  const lone = incidents.lone.get(target);
-  const known = lone === undefined ? undefined : incidents.open.get(lone);
+  const lone = peek(incidents.lone, target);
+  const known = lone === undefined ? undefined : peek(incidents.open, lone);
   // The drop of one source does not end a flood that others take part in.
   const hasOthers = known?.toldDroppable === true && soleName(known.sources) === '';
   return lone === undefined || hasOthers ? keys : { own: lone, others: keys.others };
@@ -181,16 +174,9 @@ const keysOf = (
 
 /** Records that both addresses are part of an incident with a specific threat. */
 const name = (config: EnsembleConfig, incidents: Incidents, subject: Subject): void => {
-  const { named, newest } = incidents;
   const { source, target, lastMs } = subject;
-  const isKnown = newest.source === source && newest.target === target;
-  for (const address of [source, target]) {
-    if (address === '') continue;
-    if (isKnown) named.set(address, lastMs);
-    else renew(named, address, lastMs, config.incidentsMax);
-  }
-  newest.source = source;
-  newest.target = target;
+  if (source !== '') touch(incidents.named, source, lastMs, config.incidentsMax);
+  if (target !== '') touch(incidents.named, target, lastMs, config.incidentsMax);
 };
 
 /** Adds a sighting, and returns the incident if a report is due. */
@@ -210,13 +196,10 @@ export const sight = (
   const keys = keysOf(config, incidents, sighting);
   const found = find(config, incidents, keys, sighting);
   const key = found ?? keys.own;
-  const known = found === undefined ? undefined : incidents.open.get(found);
+  const known = found === undefined ? undefined : peek(incidents.open, found);
   if (known === undefined) incidents.begun += 1;
   const incident = known ?? newIncident(incidents.begun, sighting);
-  if (known === undefined || key !== incidents.newest.key) {
-    renew(incidents.open, key, incident, config.incidentsMax);
-    incidents.newest.key = key;
-  }
+  touch(incidents.open, key, incident, config.incidentsMax);
   add(incident, sighting);
   return reports(config, incidents.limits, incident, sighting) ? incident : undefined;
 };

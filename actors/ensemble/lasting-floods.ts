@@ -2,6 +2,7 @@
  * `math` learns any level of traffic that lasts for ten minutes, and then votes against the rules. That is right for a server that has
  * become busier. For a flood it would end the incident, and with it the rate limit, while the attack goes on.
  */
+import { peek } from '#proto/lru.ts';
 import type { Incidents } from './incidents.ts';
 import type { Subject } from './subjects.ts';
 
@@ -16,8 +17,8 @@ const PAUSE_MAX_MS = 15_000;
 export const continuesFlood = ({ open, lone }: Incidents, subject: Subject): boolean => {
   const { kind, target, lastMs } = subject;
   if (kind === 'flow' || target === '') return false;
-  return [`ddos|*>${target}`, lone.get(target) ?? `dos|*>${target}`].some((key) => {
-    const flood = open.get(key);
+  return [`ddos|*>${target}`, peek(lone, target) ?? `dos|*>${target}`].some((key) => {
+    const flood = peek(open, key);
     if (flood === undefined || Math.abs(lastMs - flood.lastMs) > PAUSE_MAX_MS) return false;
     const ageMs = lastMs - flood.firstMs;
     return ageMs >= AGE_MIN_MS && ageMs < AGE_MAX_MS;

@@ -3,8 +3,9 @@
  * is resent after a crash of the signer may be answered twice, with the same id. An update of an incident waits until the id of its
  * first report is known.
  */
+
 import type { signer } from '#actors/signer/protocol.ts';
-import { makeRoom } from '#proto/bounded-map.ts';
+import { clear, type Lru, newLru, peek, put } from '#proto/lru.ts';
 import type { MessagesTo } from '#runtime/actor.ts';
 import { payloadBytes, type Telling } from './evidence.ts';
 
@@ -25,7 +26,7 @@ export type Outbox = {
   /** Batches whose first detection is in flight. */
   readonly sent: Set<number>;
   /** By incident, the id of its first report; '' if that report was dropped. */
-  readonly ids: Map<number, string>;
+  readonly ids: Lru<number, string>;
   /** Incidents whose first report is still in the outbox. */
   readonly awaited: Set<number>;
   readonly idsMax: number;
@@ -38,7 +39,7 @@ export const newOutbox = (idsMax: number): Outbox => ({
   bySeq: new Map(),
   ownSeq: OWN_FROM,
   sent: new Set(),
-  ids: new Map(),
+  ids: newLru(),
   awaited: new Set(),
   idsMax,
 });
@@ -46,7 +47,7 @@ export const newOutbox = (idsMax: number): Outbox => ({
 export const clearOutbox = (outbox: Outbox): void => {
   outbox.bySeq.clear();
   outbox.sent.clear();
-  outbox.ids.clear();
+  clear(outbox.ids);
   outbox.awaited.clear();
 };
 
@@ -94,7 +95,7 @@ export const due = (outbox: Outbox): Detection[] => {
     if (first === undefined || outbox.sent.has(seq)) continue;
     const { telling, incident } = first;
     if (telling > 1 && outbox.awaited.has(incident)) continue;
-    const previous = telling > 1 ? (outbox.ids.get(incident) ?? '') : '';
+    const previous = telling > 1 ? (peek(outbox.ids, incident) ?? '') : '';
     outbox.sent.add(seq);
     detections.push(detectionOf(seq, first, previous));
   }
@@ -115,8 +116,7 @@ export const answered = (outbox: Outbox, seq: number, id: string, kept: boolean)
   const { waiting } = batch;
   const first = waiting.shift();
   if (first !== undefined && first.telling === 1) {
-    makeRoom(outbox.ids, outbox.idsMax);
-    outbox.ids.set(first.incident, kept ? id : '');
+    put(outbox.ids, first.incident, kept ? id : '', outbox.idsMax);
     outbox.awaited.delete(first.incident);
   }
   if (waiting.length === 0) outbox.bySeq.delete(seq);

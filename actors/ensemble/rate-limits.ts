@@ -3,7 +3,7 @@
  * them applies to, and at a steady pace so that an expired one is replaced. All incidents of a target share them: a thousand bots
  * need one limit.
  */
-import { renew } from '#proto/bounded-map.ts';
+import { type Lru, peek, touch } from '#proto/lru.ts';
 import { ALL_PORTS, type AttackVector, plainVector } from './attack-vectors.ts';
 import type { EnsembleConfig } from './config.ts';
 import type { Subject } from './subjects.ts';
@@ -20,7 +20,7 @@ export type RateLimit = {
 };
 
 /** The newest limit of a target comes first. */
-export type RateLimits = Map<string, RateLimit[]>;
+export type RateLimits = Lru<string, RateLimit[]>;
 
 /** A flood that moves on to yet another port gets a limit on all of them. */
 const PORTS_MAX = 4;
@@ -71,7 +71,7 @@ export const limitFor = (
   vectors: readonly AttackVector[],
 ): Wanted => {
   const { target, lastMs } = subject;
-  const known = (limits.get(target) ?? []).filter(
+  const known = (peek(limits, target) ?? []).filter(
     ({ seenMs }) => Math.abs(lastMs - seenMs) <= config.coolDownS * 1000,
   );
   const wanted = vectors.length > 0 ? vectors : [known[0] ?? plainVector(subject)];
@@ -84,7 +84,7 @@ export const limitFor = (
     first ??= limit;
     if (lastMs < limit.dueMs) continue;
     putOff(config, limit, lastMs);
-    renew(limits, target, standing === undefined ? [limit, ...known] : known, config.incidentsMax);
+    touch(limits, target, standing === undefined ? [limit, ...known] : known, config.incidentsMax);
     return { limit, isDue: true };
   }
   return { limit: first!, isDue: false };

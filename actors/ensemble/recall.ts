@@ -3,7 +3,9 @@
  * math), and a window with those of its flows (ml), because both show the same attack. Only scores that indicate an attack are kept:
  * that a host was not flooded says nothing about one of its flows.
  */
-import { makeRoom, renew } from '#proto/bounded-map.ts';
+
+import { renew } from '#proto/bounded-map.ts';
+import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import type { Threat } from '#proto/threats.ts';
 import { type Findings, findingAt } from './findings.ts';
 import type { Engine } from './protocol.ts';
@@ -31,7 +33,7 @@ type Remembered = {
 export type Keys = { readonly [E in Engine]: string };
 
 export type Recall = {
-  readonly said: Map<string, Remembered>;
+  readonly said: Lru<string, Remembered>;
   readonly entriesMax: number;
   /** Entries whose reasons have not been parsed yet. */
   unread: Remembered[];
@@ -40,7 +42,7 @@ export type Recall = {
 };
 
 export const newRecall = (entriesMax: number): Recall => ({
-  said: new Map(),
+  said: newLru(),
   entriesMax,
   unread: [],
   newest: undefined,
@@ -85,10 +87,8 @@ export const remember = (
   atMs: number,
 ): void => {
   const place = keys[engine];
-  const known = recall.said.get(place);
-  recall.said.delete(place);
+  const known = peek(recall.said, place);
   if (known === undefined || Math.abs(atMs - known.atMs) > RECALL_MAX_MS) {
-    makeRoom(recall.said, recall.entriesMax);
     const fresh = {
       score,
       confidence,
@@ -97,7 +97,7 @@ export const remember = (
       atMs,
       suspects: new Map([[suspect, true as const]]),
     };
-    recall.said.set(place, fresh);
+    touch(recall.said, place, fresh, recall.entriesMax);
     recall.unread.push(fresh);
     return;
   }
@@ -108,7 +108,7 @@ export const remember = (
   known.count += 1;
   if (!known.suspects.has(suspect)) renew(known.suspects, suspect, true, SUSPECTS_MAX);
   known.atMs = Math.max(known.atMs, atMs);
-  recall.said.set(place, known);
+  touch(recall.said, place, known, recall.entriesMax);
 };
 
 /** The remembered opinion, if it has `countMin` scores and is near `atMs` in capture time. `recalledReasons` has its reasons. */
@@ -119,7 +119,7 @@ export const recalled = (
   atMs: number,
   countMin: number,
 ): Opinion | undefined => {
-  const known = recall.said.get(keys[engine]);
+  const known = peek(recall.said, keys[engine]);
   if (known === undefined || known.count < countMin) return undefined;
   if (Math.abs(atMs - known.atMs) > RECALL_MAX_MS) return undefined;
   return { engine, score: known.score, confidence: known.confidence, reasons: [] };
@@ -131,7 +131,7 @@ export const isRecalledOf = (
   engine: Engine,
   keys: Keys,
   suspect: string,
-): boolean => said.get(keys[engine])?.suspects.has(suspect) === true;
+): boolean => peek(said, keys[engine])?.suspects.has(suspect) === true;
 
 export const recalledReasons = ({ said }: Recall, engine: Engine, keys: Keys): readonly Reason[] =>
-  listOf(said.get(keys[engine])?.reasons ?? []);
+  listOf(peek(said, keys[engine])?.reasons ?? []);

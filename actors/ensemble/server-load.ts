@@ -4,8 +4,9 @@
  * server busy, so an answered flow is weighted by how long it was open. A flood also gets the same response again and again, while a
  * mirror or an installer fetches different files. Each client is weighed separately, and distributed floods are left to the rules.
  */
-import { renew } from '#proto/bounded-map.ts';
+
 import { CONTEXT } from '#proto/context.ts';
+import { type Lru, peek, touch } from '#proto/lru.ts';
 import type { Subject } from './subjects.ts';
 
 type Scale = {
@@ -31,7 +32,7 @@ const ANEW_AFTER_MS = 300_000;
 
 type Load = { weight: number; atMs: number; answerBytes: number };
 /** By client, server and scale. */
-export type ServerLoads = Map<string, Load>;
+export type ServerLoads = Lru<string, Load>;
 
 type Flow = Pick<Subject, 'source' | 'target' | 'firstMs' | 'lastMs'>;
 
@@ -55,12 +56,12 @@ export const burdens = (
   const isStalled = (context & CONTEXT.stalled) !== 0;
   const scale = isStalled ? OF_STALLS : OF_REQUESTS;
   const ends = `${flow.source}${isStalled ? '|' : '>'}${flow.target}`;
-  let load = loads.get(ends);
+  let load = peek(loads, ends);
   // Flows arrive slightly out of order, so only a large jump in time resets the load.
   if (load === undefined || Math.abs(lastMs - load.atMs) > ANEW_AFTER_MS) {
     load = { weight: 0, atMs: lastMs, answerBytes };
   }
-  renew(loads, ends, load, PAIRS_MAX);
+  touch(loads, ends, load, PAIRS_MAX);
   if (lastMs > load.atMs) {
     load.weight *= Math.exp((load.atMs - lastMs) / scale.fadeMs);
     load.atMs = lastMs;

@@ -1,6 +1,8 @@
 /** Scores the windows and flows of each batch against what was normal before them. */
+
 import { ensemble } from '#actors/ensemble/protocol.ts';
 import { recordsOf } from '#proto/flow-batch.ts';
+import { sizeOf } from '#proto/lru.ts';
 import { unreachable } from '#proto/result.ts';
 import { ABSTAINED, encodeVerdict, FINDINGS_MAX } from '#proto/verdict.ts';
 import type { Core, Effects, MessagesTo } from '#runtime/actor.ts';
@@ -103,7 +105,7 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
   // Generic anomalies get only the room that the other findings have left.
   accuseHabits(judgement, strange.slice(0, Math.max(0, FINDINGS_MAX - findings.length)));
   fx.emit('findings', findings.length);
-  fx.gauge('baselines', state.memory.hosts.size);
+  fx.gauge('baselines', sizeOf(state.memory.hosts));
   fx.tell(ensemble, {
     ...verdict,
     ...encodeVerdict(scores, confidences, findings.slice(0, FINDINGS_MAX)),

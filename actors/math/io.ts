@@ -9,8 +9,8 @@ import type { MathConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
 import type { Habits } from './habits/habits.ts';
 
-/** Increase this when the format of the habits changes. Files of another version are ignored. */
-const VERSION = 1;
+/** Increase this when earlier builds cannot read the habits. `upgraded` migrates older files, and newer ones are ignored. */
+const VERSION = 2;
 
 type Saved = { readonly version: number; readonly settings: string; readonly habits: Habits };
 
@@ -32,7 +32,7 @@ const isDamaged = (bytes: Buffer): boolean => {
   return !bytes.subarray(-SUM_BYTES).equals(crypto.sha256(bytes.subarray(0, end)));
 };
 
-/** Returns undefined if there is no file, or it was saved with another version or other settings. */
+/** Returns undefined if there is no file, or it was saved with a newer version or other settings. */
 const read = (file: string, settings: string): Habits | undefined => {
   let bytes: Buffer;
   try {
@@ -43,7 +43,8 @@ const read = (file: string, settings: string): Habits | undefined => {
   }
   if (isDamaged(bytes)) throw new Error(`${file} does not match its checksum`);
   const saved = deserialize(bytes) as Partial<Saved> | undefined;
-  const isOurs = saved?.version === VERSION && saved.settings === settings;
+  const isOurs =
+    saved?.version !== undefined && saved.version <= VERSION && saved.settings === settings;
   return isOurs ? saved.habits : undefined;
 };
 

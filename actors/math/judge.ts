@@ -1,8 +1,9 @@
 /** Compares windows with the baselines of their hosts, and learns from those that look normal. */
-import { makeRoom } from '#proto/bounded-map.ts';
+
 import { hex } from '#proto/bytes.ts';
 import { recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
 import { remembering } from '#proto/known-addresses.ts';
+import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { newScores, scoreAt, setScore, type Threat } from '#proto/threats.ts';
 import {
   accumulate,
@@ -29,11 +30,11 @@ export type Finding = {
 
 export type Memory = {
   /** Least recently used first. */
-  readonly hosts: Map<string, Baseline>;
+  readonly hosts: Lru<string, Baseline>;
   /** By side and span. */
   readonly shared: Map<string, Baseline>;
 };
-export const newMemory = (): Memory => ({ hosts: new Map(), shared: new Map() });
+export const newMemory = (): Memory => ({ hosts: newLru(), shared: new Map() });
 
 export type Judgement = {
   readonly scores: Float32Array<ArrayBuffer>;
@@ -148,16 +149,9 @@ const keyAt = (place: string): ReturnType<typeof remembering<string>> => {
 
 /** Returns the host's baseline and marks it as the most recently used. The least recently used one is evicted. */
 const baselineOf = (memory: Memory, key: string, hostsMax: number): Baseline => {
-  const known = memory.hosts.get(key);
-  if (known !== undefined) {
-    memory.hosts.delete(key);
-    memory.hosts.set(key, known);
-    return known;
-  }
-  makeRoom(memory.hosts, hostsMax);
-  const fresh = newBaseline();
-  memory.hosts.set(key, fresh);
-  return fresh;
+  const baseline = peek(memory.hosts, key) ?? newBaseline();
+  touch(memory.hosts, key, baseline, hostsMax);
+  return baseline;
 };
 
 const sharedOf = (memory: Memory, key: string): Baseline => {

@@ -1,9 +1,11 @@
 /** Counts events for many keys over a sliding window of capture time. The number of keys is bounded, and the oldest is evicted. */
+import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
+
 export type Tally = {
   readonly windowMs: number;
   readonly keysMax: number;
   /** Times of the newest events of a key, oldest first, at most EVENTS_MAX. */
-  readonly events: Map<string, number[]>;
+  readonly events: Lru<string, number[]>;
 };
 
 /** Counts are capped here, because more events within a window add no information. */
@@ -12,13 +14,12 @@ export const EVENTS_MAX = 256;
 export const newTally = (windowMs: number, keysMax: number): Tally => ({
   windowMs,
   keysMax,
-  events: new Map(),
+  events: newLru(),
 });
 
 /** Adds an event and returns how many the key has within the window that ends with it. */
 export const tally = (counts: Tally, key: string, timeMs: number): number => {
-  const events = counts.events.get(key) ?? [];
-  counts.events.delete(key);
+  const events = peek(counts.events, key) ?? [];
   let recent = 0;
   for (const at of events) {
     if (Math.abs(timeMs - at) > counts.windowMs) continue;
@@ -28,10 +29,6 @@ export const tally = (counts: Tally, key: string, timeMs: number): number => {
   events.length = recent;
   events.push(timeMs);
   if (events.length > EVENTS_MAX) events.shift();
-  if (counts.events.size >= counts.keysMax) {
-    const oldest = counts.events.keys().next();
-    if (!oldest.done) counts.events.delete(oldest.value);
-  }
-  counts.events.set(key, events);
+  touch(counts.events, key, events, counts.keysMax);
   return events.length;
 };

@@ -3,12 +3,13 @@
  * address built in. DNS answers are recorded here, and each new flow is marked with whether one of them led to its destination
  * (proto/doubts.ts). The flows of a host whose DNS queries were never seen are not marked.
  */
-import { makeRoom, renew } from '#proto/bounded-map.ts';
+
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, PACKET, QUESTION } from '#proto/flow-batch.ts';
 import { contextOfName, doubtsOfName } from '#proto/kinds-of-names.ts';
+import { holds, type Lru, newLru, peek, put, remove, sizeOf, touch } from '#proto/lru.ts';
 import { CUT_OFF, networkAt } from '#proto/named-networks.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { S } from './state.ts';
@@ -46,54 +47,48 @@ const FOUND_WITHIN_US = 30e6;
 
 export type Introductions = {
   /** The networks that names have resolved to, with the DOUBT bits for the kind of name. */
-  readonly places: Map<number, number>;
+  readonly places: Lru<number, number>;
   /** The CONTEXT bits of the newest name for each network, if that name has any. */
-  readonly contexts: Map<number, number>;
-  readonly clients: Map<number, Client>;
+  readonly contexts: Lru<number, number>;
+  readonly clients: Lru<number, Client>;
   /** Hosts in a peer-to-peer file-sharing network, which connect to arbitrary addresses, and when each last showed it, µs. */
-  readonly sharers: Map<number, number>;
+  readonly sharers: Lru<number, number>;
   /** The same for hosts that seem external. They are kept apart, because thousands of them would evict the internal ones. */
-  readonly peers: Map<number, number>;
+  readonly peers: Lru<number, number>;
   /** When a DNS answer was last truncated, so that its addresses are unknown, µs; 0 = never. */
   cutUs: number;
 };
 
 export const newIntroductions = (): Introductions => ({
-  ...{ places: new Map(), contexts: new Map(), clients: new Map() },
-  ...{ sharers: new Map(), peers: new Map(), cutUs: 0 },
+  ...{ places: newLru(), contexts: newLru(), clients: newLru() },
+  ...{ sharers: newLru(), peers: newLru(), cutUs: 0 },
 });
 
 /** If several names resolve to one network, an ordinary name takes precedence. */
 const note = ({ places }: Introductions, network: number, kind: number): void => {
   if (network === 0 || network === CUT_OFF) return;
-  const known = places.get(network);
+  const known = peek(places, network);
   if (known === kind || known === 0) return;
-  if (known === undefined) makeRoom(places, PLACES_MAX);
-  places.set(network, kind);
+  put(places, network, kind, PLACES_MAX);
 };
 
 const noteContext = ({ contexts }: Introductions, network: number, context: number): void => {
   if (network === 0 || network === CUT_OFF) return;
-  if (context === 0) {
-    contexts.delete(network);
-    return;
-  }
-  if (!contexts.has(network)) makeRoom(contexts, PLACES_MAX);
-  contexts.set(network, context);
+  if (context === 0) remove(contexts, network);
+  else put(contexts, network, context, PLACES_MAX);
 };
 
 const clientAt = (view: DataView, at: number): number =>
   (view.getUint32(at + 12, true) ^ view.getUint32(at + 4, true)) >>> 0;
 
 const clientOf = ({ clients }: Introductions, key: number): Client => {
-  const known = clients.get(key);
+  const known = peek(clients, key);
   if (known !== undefined) return known;
-  makeRoom(clients, CLIENTS_MAX);
   const client = {
     ...{ ownUs: 0, lastUs: 0, lastKind: 0, isPerson: false },
     ...{ lost: 0, lostDomain: 0, lostSinceUs: 0, searchedUs: 0 },
   };
-  clients.set(key, client);
+  put(clients, key, client, CLIENTS_MAX);
   return client;
 };
 
@@ -148,12 +143,13 @@ export const hearSharer = (
   timeUs: number,
 ): void => {
   const host = clientAt(view, at + P.source);
-  const isInternal = sharers.has(host) || clients.has(host) || isPrivateAt(view, at + P.source);
-  renew(isInternal ? sharers : peers, host, timeUs, CLIENTS_MAX);
+  const isInternal =
+    holds(sharers, host) || holds(clients, host) || isPrivateAt(view, at + P.source);
+  touch(isInternal ? sharers : peers, host, timeUs, CLIENTS_MAX);
 };
 
 const hasShared = ({ sharers, peers }: Introductions, host: number, timeUs: number): boolean => {
-  const lastUs = sharers.get(host) ?? peers.get(host);
+  const lastUs = peek(sharers, host) ?? peek(peers, host);
   return lastUs !== undefined && Math.abs(timeUs - lastUs) <= SHARES_FOR_US;
 };
 
@@ -172,13 +168,13 @@ export const doubtsOfPlace = (
   const { places, clients, cutUs } = heard;
   const client = clientAt(view, from);
   const shares = hasShared(heard, client, timeUs) ? DOUBT.shares : 0;
-  const asked = clients.get(client);
+  const asked = peek(clients, client);
   if (asked === undefined || isPrivateAt(view, to)) return shares;
   const isRecent = asked.ownUs > 0 && timeUs - asked.ownUs <= KNOWS_ITSELF_US;
   // Clients cache an answer for up to a day.
   const isCut = cutUs > 0 && Math.abs(timeUs - cutUs) <= DAY_US;
   const guessed = timeUs - asked.lastUs <= SOON_US ? asked.lastKind : 0;
-  const kind = places.get(networkAt(view, to)) ?? (isCut ? guessed : DOUBT.unnamed);
+  const kind = peek(places, networkAt(view, to)) ?? (isCut ? guessed : DOUBT.unnamed);
   return shares | kind | (isRecent ? DOUBT.knowsItself : 0);
 };
 
@@ -190,7 +186,7 @@ export const heedServerName = (slab: Float64Array, base: number, question: numbe
 
 /** Bits of CONTEXT of a flow that begins towards the address at `to`. */
 export const contextOfPlace = ({ contexts }: Introductions, view: DataView, to: number): number =>
-  contexts.size === 0 ? 0 : (contexts.get(networkAt(view, to)) ?? 0);
+  sizeOf(contexts) === 0 ? 0 : (peek(contexts, networkAt(view, to)) ?? 0);
 
 const NO_BROWSER =
   DOUBT.tool |
@@ -215,7 +211,7 @@ const TCP = 6;
 export const hearEnd = ({ clients }: Introductions, view: DataView, row: number): void => {
   const clues = get.clues(view, row);
   if (clues === 0 || get.protocol(view, row) !== TCP) return;
-  const client = clients.get(clientAt(view, row * FLOW_BYTES + O.source));
+  const client = peek(clients, clientAt(view, row * FLOW_BYTES + O.source));
   if (client === undefined || isPrivateAt(view, row * FLOW_BYTES + O.destination)) return;
   const doubts = get.doubts(view, row);
   client.isPerson ||= isBrowsing(clues, doubts);

@@ -5,6 +5,7 @@
  * flow is emitted `lingerMs` after its last packet, a flow that has been silent for the flow timeout is emitted at once, and a full
  * table emits its least recently used flow.
  */
+
 import { DOUBT } from '#proto/doubts.ts';
 import {
   BATCH_MAX,
@@ -15,6 +16,7 @@ import {
   QUESTION,
   TCP_FLAG,
 } from '#proto/flow-batch.ts';
+import { sizeOf } from '#proto/lru.ts';
 import {
   contextOfPlace,
   doubtsOfPlace,
@@ -131,13 +133,13 @@ const mark = ({ table, introductions }: State, slot: number): void => {
 
 const finish = (state: State, slot: number, otherwise: CloseReason): void => {
   const { table, out, introductions } = state;
-  if (introductions.sharers.size + introductions.peers.size > 0) mark(state, slot);
+  if (sizeOf(introductions.sharers) + sizeOf(introductions.peers) > 0) mark(state, slot);
   const phase = table.slab[slot * ROW + S.phase]!;
   let reason = otherwise;
   if (phase === PHASE.closedByFin) reason = 'fin';
   if (phase === PHASE.closedByRst) reason = 'rst';
   writeFlow(out.vectors, out.view, out.count, table, slot, reason);
-  if (introductions.clients.size > 0) hearEnd(introductions, out.view, out.count);
+  if (sizeOf(introductions.clients) > 0) hearEnd(introductions, out.view, out.count);
   out.count += 1;
   if (out.count === BATCH_MAX) cut(out);
   remove(table, slot, queueOf(table, phase));

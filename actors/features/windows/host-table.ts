@@ -3,8 +3,9 @@
  * flood from spoofed sources costs one number for each. A full table evicts the least active of a few neighbouring entries
  * (space-saving with sampling, in a fixed order), and spares those that may be attacking slowly.
  */
-import { makeRoom } from '#proto/bounded-map.ts';
+
 import type { WindowSide } from '#proto/flow-batch.ts';
+import { clear, type Lru, newLru, peek, put, remove } from '#proto/lru.ts';
 import { hasSlowEvents } from './counters.ts';
 import {
   FAILED_PAIRS,
@@ -30,7 +31,7 @@ export type HostTable = {
   readonly index: Int32Array;
   /** The indexes in `places` that are in use, which may be only a few of them. */
   readonly taken: Set<number>;
-  readonly candidates: Map<Key, number>;
+  readonly candidates: Lru<Key, number>;
   readonly hostsMax: number;
   /** The indexes in `places` that are not in use. They are used first, so that memory follows the number of active hosts. */
   free: number[];
@@ -51,7 +52,7 @@ export const newHostTable = (side: WindowSide, hostsMax: number): HostTable => (
   // The index is at most half full, so searches are short.
   index: new Int32Array(2 ** Math.ceil(Math.log2(2 * hostsMax))),
   taken: new Set(),
-  candidates: new Map(),
+  candidates: newLru(),
   hostsMax,
   free: [],
   hand: 0,
@@ -60,7 +61,7 @@ export const newHostTable = (side: WindowSide, hostsMax: number): HostTable => (
 
 export const clearHostTable = (table: HostTable): void => {
   table.index.fill(0);
-  table.candidates.clear();
+  clear(table.candidates);
   // The places are handed out in the same order as in a new table, so that a file gives the same result after another.
   table.free = [...table.places.keys()].reverse();
   for (const host of table.places) host.dirty = false;
@@ -162,13 +163,12 @@ const freePlace = (table: HostTable, second: number): number => {
 
 /** Counts a packet of a candidate. Returns true when the address has enough packets for a full entry. */
 const isPromoted = ({ candidates, hostsMax }: HostTable, key: Key): boolean => {
-  const seen = (candidates.get(key) ?? 0) + 1;
+  const seen = (peek(candidates, key) ?? 0) + 1;
   if (seen >= PROMOTED_AT) {
-    candidates.delete(key);
+    remove(candidates, key);
     return true;
   }
-  makeRoom(candidates, hostsMax * CANDIDATES_PER_HOST);
-  candidates.set(key, seen);
+  put(candidates, key, seen, hostsMax * CANDIDATES_PER_HOST);
   return false;
 };
 

@@ -2,9 +2,10 @@
  * Finds a host that behaves unlike any other on this network, and scores only the threat `anomaly`. Windows slide, so one burst
  * appears in sixty of them. Only each host's busiest window of a minute is therefore scored and learned, when that minute is over.
  */
-import { renew } from '#proto/bounded-map.ts';
+
 import { FLOW, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
 import { addressAt, digitsAt } from '#proto/known-addresses.ts';
+import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import type { MathConfig } from '../config.ts';
 import type { Accusation } from '../habits/habits.ts';
 import { type Home, isHome } from '../habits/home.ts';
@@ -26,7 +27,7 @@ export type Forest = {
   /** By host that was active in the previous minute: its flows in that minute, and its minimum over the last two minutes. */
   before: Map<string, Before>;
   /** By host, the minute in which it was last flagged for a specific threat. */
-  readonly named: Map<string, number>;
+  readonly named: Lru<string, number>;
   /** Hosts whose windows are flagged in this minute because of their behaviour in the previous one. */
   readonly accused: Map<string, Reasons>;
 };
@@ -36,7 +37,7 @@ export const newForest = (): Forest => ({
   grownHour: 0,
   fullest: new Map(),
   before: new Map(),
-  named: new Map(),
+  named: newLru(),
   accused: new Map(),
 });
 
@@ -74,7 +75,7 @@ const closeMinute = (config: MathConfig, customs: Customs, forest: Forest): void
     const [flows, earlier] = [counts[0]!, before.get(host)];
     counts[STEADY] = Math.min(flows, earlier?.fewest ?? 0);
     forest.before.set(host, { flows, fewest: Math.min(flows, earlier?.flows ?? 0) });
-    if (minute - (forest.named.get(host) ?? 0) <= NAMED_MINUTES) {
+    if (minute - (peek(forest.named, host) ?? 0) <= NAMED_MINUTES) {
       spells.open.delete(host);
       continue;
     }
@@ -158,8 +159,8 @@ export const judgeConduct = (
   }
   for (const subject of charged) {
     const host = sourceOf(batch, view, subject);
-    if (forest.named.get(host) === customs.minute) continue;
-    renew(forest.named, host, customs.minute, config.hostsMax);
+    if (peek(forest.named, host) === customs.minute) continue;
+    touch(forest.named, host, customs.minute, config.hostsMax);
   }
   return accusations;
 };

@@ -5,10 +5,12 @@
  * interval is at most 90 seconds, at which ordinary programs keep a connection open, or the polling began after the host had been
  * known for an hour. And all messages are small.
  */
+
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { sizeOf } from '#proto/lru.ts';
 import { isWithin, watchedAt } from './clock.ts';
 import { type Contact, isCoded, isOpen } from './contact.ts';
 import { type Host, type Hosts, isRare, suspect } from './hosts.ts';
@@ -214,7 +216,8 @@ const retain = (
   const matters =
     series.isHarmless !== true ||
     (beaconS !== undefined && isWithin(POLLS_FOR_S, beaconS, contact));
-  if (series.atS.length > 1 && (matters || kept.settled.size < kept.sizeMax)) settleAt(kept, key);
+  if (series.atS.length > 1 && (matters || sizeOf(kept.settled) < kept.sizeMax))
+    settleAt(kept, key);
   else if (matters) favourAt(kept, key);
 };
 

@@ -3,7 +3,9 @@
  * gets a connection back. Administrators do each of these too. Two of them between the same hosts within minutes are how psexec and
  * wmiexec work, and also how software is deployed.
  */
+
 import { CLUE } from '#proto/clues.ts';
+import { peek, sizeOf } from '#proto/lru.ts';
 import { type Contact, has } from './contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
@@ -94,9 +96,9 @@ export const grasp = ({ grips }: Control, contact: Contact): Grasp | undefined =
     const held = graspOf(grip, contact, false);
     if (held.signs >= CONTROL_SIGNS) return held;
   }
-  if (grips.settled.size === 0 || !isCallBack(contact)) return undefined;
+  if (sizeOf(grips.settled) === 0 || !isCallBack(contact)) return undefined;
   const key = `${target}${source}`;
-  const grip = grips.settled.get(key);
+  const grip = peek(grips.settled, key);
   if (grip === undefined) return undefined;
   const held = graspOf(grip, contact, true);
   return held.signs >= CONTROL_SIGNS ? held : undefined;

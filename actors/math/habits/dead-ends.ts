@@ -2,14 +2,16 @@
  * Malware has a list of C2 addresses, most of them dead, and tries one after the other until one answers. Ordinary programs resolve
  * names, and their servers answer.
  */
+
 import { renew } from '#proto/bounded-map.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, flowHandshake } from '#proto/flow-batch.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
+import { type Lru, peek, touch } from '#proto/lru.ts';
 import { goesOut, type Home } from './home.ts';
 
 /** By host, the external addresses that it failed to reach without a DNS lookup, and when, s. */
-export type DeadEnds = Map<string, Map<string, number>>;
+export type DeadEnds = Lru<string, Map<string, number>>;
 
 const DEAD_ENDS_MIN = 2;
 const KEPT = 8;
@@ -33,13 +35,13 @@ export const heedDeadEnd = (
 ): void => {
   if (!isInVain(view, row) || !goesOut(home, view, row)) return;
   const source = digitsAt(view, row * size + offset.source);
-  const tried = deadEnds.get(source) ?? new Map<string, number>();
+  const tried = peek(deadEnds, source) ?? new Map<string, number>();
   renew(tried, digitsAt(view, row * size + offset.destination), get.firstUs(view, row) / 1e6, KEPT);
-  renew(deadEnds, source, tried, hostsMax);
+  touch(deadEnds, source, tried, hostsMax);
 };
 
 const hasTried = (deadEnds: DeadEnds, source: string, isMeant: (atS: number) => boolean): boolean =>
-  [...(deadEnds.get(source)?.values() ?? [])].filter(isMeant).length >= DEAD_ENDS_MIN;
+  [...(peek(deadEnds, source)?.values() ?? [])].filter(isMeant).length >= DEAD_ENDS_MIN;
 
 /** Whether the host failed to reach several addresses within an hour. */
 export const isSearching = (deadEnds: DeadEnds, source: string, atS: number): boolean =>

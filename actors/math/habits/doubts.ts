@@ -3,10 +3,12 @@
  * program sends encoded data, gets binary data that is declared as text, uses no name, and also keeps the connection alive every ten
  * seconds. P2P software talks like that to everybody, so a host with many such peers is exempt.
  */
+
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { type Fetches, isSoonAfter } from './after-program.ts';
 import { rhythmOf } from './callbacks.ts';
 import type { Contact } from './contact.ts';
@@ -51,11 +53,11 @@ type Circle = Map<string, number>;
 
 export type Doubts = {
   readonly dealings: Kept<Dealing>;
-  readonly circles: Map<string, Circle>;
+  readonly circles: Lru<string, Circle>;
 };
 export const newDoubts = (pairsMax: number): Doubts => ({
   dealings: newKept(pairsMax),
-  circles: new Map(),
+  circles: newLru(),
 });
 
 export const POINTS_MIN = 6;
@@ -349,15 +351,15 @@ export const doubt = (
   const { source, target, doubts, clues, protocol, beganS } = contact;
   const key = `${source}${target}`;
   if (protocol !== TCP || isMessenger(contact.to)) return undefined;
-  const isKnown = dealings.settled.has(key) || dealings.fresh.has(key);
+  const isKnown = holds(dealings.settled, key) || holds(dealings.fresh, key);
   if (!isKnown && doubts === 0 && (clues & SPEAKING) === 0) return undefined;
   const dealing = keptAt(dealings, key, () => ({
     ...{ doubts: 0, clues: 0, upBytes: 0, downBytes: 0, beats: 0, atS: [], ports: [] },
   }));
   if (dealing.atS.length === 0) dealing.isAfterProgram = isSoonAfter(fetches, source, beganS);
   dealing.isFound ||= isSearching(deadEnds, source, beganS);
-  dealing.isReader = readers.has(source);
-  dealing.isServer = hosts.known.get(source)?.isCalled === true;
+  dealing.isReader = holds(readers, source);
+  dealing.isServer = peek(hosts.known, source)?.isCalled === true;
   add(dealing, contact);
   dealing.metS ??= beganS;
   const isNew = contact.endedS - dealing.metS < STAYS_S;
@@ -367,13 +369,13 @@ export const doubt = (
   const sum = sumOf(points);
   if (sum < ACCOMPLICE_POINTS || !isRare(hosts, target, source)) return undefined;
   settleAt(dealings, key);
-  const circle = circles.get(source) ?? new Map<string, number>();
+  const circle = peek(circles, source) ?? new Map<string, number>();
   // Stray peers must not add up over months. A known P2P node keeps its own, or it would be reported after each pause.
   for (const [peer, atS] of circle) {
     if (circle.size <= CIRCLE_MAX && beganS - atS > MARK_LASTS_S) circle.delete(peer);
   }
   renew(circle, target, beganS, 2 * CIRCLE_MAX);
-  renew(circles, source, circle, hosts.sizeMax);
+  touch(circles, source, circle, hosts.sizeMax);
   // P2P networks do not consist of web servers that exchange encoded data, so the exemption does not apply to those.
   const isWeb = points.some(({ name }) => name === 'masked' || name === 'sealed');
   if (circle.size > CIRCLE_MAX && !isWeb) return undefined;

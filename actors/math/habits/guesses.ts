@@ -3,9 +3,9 @@
  * hours. A program with an outdated password fails as regularly, but mostly at mail and web servers, which are therefore excluded.
  */
 
-import { renew } from '#proto/bounded-map.ts';
 import { WINDOW } from '#proto/flow-batch.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
+import { type Lru, peek, touch } from '#proto/lru.ts';
 import { FORGETFUL_PORTS } from '#proto/service-ports.ts';
 import type { Contact } from './contact.ts';
 import { type Home, isHome } from './home.ts';
@@ -13,7 +13,7 @@ import { type Home, isHome } from './home.ts';
 /** Logins of one address that were refused within an hour, up to the newest window. */
 type Refused = { readonly sinceS: number; logins: number; lastS: number; port: number };
 
-export type Guesses = Map<string, Refused>;
+export type Guesses = Lru<string, Refused>;
 
 const HOUR_S = 3_600;
 const MINUTE_S = 60;
@@ -35,7 +35,7 @@ export const addGuesses = (
   if (FORGETFUL_PORTS.has(port) || isHome(home, address.address(view, row))) return;
   const key = digitsAt(view, row * size + offset.address);
   const atS = get.lastMs(view, row) / 1000;
-  const known = guesses.get(key);
+  const known = peek(guesses, key);
   const isRecent = known !== undefined && Math.abs(atS - known.sinceS) <= HOUR_S;
   const refused = isRecent ? known : { sinceS: atS, logins: 0, lastS: atS, port };
   // Windows overlap, so a window's logins are weighted by the fraction of a minute since the previous window.
@@ -43,12 +43,12 @@ export const addGuesses = (
   refused.logins += (minute * passedS) / MINUTE_S;
   refused.lastS = atS;
   refused.port = port;
-  renew(guesses, key, refused, hostsMax);
+  touch(guesses, key, refused, hostsMax);
 };
 
 /** Returns the external initiator's number of failed logins within an hour, if it reaches the limit. */
 export const guessesOf = (guesses: Guesses, contact: Contact): number | undefined => {
-  const refused = guesses.get(contact.source);
+  const refused = peek(guesses, contact.source);
   if (refused === undefined || refused.logins < SLOW_GUESSES) return undefined;
   const isOne = refused.port === contact.toPort && contact.endedS - refused.sinceS <= HOUR_S;
   return isOne ? Math.floor(refused.logins) : undefined;

@@ -2,8 +2,10 @@
  * Detection that takes minutes to days: whom a host contacts, how much it uploads, and where it logs in. Each finished flow updates
  * the habits of its initiator, and is flagged if it completes a suspicious pattern.
  */
+
 import { hex } from '#proto/bytes.ts';
 import { floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
+import { holds, newLru } from '#proto/lru.ts';
 import type { Threat } from '#proto/threats.ts';
 import type { MathConfig } from '../config.ts';
 import { type Customs, newCustoms } from '../forest/customs.ts';
@@ -126,16 +128,16 @@ export const newHabits = ({ habitHostsMax, habitPairsMax }: MathConfig): Habits 
   pages: newSamePages(habitPairsMax),
   shares: newShares(habitHostsMax),
   fetches: new Map(),
-  strangers: new Map(),
-  guesses: new Map(),
+  strangers: newLru(),
+  guesses: newLru(),
   doubts: newDoubts(habitPairsMax),
-  deadEnds: new Map(),
-  swarms: new Map(),
+  deadEnds: newLru(),
+  swarms: newLru(),
   thefts: newThefts(habitPairsMax),
   pings: new Map(),
-  mailings: new Map(),
-  readers: new Map(),
-  knocks: new Map(),
+  mailings: newLru(),
+  readers: newLru(),
+  knocks: newLru(),
   takings: newTakings(habitPairsMax),
   tunnels: newTunnels(habitPairsMax),
   customs: newCustoms(),
@@ -268,7 +270,7 @@ const judgeStranger = (
   subject: number,
 ): Accusation[] => {
   const { target, beganS } = contact;
-  if (hosts.known.has(target)) noteRole(hostAt(hosts, target, beganS), 'isCalled');
+  if (holds(hosts.known, target)) noteRole(hostAt(hosts, target, beganS), 'isCalled');
   const bytes = takeAway(takings, contact);
   if (bytes === undefined) return [];
   return [{ subject, threat: 'data_exfil', reasons: ofTaking(bytes), about: 'both' }];

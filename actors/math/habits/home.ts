@@ -2,9 +2,10 @@
  * Which addresses belong to the monitored network. Private ones do, and so do public ones whose network talks to many others.
  * Wherever the sensor is, one end of nearly every conversation is local, so an external network is seen talking to hardly any other.
  */
-import { renew } from '#proto/bounded-map.ts';
+
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';
 import { type Address, isV4 } from '#proto/ip.ts';
+import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { isPrivate } from '#proto/private-networks.ts';
 
 const NETWORKS_MAX = 2_048;
@@ -13,12 +14,12 @@ const OTHERS_MIN = 24;
 
 export type Home = {
   /** Networks with which each public network has talked, up to OTHERS_MIN of them. */
-  readonly networks: Map<string, string[]>;
+  readonly networks: Lru<string, string[]>;
   /** Domain controllers: hosts that receive Kerberos or LDAP connections (tries/domain.ts). */
-  readonly controllers: Map<string, true>;
+  readonly controllers: Lru<string, true>;
 };
 
-export const newHome = (): Home => ({ networks: new Map(), controllers: new Map() });
+export const newHome = (): Home => ({ networks: newLru(), controllers: newLru() });
 
 /** A cache of the names of the 65,536 IPv4 networks, which are needed several times per flow. */
 const v4Names: (string | undefined)[] = new Array(65_536).fill(undefined);
@@ -34,13 +35,13 @@ export const networkOf = (address: Address): string => {
 };
 
 const meet = ({ networks }: Home, network: string, other: string): void => {
-  const others = networks.get(network) ?? [];
+  const others = peek(networks, network) ?? [];
   if (others.length < OTHERS_MIN && !others.includes(other)) others.push(other);
-  renew(networks, network, others, NETWORKS_MAX);
+  touch(networks, network, others, NETWORKS_MAX);
 };
 
 export const isHome = ({ networks }: Home, address: Address): boolean =>
-  isPrivate(address) || (networks.get(networkOf(address))?.length ?? 0) >= OTHERS_MIN;
+  isPrivate(address) || (peek(networks, networkOf(address))?.length ?? 0) >= OTHERS_MIN;
 
 /** Learns from one conversation. */
 export const acquaint = (home: Home, a: Address, b: Address): void => {

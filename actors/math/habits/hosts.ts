@@ -1,7 +1,6 @@
 /** What is remembered of each host that initiates conversations, and of the other hosts that contact its peers. */
-import { renew } from '#proto/bounded-map.ts';
+import { evict, type Lru, newLru, peek, remove, sizeOf, touch } from '#proto/lru.ts';
 import { type Clock, newClock, watchedAt } from './clock.ts';
-import { evict } from './kept.ts';
 
 type Role = 'answersNames' | 'isCalled';
 type Mark = Role | 'suspect';
@@ -51,19 +50,19 @@ export const SUSPICIONS = [
 export type Suspicion = (typeof SUSPICIONS)[number];
 
 export type Hosts = {
-  readonly known: Map<string, Host>;
+  readonly known: Lru<string, Host>;
   /** By external address or network, the hosts that contact it, at most AUDIENCE_MAX. */
-  readonly audiences: Map<string, string[]>;
+  readonly audiences: Lru<string, string[]>;
   /** Audiences of several hosts that were evicted: a flood of names or addresses must not make every service rare. */
-  readonly popular: Map<string, string[]>;
+  readonly popular: Lru<string, string[]>;
   readonly clock: Clock;
   readonly sizeMax: number;
 };
 
 export const newHosts = (sizeMax: number): Hosts => ({
-  known: new Map(),
-  audiences: new Map(),
-  popular: new Map(),
+  known: newLru(),
+  audiences: newLru(),
+  popular: newLru(),
   clock: newClock(),
   sizeMax,
 });
@@ -91,14 +90,14 @@ const age = (host: Host, nowS: number): void => {
 };
 
 export const hostAt = ({ known, clock, sizeMax }: Hosts, key: string, atS: number): Host => {
-  const host: Host = known.get(key) ?? {
+  const host: Host = peek(known, key) ?? {
     ...{ sinceS: watchedAt(clock, atS), polls: new Map() },
     ...{ hour: 0, hourBytes: 0, lastBytes: 0, pastBytes: 0 },
     ...{ suspectS: 0, suspectFor: 'nothing', administers: new Map() },
     ...{ answersNames: false, sought: { sinceS: atS, found: [], lost: [] } },
   };
   age(host, watchedAt(clock, clock.nowS || atS));
-  renew(known, key, host, sizeMax);
+  touch(known, key, host, sizeMax);
   return host;
 };
 
@@ -114,7 +113,7 @@ const POPULAR_SHARE = 0.1;
 const POPULAR_FROM = 2;
 
 const rareMaxOf = (known: Hosts['known']): number =>
-  Math.min(Math.max(POPULAR_FROM, POPULAR_SHARE * known.size), AUDIENCE_MAX - 1);
+  Math.min(Math.max(POPULAR_FROM, POPULAR_SHARE * sizeOf(known)), AUDIENCE_MAX - 1);
 
 /** Records that the host contacts `place` (an address, network or domain), and returns the number of hosts that do. */
 export const noteAudience = (
@@ -122,17 +121,17 @@ export const noteAudience = (
   place: string,
   host: string,
 ): number => {
-  let audience = audiences.get(place);
+  let audience = peek(audiences, place);
   if (audience === undefined) {
-    audience = popular.get(place) ?? [];
-    popular.delete(place);
-    const evicted = evict(audiences, 4 * sizeMax);
+    audience = peek(popular, place) ?? [];
+    remove(popular, place);
+    const evicted = sizeOf(audiences) < 4 * sizeMax ? undefined : evict(audiences);
     // In a large network countless places have a few visitors, and they must not evict the popular ones.
-    const few = popular.size < sizeMax ? POPULAR_FROM : rareMaxOf(known);
-    if (evicted && evicted[1].length > few) renew(popular, ...evicted, sizeMax);
+    const few = sizeOf(popular) < sizeMax ? POPULAR_FROM : rareMaxOf(known);
+    if (evicted && evicted[1].length > few) touch(popular, ...evicted, sizeMax);
   }
   if (audience.length < AUDIENCE_MAX && !audience.includes(host)) audience.push(host);
-  renew(audiences, place, audience, 4 * sizeMax);
+  touch(audiences, place, audience, 4 * sizeMax);
   return audience.length;
 };
 

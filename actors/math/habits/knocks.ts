@@ -4,9 +4,9 @@
  * upload nothing.
  */
 
-import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { type Lru, peek, touch } from '#proto/lru.ts';
 import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { networkOf } from './home.ts';
@@ -15,7 +15,7 @@ import { areAlike } from './strange-keys.ts';
 /** One short TLS connection: its start time, s, the server's network, and the bytes sent. Lists have the newest last. */
 type Knock = { readonly atS: number; readonly network: string; readonly upBytes: number };
 /** By host. The least recently seen host is evicted. */
-export type Knocks = Map<string, Knock[]>;
+export type Knocks = Lru<string, Knock[]>;
 
 export const KNOCKS = 40;
 const KNOCKS_KEPT = 64;
@@ -42,9 +42,9 @@ export const heedKnock = (
   if (!isKnock(contact)) return undefined;
   const { source, beganS, upBytes } = contact;
   const network = networkOf(contact.to);
-  const before = (knocks.get(source) ?? []).filter(({ atS }) => isWithin(WITHIN_S, atS, contact));
+  const before = (peek(knocks, source) ?? []).filter(({ atS }) => isWithin(WITHIN_S, atS, contact));
   const known = [...before, { atS: beganS, network, upBytes }].slice(-KNOCKS_KEPT);
-  renew(knocks, source, known, hostsMax);
+  touch(knocks, source, known, hostsMax);
   const networks = new Set(known.map((one) => one.network)).size;
   // Malware that works through a list contacts each site only once.
   const isOnce = networks >= 0.9 * known.length;

@@ -3,8 +3,9 @@
  * client always responds, the client is waiting for commands, whatever the protocol. Services that work like this by design have
  * their own ports.
  */
-import { renew } from '#proto/bounded-map.ts';
+
 import { CLUE } from '#proto/clues.ts';
+import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { type Contact, has, isOpen, isUnheard } from './contact.ts';
 import { type Hosts, isRare } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
@@ -16,11 +17,11 @@ type Lead = { orders: number; pulses: number; upBytes: number; downBytes: number
 export type Leads = {
   readonly leads: Kept<Lead>;
   /** By host, the peers with which it has such connections. A P2P node has many. */
-  readonly partners: Map<string, string[]>;
+  readonly partners: Lru<string, string[]>;
 };
 export const newLeads = (pairsMax: number): Leads => ({
   leads: newKept(pairsMax),
-  partners: new Map(),
+  partners: newLru(),
 });
 const PARTNERS_MAX = 3;
 
@@ -62,14 +63,14 @@ const leadOf = ({ leads: kept, partners }: Leads, contact: Contact): Lead | unde
   const { source, target, toPort } = contact;
   const isBegun = contact.isBegun && isStrange(contact);
   // Most hosts have no lead. `partners` shows that cheaply, because it has the same capacity and is renewed with the leads.
-  if (!isBegun && !partners.has(source)) return undefined;
+  if (!isBegun && !holds(partners, source)) return undefined;
   const key = `${source}${target}${toPort}`;
-  if (!isBegun) return kept.settled.get(key) ?? kept.fresh.get(key);
+  if (!isBegun) return peek(kept.settled, key) ?? peek(kept.fresh, key);
   const lead = keptAt(kept, key, () => ({ orders: 0, pulses: 0, upBytes: 0, downBytes: 0 }));
   settleAt(kept, key);
-  const known = partners.get(source) ?? [];
+  const known = peek(partners, source) ?? [];
   if (known.length <= PARTNERS_MAX && !known.includes(target)) known.push(target);
-  renew(partners, source, known, kept.sizeMax);
+  touch(partners, source, known, kept.sizeMax);
   return lead;
 };
 
@@ -93,7 +94,7 @@ export const obey = (
   lead.upBytes += upBytes;
   lead.downBytes += downBytes;
   if (wakes + pulses === 0 || !isRare(hosts, contact.target, contact.source)) return undefined;
-  if ((leads.partners.get(contact.source)?.length ?? 0) > PARTNERS_MAX) return undefined;
+  if ((peek(leads.partners, contact.source)?.length ?? 0) > PARTNERS_MAX) return undefined;
   const { orders } = lead;
   if (!isInside && !isWeb) {
     if (orders >= ORDERS_MIN) return { kind: 'orders', count: orders, countMin: ORDERS_MIN };

@@ -2,8 +2,9 @@
  * Detects spam bots, which deliver mail to servers all over the world. A mail server does that too, but it resolves their names
  * first and greets them with its own. A person's mail client has accounts at only a few providers.
  */
-import { renew } from '#proto/bounded-map.ts';
+
 import { DOUBT } from '#proto/doubts.ts';
+import { type Lru, peek, touch } from '#proto/lru.ts';
 import type { Contact } from './contact.ts';
 import { networkOf } from './home.ts';
 
@@ -11,10 +12,10 @@ import { networkOf } from './home.ts';
 type Mailing = { readonly sinceS: number; readonly servers: string[]; readonly accounts: string[] };
 
 /** By host. The least recently seen host is evicted. */
-export type Mailings = Map<string, Mailing>;
+export type Mailings = Lru<string, Mailing>;
 
 /** Hosts that fetch mail from any server, each with the time of its last fetch, s. */
-export type Readers = Map<string, number>;
+export type Readers = Lru<string, number>;
 
 const HOUR_S = 3_600;
 const FETCHES_MAIL: ReadonlySet<number> = new Set([110, 143, 993, 995]);
@@ -23,7 +24,7 @@ const SUBMISSION: ReadonlySet<number> = new Set([465, 587]);
 export const MAIL_SERVERS = 12;
 
 export const heedReader = (readers: Readers, hostsMax: number, contact: Contact): void => {
-  if (FETCHES_MAIL.has(contact.toPort)) renew(readers, contact.source, contact.beganS, hostsMax);
+  if (FETCHES_MAIL.has(contact.toPort)) touch(readers, contact.source, contact.beganS, hostsMax);
 };
 
 /** Whether the port is for authenticated mail submission. */
@@ -38,10 +39,10 @@ export const heedMail = (
   const { source, toPort, doubts, beganS } = contact;
   const isUnnamed = toPort === MAIL && (doubts & (DOUBT.unnamed | DOUBT.bareGreeting)) !== 0;
   if (!isUnnamed && !SUBMISSION.has(toPort)) return undefined;
-  const known = mailings.get(source);
+  const known = peek(mailings, source);
   const isRecent = known !== undefined && Math.abs(beganS - known.sinceS) <= HOUR_S;
   const now: Mailing = isRecent ? known : { sinceS: beganS, servers: [], accounts: [] };
-  renew(mailings, source, now, hostsMax);
+  touch(mailings, source, now, hostsMax);
   const met = isUnnamed ? now.servers : now.accounts;
   // Large providers answer from hundreds of addresses.
   const network = networkOf(contact.to);

@@ -4,6 +4,7 @@
  * Mail servers also query long names, in blocklists that mostly do not contain them. A domain that many hosts query, as virus
  * scanners do, counts as a service.
  */
+import { peek } from '#proto/lru.ts';
 import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Host, type Hosts, isRare } from './hosts.ts';
@@ -118,7 +119,7 @@ export const overhear = (
   const isLongest =
     asked.newBytes >= LONGEST_NAME_BYTES * asked.newNames &&
     isOneWay(asked, NO_ANSWER_PER_QUESTION_MAX) &&
-    (hosts.audiences.get(domain)?.length ?? 0) <= SPEAKERS_MAX;
+    (peek(hosts.audiences, domain)?.length ?? 0) <= SPEAKERS_MAX;
   if (host.answersNames || !(rare || isLongest) || !isAnswered) return undefined;
   if (isLong || unusual > 0) favourAt(kept, key);
   const unusualShare = asked.unusual / asked.questions;

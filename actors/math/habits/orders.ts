@@ -2,8 +2,10 @@
  * Detects HTTP behaviour that neither people nor legitimate programs show: POSTs to random paths, an executable served under the
  * name of a page, or the same response to every request. Each needs two signs, because any single one has an innocent explanation.
  */
+
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { peek } from '#proto/lru.ts';
 import { rhythmOf } from './callbacks.ts';
 import { type Contact, has, isOpen } from './contact.ts';
 import { type Hosts, isRare } from './hosts.ts';
@@ -81,7 +83,7 @@ const keyOf = ({ source, target, toPort }: Contact): string => `${source}${targe
 export const isBlindAt = ({ talks }: Orders, contact: Contact): boolean => {
   if (!has(contact, CLUE.reports)) return false;
   const key = keyOf(contact);
-  const talk = talks.settled.get(key) ?? talks.fresh.get(key);
+  const talk = peek(talks.settled, key) ?? peek(talks.fresh, key);
   return talk !== undefined && (talk.looks ?? 0) === 0;
 };
 
@@ -181,7 +183,7 @@ const isPersonsChat = ({ talks }: Orders, contact: Contact): boolean => {
     keptAt(talks, key, newTalk).isPersons = true;
     settleAt(talks, key);
   }
-  return talks.settled.get(key)?.isPersons === true;
+  return peek(talks.settled, key)?.isPersons === true;
 };
 
 /** Returns the contact's signs of C2, if any. `isInside` means that the server is internal. */

@@ -2,9 +2,10 @@
  * Detects worm scanning: a compromised host tries login ports all over the Internet. An administrator of remote machines has reached
  * them before, and a commissioned scan stays within the customer's network.
  */
-import { renew } from '#proto/bounded-map.ts';
+
 import { hex } from '#proto/bytes.ts';
 import { FLOW } from '#proto/flow-batch.ts';
+import { type Lru, peek, touch } from '#proto/lru.ts';
 import { isAttempt } from './attempts.ts';
 import { goesOut, type Home, networkOf } from './home.ts';
 import type { Hosts } from './hosts.ts';
@@ -14,7 +15,7 @@ const PORTS: ReadonlySet<number> = new Set([22, 23, 445, 1433, 2222, 2323, 3389,
 /** SQL Server's UDP port, which the Slammer worm exploits with a single datagram. */
 const DATAGRAM_PORTS: ReadonlySet<number> = new Set([1434]);
 /** By host, the external networks that it failed to reach within ten minutes. The least recently seen host is evicted. */
-export type Strangers = Map<string, { readonly sinceS: number; readonly networks: string[] }>;
+export type Strangers = Lru<string, { readonly sinceS: number; readonly networks: string[] }>;
 
 const TCP = 6;
 const UDP = 17;
@@ -40,12 +41,12 @@ export const seek = (
   if (!goesOut(home, view, row)) return undefined;
   const to = address.destination(view, row);
   const source = hex(address.source(view, row));
-  if (hosts.audiences.get(hex(to))?.includes(source) === true) return undefined;
+  if (peek(hosts.audiences, hex(to))?.includes(source) === true) return undefined;
   const atS = get.firstUs(view, row) / 1e6;
-  const known = strangers.get(source);
+  const known = peek(strangers, source);
   const isRecent = known !== undefined && Math.abs(atS - known.sinceS) <= WITHIN_S;
   const tried = isRecent ? known : { sinceS: atS, networks: [] };
-  renew(strangers, source, tried, hosts.sizeMax);
+  touch(strangers, source, tried, hosts.sizeMax);
   const { networks } = tried;
   const network = networkOf(to);
   if (networks.length < 4 * STRANGE_NETWORKS && !networks.includes(network)) networks.push(network);

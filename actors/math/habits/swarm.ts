@@ -3,11 +3,12 @@
  * unknown protocol to addresses all over the Internet that no name has led to, and many never answer. File sharing does that too,
  * but is recognised by its protocols.
  */
-import { renew } from '#proto/bounded-map.ts';
+
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW } from '#proto/flow-batch.ts';
 import { isGroup } from '#proto/group-address.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
+import { type Lru, peek, touch } from '#proto/lru.ts';
 import { goesOut, type Home } from './home.ts';
 import { isService } from './services.ts';
 
@@ -20,7 +21,7 @@ type Swarm = {
 };
 
 /** By host. The least recently seen host is evicted. */
-export type Swarms = Map<string, Swarm>;
+export type Swarms = Lru<string, Swarm>;
 
 const UDP = 17;
 const HOUR_S = 3_600;
@@ -51,10 +52,10 @@ export const swarm = (
   if (isGroup(to) || !goesOut(home, view, row)) return undefined;
   const source = digitsAt(view, row * size + offset.source);
   const atS = get.firstUs(view, row) / 1e6;
-  const known = swarms.get(source);
+  const known = peek(swarms, source);
   const isRecent = known !== undefined && Math.abs(atS - known.sinceS) <= HOUR_S;
   const now: Swarm = isRecent ? known : { sinceS: atS, peers: [], silent: 0, isSharer: false };
-  renew(swarms, source, now, hostsMax);
+  touch(swarms, source, now, hostsMax);
   now.isSharer ||= (get.doubts(view, row) & DOUBT.shares) !== 0;
   if (now.isSharer) return undefined;
   const target = digitsAt(view, row * size + offset.destination);

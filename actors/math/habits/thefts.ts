@@ -6,6 +6,7 @@
 import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type Hosts, isRare } from './hosts.ts';
@@ -31,13 +32,13 @@ type Load = {
 export type Thefts = {
   readonly loads: Kept<Load>;
   /** What each host has fetched from the shares of others within an hour, bytes, and when it last did, s. */
-  readonly gathered: Map<string, { readonly sinceS: number; bytes: number; lastS?: number }>;
+  readonly gathered: Lru<string, { readonly sinceS: number; bytes: number; lastS?: number }>;
   /** When each host last loaded a page of a public drop site, s. People do that before they upload. */
   readonly lookers: Map<string, number>;
 };
 export const newThefts = (pairsMax: number): Thefts => ({
   loads: newKept(pairsMax),
-  gathered: new Map(),
+  gathered: newLru(),
   lookers: new Map(),
 });
 
@@ -60,16 +61,16 @@ const UNNAMED = CLUE.numbered | CLUE.nameless;
 export const gather = ({ gathered }: Thefts, hostsMax: number, contact: Contact): void => {
   const { source, toPort, beganS, downBytes } = contact;
   if (!SHARES.has(toPort) || !(downBytes > 0)) return;
-  const known = gathered.get(source);
+  const known = peek(gathered, source);
   const isRecent = known !== undefined && Math.abs(beganS - known.sinceS) <= HOUR_S;
   const now = isRecent ? known : { sinceS: beganS, bytes: 0 };
   now.bytes += downBytes;
   const lastS = Math.max(contact.endedS, isRecent ? (known.lastS ?? 0) : 0);
-  renew(gathered, source, { ...now, lastS }, hostsMax);
+  touch(gathered, source, { ...now, lastS }, hostsMax);
 };
 
 const gatheredBefore = (gathered: Thefts['gathered'], contact: Contact): number => {
-  const read = gathered.get(contact.source);
+  const read = peek(gathered, contact.source);
   return read !== undefined && isWithin(HOUR_S, read.lastS ?? read.sinceS, contact)
     ? read.bytes
     : 0;

@@ -1,12 +1,28 @@
 /** Migrates the habits that an earlier version saved, which had fewer fields. */
+import { lruOf } from '#proto/lru.ts';
 import type { MathConfig } from '../config.ts';
 import { upgradeCustoms } from '../forest/customs.ts';
 import { newClock } from './clock.ts';
 import { type Habits, newHabits } from './habits.ts';
 
+const isRecord = (value: unknown): value is { [field: string]: unknown } =>
+  typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
+
+/** Version 1 of the file has a Map, oldest entry first, wherever `empty` has an Lru. */
+const convertMaps = (saved: unknown, empty: unknown): void => {
+  if (!isRecord(saved) || !isRecord(empty)) return;
+  for (const [field, value] of Object.entries(saved)) {
+    // The table of favoured entries is made on demand, so `empty` has none.
+    const isLru = field === 'favoured' || isRecord(empty[field]);
+    if (value instanceof Map && isLru) saved[field] = lruOf(value);
+    else convertMaps(value, empty[field]);
+  }
+};
+
 /** Missing fields start empty. A table that is added inside an existing kind of habit needs a line here. */
 export const upgraded = (config: MathConfig, saved: Habits): Habits => {
   const empty = newHabits(config);
+  convertMaps(saved, empty);
   const habits = {
     ...empty,
     ...saved,

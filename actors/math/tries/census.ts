@@ -2,7 +2,9 @@
  * Detects domain enumeration. An intruder reads the whole directory, and then asks one host after the other for its sessions and
  * shares. Ordinary users read a page of the directory at a time, and contact a few servers.
  */
+
 import { renew } from '#proto/bounded-map.ts';
+import { peek } from '#proto/lru.ts';
 import type { Contact } from '../habits/contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 
@@ -40,7 +42,7 @@ export const takeStock = ({ stocks }: Census, contact: Contact): number | undefi
     return undefined;
   }
   if (!SHARES.has(toPort) || upBytes + downBytes > ASKED_BYTES_MAX) return undefined;
-  const stock = stocks.settled.get(source);
+  const stock = peek(stocks.settled, source);
   if (stock === undefined || stock.toldBytes < TOLD_BYTES_MIN) return undefined;
   if (!isRecent(stock.sinceS, beganS)) return undefined;
   renew(stock.asked, target, beganS, HOSTS_KEPT);

@@ -2,10 +2,11 @@
  * Detects slow password guessing by an internal host. A program with an outdated password retries at most every 15 seconds, while a
  * guesser tries five times a minute or more.
  */
+import type { Lru } from '#proto/lru.ts';
 import { addRefusals, type Refusals } from './refusals.ts';
 
 /** By address. */
-export type Colleagues = Map<string, Refusals>;
+export type Colleagues = Lru<string, Refusals>;
 
 const WITHIN_S = 600;
 export const PERSISTENT_LOGINS = 50;

@@ -2,16 +2,17 @@
  * Detects DCSync and Kerberoasting. Only domain controllers replicate the whole directory with its passwords, and no user needs
  * tickets for dozens of services within seconds, whose passwords can then be cracked offline.
  */
-import { renew } from '#proto/bounded-map.ts';
+
 import { DOUBT } from '#proto/doubts.ts';
+import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import type { Contact } from '../habits/contact.ts';
 import type { Home } from '../habits/home.ts';
 
 export type Domain = {
   /** By host, the times of its newest Kerberos responses, s. The time is negated if the response was not a ticket. */
-  readonly tickets: Map<string, number[]>;
+  readonly tickets: Lru<string, number[]>;
 };
-export const newDomain = (): Domain => ({ tickets: new Map() });
+export const newDomain = (): Domain => ({ tickets: newLru() });
 
 const HOSTS_MAX = 4_096;
 const KERBEROS = 88;
@@ -27,10 +28,10 @@ export const copyDirectory = (
   { controllers }: Home,
   { source, target, toPort, doubts, downBytes }: Contact,
 ): number | undefined => {
-  if (OF_CONTROLLERS.has(toPort)) renew(controllers, target, true, HOSTS_MAX);
+  if (OF_CONTROLLERS.has(toPort)) touch(controllers, target, true, HOSTS_MAX);
   const both = DOUBT.bindsCopies | DOUBT.getsThird;
   if ((doubts & both) !== both || downBytes < COPIED_BYTES) return undefined;
-  return controllers.has(source) ? undefined : downBytes;
+  return holds(controllers, source) ? undefined : downBytes;
 };
 
 const WITHIN_S = 10;
@@ -47,11 +48,11 @@ export const collectTickets = (
   { source, toPort, endedS, downBytes }: Contact,
 ): number | undefined => {
   if (toPort !== KERBEROS) return undefined;
-  const known = tickets.get(source) ?? [];
+  const known = peek(tickets, source) ?? [];
   const lately = known.filter((atS) => Math.abs(endedS - Math.abs(atS)) <= WITHIN_S);
   lately.push(downBytes < TICKET_BYTES_MIN ? -endedS : endedS);
   if (lately.length > QUESTIONS_MAX) lately.shift();
-  renew(tickets, source, lately, HOSTS_MAX);
+  touch(tickets, source, lately, HOSTS_MAX);
   const given = lately.filter((atS) => atS > 0).length;
   const isMany = given >= TICKETS && given >= TICKETS_PER_ERROR * (lately.length - given);
   return isMany ? given : undefined;

@@ -2,8 +2,10 @@
  * Detects slow port scans. A scanner cannot avoid trying closed ports. If it waits a minute between them, no window sees it, so the
  * failures are counted over an hour.
  */
+
 import { FLOW, FLOW_MARK, flowHandshake } from '#proto/flow-batch.ts';
 import { pairDigitsAt } from '#proto/known-addresses.ts';
+import { holds } from '#proto/lru.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { isAttempt } from '../habits/attempts.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
@@ -47,7 +49,7 @@ export const tryPort = (
   const isServed = flowHandshake(view, row) === 'complete';
   const key = pairDigitsAt(view, row * size + offset.source);
   // Most pairs of hosts have no failures, and need no entry.
-  if (isServed && !pairs.settled.has(key) && !pairs.fresh.has(key)) return undefined;
+  if (isServed && !holds(pairs.settled, key) && !holds(pairs.fresh, key)) return undefined;
   const atS = get.firstUs(view, row) / 1e6;
   const asked = keptAt(
     pairs,

@@ -1,8 +1,8 @@
 /** Counts the rejected logins of an address on one port, as client or as server, over a longer time than any window. */
 
-import { renew } from '#proto/bounded-map.ts';
 import { WINDOW } from '#proto/flow-batch.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
+import { type Lru, peek, touch } from '#proto/lru.ts';
 import { FORGETFUL_PORTS } from '#proto/service-ports.ts';
 
 export type Refusals = {
@@ -27,7 +27,7 @@ const newSince = (view: DataView, row: number, lastS: number): number => {
  * Returns undefined for FORGETFUL_PORTS, and for windows shorter than a minute, which would count logins twice.
  */
 export const addRefusals = <R extends Refusals>(
-  known: Map<string, R>,
+  known: Lru<string, R>,
   view: DataView,
   row: number,
   { withinS, hostsMax }: { readonly withinS: number; readonly hostsMax: number },
@@ -37,10 +37,10 @@ export const addRefusals = <R extends Refusals>(
   if (get.spanMs(view, row) !== 1_000 * MINUTE_S || FORGETFUL_PORTS.has(port)) return undefined;
   const key = digitsAt(view, row * size + offset.address);
   const atS = get.lastMs(view, row) / 1000;
-  const before = known.get(key);
+  const before = peek(known, key);
   const goesOn = before?.port === port && Math.abs(atS - before.sinceS) <= withinS;
   const refusals = goesOn ? before : begin({ sinceS: atS, lastS: atS, refused: 0, port });
-  renew(known, key, refusals, hostsMax);
+  touch(known, key, refusals, hostsMax);
   refusals.refused += newSince(view, row, refusals.lastS);
   refusals.lastS = atS;
   return refusals;

@@ -2,7 +2,9 @@
  * Detects slow distributed password guessing, in which each bot tries once or twice. It shows at the server, which within an hour
  * rejects many external hosts and accepts hardly any.
  */
+
 import { WINDOW } from '#proto/flow-batch.ts';
+import { type Lru, peek } from '#proto/lru.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import type { Contact } from '../habits/contact.ts';
 import { addRefusals, type Refusals } from './refusals.ts';
@@ -10,7 +12,7 @@ import { addRefusals, type Refusals } from './refusals.ts';
 /** The logins that one server rejected within an hour, and the external hosts that connected to that port. */
 type Besieged = Refusals & { readonly callers: Set<string>; sessions: number };
 
-export type Refused = Map<string, Besieged>;
+export type Refused = Lru<string, Besieged>;
 
 const HOUR_S = 3_600;
 export const HERD_LOGINS = 80;
@@ -20,7 +22,7 @@ const REFUSED_SHARE_MIN = 0.7;
 
 /** Records an external connection to a server that is rejecting logins. */
 export const callLogin = (refused: Refused, { source, target, toPort, endedS }: Contact): void => {
-  const besieged = refused.get(target);
+  const besieged = peek(refused, target);
   if (besieged === undefined || besieged.port !== toPort) return;
   if (endedS - besieged.sinceS > HOUR_S) return;
   besieged.sessions += 1;

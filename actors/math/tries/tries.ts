@@ -2,8 +2,10 @@
  * Detects attempts that are repeated over minutes to an hour. Each finished flow is examined once, and is flagged if it takes a
  * count over its limit.
  */
+
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
+import { newLru } from '#proto/lru.ts';
 import { isPrivate, isPrivateAt } from '#proto/private-networks.ts';
 import type { MathConfig } from '../config.ts';
 import { type Contact, contactOf } from '../habits/contact.ts';
@@ -43,11 +45,11 @@ export type Tries = {
 export const newTries = ({ habitHostsMax, habitPairsMax }: MathConfig): Tries => ({
   alike: newAlike(habitPairsMax),
   inVain: newInVain(habitPairsMax),
-  refused: new Map(),
+  refused: newLru(),
   census: newCensus(habitHostsMax),
   looks: newLooks(habitPairsMax),
   domain: newDomain(),
-  colleagues: new Map(),
+  colleagues: newLru(),
   chains: [],
   surges: new Map(),
 });

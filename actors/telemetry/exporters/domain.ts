@@ -2,6 +2,7 @@
  * The state of each exporter and of each of its observation domains, such as a line card, which number their templates and packets
  * separately. All of it is bounded, and the one that was silent longest is evicted.
  */
+import { newLru } from '#proto/lru.ts';
 import { newScale, type Scale } from './scaled-counts.ts';
 import { newSequence, type Sequence } from './sequence.ts';
 import { newTemplates, type Template, type Templates } from './templates.ts';
@@ -85,7 +86,7 @@ export const newDomains = (giveUp: Domains['giveUp']): Domains => ({
   byName: new Map(),
   newest: undefined,
   unreadBytes: 0,
-  totals: new Map(),
+  totals: newLru(),
 });
 
 /** Gets or creates the entry for `key` and makes it the newest. The oldest entry is evicted if there are more than `max`. */

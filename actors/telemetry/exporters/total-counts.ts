@@ -2,13 +2,14 @@
  * Some exporters count from the beginning of a flow (packetTotalCount, octetTotalCount). Each record of a long flow then repeats
  * the earlier ones, and only what it adds may be counted.
  */
-import { renew } from '#proto/bounded-map.ts';
+
 import { hex } from '#proto/bytes.ts';
 import { TCP_FLAG } from '#proto/flow-batch.ts';
+import { type Lru, peek, touch } from '#proto/lru.ts';
 import type { FlowRecord, Way } from './record.ts';
 
 /** The newest record of each long flow. */
-export type Totals = Map<string, Pick<FlowRecord, 'lastUs' | 'forward' | 'backward'>>;
+export type Totals = Lru<string, Pick<FlowRecord, 'lastUs' | 'forward' | 'backward'>>;
 
 const FLOWS_MAX = 65_536;
 /** No exporter reports an active flow this early, so shorter flows, such as those of a flood, need not be stored. */
@@ -41,8 +42,8 @@ export const sinceLast = (
   const { firstUs, lastUs, protocol, sourcePort, destinationPort } = record;
   if (lastUs - firstUs < LONG_US) return record;
   const key = `${origin} ${hex(record.addresses)} ${protocol} ${sourcePort} ${destinationPort}`;
-  const before = totals.get(key);
-  renew(totals, key, { lastUs, forward: record.forward, backward: record.backward }, FLOWS_MAX);
+  const before = peek(totals, key);
+  touch(totals, key, { lastUs, forward: record.forward, backward: record.backward }, FLOWS_MAX);
   if (before === undefined) return record;
   const forward = added(record.forward, before.forward);
   const backward = record.backward && before.backward && added(record.backward, before.backward);

@@ -2,7 +2,9 @@
  * Reads a flow log as one stream across its rotations, so that the engines keep their state. The saved position covers everything
  * that has been analysed, even while earlier lines still wait.
  */
+
 import { bytesOf } from '#proto/flow-batch.ts';
+import { newLru } from '#proto/lru.ts';
 import { type Account, leftOutIn, mostOf, OTHER_ROWS_MIN } from '../account.ts';
 import type { LogConfig, TelemetryConfig } from '../config.ts';
 import { rowsOf } from '../exporters/rows.ts';
@@ -206,7 +208,7 @@ export const logReading = (
   const how: Following = { source, report, signal: closed.signal, everyMs: batchDelayMs, now };
   const positions = parsePositions(mark.after);
   const entries: Entries = {
-    ...{ source, report, handshakes: new Map(), reasons: new Map(), flows: 0, newestUs: 0 },
+    ...{ source, report, handshakes: newLru(), reasons: new Map(), flows: 0, newestUs: 0 },
     order: orderOf(source.waitS, source.flowsMax),
     counts: { lines: 0, other: 0, malformed: 0 },
   };

@@ -2,11 +2,12 @@
  * Derives from a logged TLS handshake the same clues as from its packets. A handshake is logged at once and its connection only when
  * it ends, so the clues wait here for that row.
  */
-import { renew } from '#proto/bounded-map.ts';
+
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import { contextOfName, doubtsOfName } from '#proto/kinds-of-names.ts';
+import { type Lru, peek, remove, sizeOf, touch } from '#proto/lru.ts';
 import { doubtsOfSelfMade } from '../capture/certificate.ts';
 import { kindOfServerName } from '../capture/server-name.ts';
 import type { Reporter } from '../step.ts';
@@ -85,14 +86,14 @@ export const tlsHandshakeOf = (greeting: Greeting): Told => {
 };
 
 /** Handshakes keyed by their endpoints, oldest first. */
-export type TlsHandshakes = Map<string, TlsHandshake>;
+export type TlsHandshakes = Lru<string, TlsHandshake>;
 
 /** Beyond `waitingMax`, the oldest handshake is evicted, and its connection is analysed without it. */
 export const awaitConnection = (
   waiting: TlsHandshakes,
   handshake: TlsHandshake,
   waitingMax: number,
-): void => renew(waiting, handshake.ends, handshake, waitingMax);
+): void => touch(waiting, handshake.ends, handshake, waitingMax);
 
 const TCP = 6;
 /** The times of two logs are rounded differently. */
@@ -107,20 +108,20 @@ export const addTlsHandshakes = (
 ): void => {
   const { get, set, address } = FLOW;
   const view = recordsOf(columns);
-  const before = waiting.size;
-  for (let row = 0; row < count && waiting.size > 0; row += 1) {
+  const before = sizeOf(waiting);
+  for (let row = 0; row < count && sizeOf(waiting) > 0; row += 1) {
     if (get.protocol(view, row) !== TCP) continue;
     const [from, to] = [get.sourcePort(view, row), get.destinationPort(view, row)];
     const ends = endsOf(address.source(view, row), address.destination(view, row), from, to);
-    const handshake = waiting.get(ends);
+    const handshake = peek(waiting, ends);
     if (handshake === undefined) continue;
     // Clients reuse their ports, so the times must match too.
     if (handshake.lastUs < get.firstUs(view, row) - SLACK_US) continue;
     if (handshake.lastUs > get.lastUs(view, row) + SLACK_US) continue;
-    waiting.delete(ends);
+    remove(waiting, ends);
     set.clues(view, row, get.clues(view, row) | handshake.clues);
     set.doubts(view, row, get.doubts(view, row) | handshake.doubts);
     set.context(view, row, get.context(view, row) | handshake.context);
   }
-  if (waiting.size < before) report.emit('rows_with_tls', before - waiting.size);
+  if (sizeOf(waiting) < before) report.emit('rows_with_tls', before - sizeOf(waiting));
 };

@@ -2,8 +2,10 @@
  * Reads an endless topic of flow records, and merges its partitions in time order. The saved position covers everything that has
  * been analysed, even while earlier records still wait.
  */
+
 import { pause } from '#native/pause.ts';
 import { bytesOf, FEATURE_COUNT, FLOW } from '#proto/flow-batch.ts';
+import { newLru } from '#proto/lru.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { KafkaRefusal } from '#runtime/bus/kafka/faults.ts';
 import { countReason, OTHER_ROWS_MIN, type Reasons } from '../account.ts';
@@ -209,7 +211,7 @@ export const topicReading = (
     ...{ source, settings, report, from, next: from.next, rows: mark.rows, others: 0 },
     ...{ queues: [], ends: [], open: [], out: [], reasons: new Map(), anew: new Set() },
     order: orderOf(source.waitS, source.flowsMax),
-    handshakes: new Map(),
+    handshakes: newLru(),
   };
   const closed = new AbortController();
   let bus: Promise<Bus> | undefined;

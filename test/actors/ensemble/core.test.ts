@@ -7,6 +7,7 @@ import { crypto } from '#native/crypto.ts';
 import { hex, utf8 } from '#proto/bytes.ts';
 import { sourceIn } from '#proto/evidence-blob.ts';
 import { bytesOf } from '#proto/flow-batch.ts';
+import { sizeOf } from '#proto/lru.ts';
 import { newScores, setScore } from '#proto/threats.ts';
 import { recorder } from '#runtime/recorder.ts';
 import { A, alarm, B, host, NONE, payloadOf, told, windowOf } from './core-host.ts';
@@ -166,7 +167,7 @@ test('a new epoch forgets the old one, whose messages are dropped', () => {
   h.batch(1, NONE, false, 2);
   expect(h.step(published(1, 'id-1'))).toEqual([]);
   expect(h.batch(9, windowOf(A), false, 1)).toEqual([]);
-  expect(h.state.deciding.incidents.open.size).toBe(0);
+  expect(sizeOf(h.state.deciding.incidents.open)).toBe(0);
 });
 
 test('the end reaches the signer after the last detection has its fate', () => {

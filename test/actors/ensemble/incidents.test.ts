@@ -12,6 +12,7 @@ import {
 import { soleName } from '#actors/ensemble/names.ts';
 import type { Engine } from '#actors/ensemble/protocol.ts';
 import { isProven, type Subject } from '#actors/ensemble/subjects.ts';
+import { holds, sizeOf } from '#proto/lru.ts';
 import type { Threat } from '#proto/threats.ts';
 
 const settings = config.parse({ coolDownS: 60, growthFactor: 4 });
@@ -187,23 +188,23 @@ test('a flood of one source stays one incident when its source is not plain for 
   const incidents = newIncidents();
   see(incidents, 'dos', {});
   see(incidents, 'dos', { source: '' });
-  expect([...incidents.open.keys()]).toEqual(['dos|192.0.2.1>192.0.2.9']);
+  expect(incidents.open.keys).toEqual(['dos|192.0.2.1>192.0.2.9']);
 });
 
 test('a flow joins what the windows found', () => {
   const incidents = newIncidents();
   see(incidents, 'ddos', { source: '' });
   see(incidents, 'ddos', { kind: 'flow', source: '10.0.0.7' });
-  expect([...incidents.open.keys()]).toEqual(['ddos|*>192.0.2.9']);
+  expect(incidents.open.keys).toEqual(['ddos|*>192.0.2.9']);
 });
 
 test('a window joins the flows of its source, not those of another', () => {
   const incidents = newIncidents();
   for (let i = 0; i < 5; i += 1) see(incidents, 'dos', { kind: 'flow' });
   see(incidents, 'dos', {});
-  expect([...incidents.open.keys()]).toEqual(['denial|192.0.2.9']);
+  expect(incidents.open.keys).toEqual(['denial|192.0.2.9']);
   see(incidents, 'dos', { source: '192.0.2.5' });
-  expect(incidents.open.size).toBe(2);
+  expect(sizeOf(incidents.open)).toBe(2);
 });
 
 test('an anomaly without a name must last, and yields to what has a name', () => {
@@ -276,8 +277,8 @@ test('incidents are bounded, the least recent gives way', () => {
     } as const;
     sight(few, incidents, { subject: subject({ source: `s${i}` }), severity: 4, vote });
   }
-  expect(incidents.open.size).toBe(16);
-  expect(incidents.open.has('port_scan|s99')).toBe(true);
+  expect(sizeOf(incidents.open)).toBe(16);
+  expect(holds(incidents.open, 'port_scan|s99')).toBe(true);
 });
 
 test('only what is held against a source proves it: its other business does not', () => {

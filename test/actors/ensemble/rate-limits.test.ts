@@ -1,10 +1,12 @@
 /** A flood is not only reported: the policies that validators derive from its reports apply to its packets, for as long as it lasts. */
+
 import { describe, expect, test } from 'vitest';
 import type { AttackVector } from '#actors/ensemble/attack-vectors.ts';
 import { config } from '#actors/ensemble/config.ts';
 import { limitFor, type RateLimits } from '#actors/ensemble/rate-limits.ts';
 import type { Subject } from '#actors/ensemble/subjects.ts';
 import { defaultParameters } from '#proto/genesis.ts';
+import { newLru, sizeOf } from '#proto/lru.ts';
 import { visitors } from '#test/lab/busy-server.ts';
 import { sendWave, type Wave } from '#test/lab/campaigns.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
@@ -89,7 +91,7 @@ describe('the reports that ask for a limit', () => {
   const WEB = { protocol: 'tcp', port: 80 };
 
   test('come soon after the end of the first two policies, and seldom in the rest of a day', () => {
-    const limits: RateLimits = new Map();
+    const limits: RateLimits = newLru();
     const seconds = Array.from({ length: 86_400 }, (_, atS) => atS);
     const asked = seconds.filter((atS) => ask(limits, atS, WEB).isDue);
     const [firstS, secondS] = defaultParameters.ttlLadderS as [number, number];
@@ -99,13 +101,13 @@ describe('the reports that ask for a limit', () => {
   });
 
   test('name four ports at most, and then all', () => {
-    const limits: RateLimits = new Map();
+    const limits: RateLimits = newLru();
     const wanted = [1, 2, 3, 4, 5, 6, 1].map((port) => ask(limits, 0, { ...WEB, port }));
     expect(wanted.filter((one) => one.isDue).map((one) => one.limit.port)).toEqual([1, 2, 3, 4, 0]);
   });
 
   test('begin anew after the clock was set back', () => {
-    const limits: RateLimits = new Map();
+    const limits: RateLimits = newLru();
     expect([3_600, 3_601, 2, 3].map((atS) => ask(limits, atS, WEB).isDue)).toEqual([
       true,
       false,
@@ -115,8 +117,8 @@ describe('the reports that ask for a limit', () => {
   });
 
   test('are remembered for a bounded number of targets', () => {
-    const limits: RateLimits = new Map();
+    const limits: RateLimits = newLru();
     for (let k = 0; k <= settings.incidentsMax; k += 1) ask(limits, 0, WEB, `host ${k}`);
-    expect(limits.size).toBe(settings.incidentsMax);
+    expect(sizeOf(limits)).toBe(settings.incidentsMax);
   });
 });

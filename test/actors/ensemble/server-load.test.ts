@@ -1,7 +1,9 @@
 /** Where a network card merges segments, the model takes any download for a request of a flood. Only their number and sameness tell them apart. */
+
 import { expect, test } from 'vitest';
 import { burdens, type ServerLoads } from '#actors/ensemble/server-load.ts';
 import { CONTEXT } from '#proto/context.ts';
+import { newLru } from '#proto/lru.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
 import { talk } from '#test/lab/talk.ts';
@@ -16,7 +18,7 @@ type Flows = {
 };
 
 /** The number of the first flow that is a burden, from 1; 0 if none of 5,000 is. */
-const firstBurden = (flows: Flows, loads: ServerLoads = new Map(), fromMs = 0): number => {
+const firstBurden = (flows: Flows, loads: ServerLoads = newLru(), fromMs = 0): number => {
   const { everyMs, openMs, bytes = () => 11_000, target = 'a', context = 0 } = flows;
   return (
     1 +
@@ -45,7 +47,7 @@ test('answered flows weigh by how long they were open, and less where their answ
 
 test('what comes slowly never adds up, and each server has its own load, which ends with its recording', () => {
   expect(firstBurden({ everyMs: 40, openMs: 5 })).toBe(0);
-  const loads: ServerLoads = new Map();
+  const loads: ServerLoads = newLru();
   const flood = { everyMs: 1, openMs: 5 };
   firstBurden(flood, loads, 1e9);
   expect(firstBurden({ ...flood, target: 'b' }, loads, 1e9)).toBe(305);

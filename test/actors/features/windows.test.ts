@@ -17,6 +17,7 @@ import {
   takeWindows,
 } from '#actors/features/windows/windows.ts';
 import { recordsOf, WINDOW, WINDOWS_MAX } from '#proto/flow-batch.ts';
+import { sizeOf } from '#proto/lru.ts';
 import {
   ACK,
   lastWindow,
@@ -240,7 +241,7 @@ test('a flood of invented sources costs no more than the tables have room for', 
   const windows = newWindows({ hostsMax: 64, connectionsMax: 1_024 });
   const all = windowsOf(synFlood(B, 20_000, 1), windows);
   expect(windows.sources.places.length).toBeLessThanOrEqual(64);
-  expect(windows.sources.candidates.size).toBeLessThanOrEqual(64 * 4);
+  expect(sizeOf(windows.sources.candidates)).toBeLessThanOrEqual(64 * 4);
   const target = lastWindow(all, 'destination', B, 1_000);
   expect(target.of('synOnly')).toBeGreaterThanOrEqual(990);
   expect(target.of('distinctPeers')).toBeGreaterThan(500);

@@ -3,6 +3,7 @@ import { config } from '#actors/math/config.ts';
 import { type Accusation, judgeHabits, newHabits } from '#actors/math/habits/habits.ts';
 import { CLUE } from '#proto/clues.ts';
 import { FLOW_MARK } from '#proto/flow-batch.ts';
+import { newLru, sizeOf } from '#proto/lru.ts';
 import { BEGAN_S, batchOf, calls, type Flow, MASTER } from './contacts.ts';
 
 const settings = config.parse({});
@@ -142,8 +143,8 @@ test('habits are bounded, and who calls again and again is not pushed out by who
   );
   const all = [...crowd, ...calls(50, 60)].toSorted((a, b) => a.atS - b.atS);
   expect(judgeHabits(few, habits, batchOf(all)).length).toBeGreaterThan(0);
-  expect(habits.hosts.known.size).toBeLessThanOrEqual(64);
-  expect(habits.hosts.audiences.size).toBeLessThanOrEqual(4 * 64);
+  expect(sizeOf(habits.hosts.known)).toBeLessThanOrEqual(64);
+  expect(sizeOf(habits.hosts.audiences)).toBeLessThanOrEqual(4 * 64);
   const { fresh, favoured, settled } = habits.callbacks.series;
-  expect(fresh.size + (favoured?.size ?? 0) + settled.size).toBeLessThanOrEqual(64);
+  expect(sizeOf(fresh) + sizeOf(favoured ?? newLru()) + sizeOf(settled)).toBeLessThanOrEqual(64);
 });

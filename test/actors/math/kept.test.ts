@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Kept, keptAt, newKept, settleAt } from '#actors/math/habits/kept.ts';
+import { entriesOf } from '#proto/lru.ts';
 
 const SEED = 20_261_221;
 const SIZE_MAX = 6;
@@ -26,8 +27,8 @@ const modelOf = () => {
 };
 
 const keysOf = ({ fresh, settled }: Kept<number>) => ({
-  fresh: [...fresh.keys()],
-  settled: [...settled.keys()],
+  fresh: entriesOf(fresh).map(([key]) => key),
+  settled: entriesOf(settled).map(([key]) => key),
 });
 
 test('the least recent gives way, in whatever order things come, come again and settle', () => {

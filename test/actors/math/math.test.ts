@@ -3,6 +3,7 @@ import { deviations, learn, mahalanobis, newBaseline } from '#actors/math/baseli
 import { config } from '#actors/math/config.ts';
 import { type Commands, core, type Self } from '#actors/math/core.ts';
 import { judge, newMemory, valuesOf } from '#actors/math/judge.ts';
+import { entriesOf, peek, sizeOf } from '#proto/lru.ts';
 import { scoreAt } from '#proto/threats.ts';
 import { recorder } from '#runtime/recorder.ts';
 import {
@@ -59,16 +60,16 @@ test('traffic as before is no deviation, a flood is', () => {
 test('an attack teaches nothing: the baseline stays as it was before it', () => {
   const memory = newMemory();
   judgeAll(windowsOf(calm(60)), memory);
-  const before = [...memory.hosts].map(([key, { mean }]) => [key, [...mean]]);
+  const before = entriesOf(memory.hosts).map(([key, { mean }]) => [key, [...mean]]);
   judgeAll(windowsOf(later(synFlood(B, 5_000, 1), 61_000)), memory);
   const own = before.filter(([key]) => String(key).startsWith('d'));
-  for (const [key, mean] of own) expect([...memory.hosts.get(String(key))!.mean]).toEqual(mean);
+  for (const [key, mean] of own) expect([...peek(memory.hosts, String(key))!.mean]).toEqual(mean);
 });
 
 test('what was never answered is no baseline, though it was there from the first packet', () => {
   const memory = newMemory();
   judgeAll(windowsOf(synFlood(B, 60_000, 1)), memory);
-  for (const [key, { samples }] of memory.hosts) {
+  for (const [key, { samples }] of entriesOf(memory.hosts)) {
     if (key.startsWith('d')) expect(samples).toBeLessThan(5);
   }
 });
@@ -101,7 +102,7 @@ test('baselines are bounded, the least recent host gives way', () => {
   ).flat();
   const aggregates = windowsOf(packets);
   judge(few, memory, { flows: 0, windows: rowsOf(aggregates).length, aggregates });
-  expect(memory.hosts.size).toBeLessThanOrEqual(16);
+  expect(sizeOf(memory.hosts)).toBeLessThanOrEqual(16);
 });
 
 test('a shift that stays is learnt anew after the longest freeze', () => {

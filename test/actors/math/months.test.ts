@@ -77,7 +77,7 @@ test('a resolver is still one after the sensor was off for a month', () => {
 test('a role that was saved without its time is kept at first, and ends like any other', () => {
   const habits = newHabits(settings);
   foundAfter([ASKED], 20 * DAY_S, [ASKED], habits);
-  for (const host of habits.hosts.known.values()) {
+  for (const host of habits.hosts.known.values) {
     delete host.seenS;
     delete host.confirmedS;
   }

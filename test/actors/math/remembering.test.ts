@@ -8,6 +8,7 @@ import { config, type MathConfig } from '#actors/math/config.ts';
 import { type Commands, core, type Self } from '#actors/math/core.ts';
 import { io } from '#actors/math/io.ts';
 import { DOUBT } from '#proto/doubts.ts';
+import { entriesOf, type Lru } from '#proto/lru.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { recorder } from '#runtime/recorder.ts';
 import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
@@ -81,6 +82,33 @@ test('habits of an earlier version, which knew less, are gone on with', async ()
   const second = await live(folder);
   expect(second.accused(calls(20, 60).slice(15))).toBe(1);
   expect(second.warnings).toEqual([]);
+});
+
+/** The habits as version 1 of the file has them, with a Map for each table. */
+const withMaps = (value: unknown): unknown => {
+  if (!(value instanceof Object) || value.constructor !== Object) return value;
+  if ('slots' in value) return new Map(entriesOf(value as Lru<string, unknown>));
+  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, withMaps(one)]));
+};
+
+test('a file of version 1 is migrated whole', async () => {
+  const folder = temporaryFolder();
+  const first = await live(folder);
+  first.accused([...calls(15, 60), ...calls(1, 60, { to: '198.51.100.9' }, 850)]);
+  first.end();
+  const file = join(folder, 'habits');
+  const saved = deserialize(readFileSync(file));
+  const habits = withMaps(saved.habits);
+  expect(JSON.stringify(habits)).toContain('"favoured":{}');
+  writeFileSync(file, serialize({ ...saved, version: 1, habits }));
+  const second = await live(folder);
+  second.end();
+  const migrated = deserialize(readFileSync(file));
+  expect([migrated.version, withMaps(migrated.habits)]).toEqual([2, habits]);
+  const tablesIn = (all: unknown) => JSON.stringify(all).match(/"\w+":\{"slots"/g);
+  expect(tablesIn(migrated.habits)).toEqual(tablesIn(saved.habits));
+  expect(second.warnings).toEqual([]);
+  expect((await live(folder)).accused(calls(20, 60).slice(15))).toBe(1);
 });
 
 test('a recording of another time, and other settings, begin without habits', async () => {

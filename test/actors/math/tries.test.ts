@@ -253,5 +253,5 @@ test('a flood of ticket requests is not remembered one by one', () => {
   const tries = newTries(settings);
   const batch = { ...batchOf(flood), windows: 0, aggregates: windowsOf([]) };
   judgeTries(settings, tries, newHome(), batch);
-  expect([...tries.domain.tickets.values()].flat().length).toBeLessThan(flood.length / 4);
+  expect(tries.domain.tickets.values.flat().length).toBeLessThan(flood.length / 4);
 });

@@ -15,6 +15,7 @@ import { io, pathOf } from '#actors/rules/io.ts';
 import { parseRules, type RuleSet } from '#actors/rules/table.ts';
 import { newTally, tally } from '#actors/rules/tally.ts';
 import { F, FEATURE_COUNT, FLOW, HANDSHAKES, recordsOf } from '#proto/flow-batch.ts';
+import { entriesOf } from '#proto/lru.ts';
 import { scoreAt, type Threat } from '#proto/threats.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { recorder } from '#runtime/recorder.ts';
@@ -257,7 +258,7 @@ test('a tally counts within its window and remembers no more keys than it may', 
   expect(tally(counts, 'a', 1_800)).toBe(2);
   tally(counts, 'b', 1_800);
   tally(counts, 'c', 1_800);
-  expect([...counts.events.keys()]).toEqual(['b', 'c']);
+  expect(entriesOf(counts.events).map(([key]) => key)).toEqual(['b', 'c']);
 });
 
 const batch = (aggregates: Uint8Array, epoch = 1, seq = 1): Self => ({

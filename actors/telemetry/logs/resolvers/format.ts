@@ -2,7 +2,7 @@
  * Parses the query logs of resolvers, alone or mixed with other lines. A query is recorded at its own line, so it counts once
  * whether or not answers are logged, and across a restart. While it waits, a later line may add that the name does not exist.
  */
-import { renew } from '#proto/bounded-map.ts';
+import { type Lru, newLru, peek, remove, touch } from '#proto/lru.ts';
 import { unreachable } from '#proto/result.ts';
 import { DNS_PORT } from '../../capture/question.ts';
 import type { Question } from '../../exporters/record.ts';
@@ -46,24 +46,24 @@ const toldOf = (query: Query, time: string, atUs: number, isLost: boolean): Told
 
 type Open = {
   /** Pending queries by the key of their answer, newest last. An unusable query is stored as undefined. */
-  readonly questions: Map<string, (Question | undefined)[]>;
+  readonly questions: Lru<string, (Question | undefined)[]>;
   /** Set if the previous line was a CNAME in the answer for this key. */
   alias: { readonly key: string; readonly process: string } | undefined;
 };
 
 const expect = ({ questions }: Open, key: string, told: Told): void => {
-  const alike = questions.get(key) ?? [];
+  const alike = peek(questions, key) ?? [];
   if (alike.push(isFlow(told) ? told.question : undefined) > ALIKE_MAX) alike.shift();
-  renew(questions, key, alike, NAMES_MAX);
+  touch(questions, key, alike, NAMES_MAX);
 };
 
 /** Applies an answer to the newest pending query for `key`. Returns false if there is none. */
 const answerOne = ({ questions }: Open, key: string, isLost: boolean): boolean => {
-  const alike = questions.get(key);
+  const alike = peek(questions, key);
   if (alike === undefined) return false;
   const question = alike.pop();
   if (question !== undefined) question.isLost = isLost;
-  if (alike.length === 0) questions.delete(key);
+  if (alike.length === 0) remove(questions, key);
   return true;
 };
 
@@ -73,17 +73,17 @@ const answerAll = (open: Open, record: Extract<Said, { kind: 'record' }>): void 
   open.alias = is === 'alias' ? { key: first, process } : undefined;
   if (is === 'alias') return;
   for (const key of [first, record.key]) {
-    for (const question of open.questions.get(key) ?? []) {
+    for (const question of peek(open.questions, key) ?? []) {
       if (question !== undefined) question.isLost = is === 'lost';
     }
-    open.questions.delete(key);
+    remove(open.questions, key);
   }
 };
 
 /** `now`: Unix ms, for times without a year. */
 export const resolverFormat = (now: () => number): LogFormat => {
   const microsecondsAt = stampReader(now);
-  const open: Open = { questions: new Map(), alias: undefined };
+  const open: Open = { questions: newLru(), alias: undefined };
   const tell = (query: Query, time: string | undefined, isLost: boolean): Told =>
     time === undefined ? { fault: UNTIMED } : toldOf(query, time, microsecondsAt(time), isLost);
   return {
