@@ -83,9 +83,9 @@ export const accusersOf = ({ accusers }: Incident, source: string): Engine[] =>
 export const isDroppable = (incident: Incident, source: string): boolean => {
   const { proven, shared, isPresumed } = incident;
   if (source === '' || !proven.has(source) || shared.has(source) || isPresumed) return false;
-  const accusers = accusersOf(incident, source);
-  if (isDenial(incident.threat) && !accusers.includes('rules')) return false;
-  return accusers.length >= ACCUSERS_MIN;
+  const accusers = incident.accusers.get(source);
+  if (accusers === undefined || accusers.size < ACCUSERS_MIN) return false;
+  return !isDenial(incident.threat) || accusers.has('rules');
 };
 
 const PORTS_MAX = 64;

@@ -121,23 +121,23 @@ const isKnownAttack = (
   });
 };
 
+/** The key of the open incident that the sighting belongs to. */
 const find = (
   config: EnsembleConfig,
-  incidents: Incidents,
+  { open }: Incidents,
   { own, others }: Keys,
   { subject, vote }: Sighting,
 ): string | undefined => {
-  const isOpen = (key: string): boolean => {
-    const known = peek(incidents.open, key);
-    return known !== undefined && gapMs(known, subject) <= coolDownMs(config, vote.threat);
-  };
-  if (isOpen(own)) return own;
-  return others.find((key) => {
-    if (!isOpen(key)) return false;
-    if (subject.kind === 'flow') return true;
-    const sole = soleName(peek(incidents.open, key)?.sources ?? new Map());
-    return sole === (vote.threat === 'ddos' ? '' : subject.source);
-  });
+  const gapMaxMs = coolDownMs(config, vote.threat);
+  const known = peek(open, own);
+  if (known !== undefined && gapMs(known, subject) <= gapMaxMs) return own;
+  const source = vote.threat === 'ddos' ? '' : subject.source;
+  for (const key of others) {
+    const other = peek(open, key);
+    if (other === undefined || gapMs(other, subject) > gapMaxMs) continue;
+    if (subject.kind === 'flow' || soleName(other.sources) === source) return key;
+  }
+  return undefined;
 };
 
 /** Reuses the keys of the previous sighting if it had the same kind, addresses and threat. */

@@ -6,8 +6,8 @@ export const NAMES_MAX = 16;
 const SOLE_SHARE = 0.9;
 
 export const addName = (names: Map<string, number>, name: string): void => {
-  if (!names.has(name) && names.size >= NAMES_MAX) return;
-  names.set(name, (names.get(name) ?? 0) + 1);
+  const count = names.get(name) ?? 0;
+  if (count > 0 || names.size < NAMES_MAX) names.set(name, count + 1);
 };
 
 /** The one address that nearly all sightings name; '' where there are several. */
@@ -28,5 +28,6 @@ export const soleName = (names: ReadonlyMap<string, number>): string => {
 /** The only address that is named, ignoring sightings without one; '' if there are several. */
 export const onlyName = (names: ReadonlyMap<string, number>): string => {
   if (names.size - Number(names.has('')) !== 1) return '';
-  return names.keys().find((name) => name !== '') ?? '';
+  for (const name of names.keys()) if (name !== '') return name;
+  return '';
 };

@@ -60,18 +60,30 @@ type Settings = Pick<
   'weights' | 'calibration' | 'thresholds' | 'loneThreshold' | 'supportMin'
 >;
 
-/** `opinions` has at most one entry per engine. An engine abstains if its score is NaN or its confidence is below `supportMin`. */
+/**
+ * The opinions that count, by descending weight. An engine abstains if its score is NaN or its confidence is below `supportMin`.
+ * They are sorted by insertion, because `sort` allocates a kilobyte at each call and every flow of a flood is voted on.
+ */
+const ranked = ({ weights, supportMin }: Settings, opinions: readonly Opinion[]): Opinion[] => {
+  const heard: Opinion[] = [];
+  for (const opinion of opinions) {
+    const weight = weights[opinion.engine];
+    if (Number.isNaN(opinion.score) || !(opinion.confidence >= supportMin && weight > 0)) continue;
+    let at = heard.length;
+    for (; at > 0 && weights[heard[at - 1]!.engine] < weight; at -= 1) heard[at] = heard[at - 1]!;
+    heard[at] = opinion;
+  }
+  return heard;
+};
+
+/** `opinions` has at most one entry per engine. */
 export const vote = (
   settings: Settings,
   threat: Threat,
   opinions: readonly Opinion[],
 ): Vote | undefined => {
   const { weights } = settings;
-  const heard = opinions.filter(
-    ({ score, confidence, engine }) =>
-      !Number.isNaN(score) && confidence >= settings.supportMin && weights[engine] > 0,
-  );
-  if (heard.length > 1) heard.sort((a, b) => weights[b.engine] - weights[a.engine]);
+  const heard = ranked(settings, opinions);
   let total = 0;
   for (const { engine } of heard) total += weights[engine];
   if (total <= 0) return undefined;
