@@ -65,6 +65,7 @@ export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
   const backend = await backendOf(config, port.now, exemptNetworks(genesis, config.neverBlock));
   const brake = brakeReader(config, port);
   const survey = surveys(config, backend, port);
+  let isSurveying = false;
   const inTurn = queue();
   const keys = join(port.node.dataDir, 'keys');
   const pair = readPrivateKey(isAbsolute(config.key) ? config.key : join(keys, config.key));
@@ -121,7 +122,13 @@ export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
       restore: (desired) => equalize(desired, restore),
       reconcile: (desired) => equalize(desired, reconcile),
       ...brakeCommands(config, { ...port, brake, clear, deliver }),
-      survey: async () => deliver({ kind: 'surveyed', host: await survey() }),
+      survey: async () => {
+        // On a flooded host, a survey can outlast the time between two.
+        if (isSurveying) return;
+        isSurveying = true;
+        deliver({ kind: 'surveyed', host: await survey() });
+        isSurveying = false;
+      },
     },
     close: async () => {
       await inTurn(() => backend.close()).finally(() => disk.close());

@@ -1,11 +1,26 @@
-/** Reads the TCP connections of a host as the kernel lists them in /proc/net/tcp and tcp6. Pure. */
-import { type Address, parseIp } from '#proto/ip.ts';
+/**
+ * Reads the TCP sockets of a host as the kernel lists them in /proc/net/tcp and tcp6. A busy or flooded server has hundreds of
+ * thousands, and the agent must go on enforcing policies while it reads them.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ADDRESS_BYTES, type Address } from '#proto/ip.ts';
 
 /** States of a socket (kernel, include/net/tcp_states.h). */
 const ESTABLISHED = '01';
 const SYN_SENT = '02';
 const LISTENING = '0A';
-const V4_HEX_CHARS = 8;
+const WORD_CHARS = 8;
+/** About 1,700 lines, which take a millisecond or two. */
+const PIECE_CHARS = 1 << 18;
+
+/**
+ * The local port, the peer, the state and the inode (kernel, Documentation/networking/proc_net_tcp.rst). Sockets that are closing or
+ * half open do not match, and they are most of those that a flood leaves.
+ */
+const SOCKET = new RegExp(
+  `:([\\dA-F]{4}) ([\\dA-F]{8}|[\\dA-F]{32}):\\w{4} (${ESTABLISHED}|${SYN_SENT}|${LISTENING}) (?:\\S+ +){5}(\\d+)`,
+  'g',
+);
 
 export type Connection = {
   readonly localPort: number;
@@ -13,44 +28,56 @@ export type Connection = {
   /** Names the socket, as the links in /proc/PID/fd do. */
   readonly inode: string;
 };
-type Socket = Connection & { readonly state: string };
 
-/** The kernel prints an address as words of 32 bits in the byte order of the machine. */
-const addressOf = (text: string): Address | undefined => {
-  const words = text.match(/.{8}/g) ?? [];
-  const bytes = words.flatMap((word) => (word.match(/../g) ?? []).reverse());
-  if (text.length === V4_HEX_CHARS) {
-    return parseIp(bytes.map((byte) => Number.parseInt(byte, 16)).join('.'));
-  }
-  return parseIp((bytes.join('').match(/.{4}/g) ?? []).join(':'));
+export type Sockets = {
+  readonly open: Connection[];
+  readonly connecting: Connection[];
+  readonly listening: Connection[];
+  /** The peers of the open connections, each once. */
+  readonly peers: Address[];
 };
 
-/** The columns are described in the kernel's Documentation/networking/proc_net_tcp.rst. */
-const parseSockets = (text: string): Socket[] =>
-  text.split('\n').flatMap((line) => {
-    const [, local = '', remote = '', state = '', , , , , , inode = ''] = line.trim().split(/\s+/);
-    const peer = addressOf(remote.split(':')[0] ?? '');
-    if (peer === undefined) return [];
-    return [{ localPort: Number.parseInt(local.split(':')[1] ?? '', 16), peer, inode, state }];
-  });
+/** The kernel prints an address as words of 32 bits in the byte order of the machine. */
+const addressOf = (text: string): Address => {
+  const address = new Uint8Array(ADDRESS_BYTES);
+  if (text.length === WORD_CHARS) address.fill(0xff, 10, 12);
+  for (let at = ADDRESS_BYTES - text.length / 2, from = 0; from < text.length; from += WORD_CHARS) {
+    const word = Number.parseInt(text.slice(from, from + WORD_CHARS), 16);
+    for (let shift = 0; shift < 32; shift += 8) address[at++] = word >>> shift;
+  }
+  return address;
+};
 
-export const parseConnections = (text: string): Connection[] =>
-  parseSockets(text).filter(({ state }) => state === ESTABLISHED);
-
-export const parseListeners = (text: string): Connection[] =>
-  parseSockets(text).filter(({ state }) => state === LISTENING);
+/** Yields to the event loop after each piece of the text. */
+export const parseSockets = async (text: string): Promise<Sockets> => {
+  const sockets: Sockets = { open: [], connecting: [], listening: [], peers: [] };
+  const peers = new Map<string, Address>();
+  for (let from = 0; from < text.length; await nextTurn()) {
+    const to = text.indexOf('\n', from + PIECE_CHARS) + 1 || text.length;
+    for (const [, port, remote = '', state, inode = ''] of text.slice(from, to).matchAll(SOCKET)) {
+      const peer = peers.get(remote) ?? addressOf(remote);
+      const socket = { localPort: Number.parseInt(port!, 16), peer, inode };
+      if (state === LISTENING) sockets.listening.push(socket);
+      else if (state === SYN_SENT) sockets.connecting.push(socket);
+      else {
+        sockets.open.push(socket);
+        peers.set(remote, peer);
+      }
+    }
+    from = to;
+  }
+  return { ...sockets, peers: [...peers.values()] };
+};
 
 /**
  * Returns the addresses to which the owner of these sockets has connected or is connecting. Inbound connections do not count, because
  * anybody can open one.
  */
-export const parseServices = (text: string, inodes: ReadonlySet<string>): Address[] => {
-  const own = parseSockets(text).filter(({ inode }) => inodes.has(inode));
-  const listening = new Set(
-    own.filter(({ state }) => state === LISTENING).map(({ localPort }) => localPort),
-  );
-  return own
-    .filter(({ state }) => state === ESTABLISHED || state === SYN_SENT)
+export const servicesOf = (sockets: Sockets, inodes: ReadonlySet<string>): Address[] => {
+  const own = (all: readonly Connection[]): Connection[] =>
+    all.filter(({ inode }) => inodes.has(inode));
+  const listening = new Set(own(sockets.listening).map(({ localPort }) => localPort));
+  return [...own(sockets.open), ...own(sockets.connecting)]
     .filter(({ localPort }) => !listening.has(localPort))
     .map(({ peer }) => peer);
 };

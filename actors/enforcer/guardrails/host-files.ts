@@ -1,5 +1,6 @@
 /** Reads files of the host, below a folder that is `/` except in tests. */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /** Undefined where the file is not there or may not be read. */
@@ -10,6 +11,10 @@ export const textOf = (...file: readonly string[]): string | undefined => {
     return undefined;
   }
 };
+
+/** Like `textOf`, for a file that the kernel may take seconds to write. */
+export const longTextOf = (...file: readonly string[]): Promise<string | undefined> =>
+  readFile(join(...file), 'latin1').catch(() => undefined);
 
 /** Undefined where the folder is not there or may not be read. */
 export const namesIn = (...folder: readonly string[]): readonly string[] | undefined => {

@@ -8,8 +8,8 @@ import { type Address, type Cidr, formatIp, hostCidr, parseIp } from '#proto/ip.
 import { ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backends/backend.ts';
 import { program } from '../backends/program.ts';
-import { type Connection, parseConnections, parseListeners, parseServices } from './connections.ts';
-import { socketsOf, textOf } from './host-files.ts';
+import { parseSockets, type Sockets, servicesOf } from './connections.ts';
+import { longTextOf, socketsOf } from './host-files.ts';
 import type { HostNetwork } from './protected-addresses.ts';
 import { isLoopback, resolversOf } from './resolvers.ts';
 import { sshSessions } from './ssh-sessions.ts';
@@ -58,9 +58,9 @@ export type SurveyOptions = {
 /** Peers are remembered for five minutes. */
 const peerMemory = (now: () => number) => {
   const seen = new Map<string, { readonly peer: Address; readonly atMs: number }>();
-  return (open: readonly Connection[]): readonly Address[] => {
+  return (peers: readonly Address[]): readonly Address[] => {
     const atMs = now();
-    for (const { peer } of open) seen.set(formatIp(peer), { peer, atMs });
+    for (const peer of peers.slice(-PEERS_MAX)) seen.set(formatIp(peer), { peer, atMs });
     for (const [key, one] of seen) {
       if (one.atMs < atMs - PEER_MEMORY_MS || seen.size > PEERS_MAX) seen.delete(key);
     }
@@ -71,8 +71,8 @@ const peerMemory = (now: () => number) => {
 /** Services are remembered for the life of this process, because a service that is disconnected will be needed again. */
 const serviceMemory = () => {
   const services = new Map<string, Cidr>();
-  return (connections: string): readonly Cidr[] => {
-    for (const one of parseServices(connections, new Set(socketsOf('/', 'self')))) {
+  return (sockets: Sockets): readonly Cidr[] => {
+    for (const one of servicesOf(sockets, new Set(socketsOf('/', 'self')))) {
       services.set(formatIp(one), hostCidr(one));
     }
     while (services.size > PEERS_MAX) services.delete(services.keys().next().value!);
@@ -108,7 +108,7 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
       const read = both.ok ? both : await cat(CONNECTIONS.slice(0, 1));
       return read.ok ? read.value : undefined;
     }
-    const [tcp, tcp6 = ''] = CONNECTIONS.map((file) => textOf(root, file));
+    const [tcp, tcp6 = ''] = await Promise.all(CONNECTIONS.map((file) => longTextOf(root, file)));
     return tcp === undefined ? undefined : `${tcp}\n${tcp6}`;
   };
   return async () => {
@@ -120,8 +120,8 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
     ]);
     if (!own.ok) return own;
     const text = await connections();
-    const open = parseConnections(text ?? '');
-    const { admins, isLate } = sessionsOn(open, parseListeners(text ?? ''));
+    const sockets = await parseSockets(text ?? '');
+    const { admins, isLate } = sessionsOn(sockets.open, sockets.listening);
     const resolvers = resolversOf(root, netns);
     const limitations = [
       ...defaults.flatMap((one) =>
@@ -141,8 +141,8 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
       gateways: addresses(defaults.flatMap((one) => (one.ok ? gatewaysIn(one.value) : []))),
       resolvers: resolvers.map(hostCidr),
       admins: [...addresses([sshConnection.split(' ')[0]]), ...admins.map(hostCidr)],
-      services: servicesIn(text ?? ''),
-      peers: peersOf(open),
+      services: servicesIn(sockets),
+      peers: peersOf(sockets.peers),
       limitations,
     });
   };

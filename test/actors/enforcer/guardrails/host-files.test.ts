@@ -72,6 +72,24 @@ describe.skipIf(!hasPrograms('ip'))('on a host (needs ip)', () => {
     expect(await look()).toMatchObject({ admins: [ADMIN] });
   });
 
+  test('the sockets of a flooded host do not keep the agent from its policies', async () => {
+    const socket = (_: unknown, k: number): string => {
+      const peer = (0x0100_0050 + (k << 8)).toString(16).toUpperCase().padStart(8, '0');
+      const [state, inode] = k % 4 === 0 ? ['01', 10_000 + k] : ['06', 0];
+      return `${k}: 0100007F:0050 ${peer}:9C40 ${state} 00000000:00000000 00:00000000 00000000     0        0 ${inode} 1`;
+    };
+    write('proc/net/tcp', `${Array.from({ length: 200_000 }, socket).join('\n')}\n${CONNECTIONS}`);
+    runs(71, 'sshd: admin@pts/0', 4711);
+    const usedUs = (): number => process.threadCpuUsage().user + process.threadCpuUsage().system;
+    const turnsAtUs = [usedUs()];
+    const turns = setInterval(() => turnsAtUs.push(usedUs()), 1);
+    const { admins } = await looking()().finally(() => clearInterval(turns));
+    turnsAtUs.push(usedUs());
+    expect(admins).toEqual([ADMIN]);
+    const longestUs = Math.max(...turnsAtUs.slice(1).map((atUs, k) => atUs - turnsAtUs[k]!));
+    expect(longestUs / (turnsAtUs.at(-1)! - turnsAtUs[0]!)).toBeLessThan(0.5);
+  });
+
   test('a session is known on whichever port sshd listens, and what it forwards is no session', async () => {
     const others = `   2: 00000000:08AE 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 4700 1
    3: 0100007F:9C42 096433C6:0050 01 00000000:00000000 00:00000000 00000000     0        0 4713 1

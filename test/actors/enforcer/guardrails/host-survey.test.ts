@@ -2,9 +2,10 @@ import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import path from 'node:path';
+import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { auditFile, engageBrake, readBrake, releaseBrake } from '#actors/enforcer/brake/file.ts';
-import { parseConnections, parseServices } from '#actors/enforcer/guardrails/connections.ts';
+import { parseSockets, servicesOf } from '#actors/enforcer/guardrails/connections.ts';
 import { surveyor } from '#actors/enforcer/guardrails/host-survey.ts';
 import {
   checkProtectedAddresses,
@@ -19,6 +20,7 @@ import type { PolicyRule } from '#proto/policy.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
+const SEED = 20_261_229;
 const at = (text: string) => hostCidr(parseIp(text)!);
 const around: HostNetwork = {
   own: [at('192.0.2.10'), at('2001:db8::10')],
@@ -86,12 +88,13 @@ test('no more than a share of the peers seen lately is cut off, all policies tog
   expect(same.ok).toBe(true);
 });
 
-test('established connections are read as the kernel prints them', () => {
+test('established connections are read as the kernel prints them', async () => {
   const tcp = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
    0: 0100007F:0016 076433C6:9C40 01 00000000:00000000 00:00000000 00000000     0        0 4711 1
    1: 00000000:0016 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 4712 1
    2: B80D0120000000000000000001000000:0050 B80D0120000000000000000002000000:0051 01 0:0 00:0 0  0  0 4713 1`;
-  const seen = parseConnections(tcp).map((one) => [formatIp(one.peer), one.localPort, one.inode]);
+  const { open } = await parseSockets(tcp);
+  const seen = open.map((one) => [formatIp(one.peer), one.localPort, one.inode]);
   expect(seen).toEqual([
     ['198.51.100.7', 22, '4711'],
     ['2001:db8::2', 80, '4713'],
@@ -102,14 +105,46 @@ test('established connections are read as the kernel prints them', () => {
   expect(resolvers.map(formatIp)).toEqual(['192.0.2.53', 'fe80::1']);
 });
 
-test('what a process has connected to serves it, who has connected to it does not', () => {
+test(`any table of sockets is read whole, and no damage to it throws (seed ${SEED})`, async () => {
+  const bytes = (length: number) => fc.uint8Array({ minLength: length, maxLength: length });
+  const socket = fc.tuple(fc.oneof(bytes(4), bytes(16)), fc.nat(65_535), fc.nat(11), fc.nat());
+  const digits = (value: number, count: number) => value.toString(16).padStart(count, '0');
+  const property = fc.asyncProperty(
+    fc.array(socket),
+    fc.nat(),
+    fc.string(),
+    async (all, cut, noise) => {
+      const lines = all.map(([peer, port, state, inode], k) => {
+        const words = Buffer.from(peer).swap32().toString('hex');
+        const ends = `${words}:${digits(port, 4)} ${words}:0050 ${digits(state, 2)}`.toUpperCase();
+        return `${k}: ${ends} 00000000:00000000 00:00000000 00000000  1000        0 ${inode} 1 0`;
+      });
+      const text = lines.join('\n');
+      const { open } = await parseSockets(text);
+      expect(open.map(({ peer, localPort, inode }) => [peer, localPort, inode])).toEqual(
+        all
+          .filter(([, , state]) => state === 1)
+          .map(([peer, port, , inode]) => [
+            peer.length === 4 ? parseIp(peer.join('.')) : peer,
+            port,
+            String(inode),
+          ]),
+      );
+      const at = cut % (text.length + 1);
+      await parseSockets(text.slice(0, at) + noise + text.slice(at));
+    },
+  );
+  await fc.assert(property, { seed: SEED });
+});
+
+test('what a process has connected to serves it, who has connected to it does not', async () => {
   const tcp = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
    0: 00000000:24E1 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 1 1
    1: 0A0200C0:24E1 076433C6:9C40 01 00000000:00000000 00:00000000 00000000     0        0 2 1
    2: 0A0200C0:9C41 086433C6:2384 01 00000000:00000000 00:00000000 00000000     0        0 3 1
    3: 0A0200C0:9C42 096433C6:1538 02 00000000:00000000 00:00000000 00000000     0        0 4 1
    4: 0A0200C0:9C43 0A6433C6:1538 01 00000000:00000000 00:00000000 00000000     0        0 5 1`;
-  const services = parseServices(tcp, new Set(['1', '2', '3', '4']));
+  const services = servicesOf(await parseSockets(tcp), new Set(['1', '2', '3', '4']));
   expect(services.map(formatIp)).toEqual(['198.51.100.8', '198.51.100.9']);
 });
 
