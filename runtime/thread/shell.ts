@@ -14,6 +14,7 @@ import type { Account } from '../metrics/account.ts';
 import { onceNextTurn } from './next-turn.ts';
 import { Pace, TURN_MS } from './pace.ts';
 import { Patience, type PatienceOptions, type Waiting } from './patience.ts';
+import { isReady } from './readiness.ts';
 
 /** The most messages that one drain handles before it yields to the event loop. It also yields after TURN_MS. */
 const BUDGET = 1024;
@@ -251,6 +252,7 @@ export class Shell {
   private lap(account: Account, beganMs: number): void {
     const elapsedMs = performance.now() - beganMs;
     account.time(1, elapsedMs);
+    this.pace.stepped(account, elapsedMs);
     this.lappedMs += elapsedMs;
     this.lapped++;
   }
@@ -330,6 +332,17 @@ export class Shell {
     return n;
   }
 
+  private drainShare(mailbox: Mailbox, sinceMs: number): number {
+    const untilMs = sinceMs + this.pace.shareMs;
+    let total = 0;
+    while (!mailbox.halted && performance.now() < untilMs) {
+      const n = this.drainMailbox(mailbox);
+      if (n === 0) break;
+      total += n;
+    }
+    return total;
+  }
+
   /** Makes one pass over all mailboxes, and returns the number of messages handled. */
   private pass(): number {
     this.onPause();
@@ -353,8 +366,9 @@ export class Shell {
       const sinceMs = nowMs;
       this.lapped = 0;
       this.lappedMs = 0;
-      const n = this.drainMailbox(mailbox);
+      let n = this.drainMailbox(mailbox);
       if (n > 0) {
+        if (this.pace.owes(mailbox.account)) n += this.drainShare(mailbox, sinceMs);
         total += n;
         nowMs = performance.now();
         const othersMs = nowMs - sinceMs - this.lappedMs;
@@ -374,23 +388,7 @@ export class Shell {
   idle(): boolean {
     const { register, pool } = this.machine;
     if (register.epoch() !== this.epoch) return false;
-    for (const mailbox of this.mailboxes) {
-      if (mailbox.rest !== 'awake') {
-        if (mailbox.wakes()) return false;
-        continue;
-      }
-      if (mailbox.deliveries.pending > 0 && mailbox.deliveries.wants()) return false;
-      const waits = mailbox.held.first();
-      if (waits !== undefined) {
-        if (waits.starved ? pool.starve() : waits.stall(mailbox.held.answers)) return false;
-        if (mailbox.evacuation.possible()) return false;
-        continue;
-      }
-      if (mailbox.suspended) continue;
-      if (mailbox.asking.waiting > 0 && mailbox.asking.wants()) return false;
-      if (mailbox.local.length > 0) return false;
-      for (const lane of mailbox.inputs) if (!lane.empty()) return false;
-    }
+    for (const mailbox of this.mailboxes) if (isReady(mailbox, pool)) return false;
     return true;
   }
 }

@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { performance } from 'node:perf_hooks';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Lane } from '#native/lanes/lane.ts';
 import { openRegister, registerBytes } from '#native/lanes/register.ts';
 import { createArena, SlabPool } from '#native/lanes/slab.ts';
@@ -113,6 +114,37 @@ test('long steps behind short ones give the event loop its turn as soon', async 
     seen = long;
   }
   expect(most).toBeLessThan(LONG);
+});
+
+/** Runs an actor with steps of 8 ms beside one with steps of 0.25 ms. Returns how many short steps ran between two long ones. */
+const besideSlowSteps = (): number[] => {
+  const clock = vi.spyOn(performance, 'now');
+  let nowMs = 1000;
+  clock.mockImplementation(() => nowMs);
+  onTestFinished(() => clock.mockRestore());
+  const wakers = openWakers(new SharedArrayBuffer(wakersBytes(1)));
+  const shell = new Shell({ thread: 0, cores: 2, spinUs: 0 }, machineOf(wakers), CALLBACKS);
+  const between: number[] = [];
+  const actor = (messages: number, stepMs: number, count: () => void) => {
+    const step = (): void => {
+      mailbox.local.shift();
+      nowMs += stepMs;
+      count();
+    };
+    const metrics = writeMetrics(new SharedArrayBuffer(metricsBytes()));
+    const mailbox = mailboxOf(step, { account: new Account(metrics) });
+    for (let k = 0; k < messages; k++) mailbox.local.push(k);
+    addTo(shell, mailbox);
+  };
+  actor(40, 8, () => between.push(0));
+  actor(10_000, 0.25, () => between[between.length - 1]!++);
+  while (between.length < 40) shell.again();
+  shell.stop();
+  return between.slice(10);
+};
+
+test('an actor with short steps gets as much time as a neighbour with long ones, and no more', () => {
+  expect(new Set(besideSlowSteps())).toEqual(new Set([32]));
 });
 
 test('a thread that timers rouse again and again waits once, and is woken once', async () => {

@@ -1,0 +1,19 @@
+/** Decides whether an actor can go on, before its thread parks. */
+import type { SlabPool } from '#native/lanes/slab.ts';
+import type { Mailbox } from '../mailbox/mailbox.ts';
+
+/** An actor that waits for room registers its thread here, to be woken when there is some. */
+export const isReady = (mailbox: Mailbox, pool: SlabPool): boolean => {
+  if (mailbox.rest !== 'awake') return mailbox.wakes();
+  if (mailbox.deliveries.pending > 0 && mailbox.deliveries.wants()) return true;
+  const waits = mailbox.held.first();
+  if (waits !== undefined) {
+    const hasRoom = waits.starved ? pool.starve() : waits.stall(mailbox.held.answers);
+    return hasRoom || mailbox.evacuation.possible();
+  }
+  if (mailbox.suspended) return false;
+  if (mailbox.asking.waiting > 0 && mailbox.asking.wants()) return true;
+  if (mailbox.local.length > 0) return true;
+  for (const lane of mailbox.inputs) if (!lane.empty()) return true;
+  return false;
+};
