@@ -14,7 +14,11 @@ import { TOGETHER_MAX } from '#proto/wire/control.ts';
 import { finish, heightOf, policyNotice } from './jobs.ts';
 import type { Fx, Job, PolicyNotice, Self, State } from './state.ts';
 
-const DEADLINE_MS = 2000;
+/**
+ * After a large block the executor is busy for seconds. A question that is asked again meanwhile only lengthens its queue, and a
+ * restart of the executor ends open questions at once anyway.
+ */
+const DEADLINE_MS = 15_000;
 const AGAIN_MS = 100;
 
 type Policy = NonNullable<Job['policy']>;

@@ -137,6 +137,24 @@ test('the others publish what the proposer has not, after two seconds', async ()
   expect(policiesOn(one.bus)).toHaveLength(1);
 });
 
+test('an executor that is busy for ten seconds is asked for a proof only once', async () => {
+  const one = await world();
+  const host = await dispatchOf(one, leader, freshFolder());
+  grow(one.chain, undefined, [anomalyTx()]);
+  host.stall(10_000);
+  expect(host.transcript.filter((line) => line.includes('ask executor state'))).toHaveLength(1);
+  expect(policiesOn(one.bus)).toHaveLength(1);
+});
+
+test('a proof that the executor did not give in time is asked for again', async () => {
+  const one = await world();
+  const host = await dispatchOf(one, leader, freshFolder());
+  grow(one.chain, undefined, [anomalyTx()]);
+  host.stall(20_000);
+  expect(host.transcript.filter((line) => line.includes('ask executor state'))).toHaveLength(2);
+  expect(policiesOn(one.bus)).toHaveLength(1);
+});
+
 test('what stands on the topic with a valid proof is not published again', async () => {
   const one = await world();
   const left = await dispatchOf(one, leader, freshFolder());

@@ -6,7 +6,7 @@ export type Asked = { readonly kind: string; readonly [field: string]: unknown }
 
 /** What the world does with an effect; whatever is not named is ignored. */
 export type Hands = {
-  readonly ask: (message: Asked, resume: Asked) => void;
+  readonly ask: (message: Asked, resume: Asked, deadlineMs: number | undefined) => void;
   readonly io: (command: string, argument: unknown) => void;
   readonly tell?: (to: string, message: Asked) => void;
   readonly reply?: (to: unknown, answer: unknown) => void;
@@ -83,7 +83,9 @@ export const coreDriver = <
   const carryOut = (one: Recorded): void => {
     const line = lineOf(one);
     if (line !== undefined) hands.trace?.(line);
-    if (one.effect === 'ask') hands.ask(one.message as Asked, one.resume as Asked);
+    if (one.effect === 'ask') {
+      hands.ask(one.message as Asked, one.resume as Asked, one.deadlineMs as number | undefined);
+    }
     if (one.effect === 'io') hands.io(String(one.command), one.argument);
     if (one.effect === 'tell') hands.tell?.(String(one.to), one.message as Asked);
     if (one.effect === 'reply') hands.reply?.(one.to, one.answer);

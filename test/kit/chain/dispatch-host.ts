@@ -18,10 +18,13 @@ export type DispatchHost = {
   /** Looks at the chain and the bus again and works until nothing is left to do now. */
   readonly work: () => void;
   readonly advance: (ms: number) => void;
+  /** Advances while the executor answers no question about its state. Those whose deadline passes meanwhile time out. */
+  readonly stall: (ms: number) => void;
   readonly close: () => void;
 };
 
 type Read = { readonly message: Asked; readonly resume: Asked };
+type Stalled = Read & { readonly dueMs: number };
 type World = {
   readonly chain: ExecutorHost;
   readonly desk: Desk;
@@ -30,6 +33,7 @@ type World = {
   readonly transcript: string[];
   /** The long poll of the chain that waits. */
   read: Read | undefined;
+  stalled: Stalled[] | undefined;
 };
 
 const run = ({ adapter }: World, name: string, argument: unknown): void => {
@@ -46,10 +50,32 @@ const question = (world: World, message: Asked, resume: Asked): void => {
 };
 
 const handsOf = (world: World): Hands => ({
-  ask: (message, resume) => question(world, message, resume),
+  ask: (message, resume, deadlineMs = 1000) => {
+    if (message.kind !== 'state' || world.stalled === undefined) question(world, message, resume);
+    else world.stalled.push({ message, resume, dueMs: world.driver().nowMs + deadlineMs });
+  },
   io: (name, argument) => run(world, name, argument),
   trace: (line) => world.transcript.push(line),
 });
+
+const STALL_STEP_MS = 100;
+
+const stall = (world: World, ms: number, work: () => void): void => {
+  const driver = world.driver();
+  world.stalled = [];
+  for (let leftMs = ms; leftMs > 0; leftMs -= STALL_STEP_MS) {
+    work();
+    driver.advance(STALL_STEP_MS, work);
+    const late: Stalled[] = world.stalled.filter(({ dueMs }) => dueMs <= driver.nowMs);
+    world.stalled = world.stalled.filter((one) => !late.includes(one));
+    for (const { resume } of late) {
+      driver.deliver({ ...resume, result: { ok: false, error: 'timeout' } } as unknown as Self);
+    }
+  }
+  for (const { message, resume } of world.stalled) question(world, message, resume);
+  world.stalled = undefined;
+  work();
+};
 
 /** `keyFile` is the absolute path of the validator's key; with `signatures` it verifies. */
 export const dispatchHost = async (
@@ -69,7 +95,15 @@ export const dispatchHost = async (
   const state = core.init(settings);
   const desk = deskAt(bus, () => driver);
   const transcript: string[] = [];
-  const world: World = { chain, desk, adapter, transcript, driver: () => driver, read: undefined };
+  const world: World = {
+    chain,
+    desk,
+    adapter,
+    transcript,
+    driver: () => driver,
+    read: undefined,
+    stalled: undefined,
+  };
   const driver: Driver<Self> = coreDriver(core, state, handsOf(world), startMs);
   const work = (): void => {
     desk.serve();
@@ -88,6 +122,7 @@ export const dispatchHost = async (
     transcript,
     work,
     advance: (ms) => driver.advance(ms, work),
+    stall: (ms) => stall(world, ms, work),
     close: () => {
       for (const one of drained(core, state, driver.nowMs)) {
         if (one.effect === 'io') run(world, String(one.command), one.argument);
