@@ -48,6 +48,20 @@ const surveys = (
   };
 };
 
+/** Skips a call while the one before still runs. On a flooded host, a survey can outlast the time between two. */
+const unlessRunning = (work: () => Promise<void>): (() => Promise<void>) => {
+  let isRunning = false;
+  return async () => {
+    if (isRunning) return;
+    isRunning = true;
+    try {
+      await work();
+    } finally {
+      isRunning = false;
+    }
+  };
+};
+
 /** Runs backend calls one at a time, in the order of the commands, even if an earlier call failed. */
 const queue = () => {
   let last: Promise<unknown> = Promise.resolve();
@@ -65,7 +79,6 @@ export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
   const backend = await backendOf(config, port.now, exemptNetworks(genesis, config.neverBlock));
   const brake = brakeReader(config, port);
   const survey = surveys(config, backend, port);
-  let isSurveying = false;
   const inTurn = queue();
   const keys = join(port.node.dataDir, 'keys');
   const pair = readPrivateKey(isAbsolute(config.key) ? config.key : join(keys, config.key));
@@ -122,13 +135,7 @@ export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
       restore: (desired) => equalize(desired, restore),
       reconcile: (desired) => equalize(desired, reconcile),
       ...brakeCommands(config, { ...port, brake, clear, deliver }),
-      survey: async () => {
-        // On a flooded host, a survey can outlast the time between two.
-        if (isSurveying) return;
-        isSurveying = true;
-        deliver({ kind: 'surveyed', host: await survey() });
-        isSurveying = false;
-      },
+      survey: unlessRunning(async () => deliver({ kind: 'surveyed', host: await survey() })),
     },
     close: async () => {
       await inTurn(() => backend.close()).finally(() => disk.close());
