@@ -1,8 +1,6 @@
 /** A wait that can be aborted. */
 import { setTimeout as sleep } from 'node:timers/promises';
-
-/** A timer of Node that is longer than this fires at once. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
+import { TIMER_MS_MAX } from './long-timer.ts';
 
 /** Resolves after `ms`, or as soon as `signal` is aborted. The caller can check the signal to see which happened. */
 export const pause = async (ms: number, signal?: AbortSignal): Promise<void> => {

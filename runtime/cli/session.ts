@@ -1,7 +1,7 @@
 /** One run of a system, from its first message to its report: when it ends and what is shown meanwhile. */
 import { filter, firstValueFrom, from, map, merge, Observable, switchMap } from 'rxjs';
+import { longTimer } from '#native/long-timer.ts';
 import type { LogFields } from '#runtime/actor.ts';
-import { longTimer } from '#runtime/control/long-timer.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';
 import { openScreen, type Terminal } from '#runtime/live/screen.ts';
 import { statusLines, type ViewHeader } from '#runtime/live/status-view.ts';

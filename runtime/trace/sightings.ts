@@ -5,8 +5,8 @@
  */
 
 import { monotonicMs, unixMs } from '#native/clock.ts';
+import { longTimer } from '#native/long-timer.ts';
 import { noActor } from '../control/actor-names.ts';
-import { longTimer } from '../control/long-timer.ts';
 import type { TraceSettings } from '../spec.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import { spanIdOf, traceIdOf } from './context.ts';

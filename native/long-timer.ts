@@ -1,6 +1,7 @@
-/** Durations on the command line go up to a year. A timer of Node that is longer than 24.8 days fires at once. */
+/** A timer for durations of any length. Those on the command line go up to a year. */
 
-const TIMER_MS_MAX = 2 ** 31 - 1;
+/** A timer of Node that is longer than this, 24.8 days, fires at once. */
+export const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Calls `due` after `ms`, without keeping the process alive. Returns a function that cancels the timer. */
 export const longTimer = (ms: number, due: () => void): (() => void) => {
