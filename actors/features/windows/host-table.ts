@@ -18,6 +18,7 @@ import {
   recycle,
   weightOf,
 } from './host.ts';
+import { signsSince } from './signs.ts';
 import { hitLately } from './sketch.ts';
 
 /** A number for IPv4, text for IPv6: never equal for two addresses. */
@@ -129,7 +130,7 @@ const isSuspect = (host: Host, second: number): boolean => {
   if (host.side !== 'source' || host.lastSecond < fromSecond) return false;
   return (
     hasSlowEvents(host, fromSecond) ||
-    host.signs !== undefined ||
+    signsSince(host.signs, fromSecond) > 0 ||
     hitLately(host.words, FAILED_PAIRS, host.wordsAt) > 0
   );
 };

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Host } from '#actors/features/windows/host.ts';
 import { find, forget, newHostTable, touch } from '#actors/features/windows/host-table.ts';
+import { addSign, newSigns } from '#actors/features/windows/signs.ts';
 
 /** Few hashes for many addresses, so that they meet, and some at the end of the index, so that searches go around. */
 const hashOf = (number: number): number => [0, 1, 30, 31][number % 4]! + 2 ** 31 * (number % 2);
@@ -62,4 +63,20 @@ test('in a full table the lightest of a few neighbours gives way, and is not fou
   expect(remember(100)).toBe(hosts[5]);
   expect(find(table, hashOf(5), viewOf(5), 8)).toBeUndefined();
   expect(find(table, hashOf(13), viewOf(13), 8)).toBe(hosts[13]);
+});
+
+test('a sign of intrusion keeps a source in a full table only while it is recent', () => {
+  const NOW = 100;
+  const table = newHostTable('source', 16);
+  const remember = (number: number): Host | undefined =>
+    Array.from({ length: PACKETS_UNTIL_REMEMBERED }, () =>
+      touch(table, hashOf(number), viewOf(number), 8, NOW),
+    ).at(-1);
+  const hosts = Array.from({ length: 16 }, (_, number) => remember(number)!);
+  hosts.forEach((host, number) => {
+    host.lastSecond = NOW;
+    host.signs = newSigns();
+    addSign(host.signs, 1, 1, number === 5 ? NOW - 60 : NOW);
+  });
+  expect(remember(100)).toBe(hosts[5]);
 });
