@@ -82,6 +82,10 @@ test('every mistake of a table is named, with its place', () => {
   expect(problemsOf(text.replace('limit: 45', 'limit: -1'))).toMatch(/windows\.0\.limit/);
   expect(problemsOf(text.replace('name: stray_flood', 'name: syn_flood'))).toMatch(/two rules/);
   expect(problemsOf(text.replace('version: 1', 'version: 1\nextra: 2'))).toMatch(/extra/);
+  const network = 'side: network\n    spanMs: ';
+  expect(problemsOf(text.replace(`${network}10000`, `${network}1000`))).toMatch(
+    /spanMs: networks have only windows of 10000/,
+  );
   expect(problemsOf('windows: [')).not.toBe('');
 });
 
