@@ -11,7 +11,6 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { parseArgs } from 'node:util';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import {
   discrepancies,
@@ -32,6 +31,7 @@ import {
   splice,
 } from '#test/kit/traffic/splice.ts';
 import { hasTshark } from '#test/kit/traffic/tshark.ts';
+import { argumentsOf } from './kit/arguments.ts';
 import { countFlows, type FlowCount, SPLITS } from './kit/flow-count.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
@@ -274,7 +274,7 @@ const main = async (): Promise<void> => {
   if (!hasData) throw new Error(`no data in ${dataDir}: set CYBERMESH_DATA`);
   if (!hasTshark) throw new Error('no tshark: apt-get install tshark');
   const options = { o: { type: 'string', short: 'o' } } as const;
-  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  const { values, positionals } = argumentsOf({ options, allowPositionals: true });
   const rows: Row[] = [];
   const add = (...more: Row[]): void => {
     for (const row of more) {

@@ -10,13 +10,13 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { parseArgs } from 'node:util';
 import type { Report } from '#runtime/metrics/report.ts';
 import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { discrepancies, runSource } from '#test/kit/node/capture-run.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { campaign } from '#test/kit/traffic/campaign.ts';
+import { argumentsOf } from './kit/arguments.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
 
@@ -75,7 +75,7 @@ const cells = ({ load, report, faults }: Load): (string | number)[] => {
 
 const main = async (): Promise<void> => {
   const options = { o: { type: 'string', short: 'o' } } as const;
-  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  const { values, positionals } = argumentsOf({ options, allowPositionals: true });
   const loads = [await synthetic(), await campaigned(Number(positionals[0] ?? 1000))];
   if (isRoot && hasPrograms('ip', 'nft')) loads.push(await firewalled());
   if (values.o === 'json') console.log(JSON.stringify({ at: provenance(), loads }));

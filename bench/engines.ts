@@ -12,13 +12,13 @@ import { execFileSync } from 'node:child_process';
 import { createWriteStream, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { parseArgs } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { discrepancies, type LogLine, runSource } from '#test/kit/node/capture-run.ts';
 import { type Running, temporaryFolder } from '#test/kit/node/processes.ts';
 import { dataDir, flows, hasData } from '#test/kit/traffic/data.ts';
 import { batchesOf } from './detection/batches.ts';
 import { type Engine, mathEngine, mlEngine, rulesEngine } from './detection/engines.ts';
+import { argumentsOf } from './kit/arguments.ts';
 import { markdown } from './kit/markdown.ts';
 import { threadCpuUs } from './kit/proc.ts';
 import { provenance } from './kit/provenance.ts';
@@ -131,7 +131,7 @@ const inTheNode = async (times: number): Promise<Rate> => {
 const main = async (): Promise<void> => {
   if (!hasData) throw new Error(`no data in ${dataDir}: set CYBERMESH_DATA`);
   const options = { o: { type: 'string', short: 'o' } } as const;
-  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  const { values, positionals } = argumentsOf({ options, allowPositionals: true });
   const rates: Rate[] = [];
   for (const engine of [rulesEngine(), mathEngine(), await mlEngine('ddos')]) {
     rates.push(await alone(engine));

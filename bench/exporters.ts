@@ -9,9 +9,9 @@
  */
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
 import type { ExporterConfig } from '#actors/telemetry/config.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
+import { argumentsOf } from './kit/arguments.ts';
 import { asNodesRun } from './kit/as-nodes-run.ts';
 import { markdown } from './kit/markdown.ts';
 import { peakMiB } from './kit/proc.ts';
@@ -76,7 +76,7 @@ const measure = async (name: string, version: string, rate: number, seconds: num
 const main = async (): Promise<void> => {
   if (!hasPrograms('softflowd', 'pmacctd')) throw new Error('install softflowd and pmacct');
   const options = { o: { type: 'string', short: 'o' } } as const;
-  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  const { values, positionals } = argumentsOf({ options, allowPositionals: true });
   const [rate = 20_000, seconds = 30] = positionals.map(Number);
   const results = [];
   for (const [name, version] of EXPORTERS) {

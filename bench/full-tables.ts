@@ -4,13 +4,14 @@
  *
  *   node bench/full-tables.ts [-o json]
  */
-import { parseArgs } from 'node:util';
+
 import type { Step } from '#actors/telemetry/step.ts';
 import { browsing, type Crowding, synFlooding, visiting } from '#test/lab/crowded.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import { newScene } from '#test/lab/scene.ts';
 import { judge } from './detection/evaluation/run.ts';
 import { stepsTo } from './detection/evaluation/variant.ts';
+import { argumentsOf } from './kit/arguments.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
 
@@ -37,7 +38,7 @@ const costOf = async (add: Crowding, count: number, others: number): Promise<num
   return (user + system) / packets;
 };
 
-const { values } = parseArgs({ options: { o: { type: 'string', short: 'o' } } });
+const { values } = argumentsOf({ options: { o: { type: 'string', short: 'o' } } });
 const results = [];
 for (const { name, add, count, many } of KINDS) {
   await costOf(add, count / 10, FEW); // Most of the code is compiled by the end of this run.

@@ -6,9 +6,9 @@
  */
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { ownPorts } from '#test/kit/node/local-node.ts';
 import { launchCybermesh, temporaryFolder } from '#test/kit/node/processes.ts';
+import { argumentsOf } from './kit/arguments.ts';
 import { markdown } from './kit/markdown.ts';
 import { cpuSeconds, eachThread, residentMiB } from './kit/proc.ts';
 import { provenance } from './kit/provenance.ts';
@@ -29,7 +29,7 @@ const sample = (pid: number): Sample => {
 
 const main = async (): Promise<void> => {
   const options = { o: { type: 'string', short: 'o' } } as const;
-  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  const { values, positionals } = argumentsOf({ options, allowPositionals: true });
   const spanMs = Number(positionals[0] ?? 30) * 1000;
   const made = temporaryFolder('cybermesh-idle-');
   const { set } = await ownPorts();

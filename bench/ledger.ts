@@ -5,7 +5,7 @@
  *
  *   node bench/ledger.ts [anomalies] [-o json]
  */
-import { parseArgs } from 'node:util';
+
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { config } from '#actors/executor/config.ts';
@@ -24,6 +24,7 @@ import { uuidOf } from '#proto/wire/ai-signature.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { executorHost, portOf } from '#test/kit/chain/executor-host.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { argumentsOf } from './kit/arguments.ts';
 import { provenance } from './kit/provenance.ts';
 
 const BLOCK = 1000;
@@ -98,7 +99,7 @@ const fill = async (folder: string, anomalies: number): Promise<Filled> => {
   return { heap, stateRoot: ledger.head.header.stateRoot };
 };
 
-const { values, positionals } = parseArgs({
+const { values, positionals } = argumentsOf({
   allowPositionals: true,
   options: { output: { type: 'string', short: 'o' } },
 });

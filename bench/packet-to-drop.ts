@@ -6,13 +6,14 @@
  *
  *   node bench/packet-to-drop.ts [nodes] [--floods n] [-o json]
  */
-import { parseArgs } from 'node:util';
+
 import { connectControl } from '#runtime/control/control.ts';
 import type { Span } from '#runtime/trace/sightings.ts';
 import { attackers, type Scene, scene, VICTIM } from '#test/kit/machine/namespaces.ts';
 import { payloadsOf } from '#test/kit/node/fates.ts';
 import { type Running, temporaryFolder } from '#test/kit/node/processes.ts';
 import { startInVictim } from '#test/kit/node/victim-node.ts';
+import { argumentsOf } from './kit/arguments.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
 import { medianOf } from './kit/rows.ts';
@@ -131,7 +132,7 @@ const tableOf = (started: readonly Flood[], inService: readonly Flood[]): string
 };
 
 const main = async (): Promise<void> => {
-  const { values, positionals } = parseArgs({
+  const { values, positionals } = argumentsOf({
     options: { floods: { type: 'string' }, output: { type: 'string', short: 'o' } },
     allowPositionals: true,
   });

@@ -10,9 +10,9 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { parseArgs } from 'node:util';
 import { BATCH_MAX } from '#proto/flow-batch.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { argumentsOf } from './kit/arguments.ts';
 import { asNodesRun } from './kit/as-nodes-run.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
@@ -109,7 +109,7 @@ const median = (passes: readonly Pass[]): Pass =>
 
 const main = (): void => {
   const options = { o: { type: 'string', short: 'o' } } as const;
-  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  const { values, positionals } = argumentsOf({ options, allowPositionals: true });
   const [flows = 100_000, rounds = 3] = positionals.map(Number);
   const made = temporaryFolder('cybermesh-packets-');
   try {

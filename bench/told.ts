@@ -8,13 +8,13 @@
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { signer } from '#actors/signer/protocol.ts';
 import { detection } from '#test/actors/signer/incidents.ts';
 import { heightOf } from '#test/kit/node/fates.ts';
 import { type LocalNode, startLocal } from '#test/kit/node/local-node.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { VALIDATORS } from '#test/kit/node/validators.ts';
+import { argumentsOf } from './kit/arguments.ts';
 import { markdown } from './kit/markdown.ts';
 import { threadCpuUs } from './kit/proc.ts';
 import { provenance } from './kit/provenance.ts';
@@ -90,7 +90,7 @@ const tableOf = (costs: readonly Cost[]): string => {
 
 const main = async (): Promise<void> => {
   const options = { o: { type: 'string', short: 'o' } } as const;
-  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  const { values, positionals } = argumentsOf({ options, allowPositionals: true });
   const rounds = Number(positionals[0] ?? 60);
   const made = temporaryFolder('cybermesh-told-');
   const node = await startLocal(path.join(made.path, 'data'), [

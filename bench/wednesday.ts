@@ -9,7 +9,7 @@
  * their time; where it counts for none, it is a false alert. One attacker on one target is one incident that grows: its
  * further anomalies count, too, each for the class of its own time.
  */
-import { parseArgs } from 'node:util';
+
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { hex } from '#proto/bytes.ts';
 import { parseIp } from '#proto/ip.ts';
@@ -22,6 +22,7 @@ import {
 import { dataDir, flows, hasData } from '#test/kit/traffic/data.ts';
 import { batchesOf } from './detection/batches.ts';
 import { BENIGN, HELD_OUT, modelWithout, type Presence, presences } from './detection/flows.ts';
+import { argumentsOf } from './kit/arguments.ts';
 import { markdown } from './kit/markdown.ts';
 import { provenance } from './kit/provenance.ts';
 
@@ -111,7 +112,7 @@ const runTable = (runs: readonly ModelRun[]): string =>
 
 const main = async (): Promise<void> => {
   if (!hasData) throw new Error(`no data in ${dataDir}: set CYBERMESH_DATA`);
-  const { values } = parseArgs({ options: { o: { type: 'string', short: 'o' } } });
+  const { values } = argumentsOf({ options: { o: { type: 'string', short: 'o' } } });
   const { batches, labels } = batchesOf(flows('wed'));
   const byLabel = presences(batches, labels);
   const runs: ModelRun[] = [];

@@ -1,6 +1,6 @@
 /** What every benchmark of the kernel shares: its options, and how its rows are printed. */
 import { loadavg } from 'node:os';
-import { parseArgs } from 'node:util';
+import { argumentsOf } from './arguments.ts';
 import { provenance } from './provenance.ts';
 import { type Measured, table } from './rows.ts';
 
@@ -21,7 +21,7 @@ export const benchMain = async (
   roundsDefault = 5,
   baselines: readonly string[] = [],
 ): Promise<void> => {
-  const { values } = parseArgs({
+  const { values } = argumentsOf({
     options: {
       rounds: { type: 'string' },
       output: { type: 'string', short: 'o' },

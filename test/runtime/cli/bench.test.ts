@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -59,6 +60,13 @@ test('-o json is an array of rows with ten keys each, whether there is a baselin
   const rows = JSON.parse(out) as object[];
   expect(rows.map((row) => Object.keys(row))).toEqual([keys, keys, keys]);
   expect(code).toBe(0);
+});
+
+test('an option that a benchmark does not have is refused in one line', () => {
+  const ask = path.join(import.meta.dirname, '../../../bench/ask.ts');
+  const ran = spawnSync(process.execPath, [ask, '--against', 'erlang'], { encoding: 'utf8' });
+  expect(ran.status).toBe(2);
+  expect(ran.stderr).toBe("Unknown option '--against'; the options are --rounds, -o\n");
 });
 
 test('an unknown name is refused with the nearest one', async () => {
