@@ -4,13 +4,13 @@
  */
 import { monotonicMs } from '#native/clock.ts';
 import type { Protocol } from '#native/lanes/layout.ts';
+import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { AskFailure, ReplyTo } from '../actor.ts';
 import { CAUSE } from '../trace/ring.ts';
 import type { ActorContext } from './actor-context.ts';
 import type { Message } from './message.ts';
 import { type Dead, ProgramQueues } from './program-queues.ts';
-import { DELAY_MAX_MS } from './timers.ts';
 
 /** Stands for the program where the index of the asking actor would be. */
 export const PROGRAM = -1;
@@ -88,7 +88,7 @@ export class ProgramQuestions {
         this.finish(ask, err('timeout'));
         this.queues.expired(actor.index);
       };
-      const timer = setTimeout(expire, Math.min(deadlineMs, DELAY_MAX_MS));
+      const timer = setTimeout(expire, Math.min(deadlineMs, TIMER_MS_MAX));
       const end = (outcome: ProgramOutcome): void => {
         clearTimeout(timer);
         resolve(outcome);

@@ -2,11 +2,11 @@
  * The timers of one actor: messages to itself that arrive later, and one coarse timer for the
  * deadlines of its questions.
  */
+
 import { monotonicMs } from '#native/clock.ts';
+import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import type { Ticket } from './own-messages.ts';
 
-/** Node's setTimeout fires at once when the delay is longer than this. */
-export const DELAY_MAX_MS = 2 ** 31 - 1;
 /** Deadlines are checked at most this often. */
 const COARSE_MS = 5;
 
@@ -98,7 +98,7 @@ export class Timers {
         this.deadlineMs = Number.POSITIVE_INFINITY;
         this.expire();
       },
-      Math.min(delayMs, DELAY_MAX_MS),
+      Math.min(delayMs, TIMER_MS_MAX),
     );
   }
 
@@ -125,7 +125,7 @@ export class Timers {
   }
 
   private wait(entry: Entry, delayMs: number, done: () => void): void {
-    const partMs = Math.min(delayMs, DELAY_MAX_MS);
+    const partMs = Math.min(delayMs, TIMER_MS_MAX);
     entry.dueMs = monotonicMs() + partMs;
     if (entry.dueMs < this.soonestMs) this.soonestMs = entry.dueMs;
     entry.timer = setTimeout(() => {

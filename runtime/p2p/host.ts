@@ -1,4 +1,5 @@
 /** Creates the libp2p node for a network, with TCP, Noise, yamux and an allow-list of peers. */
+
 import { noise } from '@chainsafe/libp2p-noise';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { Libp2p, MultiaddrConnection, PeerId, PrivateKey } from '@libp2p/interface';
@@ -6,6 +7,7 @@ import { tcp } from '@libp2p/tcp';
 import { yamux } from '@libp2p/yamux';
 import { createLibp2p } from 'libp2p';
 import { keyPairFromSeed } from '#native/crypto.ts';
+import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { type OnTls, withTls } from './one-port.ts';
 import { endingNegotiation, withShortNegotiation } from './short-negotiation.ts';
 import { withShortStreamNegotiation } from './short-stream-negotiation.ts';
@@ -39,7 +41,7 @@ export const WINDOW_BYTES_MAX = 4 << 20;
 /** The default idle timeout of libp2p. The heartbeat interval may be longer than this. */
 const IDLE_MS = 120_000;
 /** Only the first ping is needed, to measure the round-trip time. The next one follows after about 25 days. */
-const PING_MS = 2 ** 31 - 1;
+const PING_MS = TIMER_MS_MAX;
 
 /**
  * Returns a libp2p private key that signs with OpenSSL. The libp2p implementation derives the public key in JavaScript before each

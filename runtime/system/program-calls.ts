@@ -1,12 +1,12 @@
 /** `system.ask` and `system.tell`, with which the program that runs a system sends to its actors. */
 import type { Declaration, QuestionOf, TellOf } from '#native/lanes/fields.ts';
+import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { err, type Result } from '#proto/result.ts';
 import type { Address, AnswerTo, AskFailure } from '../actor.ts';
 import { type LayoutCopy, openLayoutCopy } from '../mailbox/layout-copy.ts';
 import type { Message } from '../mailbox/message.ts';
 import type { ProgramOutcome } from '../mailbox/program-questions.ts';
 import { hashOf, leastLoaded, nextInTurn, rendezvous } from '../mailbox/router.ts';
-import { DELAY_MAX_MS } from '../mailbox/timers.ts';
 import { type Found, resolve } from './directory.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
@@ -65,7 +65,7 @@ const openCalls = () => {
         done(outcome);
       };
       const one: Open = { thread, end };
-      const timer = setTimeout(() => end(err('timeout')), Math.min(deadlineMs, DELAY_MAX_MS));
+      const timer = setTimeout(() => end(err('timeout')), Math.min(deadlineMs, TIMER_MS_MAX));
       open.add(one);
       counts[actor] = (counts[actor] ?? 0) + 1;
       looking ??= setInterval(look, LOOK_MS);
