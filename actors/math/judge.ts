@@ -29,7 +29,6 @@ export type Finding = {
 };
 
 export type Memory = {
-  /** Least recently used first. */
   readonly hosts: Lru<string, Baseline>;
   /** By side and span. */
   readonly shared: Map<string, Baseline>;

@@ -50,23 +50,25 @@ const addressOf = (text: string): Address => {
 
 /** Yields to the event loop after each piece of the text. */
 export const parseSockets = async (text: string): Promise<Sockets> => {
-  const sockets: Sockets = { open: [], connecting: [], listening: [], peers: [] };
+  const open: Connection[] = [];
+  const connecting: Connection[] = [];
+  const listening: Connection[] = [];
   const peers = new Map<string, Address>();
   for (let from = 0; from < text.length; await nextTurn()) {
     const to = text.indexOf('\n', from + PIECE_CHARS) + 1 || text.length;
     for (const [, port, remote = '', state, inode = ''] of text.slice(from, to).matchAll(SOCKET)) {
       const peer = peers.get(remote) ?? addressOf(remote);
       const socket = { localPort: Number.parseInt(port!, 16), peer, inode };
-      if (state === LISTENING) sockets.listening.push(socket);
-      else if (state === SYN_SENT) sockets.connecting.push(socket);
+      if (state === LISTENING) listening.push(socket);
+      else if (state === SYN_SENT) connecting.push(socket);
       else {
-        sockets.open.push(socket);
+        open.push(socket);
         peers.set(remote, peer);
       }
     }
     from = to;
   }
-  return { ...sockets, peers: [...peers.values()] };
+  return { open, connecting, listening, peers: [...peers.values()] };
 };
 
 /**

@@ -123,8 +123,7 @@ export const noteAudience = (
 ): number => {
   let audience = peek(audiences, place);
   if (audience === undefined) {
-    audience = peek(popular, place) ?? [];
-    remove(popular, place);
+    audience = remove(popular, place) ?? [];
     const evicted = sizeOf(audiences) < 4 * sizeMax ? undefined : evict(audiences);
     // In a large network countless places have a few visitors, and they must not evict the popular ones.
     const few = sizeOf(popular) < sizeMax ? POPULAR_FROM : rareMaxOf(known);

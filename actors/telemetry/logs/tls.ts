@@ -85,7 +85,7 @@ export const tlsHandshakeOf = (greeting: Greeting): Told => {
   };
 };
 
-/** Handshakes keyed by their endpoints, oldest first. */
+/** Handshakes keyed by their endpoints. */
 export type TlsHandshakes = Lru<string, TlsHandshake>;
 
 /** Beyond `waitingMax`, the oldest handshake is evicted, and its connection is analysed without it. */
