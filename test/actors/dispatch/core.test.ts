@@ -137,21 +137,17 @@ test('the others publish what the proposer has not, after two seconds', async ()
   expect(policiesOn(one.bus)).toHaveLength(1);
 });
 
-test('an executor that is busy for ten seconds is asked for a proof only once', async () => {
+test.each([
+  ['an executor that is busy for ten seconds is asked for a proof only once', 10_000, 1],
+  ['a proof that the executor did not give in time is asked for again', 20_000, 2],
+])('%s', async (_, busyMs, questions) => {
   const one = await world();
   const host = await dispatchOf(one, leader, freshFolder());
   grow(one.chain, undefined, [anomalyTx()]);
-  host.stall(10_000);
-  expect(host.transcript.filter((line) => line.includes('ask executor state'))).toHaveLength(1);
-  expect(policiesOn(one.bus)).toHaveLength(1);
-});
-
-test('a proof that the executor did not give in time is asked for again', async () => {
-  const one = await world();
-  const host = await dispatchOf(one, leader, freshFolder());
-  grow(one.chain, undefined, [anomalyTx()]);
-  host.stall(20_000);
-  expect(host.transcript.filter((line) => line.includes('ask executor state'))).toHaveLength(2);
+  host.stall(busyMs);
+  expect(host.transcript.filter((line) => line.includes('ask executor state'))).toHaveLength(
+    questions,
+  );
   expect(policiesOn(one.bus)).toHaveLength(1);
 });
 

@@ -48,15 +48,20 @@ test('a table finds exactly the hosts that it has not forgotten, each with its o
   );
 });
 
-test('in a full table the lightest of a few neighbours gives way, and is not found any more', () => {
+/** A table that is full with 16 sources, all seen in this second. `remember` adds another one. */
+const fullTable = (second: number) => {
   const table = newHostTable('source', 16);
   const remember = (number: number): Host | undefined => {
     for (let i = 1; i < PACKETS_UNTIL_REMEMBERED; i += 1) {
-      touch(table, hashOf(number), viewOf(number), 8, 1);
+      touch(table, hashOf(number), viewOf(number), 8, second);
     }
-    return touch(table, hashOf(number), viewOf(number), 8, 1);
+    return touch(table, hashOf(number), viewOf(number), 8, second);
   };
-  const hosts = Array.from({ length: 16 }, (_, number) => remember(number)!);
+  return { table, remember, hosts: Array.from({ length: 16 }, (_, number) => remember(number)!) };
+};
+
+test('in a full table the lightest of a few neighbours gives way, and is not found any more', () => {
+  const { table, remember, hosts } = fullTable(1);
   hosts.forEach((host, number) => {
     host.dirty = number !== 5;
   });
@@ -67,12 +72,7 @@ test('in a full table the lightest of a few neighbours gives way, and is not fou
 
 test('a sign of intrusion keeps a source in a full table only while it is recent', () => {
   const NOW = 100;
-  const table = newHostTable('source', 16);
-  const remember = (number: number): Host | undefined =>
-    Array.from({ length: PACKETS_UNTIL_REMEMBERED }, () =>
-      touch(table, hashOf(number), viewOf(number), 8, NOW),
-    ).at(-1);
-  const hosts = Array.from({ length: 16 }, (_, number) => remember(number)!);
+  const { remember, hosts } = fullTable(NOW);
   hosts.forEach((host, number) => {
     host.lastSecond = NOW;
     host.signs = newSigns();
