@@ -191,7 +191,7 @@ export const config = z.strictObject({
     .max(10_000)
     .default(256)
     .describe(
-      'Open TCP connections; further ones are closed at once. With `accounts`, one address may use a quarter of them',
+      'Open TCP connections; a further one replaces the longest idle one. With `accounts`, one address may use a quarter of them',
     ),
   requestMs: z
     .int()

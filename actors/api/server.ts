@@ -14,6 +14,7 @@ import { addAuditLog } from './audit/audit-log.ts';
 import { type ApiCall, followCalls } from './audit/calls.ts';
 import type { ApiConfig } from './config.ts';
 import type { Answer, Self } from './core.ts';
+import { boundConnections } from './http/connections.ts';
 import {
   clientError,
   errorHandler,
@@ -116,7 +117,7 @@ const newApp = (config: ApiConfig, port: IoPort<Self>): FastifyInstance => {
       port.log('error', 'the new certificate is not used', { fault }),
     );
   }
-  app.server.maxConnections = config.connectionsMax;
+  boundConnections(app.server, config.connectionsMax);
   app.setErrorHandler(onError);
   app.setNotFoundHandler((request, reply) => {
     const detail = `there is no ${request.url.split('?')[0]}; everything is below ${PREFIX}`;

@@ -1,9 +1,11 @@
 /** HTTPS: who is served, and which certificate they see. */
+import { once } from 'node:events';
 import { copyFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
+import { connect } from 'node:net';
 import path from 'node:path';
 import type { TLSSocket } from 'node:tls';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { makeCertificates } from '#test/kit/servers/certificates.ts';
@@ -95,4 +97,27 @@ test('files that are no certificate end the start by name', async () => {
 test('commands of this machine read it, although they do not trust its certificate', async () => {
   const answer = await readApi(apiSocket(folder.path), `${host.base}/health`, 60_000);
   expect(answer).toMatchObject({ status: 200, body: { status: 'ok' } });
+});
+
+test('an unfinished handshake gives way to a new client, and a request in progress does not', async () => {
+  const settings = {
+    tls: { cert: at('server.crt'), key: at('server.key') },
+    connectionsMax: 2,
+    answerMs: 30_000,
+  };
+  const full = await openHttp({ respond: () => undefined, settings });
+  onTestFinished(full.close);
+  const statusOf = async (route: string): Promise<number> => {
+    const trust = { ca: readFileSync(at('ca.pem')), checkServerIdentity: () => undefined };
+    const asked = request(`${full.base}/${route}`, { agent: false, ...trust }).end();
+    const [response] = await once(asked, 'response');
+    return response.resume().statusCode;
+  };
+  const waiting = statusOf('ready');
+  await full.arrived(1);
+  const silent = connect(full.port, '127.0.0.1').on('error', () => {});
+  await once(silent, 'connect');
+  expect(await statusOf('health')).toBe(200);
+  full.answer(full.requests[0]!.id, { kind: 'view', view: { ready: true } as never });
+  expect(await waiting).toBe(200);
 });

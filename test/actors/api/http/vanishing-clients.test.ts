@@ -1,7 +1,8 @@
 /** Clients that hang up before they have their answer, or never read it. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { type AccountsHost, openAccounts } from '../accounts/host.ts';
 import type { Given } from '../http-host.ts';
 
@@ -92,15 +93,14 @@ test('a client that does not read its answer loses its place', async () => {
 });
 
 test('a client whose bytes were refused loses its connection, even if it never closes its side', async () => {
-  const one = await open({ settings: { connectionsMax: 1 } });
+  const one = await open({});
+  const accepted: Socket[] = [];
+  const onAccepted = (message: unknown) => accepted.push((message as { socket: Socket }).socket);
+  subscribe('net.server.socket', onAccepted);
+  onTestFinished(() => void unsubscribe('net.server.socket', onAccepted));
   const socket = connect({ port: one.port, host: '127.0.0.1', allowHalfOpen: true });
   socket.write('GET /api/v1/health HTTP/1.1\r\nHost: localhost\r\nno header\r\n');
   await once(socket.resume(), 'end');
-  const isServed = (): Promise<boolean> =>
-    one.send('/session').then(
-      ({ ok }) => ok,
-      () => false,
-    );
-  await expect.poll(isServed, { timeout: 5000 }).toBe(true);
+  await expect.poll(() => accepted.map(({ closed }) => closed), { timeout: 5000 }).toEqual([true]);
   socket.destroy();
 });

@@ -1,0 +1,52 @@
+/**
+ * Bounds the open connections. At the bound, a new one replaces the one that has waited longest for a request. Otherwise idle and
+ * slow clients would keep out health checks and the emergency brake, although the server has nothing to do for them.
+ */
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+
+type Connection = { readonly socket: Socket; requests: number };
+
+/** With TLS a request has another socket object than its connection, but the same ends. */
+const endsOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
+  `${localAddress} ${remoteAddress} ${remotePort}`;
+
+export const boundConnections = (server: Server, max: number): void => {
+  const open = new Set<Connection>();
+  /** The connections without a request in progress, the longest idle first. */
+  const idle = new Set<Connection>();
+  const byEnds = new Map<string, Connection>();
+
+  const forget = (connection: Connection): void => {
+    open.delete(connection);
+    idle.delete(connection);
+  };
+
+  server.on('connection', (socket: Socket) => {
+    if (socket.destroyed) return; // Its address already has its share of the connections.
+    const [connection, ends] = [{ socket, requests: 0 }, endsOf(socket)];
+    open.add(connection);
+    idle.add(connection);
+    byEnds.set(ends, connection);
+    socket.once('close', () => {
+      forget(connection);
+      if (byEnds.get(ends) === connection) byEnds.delete(ends);
+    });
+    if (open.size <= max) return;
+    // This is the new connection itself if all others have requests in progress.
+    const [longestIdle = connection] = idle;
+    forget(longestIdle);
+    longestIdle.socket.destroy();
+  });
+
+  server.prependListener('request', (request: IncomingMessage, response: ServerResponse) => {
+    const connection = byEnds.get(endsOf(request.socket));
+    if (connection === undefined) return; // The client has already hung up.
+    connection.requests += 1;
+    idle.delete(connection);
+    response.once('close', () => {
+      connection.requests -= 1;
+      if (connection.requests === 0 && open.has(connection)) idle.add(connection);
+    });
+  });
+};
