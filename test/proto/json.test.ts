@@ -58,3 +58,40 @@ test('no bytes make it throw', () => {
     { seed, numRuns: 500 },
   );
 });
+
+test('text is refused exactly if an object has a key twice, whatever the order and spelling of its keys', () => {
+  const spelled = fc.constantFrom(
+    '',
+    'a',
+    'a!',
+    'aa',
+    'b',
+    'é',
+    ':',
+    '}',
+    '\\u0061',
+    '\\"',
+    '\\\\',
+  );
+  type Made = { readonly text: string; readonly isTwice: boolean };
+  const { value } = fc.letrec<{ value: Made }>((inner) => ({
+    value: fc.oneof(
+      { maxDepth: 3 },
+      spelled.map((text) => ({ text: `"${text}"`, isTwice: false })),
+      fc.array(inner('value'), { maxLength: 2 }).map((items) => ({
+        text: `[${items.map(({ text }) => text)}]`,
+        isTwice: items.some(({ isTwice }) => isTwice),
+      })),
+      fc.array(fc.tuple(spelled, inner('value')), { maxLength: 3 }).map((fields) => ({
+        text: `{${fields.map(([key, { text }]) => `"${key}":${text}`)}}`,
+        isTwice:
+          new Set(fields.map(([key]) => JSON.parse(`"${key}"`))).size < fields.length ||
+          fields.some(([, { isTwice }]) => isTwice),
+      })),
+    ),
+  }));
+  fc.assert(
+    fc.property(value, ({ text, isTwice }) => read(text).ok === !isTwice),
+    { seed, numRuns: 3000 },
+  );
+});
