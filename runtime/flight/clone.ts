@@ -13,7 +13,8 @@ export type CloneLimits = {
 export type Uncloneable = 'too large' | 'an object of a class' | 'hidden in functions';
 
 export type Cloned =
-  | { readonly ok: true; readonly value: unknown }
+  /** `share` says how near the state is to the limits, from 0 to 1. */
+  | { readonly ok: true; readonly value: unknown; readonly share: number }
   | { readonly ok: false; readonly why: Uncloneable };
 
 class Refusal extends Error {
@@ -115,7 +116,10 @@ const copyOf = (value: unknown, walk: Walk): unknown => {
 /** Keeps shared and circular references. */
 export const cloneState = (state: unknown, limits: CloneLimits): Cloned => {
   try {
-    return { ok: true, value: copyOf(state, { limits, copies: new Map(), values: 0, bytes: 0 }) };
+    const walk: Walk = { limits, copies: new Map(), values: 0, bytes: 0 };
+    const value = copyOf(state, walk);
+    const share = Math.max(walk.values / limits.valuesMax, walk.bytes / limits.bytesMax);
+    return { ok: true, value, share };
   } catch (fault) {
     if (fault instanceof Refusal) return { ok: false, why: fault.why };
     // Nested deeper than the stack allows, which counts as too large.

@@ -2,7 +2,8 @@
  * The flight recorder of one actor. It keeps references to the last messages, and from time to time
  * a copy of the state. After a crash it computes the state before the last message: it takes the
  * copy and runs the messages since then. A new copy is made when the list is full, and only while
- * all copies together take less than one percent of the time.
+ * the copies take less than one percent of the time. Actors with large states share that percent
+ * with the others on their thread.
  */
 import type { Actor } from '../actor.ts';
 import type { Message } from '../mailbox/message.ts';
@@ -12,6 +13,8 @@ import { cloneState, hidesState, type Uncloneable } from './clone.ts';
 const LIMITS = { valuesMax: 100_000, bytesMax: 4 << 20 };
 /** The time since the last copy must be at least this many times the cost of a copy. */
 const COST_FACTOR = 100;
+/** A state is large from this share of the limits. Time would be no measure, because a busy machine makes any copy slow. */
+const LARGE_SHARE = 0.05;
 /** The next copy is postponed by at most this many times the number of messages since the last copy. */
 const AHEAD_MAX = 1000;
 /** How long computing the state may take after a crash. */
@@ -35,11 +38,16 @@ const PHASES: { readonly [P in 'start' | 'drain']: Message } = {
 const phaseOf = (message: Message): Phase =>
   message === PHASES.start ? 'start' : message === PHASES.drain ? 'drain' : 'step';
 
+/** The time before which no large state may be copied. */
+export type LargeCopies = { notBeforeMs: number };
+const ofThisThread: LargeCopies = { notBeforeMs: 0 };
+
 export class FlightRecorder {
   declare private readonly actor: Actor;
   declare private readonly config: unknown;
   declare private readonly capacity: number;
   declare private readonly now: () => number;
+  declare private readonly large: LargeCopies;
   declare private readonly pageMask: number;
   declare private readonly pages: Message[][];
   declare private readonly times: Float64Array;
@@ -67,12 +75,20 @@ export class FlightRecorder {
   private isBroken = false;
   private costMs = 0;
   private copiedMs = 0;
+  private isLarge = false;
   private hides: boolean | undefined;
   private uncloneable: Uncloneable | undefined;
 
   /** `messages`: how many are kept, 0 for none; rounded up to a power of two. `now`: milliseconds. */
-  constructor(actor: Actor, config: unknown, messages: number, now = () => performance.now()) {
+  constructor(
+    actor: Actor,
+    config: unknown,
+    messages: number,
+    now = () => performance.now(),
+    large = ofThisThread,
+  ) {
     this.now = now;
+    this.large = large;
     this.actor = actor;
     this.config = config;
     this.capacity = messages === 0 ? 0 : 2 ** Math.ceil(Math.log2(messages));
@@ -208,10 +224,14 @@ export class FlightRecorder {
   private copyState(state: unknown): void {
     const { core } = this.actor;
     this.hides ??= hidesState(core.init(this.config), core.init(this.config));
-    const { total } = this;
+    const { total, large } = this;
+    // The messages since this copy are no longer kept, so it only takes memory.
+    if (total - this.base >= this.capacity) this.copy = undefined;
     const startMs = this.now();
     const elapsedMs = startMs - this.copiedMs;
-    const missingMs = COST_FACTOR * this.costMs - elapsedMs;
+    const missingMs = this.isLarge
+      ? large.notBeforeMs - startMs
+      : COST_FACTOR * this.costMs - elapsedMs;
     this.sooner = total + Math.max(1, this.capacity >> 2);
     this.due = this.sooner;
     if (missingMs > 0) {
@@ -225,6 +245,10 @@ export class FlightRecorder {
       : cloneState(state, LIMITS);
     this.copiedMs = this.now();
     this.costMs = this.copiedMs - startMs;
+    this.isLarge = cloned.ok ? cloned.share >= LARGE_SHARE : cloned.why === 'too large';
+    if (this.isLarge) {
+      large.notBeforeMs = Math.max(large.notBeforeMs, startMs) + COST_FACTOR * this.costMs;
+    }
     if (!cloned.ok) {
       this.uncloneable = cloned.why;
       return;

@@ -114,3 +114,39 @@ test('a state hidden in closures is not copied: it is made again from the beginn
     why: 'it cannot be copied: hidden in functions',
   });
 });
+
+/** Recorders of one thread whose copies take 10 ms each. Their actors get a message in turn, one each millisecond. */
+const copiesOf = (sizes: readonly number[], forMs: number): number[] => {
+  const large = { notBeforeMs: 0 };
+  let ms = 0;
+  const actors = sizes.map((size) => {
+    const actor = {
+      copies: 0,
+      flight: new FlightRecorder(fragile, config, 8, () => ms, large),
+      state: {
+        get entries() {
+          actor.copies += 1;
+          ms += 10;
+          return Array(size).fill(0);
+        },
+      },
+    };
+    return actor;
+  });
+  while (ms < forMs) {
+    for (const { flight, state } of actors) {
+      flight.time(ms++);
+      flight.keep(add(1), state);
+    }
+  }
+  return actors.map(({ copies }) => copies);
+};
+
+test.each([
+  ['large states', 10_000],
+  ['states that are too large to copy', 200_000],
+])('%s on one thread share one percent of its time, and a small one keeps its own', (_, size) => {
+  const [small, ...others] = copiesOf([1, ...Array(8).fill(size)], 40_000);
+  expect(others.reduce((sum, copies) => sum + copies)).toBeLessThanOrEqual(40 + others.length);
+  expect(small).toBeGreaterThan(30);
+});
