@@ -1,18 +1,25 @@
 /** Asks a node about the incident that is named on the command line. */
+import { basename, dirname } from 'node:path';
 import { utf8Bytes } from '#proto/bytes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import { nodeSettings } from '#runtime/cli/options.ts';
 import { connectNode, dataDirOf, failure, faultText } from '#runtime/cli/running-node.ts';
 import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
+import type { Problem } from '#runtime/topology/problem.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
 import type { Site } from './actions.ts';
 import { gather } from './asking.ts';
 import type { Known } from './known.ts';
 import { plain } from './text.ts';
 
-const OPTIONS = { data: { type: 'string' }, set: { type: 'string', multiple: true } } as const;
+const OPTIONS = {
+  data: { type: 'string' },
+  node: { type: 'string' },
+  set: { type: 'string', multiple: true },
+} as const;
 const ID_BYTES_MAX = 128;
 const ANSWER_MS = 20_000;
 const TOPOLOGY = /\.(?:ya?ml|json)$/;
@@ -49,23 +56,47 @@ const ask = async ({ url, socket }: Api, id: string): Promise<Result<Known, stri
   }
 };
 
-type Options = { readonly data?: string; readonly set?: readonly string[] };
+type Options = { readonly data?: string; readonly node?: string; readonly set?: readonly string[] };
 
-type NodeFolder = { readonly dataDir: string; readonly topology?: TopologyView };
+/** Only `replay` needs the topology of a node that `--data` names, so its problems are left to the caller. */
+type Loaded = Result<TopologyView | undefined, readonly Problem[]>;
+
+type Place = {
+  readonly dataDir: string;
+  /** The settings with which other commands reach the same node. */
+  readonly sets: readonly string[];
+  readonly topology: Loaded;
+};
+
+/** Combines the topology with the folder that `--data` has led to. */
+const placeAt = async (dataDir: string, file: string, set: readonly string[]): Promise<Place> => {
+  const { loadTopology } = await import('#runtime/topology/load.ts');
+  const loaded = await loadTopology(file, { set, env: process.env, everyNode: true });
+  const topology = loaded.ok ? ok(loaded.value.view) : loaded;
+  // Each of several nodes has a subfolder with its name, and node.dataDir is the folder above.
+  const isOfSeveral = topology.ok && topology.value.actors.some(({ at }) => at !== undefined);
+  const own = isOfSeveral
+    ? [...nodeSettings(basename(dataDir)), `node.dataDir=${dirname(dataDir)}`]
+    : [`node.dataDir=${dataDir}`];
+  return { dataDir, sets: [...set.filter((one) => !own.includes(one)), ...own], topology };
+};
 
 /** Returns the node's data folder, or prints the problem and returns an exit code. */
 const placeOf = async (
-  { data, set }: Options,
+  { data, node, set = [] }: Options,
   file: string | undefined,
   io: CliIo,
-): Promise<Result<NodeFolder, number>> => {
+): Promise<Result<Place, number>> => {
+  const sets = [...set, ...nodeSettings(node)];
   if (file === undefined || data !== undefined) {
-    const dataDir = await dataDirOf(data, undefined, io);
-    return dataDir.ok ? ok({ dataDir: dataDir.value }) : dataDir;
+    const dataDir = await dataDirOf(data, undefined, io, node);
+    if (!dataDir.ok) return dataDir;
+    if (file === undefined) return ok({ dataDir: dataDir.value, sets, topology: ok(undefined) });
+    return ok(await placeAt(dataDir.value, file, sets));
   }
-  const topology = await io.topology(file, set);
+  const topology = await io.topology(file, sets);
   if (topology === undefined) return err(EXIT.configuration);
-  return ok({ dataDir: topology.node.dataDir, topology });
+  return ok({ dataDir: topology.node.dataDir, sets, topology: ok(topology) });
 };
 
 /** Other commands take the topology first, so both orders are accepted. */
@@ -78,7 +109,7 @@ export type FoundIncident = {
   readonly known: Known;
   /** The node's topology file and overrides, if they were given. */
   readonly site: Site | undefined;
-  readonly topology: TopologyView | undefined;
+  readonly topology: Loaded;
 };
 
 /** `command` provides the usage text. On failure, the problem is printed and the error is the exit code. */
@@ -103,6 +134,6 @@ export const lookUpIncident = async (
   if (!api.ok) return err(failure(io, api.error));
   const known = await ask(api.value, id);
   if (!known.ok) return err(failure(io, plain(known.error)));
-  const site = file === undefined ? undefined : { file, sets: options.set ?? [] };
+  const site = file === undefined ? undefined : { file, sets: place.value.sets };
   return ok({ known: known.value, site, topology: place.value.topology });
 };

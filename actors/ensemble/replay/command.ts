@@ -4,6 +4,7 @@ import type { JsonObject } from '#proto/json.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { type CliIo, type Command, EXIT } from '#runtime/cli/command.ts';
 import { failure } from '#runtime/cli/running-node.ts';
+import { printProblems } from '#runtime/cli/terminal.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import { JUDGE_AGAIN_MODULE } from '../../rules/protocol.ts';
 import { lookUpIncident } from '../explain/incident-lookup.ts';
@@ -75,10 +76,15 @@ export const run = async (
   const incident = await lookUpIncident(args, io, command);
   if (!incident.ok) return incident.error;
   const { known, topology } = incident.value;
+  if (!topology.ok) {
+    printProblems(io, topology.error);
+    return EXIT.configuration;
+  }
   const found = signedIn(known);
   if (!found.ok) return failure(io, plain(`${known.id}: ${found.error}`));
   const { payload, evidence } = found.value;
-  const replayed: Result<Replayed, string> = replay(payload, evidence, await judgingBy(topology));
+  const judging = await judgingBy(topology.value);
+  const replayed: Result<Replayed, string> = replay(payload, evidence, judging);
   if (!replayed.ok) return failure(io, plain(`${known.id}: ${replayed.error}`));
   const id = known.anomaly?.id ?? known.id;
   io.out(io.json ? JSON.stringify({ id, ...replayed.value }) : textOf(id, replayed.value));

@@ -1,7 +1,8 @@
 /** `explain` and `replay` as they are typed: how it finds the node, and what it says where there is none to ask. */
+import { mkdirSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { commands } from '#actors/ensemble/cli.ts';
 import { config } from '#actors/ensemble/config.ts';
 import { voicesOf } from '#actors/ensemble/evidence.ts';
@@ -58,6 +59,7 @@ const altered = { ...anomaly, id: 'altered', chain: { ...anomaly.chain, evidence
 let children: readonly TreeNode[] = [];
 let api: Server;
 let control: ControlServer;
+let shown: Shown;
 
 beforeAll(async () => {
   api = createServer((request, response) => {
@@ -81,7 +83,7 @@ beforeAll(async () => {
     state: 'running',
     restarts: 0,
   } as const;
-  const shown = { inside: {}, tree: () => ({ ...root, children }) } as unknown as Shown;
+  shown = { inside: {}, tree: () => ({ ...root, children }) } as unknown as Shown;
   control = await serveControl({ name: 'n', dataDir: folder.path }, shown);
 });
 afterAll(async () => {
@@ -109,6 +111,37 @@ test('the node is found by its data folder, and its API by what it says of itsel
     const { code, out } = await typed([...words, '--set', set]);
     expect(code).toBe(0);
     expect(out).toContain(`decisions delete ${topology} --set ${set} `);
+  }
+});
+
+test('beside --data, the suggested commands name that folder and replay reads the topology', async () => {
+  listening((api.address() as AddressInfo).port);
+  const topology = `${ROOT}/config/local.yaml`;
+  const { out } = await typed([policy.id, topology, ...data]);
+  expect(out).toContain(`decisions delete ${topology} --set node.dataDir=${folder.path} `);
+  expect(await typed([anomaly.id, topology, ...data], false, replay)).toMatchObject({ code: 0 });
+  expect(await typed([anomaly.id, 'none.yaml', ...data], false, replay)).toMatchObject({
+    code: 78,
+    err: expect.stringContaining('there is no such file'),
+  });
+  expect(await typed([anomaly.id, 'none.yaml', ...data])).toMatchObject({ code: 0 });
+});
+
+test('--node selects one of several nodes beside --data, with or without a topology', async () => {
+  listening((api.address() as AddressInfo).port);
+  const [topology, sites] = [`${ROOT}/config/sites.yaml`, `${folder.path}/sites`];
+  mkdirSync(sites);
+  const center = await serveControl({ name: 'center', dataDir: `${sites}/center` }, shown);
+  onTestFinished(() => center.close());
+  const node = ['--node', 'center'];
+  expect(await typed([policy.id, '--data', sites, ...node])).toMatchObject({ code: 0, err: '' });
+  for (const words of [
+    ['--data', sites, ...node],
+    ['--data', `${sites}/center`, ...node],
+    ['--data', `${sites}/center`],
+  ]) {
+    const { out } = await typed([policy.id, topology, ...words]);
+    expect(out).toContain(`${topology} --set node.name=center --set node.dataDir=${sites} `);
   }
 });
 
