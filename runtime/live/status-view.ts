@@ -43,7 +43,8 @@ const duration = (ms: number): string => {
   return parts.map((part) => String(part).padStart(2, '0')).join(':');
 };
 
-const stageLines = (now: Snapshot, before: Snapshot | undefined): string[] => {
+/** Stages that do not fit continue below, because the last ones say whether anything is blocked. */
+const stageLines = (now: Snapshot, before: Snapshot | undefined, width: number): string[] => {
   const counts = stagesOf(now);
   const earlier = before === undefined ? undefined : stagesOf(before);
   const seconds = before === undefined ? 0 : Math.max(0.001, (now.atMs - before.atMs) / 1000);
@@ -51,8 +52,15 @@ const stageLines = (now: Snapshot, before: Snapshot | undefined): string[] => {
     const growth = earlier === undefined ? 0 : (counts[stage] - earlier[stage]) / seconds;
     return [stage, number(counts[stage]), rate(Math.max(0, growth))];
   });
-  const widths = cells.map((cell) => Math.max(...cell.map((text) => text.length)));
-  return [0, 1, 2].map((row) => cells.map((cell, k) => cell[row]!.padStart(widths[k]!)).join('  '));
+  const blocks: string[][] = [];
+  for (const cell of cells) {
+    const size = Math.max(...cell.map((text) => text.length));
+    const column = cell.map((text) => text.padStart(size));
+    const longer = blocks.at(-1)?.map((line, row) => `${line}  ${column[row]}`);
+    if (longer === undefined || longer[0]!.length > width) blocks.push(column);
+    else blocks[blocks.length - 1] = longer;
+  }
+  return blocks.flat();
 };
 
 /** A flow is counted only when it ends. Until the first one ends, this line shows the packets and open flows instead. */
@@ -123,7 +131,7 @@ export const statusLines = (
     ...(header.source === '' ? [] : [inputLine(header.source, now)]),
     ...(missing.length === 0 ? [] : ['', ...missing]),
     '',
-    ...stageLines(now, before),
+    ...stageLines(now, before, width),
     '',
     ...consensusLines(now),
     `restarts ${restarts}   dead letters ${total}${trouble.length > 0 ? `   ${trouble.join(', ')}` : ''}`,

@@ -130,3 +130,12 @@ test('a frame holds an earlier snapshot to count rates from', async () => {
     [8, 3],
   ]);
 });
+
+test('a narrow terminal shows every stage with its count and rate', () => {
+  const wordsAt = (width: number): string[] => {
+    const text = statusLines(header, sampleSnapshot(), undefined, width).join('\n');
+    return text.split('\n\n')[1]!.trim().split(/\s+/).sort();
+  };
+  expect(wordsAt(120)).toContain('acked');
+  for (const width of [79, 40, 20]) expect(wordsAt(width)).toEqual(wordsAt(120));
+});
