@@ -95,6 +95,21 @@ type Target = {
 const keysOf = (node: Located | undefined): string[] =>
   node?.type === 'map' ? [...node.entries.keys()] : [];
 
+/**
+ * Returns `fresh` with the values that `--set` has put into `old`. A flag reaches a line through a section or a template before the
+ * variables for that line are applied, and must still win over them.
+ */
+const withFlagsOf = (old: Located | undefined, fresh: Located | undefined): Located | undefined => {
+  if (old?.type !== 'map') return old?.at.origin === 'flag' ? old : fresh;
+  if (fresh !== undefined && fresh.type !== 'map') return fresh;
+  const entries = new Map<string, Entry>(fresh?.entries);
+  for (const [key, entry] of old.entries) {
+    const value = withFlagsOf(entry.value, get(fresh, key));
+    if (value !== undefined) entries.set(key, { ...(entries.get(key) ?? entry), value });
+  }
+  return entries.size === 0 ? fresh : { type: 'map', at: (fresh ?? old).at, entries };
+};
+
 const descend = (
   target: Target,
   rest: readonly string[],
@@ -104,7 +119,8 @@ const descend = (
   const [segment, ...further] = rest;
   if (segment === undefined) {
     const textual = shape !== undefined && isTextAt(shape, steps);
-    return ok(locate(written(setting.raw, textual), setting.at));
+    const fresh = locate(written(setting.raw, textual), setting.at);
+    return ok(setting.at.origin === 'env' ? withFlagsOf(node, fresh)! : fresh);
   }
   if (node?.type === 'list') {
     const index = Number(segment);

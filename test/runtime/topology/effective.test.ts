@@ -41,6 +41,15 @@ test('each setting in force says whether a flag, a variable, the file or a defau
   expect(origin('supervise.backoff.mostMs')?.origin).toBe('default');
 });
 
+test.each([
+  { CYBERMESH_V1__MAIN__CONFIG__KEY: 'env.pem', CYBERMESH_V1__MAIN__CONFIG__MODE: 'fast' },
+  { CYBERMESH_V1__MAIN__CONFIG: '{ name: v1, key: env.pem, mode: fast }' },
+])('a flag that reaches a line through its template wins over %o', async (env) => {
+  const { view } = await load({ set: ['v1.with.key=flag.pem'], env });
+  const { config } = view.actors.find(({ path }) => path === 'v1.main')!;
+  expect(config).toMatchObject({ key: 'flag.pem', mode: 'fast' });
+});
+
 test('what config show prints is a topology file with the same meaning', async () => {
   const topology = await load();
   const printed = stringify(effectiveDocument(topology), { aliasDuplicateObjects: false });
