@@ -111,6 +111,8 @@ const REASONS: { readonly [code: string]: string } = {
     "its disk is read-only: look in the kernel's log for why, then repair or remount it, or give another node.dataDir",
   EACCES: UNWRITABLE,
   EPERM: UNWRITABLE,
+  EEXIST: 'it is a file: give another node.dataDir',
+  ENOTDIR: 'a part of its path is a file: give another node.dataDir',
   // Node reports ENOENT when it cannot create a folder on a read-only disk.
   ENOENT: `it cannot be made, or ${UNWRITABLE}`,
 };

@@ -37,6 +37,12 @@ export const failure = (io: CliIo, text: string): number => {
   return EXIT.failure;
 };
 
+/** Explanations of the error codes with which a connection to the control socket fails. */
+const REASONS: { readonly [code: string]: string } = {
+  ENOTDIR: 'it is not a folder; --data takes the data folder of the node',
+  EINVAL: 'the path is too long for a Unix socket',
+};
+
 /** Connects to the node on a data folder; the error is a sentence. */
 export const connectNode = async (dataDir: string): Promise<Result<ControlClient, string>> => {
   try {
@@ -46,9 +52,8 @@ export const connectNode = async (dataDir: string): Promise<Result<ControlClient
     const isAbsent = code === 'ENOENT' || code === 'ECONNREFUSED';
     const folder = path.dirname(controlPath(dataDir));
     const denied = code === 'EACCES' ? ': only the user who runs the node may ask it' : '';
-    return err(
-      isAbsent ? `no node runs on the data folder ${folder}` : `${folder}: ${message}${denied}`,
-    );
+    const why = REASONS[code ?? ''] ?? `${message}${denied}`;
+    return err(isAbsent ? `no node runs on the data folder ${folder}` : `${folder}: ${why}`);
   }
 };
 

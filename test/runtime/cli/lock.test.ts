@@ -110,7 +110,12 @@ test.each([11_000, -11_000])(
 
 test('a data folder that cannot be made is an error by name', () => {
   const lock = takeLock('/dev/null/data', 0);
-  expect(lock.ok ? '' : lock.error).toBe('the data folder /dev/null/data cannot be used: ENOTDIR');
+  expect(lock.ok ? '' : lock.error).toBe(
+    'the data folder /dev/null/data cannot be used: a part of its path is a file: give another node.dataDir (ENOTDIR)',
+  );
+  expect(takeLock('/dev/null', 0)).toMatchObject({
+    error: expect.stringContaining('it is a file'),
+  });
 });
 
 test('of many processes that start at once over a stale lock, one gets it', async () => {

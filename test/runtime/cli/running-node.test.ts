@@ -18,6 +18,14 @@ test('--data says which node is meant, also beside a topology', async () => {
   expect(await asked('inspect', 'bus', file, '--data', made.path)).toBe(made.path);
 });
 
+test('a data folder that no node could use is refused with the reason', async () => {
+  const errorAt = async (data: string) => (await commandLine('status', '--data', data)).err;
+  expect(await errorAt(path.join(ROOT, 'config/local.yaml'))).toContain('it is not a folder');
+  expect(await errorAt(path.join(made.path, 'x'.repeat(110)))).toContain(
+    'too long for a Unix socket',
+  );
+});
+
 test('--node means the subfolder of that node, also without a topology', async () => {
   const north = path.join(made.path, 'north');
   mkdirSync(north);
