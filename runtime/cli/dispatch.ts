@@ -125,6 +125,10 @@ const dispatch = async (
   try {
     return await runRecorded(name, command, args, io, actorsRoot);
   } catch (fault) {
+    if ((fault as NodeJS.ErrnoException | undefined)?.syscall === 'uv_cwd') {
+      io.err('error: the working folder has been removed; change to one that exists');
+      return EXIT.failure;
+    }
     if (!isDiskRefusal(fault)) throw fault;
     io.err(`error: ${(fault as Error).message}`);
     return EXIT.failure;

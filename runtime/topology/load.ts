@@ -238,8 +238,9 @@ export const loadTopology = async (
   file: string,
   options: LoadOptions = {},
 ): Promise<Result<Topology, readonly Problem[]>> => {
+  // This fails if the working folder has been removed, which is no fault of the file.
+  const absolute = path.resolve(options.cwd ?? process.cwd(), file);
   try {
-    const absolute = path.resolve(options.cwd ?? process.cwd(), file);
     return await loadText(file, textOf(readFileSync(absolute)), options);
   } catch (fault) {
     const code = (fault as NodeJS.ErrnoException).code;

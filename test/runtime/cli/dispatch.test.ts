@@ -2,10 +2,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Writable } from 'node:stream';
 import { pathToFileURL } from 'node:url';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { main } from '#runtime/cli/dispatch.ts';
 import { domainModules, eachSummaries } from '#runtime/cli/domain-modules.ts';
-import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { commandLine } from '#test/kit/node/command-line.ts';
+import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 
 const folder = temporaryFolder('cybermesh-commands-');
 afterAll(folder.remove);
@@ -61,4 +62,18 @@ test('a reader that leaves early does not change the exit code', async () => {
     write: (_chunk, _encoding, done) => void setImmediate(() => done(new Error('EPIPE'))),
   });
   expect(await main(['version', '-o', 'xml'], { out, err: out })).toBe(2);
+});
+
+test('a working folder that was removed is named as the cause', async () => {
+  const commands = [['status'], ['check', path.join(ROOT, 'config/local.yaml')]];
+  // The modules are loaded first, because the test runner needs the working folder for that.
+  for (const [name] of commands) await commandLine(name!, '--help');
+  const cwd = vi.spyOn(process, 'cwd').mockImplementation(() => {
+    throw Object.assign(new Error('process.cwd failed'), { code: 'ENOENT', syscall: 'uv_cwd' });
+  });
+  onTestFinished(() => cwd.mockRestore());
+  for (const words of commands) {
+    const { code, err } = await commandLine(...words);
+    expect([code, err]).toEqual([1, expect.stringContaining('working folder has been removed')]);
+  }
 });
