@@ -77,6 +77,10 @@ const hiddenIn = (line: string): string =>
     ? '; the line holds a no-break space (U+00A0): type an ordinary one in its place'
     : '';
 
+/** The parser's own message for this tells a programmer which function to call. */
+const SECOND_DOCUMENT =
+  'a second YAML document begins here, and a topology is one: remove this separator';
+
 /** Reads YAML 1.2; syntax errors, repeated keys and unknown aliases are problems with their place. */
 export const parseYaml = (
   source: string,
@@ -95,7 +99,8 @@ export const parseYaml = (
   const rows = content.split('\n');
   const problems: Problem[] = [...document.errors, ...document.warnings].map((fault) => {
     const at = place(fault.pos[0]);
-    const message = `${fault.message}${hiddenIn(rows[at.line - 1] ?? '')}`;
+    const said = fault.code === 'MULTIPLE_DOCS' ? SECOND_DOCUMENT : fault.message;
+    const message = `${said}${hiddenIn(rows[at.line - 1] ?? '')}`;
     return { at, path: '', message };
   });
   const legible = (value: unknown, at: SourceLocation): void => {

@@ -40,3 +40,9 @@ test('a no-break space that came with a copied line is named', async () => {
   const [first] = await problems('node:\n  name:\u00A0here\n  dataDir: x\nsupervise: {}\n');
   expect(first).toMatch(/^saved\.yaml:2:.*no-break space \(U\+00A0\)/);
 });
+
+test('a second document in the file is named, with its remedy', async () => {
+  expect(await problems('node: {}\n---\nsupervise: {}\n')).toEqual([
+    'saved.yaml:2:1 (document): a second YAML document begins here, and a topology is one: remove this separator',
+  ]);
+});
