@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import type pg from 'pg';
+import { textOf } from '#proto/text.ts';
 
 export type ServerPlace = {
   /** postgres://user@host:port/database?sslmode=verify-full&sslrootcert=/path */
@@ -14,8 +15,7 @@ export type ServerPlace = {
 };
 
 /** Returns the first line of the file. Throws the errors of readFileSync. */
-export const passwordIn = (file: string): string =>
-  readFileSync(file, 'utf8').split(/\r?\n/, 1)[0]!;
+export const passwordIn = (file: string): string => textOf(readFileSync(file)).split('\n', 1)[0]!;
 
 /**
  * Returns the settings for one connection. The password file is read now, and the certificates named in the URL are read when

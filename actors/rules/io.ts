@@ -3,7 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { crypto } from '#native/crypto.ts';
-import { hex, utf8 } from '#proto/bytes.ts';
+import { hex } from '#proto/bytes.ts';
+import { textOf } from '#proto/text.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
 import type { RulesConfig } from './config.ts';
 import type { Self } from './core.ts';
@@ -23,17 +24,17 @@ export const lookerAt = (
   path: string,
   port: Pick<IoPort<Self>, 'deliver'>,
 ): (() => Promise<void>) => {
-  let before: string | undefined;
-  let delivered: string | undefined;
+  let before: Uint8Array | undefined;
+  let delivered: Uint8Array | undefined;
   let complained = false;
   return async (): Promise<void> => {
     try {
-      const text = await readFile(path, 'utf8');
-      const isSteady = before === undefined || text === before;
-      before = text;
-      if (isSteady && text !== delivered) {
-        const sha256 = hex(crypto.sha256(utf8(text)));
-        if (port.deliver({ kind: 'file', text, sha256 })) delivered = text;
+      const bytes = await readFile(path);
+      const isSteady = before === undefined || bytes.equals(before);
+      before = bytes;
+      if (isSteady && (delivered === undefined || !bytes.equals(delivered))) {
+        const sha256 = hex(crypto.sha256(bytes));
+        if (port.deliver({ kind: 'file', text: textOf(bytes), sha256 })) delivered = bytes;
       }
       complained = false;
     } catch (cause) {

@@ -1,11 +1,12 @@
 /** Scores a window again, from its record in the evidence of a detection. */
 import { readFileSync } from 'node:fs';
 import { crypto } from '#native/crypto.ts';
-import { hex, utf8 } from '#proto/bytes.ts';
+import { hex } from '#proto/bytes.ts';
 import { recordsOf, WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
 import type { JsonObject } from '#proto/json.ts';
 import { err, ok, type Result } from '#proto/result.ts';
+import { textOf } from '#proto/text.ts';
 import { scoreAt, type Threat } from '#proto/threats.ts';
 import { evaluate, newMemory, type Reason } from './evaluate.ts';
 import { pathOf } from './io.ts';
@@ -59,16 +60,16 @@ export const judgeAgain = (
   threat: Threat,
 ): Result<JudgedAgain, string> => {
   const path = pathOf(file);
-  let text: string;
+  let bytes: Uint8Array;
   try {
-    text = readFileSync(path, 'utf8');
+    bytes = readFileSync(path);
   } catch (fault) {
     return err(`the rule file cannot be read: ${(fault as Error).message}`);
   }
-  if (hex(crypto.sha256(utf8(text))) !== sha256) {
+  if (hex(crypto.sha256(bytes)) !== sha256) {
     return err(`the rule file was different at that time (${sha256.slice(0, 12)}), not ${path}`);
   }
-  const set = parseRules(text, sha256);
+  const set = parseRules(textOf(bytes), sha256);
   if (!set.ok) return set;
   const aggregates = windowOf(facts);
   if (aggregates === undefined) {

@@ -4,6 +4,7 @@
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
+import { textOf } from '#proto/text.ts';
 import { type Problem, problem } from '../http/problem.ts';
 
 const TOKEN = /^[\x21-\x7e]{32,512}$/;
@@ -26,7 +27,7 @@ export const readToken = (file: string): string => {
     const handle = openSync(file, 'r');
     try {
       mode = fstatSync(handle).mode;
-      text = readFileSync(handle, 'utf8').trim();
+      text = textOf(readFileSync(handle)).trim();
     } finally {
       closeSync(handle);
     }

@@ -1,5 +1,6 @@
 /** The interface of a notification channel, and helpers that the channels share. */
 import { readFileSync } from 'node:fs';
+import { textOf } from '#proto/text.ts';
 import type { Notice } from '../notice.ts';
 import type { Outcome } from '../state.ts';
 
@@ -12,17 +13,19 @@ export type Send = (notice: Notice, signal: AbortSignal) => Promise<Attempt>;
 /** Where messages come from, as the receiver sees it. */
 export type Sender = { readonly node: string; readonly now: () => number };
 
-/** The first line of a file that holds a secret. It is read for each message, so a new one needs no restart. */
-export const secretIn = (setting: string, file: string): string => {
-  let text: string;
+/** The lines of a file that holds secrets. It is read for each message, so new ones need no restart. */
+export const linesIn = (setting: string, file: string): readonly string[] => {
   try {
-    text = readFileSync(file, 'utf8');
+    return textOf(readFileSync(file)).split('\n');
   } catch (fault) {
     throw new Error(
       `${setting}: ${file} cannot be read (${(fault as NodeJS.ErrnoException).code})`,
     );
   }
-  const line = text.split(/\r?\n/, 1)[0]!.trim();
+};
+
+export const secretIn = (setting: string, file: string): string => {
+  const line = linesIn(setting, file)[0]!.trim();
   if (line === '') throw new Error(`${setting}: the first line of ${file} is empty`);
   return line;
 };

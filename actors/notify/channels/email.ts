@@ -6,7 +6,7 @@ import { createTransport } from 'nodemailer';
 import { plain } from '#proto/text.ts';
 import type { EmailSettings } from '../config.ts';
 import type { Notice } from '../notice.ts';
-import { type Attempt, failure, type Send, type Sender } from './channel.ts';
+import { type Attempt, failure, linesIn, type Send, type Sender } from './channel.ts';
 
 const SUBJECT_MAX = 150;
 
@@ -50,16 +50,9 @@ const mailOf = (notice: Notice, { from, to }: EmailSettings, node: string) => ({
   html: htmlOf(notice, node),
 });
 
-/** Reads the user and the password from the first two lines. This happens for each message, so a change needs no restart. */
-const loginIn = (file: string): { readonly user: string; readonly pass: string } => {
-  let text: string;
-  try {
-    text = readFileSync(file, 'utf8');
-  } catch (fault) {
-    const { code } = fault as NodeJS.ErrnoException;
-    throw new Error(`loginFile: ${file} cannot be read (${code})`);
-  }
-  const [user = '', pass = ''] = text.split(/\r?\n/);
+/** Reads the user and the password from the first two lines. */
+export const loginIn = (file: string): { readonly user: string; readonly pass: string } => {
+  const [user = '', pass = ''] = linesIn('loginFile', file);
   if (user === '' || pass === '') {
     throw new Error(`loginFile: ${file} needs a line with the user and one with the password`);
   }

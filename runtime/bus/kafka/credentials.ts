@@ -1,11 +1,12 @@
 /** Reads the credentials that the settings name, from files and variables, into the form that the client needs. */
 import { readFileSync } from 'node:fs';
+import { textOf } from '#proto/text.ts';
 import type { SaslSettings, TlsSettings } from './access.ts';
 import type { Sasl, Tls } from './settings.ts';
 
 const readText = (setting: string, file: string): string => {
   try {
-    return readFileSync(file, 'utf8');
+    return textOf(readFileSync(file));
   } catch (fault) {
     const { code } = fault as NodeJS.ErrnoException;
     throw new Error(`${setting}: ${file} cannot be read (${code})`, { cause: fault });
@@ -54,7 +55,7 @@ export const saslOf = (
     const password =
       passwordFile === undefined
         ? (env[passwordEnv] ?? '')
-        : readText(`${at}.sasl.passwordFile`, passwordFile).replace(/\r?\n$/, '');
+        : readText(`${at}.sasl.passwordFile`, passwordFile).replace(/\n$/, '');
     if (password !== '') return password;
     const where =
       passwordFile === undefined ? `the variable ${passwordEnv} is` : `${passwordFile} is`;
