@@ -47,6 +47,8 @@ export type PolicyFacts = {
 type Policy = {
   readonly networks: readonly Cidr[];
   readonly isLimit: boolean;
+  /** Hits are counted by sender, so they say nothing about a policy that only stops packets to its target. */
+  readonly isEgress: boolean;
   readonly committedMs: number;
   readonly sinceMs: number;
   effect: PolicyEffect;
@@ -75,10 +77,11 @@ const effectOf = (
   strangers: readonly Counted[],
   seconds: number,
 ): PolicyEffect => {
-  const { effect, networks, isLimit, committedMs } = policy;
+  const { effect, networks, isLimit, isEgress, committedMs } = policy;
   const within = (counts: readonly Counted[]): readonly Counted[] =>
     counts.filter(({ address }) => networks.some((one) => contains(one, address)));
-  const known = within(hits).filter((one) => one.sinceMs <= committedMs - KNOWN_BEFORE_MS);
+  const stopped = isEgress ? [] : within(hits);
+  const known = stopped.filter((one) => one.sinceMs <= committedMs - KNOWN_BEFORE_MS);
   const collateral = known.filter(({ address }) => !isMeant(policy, address));
   return {
     knownPackets: effect.knownPackets + sum(known),
@@ -106,11 +109,11 @@ export const policyEffects = () => {
   return {
     /** Registers a policy that comes into force or is written again. */
     put: ({ id, rule, committedMs, knownPackets = 0 }: PolicyFacts, atMs: number): void => {
-      const networks = rule.target.direction === 'egress' ? [] : targetNetworks(rule.target);
       const known = policies.get(id);
       policies.set(id, {
-        networks,
+        networks: targetNetworks(rule.target),
         isLimit: rule.action === 'rate_limit',
+        isEgress: rule.target.direction === 'egress',
         committedMs,
         sinceMs: known?.sinceMs ?? atMs,
         effect: known?.effect ?? { knownPackets, collateralPackets: 0, strangersPerS: undefined },
