@@ -127,6 +127,8 @@ export const enforced = (
     compareIn(Math.max(READ_BACK_MS, READ_BACK_PAUSE * state.comparingMs), state, fx);
   }
   const entries = [...batch.apply, ...batch.remove, ...batch.renewed, ...batch.held];
+  // A batch may hold several versions of one policy, and the store keeps the one that it is given last.
+  entries.sort((a, b) => a.anchorHeight - b.anchorHeight);
   if (batch.remove.length > 0 || outcomes.some((one) => !one.ok)) state.activeTotals = undefined;
   const { positions, admitted } = batch;
   const acks = signAcks(drafts, state.signer!);

@@ -1,0 +1,30 @@
+/** An agent that was away reads in one fetch what other agents read one by one, and must come to the same end. */
+import { expect, test } from 'vitest';
+import type { Agent } from '../../../integration/firewall/agent.ts';
+import { agentHome, viewsOf } from '../agents.ts';
+import { committedPolicy, orderedPolicy, updateOf } from '../policies.ts';
+
+const policy = committedPolicy();
+const home = agentHome(policy.state.committedMs + 100);
+const statusOf = async (agent: Agent) =>
+  Object.fromEntries((await viewsOf(agent)).map(({ id, status }) => [id, status]));
+
+test('a policy that is deleted in the fetch that brings a newer proof of it stays deleted after a restart', async () => {
+  const agent = await home.begin();
+  await agent.receive(updateOf(policy));
+  await agent.receive(
+    updateOf(policy, { commitProof: policy.later }, 'v2'),
+    updateOf({ ...policy, ...policy.removed }, { action: 'remove' }),
+  );
+  await home.end();
+  expect(await statusOf(await home.begin())).toEqual({ [policy.policyId]: 'removed' });
+});
+
+test('a policy that is held and deleted in one fetch does not wait for approval after a restart', async () => {
+  const { added, removal } = orderedPolicy({
+    guardrails: { ttl_seconds: 600, approval_required: true },
+  });
+  await (await home.begin()).receive(updateOf(added), removal);
+  await home.end();
+  expect(await statusOf(await home.begin())).toEqual({ [added.policyId]: 'removed' });
+});
