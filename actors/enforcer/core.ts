@@ -133,7 +133,7 @@ const archiveEnded = ({ registry }: State, fx: Fx, atMs: number): void => {
 };
 
 const compare = (state: State, fx: Fx, atMs: number): void => {
-  state.readBackDue = false;
+  state.readBackMs = undefined;
   state.comparedAtMs = atMs;
   fx.io('reconcile', allDesired(state.registry, atMs));
   fx.after(state.config.reconcileMs, { kind: 'reconcile' }, 'reconcile');
@@ -217,7 +217,7 @@ export const createCore = (crypto: Crypto): Core<EnforcerConfig, State, Self, Co
     fault: undefined,
     comparedAtMs: 0,
     comparingMs: 0,
-    readBackDue: false,
+    readBackMs: undefined,
     repaired: false,
     draining: false,
   }),

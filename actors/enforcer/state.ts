@@ -179,8 +179,8 @@ export type State = {
   /** When the last comparison was requested, Unix ms, and how long it took, including its time in the queue. */
   comparedAtMs: number;
   comparingMs: number;
-  /** A comparison is due because something was written. */
-  readBackDue: boolean;
+  /** The shortest delay with which a write has asked for the next comparison; undefined if nothing was written since the last one. */
+  readBackMs: number | undefined;
   /** Whether the last comparison repaired drift. Only the first repair in a row is followed by an early comparison to check it. */
   repaired: boolean;
   draining: boolean;

@@ -121,10 +121,13 @@ export const enforced = (
     // A message without a policy id cannot be acknowledged, so it is only counted and logged.
     if (refused.policyId !== '') drafts.push(ackFailed(refused, state.signer!, atMs));
   }
-  if (outcomes.some((one) => !one.ok)) retrySoon(state, fx);
-  else if (outcomes.length + batch.remove.length > 0 && !state.readBackDue) {
-    state.readBackDue = true;
-    compareIn(Math.max(READ_BACK_MS, READ_BACK_PAUSE * state.comparingMs), state, fx);
+  const waitMs = outcomes.some((one) => !one.ok)
+    ? RETRY_MS
+    : Math.max(READ_BACK_MS, READ_BACK_PAUSE * state.comparingMs);
+  // Setting the timer starts it anew, so a stream of writes that each set it would put off the comparison for good.
+  if (outcomes.length + batch.remove.length > 0 && waitMs < (state.readBackMs ?? Infinity)) {
+    state.readBackMs = waitMs;
+    compareIn(waitMs, state, fx);
   }
   const entries = [...batch.apply, ...batch.remove, ...batch.renewed, ...batch.held];
   // A batch may hold several versions of one policy, and the store keeps the one that it is given last.
