@@ -104,7 +104,10 @@ export const enforced = (
     fx.emit('heard_to_applied_seconds', (atMs - batch.sinceMs) / MS_PER_S);
   }
   for (const [k, entry] of batch.apply.entries()) {
+    const { status } = entry;
     drafts.push(recordOutcome(state, entry, outcomes[k]!, fx, atMs, k < NOTICES_MAX));
+    // A policy that ended while it was being written stays ended, because its removal is already queued.
+    if (status === 'removed' || status === 'expired') entry.status = status;
   }
   const unsaid = outcomes.slice(NOTICES_MAX, batch.apply.length).filter(({ ok }) => ok).length;
   if (unsaid > 0) {

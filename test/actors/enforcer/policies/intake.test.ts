@@ -8,7 +8,7 @@ import { NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
 import { updateVerifier } from '#actors/enforcer/proof/verification.ts';
 import { crypto, writeKeyPair } from '#native/crypto.ts';
 import { genesisCommittee } from '#proto/genesis.ts';
-import { parseIp } from '#proto/ip.ts';
+import { hostCidr, parseIp } from '#proto/ip.ts';
 import { decodeAck } from '#proto/wire/ack.ts';
 import { controlClaim } from '#proto/wire/control.ts';
 import { encodeRecords, recordValues } from '#runtime/bus/record.ts';
@@ -199,6 +199,19 @@ test('a removal heard while its policy is on its way to the backend is carried o
   expect(agent.next('enforce')).toBeUndefined();
   agent.save();
   expect(agent.enforce().remove.map(({ id }) => id)).toEqual([policy.policyId]);
+});
+
+test('a block whose address becomes protected while it is written stays removed', () => {
+  const policy = committedPolicy('203.0.113.5', genesis);
+  agent.hear([updateOf(policy)]);
+  agent.hear([updateOf(policy, { commitProof: policy.later }, 'v2')]);
+  const admins = [hostCidr(parseIp('203.0.113.5')!)];
+  agent.step({ kind: 'surveyed', host: { ...NO_HOST, admins } });
+  agent.enforce();
+  agent.save();
+  expect(agent.enforce().remove.map(({ id }) => id)).toEqual([policy.policyId]);
+  agent.step({ kind: 'reconcile' });
+  expect(agent.next('reconcile')).toEqual([]);
 });
 
 test('what the backend refuses of one batch is no matter of the next', () => {
