@@ -36,11 +36,12 @@ export const reconcile = async (
 ): Promise<Reconciled> => {
   const census = await backend.inspect(now());
   if (!census.ok) return { ...NOTHING, fault: census.error };
-  const { ids, packets, effects } = census.value;
+  const { ids, packets, effects, isBare = false } = census.value;
   const missing = desired.filter((entry) => !ids.has(entry.id));
   const wanted = new Set(desired.map((entry) => entry.id));
   const foreign = census.value.foreign + [...ids].filter((id) => !wanted.has(id)).length;
-  if (missing.length + foreign === 0) return { ...NOTHING, packets, effects, isEqual: true };
+  if (missing.length + foreign === 0 && !isBare)
+    return { ...NOTHING, packets, effects, isEqual: true };
   const outcomes = await backend.restore(desired, now());
   return { missing, foreign, outcomes, packets, effects, isEqual: false, fault: undefined };
 };

@@ -255,7 +255,8 @@ const census = async (site: Site, atMs: number): Promise<Result<Inspection, Faul
   const isOurs = found?.structure === structure && found.isOvertaken !== true;
   if (found === undefined || sets === undefined || !isOurs) {
     // Elements enforce nothing without the rules that refer to them.
-    return ok({ ids: new Set(), foreign: found === undefined ? 0 : 1, packets, effects });
+    const isBare = found === undefined;
+    return ok({ ids: new Set(), foreign: isBare ? 0 : 1, isBare, packets, effects });
   }
   const comparison = compared(site, found, atMs);
   const ids = new Set(comparison.ids);

@@ -70,6 +70,13 @@ for (const { name, has, needs, backend: backendIn, shown } of KINDS) {
       }
     });
 
+    test('without any policy the rules that learn clients return after the brake or a flush', async () => {
+      await backend.clear();
+      expect(await reconcile(backend, [], now)).toMatchObject({ missing: [], foreign: 0 });
+      expect(shown(world.victim)).toMatch(/cybermesh/);
+      expect(await reconcile(backend, [], now)).toMatchObject({ isEqual: true });
+    });
+
     test('a write after somebody removed everything brings back everything', async () => {
       const first = blocked();
       await bring(backend, first);
