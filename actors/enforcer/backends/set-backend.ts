@@ -148,6 +148,9 @@ const verifyAll = (
   return lost === 0 ? ok(found) : err(unverified(`${lost} policies are not there`));
 };
 
+const perS = ({ set: { effect } }: SetChange): number =>
+  effect.packets / Math.max(1, effect.windowS);
+
 /** Writes all rules and sets anew, and checks what the kernel shows afterwards. */
 const rewrite = async (site: Site): Outcome => {
   const { driver, now, wanted } = site;
@@ -158,7 +161,8 @@ const rewrite = async (site: Site): Outcome => {
   site.packets = before.value?.packets ?? site.packets;
   site.observed = before.value?.observed ?? site.observed;
   const atMs = now();
-  const sets = wanted.everything(atMs);
+  // A packet that passes one limit on a victim meets no other, so the harshest comes first.
+  const sets = wanted.everything(atMs).sort((a, b) => perS(a) - perS(b));
   const written = await driver.replace(sets, site, atMs);
   if (!written.ok) return written;
   const writtenMs = now();

@@ -216,6 +216,30 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
       },
     );
 
+    test.each([
+      ['the same victim', [GATEWAY[4], GATEWAY[6], VICTIM[4], VICTIM[6]]],
+      ['a sender', both(STRANGER)],
+    ])('a limit on a victim does not lift a harsher one on %s', async (_, ips) => {
+      const mild = entryOf({
+        action: 'rate_limit',
+        target: { ips: LIMITED, protocols: ['udp'], direction: 'ingress' },
+      });
+      const target = { ips, direction: 'ingress' } as const;
+      await bring(backendIn(gateway), mild, entryOf({ action: 'rate_limit', criteria, target }));
+      expect(await fate(STRANGER)).toBe('limited');
+    });
+
+    test('a limit on a sender meters its packets to a victim whose limit has the same rate', async () => {
+      const backend = backendIn(gateway);
+      const limitOf = (target: PolicyRule['target']) =>
+        entryOf({ action: 'rate_limit', target: { ...target, direction: 'ingress' } });
+      const onSender = limitOf({ ips: both(STRANGER) });
+      await bring(backend, limitOf({ ips: LIMITED, protocols: ['udp'] }), onSender);
+      await fate(STRANGER);
+      const census = await backend.inspect(Date.now());
+      expect(census.ok && census.value.effects.get(onSender.id)?.strangersPerS).toBeGreaterThan(0);
+    });
+
     test('the firewall takes the widest networks and the ends of both families', async () => {
       const edges = ['0.0.0.0/32', '255.255.255.255/32', '::/80', 'ff00::/8'];
       for (const exempt of [['0.0.0.0/0', '::/0'], edges]) {

@@ -162,33 +162,37 @@ const limitOf = (set: SetSpec, match: string, side: 'src' | 'dst', meter: Meter)
   ];
 };
 
-/**
- * A limit does not say whether its target is an attacker or the victim of packets with forged sources, so there are rules for both
- * cases. The rules for a victim skip sources in the set `exempt`.
- */
-const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[] => {
+/** Limits what the target itself sends or, for an outbound limit, what is sent to it. */
+const ownRules = (set: SetSpec): readonly string[] => {
   const { direction, family } = set;
   const own = direction === 'in' ? 'src' : 'dst';
-  const ownMatch = matchOf(set, own);
-  const strangers = strangersOf(family);
-  const rules = [countFor(strangers, own, ownMatch), ...limitOf(set, ownMatch, own, 'own')];
-  if (direction === 'in') {
-    const others = exempt === undefined ? '' : ` -m set ! --match-set ${exempt.name} src`;
-    const victim = `${isStranger(family)} ${matchOf(set, 'dst')}${others}`;
-    const unasked =
-      `-m conntrack --ctstate NEW,INVALID -m multiport --sports ${REFLECTOR_PORTS}` +
-      ` -m multiport ! --dports ${REFLECTOR_PORTS}`;
-    // Packets are counted before any is dropped. Otherwise the limit would seem idle during a reflection flood.
-    rules.push(countFor(strangers, 'dst', victim));
-    if (set.shape === 'net' || set.shape === 'port' || set.shape === `p${UDP}`) {
-      const match = set.shape === `p${UDP}` ? victim : `-p udp ${victim}`;
-      rules.push(`${match} ${unasked} -j ${CHAIN}-DO-${stageOf(set)}`);
-    }
-    rules.push(...limitOf(set, victim, 'src', 'victim'));
-    if (!set.effect.dryRun) rules.push(`${victim} -j RETURN`);
-  }
+  const match = matchOf(set, own);
+  const rules = [countFor(strangersOf(family), own, match), ...limitOf(set, match, own, 'own')];
   const chain = `${CHAIN}-${direction === 'in' ? 'IN' : 'OUT'}-LIMIT`;
   return rules.map((rule) => `-A ${chain} ${rule}`);
+};
+
+/**
+ * An inbound limit does not say whether its target is an attacker or the victim of packets with forged sources, so it also has rules
+ * for a victim. They skip sources in the set `exempt`.
+ */
+const victimRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[] => {
+  const { direction, effect, family } = set;
+  if (effect.action !== 'rate_limit' || direction !== 'in') return [];
+  const others = exempt === undefined ? '' : ` -m set ! --match-set ${exempt.name} src`;
+  const victim = `${isStranger(family)} ${matchOf(set, 'dst')}${others}`;
+  const unasked =
+    `-m conntrack --ctstate NEW,INVALID -m multiport --sports ${REFLECTOR_PORTS}` +
+    ` -m multiport ! --dports ${REFLECTOR_PORTS}`;
+  // Packets are counted before any is dropped. Otherwise the limit would seem idle during a reflection flood.
+  const rules = [countFor(strangersOf(family), 'dst', victim)];
+  if (set.shape === 'net' || set.shape === 'port' || set.shape === `p${UDP}`) {
+    const match = set.shape === `p${UDP}` ? victim : `-p udp ${victim}`;
+    rules.push(`${match} ${unasked} -j ${CHAIN}-DO-${stageOf(set)}`);
+  }
+  rules.push(...limitOf(set, victim, 'src', 'victim'));
+  if (!effect.dryRun) rules.push(`${victim} -j RETURN`);
+  return rules.map((rule) => `-A ${CHAIN}-IN-LIMIT ${rule}`);
 };
 
 /**
@@ -202,8 +206,8 @@ const exemptMatches = (sets: readonly SetSpec[], exempt: SetSpec | undefined): r
         .filter((set) => set.direction === 'in' && stageOf(set) === 'LIMIT')
         .map((set) => `${matchOf(set, 'dst')} ${matchOf(exempt, 'src')}`);
 
-const setRules = (set: SetSpec, exempt: SetSpec | undefined): readonly string[] => {
-  if (set.effect.action === 'rate_limit') return limitRules(set, exempt);
+const setRules = (set: SetSpec): readonly string[] => {
+  if (set.effect.action === 'rate_limit') return ownRules(set);
   const [chain, side] =
     set.direction === 'in' ? (['IN', 'src'] as const) : (['OUT', 'dst'] as const);
   return [`-A ${CHAIN}-${chain} ${matchOf(set, side)} -j ${CHAIN}-DO-${stageOf(set)}`];
@@ -286,7 +290,9 @@ export const rulesScript = (
     ...[...CHAINS, ...stale].map((name) => `:${name} - [0:0]`),
     ...stale.map((name) => `-X ${name}`),
     ...endings(family),
-    ...ordered.flatMap((set) => setRules(set, exempt)),
+    ...ordered.flatMap(setRules),
+    // These come last, because a packet that passes the limit on a victim leaves the chain.
+    ...ordered.flatMap((set) => victimRules(set, exempt)),
     `-A ${CHAIN}-IN-LIMIT ${talkerRule(family)}`,
     ...(proxyOptions === undefined ? [] : proxyRules(family, own, proxyOptions, proxy)),
     ...HOOKS.flatMap((hook) => hookRules(hook, family, options, exemptMatches(own, exempt))),

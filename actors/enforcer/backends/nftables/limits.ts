@@ -53,7 +53,8 @@ export const limitRules = (set: SetSpec, exempt: SetSpec | undefined): readonly 
     `add chain ${OURS} ${name}_own`,
     `add rule ${OURS} ${name}_own ${strangers(own)}`,
     ...meterRules(set, { name: `m_${name}_own`, side: own }, `${name}_own`, end),
-    `add rule ${OURS} ${direction}_${stage} ${matchOf(set, own)} jump ${name}_own`,
+    // This rule goes to the top, because the limit on a victim accepts what it does not drop.
+    `insert rule ${OURS} ${direction}_${stage} ${matchOf(set, own)} jump ${name}_own`,
   ];
   if (direction === 'out') return rules;
   const pass = effect.dryRun ? 'return' : 'accept';
