@@ -99,11 +99,13 @@ const canaryProblem = (
   return { code: NOT_CANARY, reason: `for canaries of ${scope}; this agent is one ${here}` };
 };
 
+export type Allowance = Pick<Entry, 'id' | 'rule' | 'height'>;
+
 /** Newer policies are not checked against an allowance, because the chain itself honours the allowance from its block onwards. */
 const allowedBy = (
   network: Cidr,
   height: number,
-  allowed: readonly Entry[],
+  allowed: readonly Allowance[],
 ): Prohibition | undefined => {
   for (const { id, rule, height: since } of allowed) {
     if (height > since) continue;
@@ -121,7 +123,7 @@ export const prohibitionOf = (
   { rule, height }: Pick<Entry, 'rule' | 'height'>,
   agentRules: AgentRules,
   host: HostNetwork,
-  allowed: readonly Entry[],
+  allowed: readonly Allowance[],
 ): Prohibition | undefined => {
   const elsewhere = canaryProblem(rule, agentRules);
   if (elsewhere !== undefined || rule.action === 'allow') return elsewhere;

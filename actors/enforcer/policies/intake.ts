@@ -15,9 +15,10 @@ import { countLastMinute, recordAdmission } from '../guardrails/admission-histor
 import { admissionCap } from '../guardrails/admission-limits.ts';
 import { heldForHost, hold } from '../guardrails/held-policies.ts';
 import { cutOffPeers } from '../guardrails/protected-addresses.ts';
-import { judge, type Verdict } from '../guardrails/verdict.ts';
+import { type Allowance, judge, type Verdict } from '../guardrails/verdict.ts';
 import { type Refusal, verifierOf } from '../proof/verification.ts';
 import type { ActiveTotals, Fx, Self, State, Verifications } from '../state.ts';
+import { endProhibited } from './outcomes.ts';
 import {
   allowances,
   countActive,
@@ -105,11 +106,39 @@ const judgeNext = (state: State, fx: Fx, atMs: number): void => {
     fetchedBatches.shift();
     unsavedPolicies.push(policies);
     const batch = judgeAll(state, verifications, fx, atMs);
+    honourMissed(state, verifications, batch, atMs);
     followTrace(trace, fx, () =>
       fx.io('enforce', { ...batch, apply: [...batch.apply.values()], positions, sinceMs }),
     );
   }
   pollUpdates(state, fx);
+};
+
+/**
+ * An allowance ends older blocks for good. One that expired or was deleted before this agent read it never comes into force here, but
+ * must end the same blocks as at the agents that read it in time.
+ */
+const honourMissed = (
+  state: State,
+  verifications: Verifications,
+  batch: GrowingBatch,
+  atMs: number,
+): void => {
+  const missed = verifications.flatMap((one): Allowance[] => {
+    if (!one.ok || one.value.rule?.action !== 'allow') return [];
+    const { id, rule, height, expiresMs } = one.value;
+    // Such an allowance might never have come into force here, even in time.
+    if (rule.guardrails.canary_scope === true || rule.guardrails.approval_required === true)
+      return [];
+    const isOver = expiresMs <= atMs || state.registry.entries.get(id)?.rule.action === 'remove';
+    return isOver ? [{ id, rule, height }] : [];
+  });
+  const ended = missed.length === 0 ? undefined : endProhibited(state, atMs, missed);
+  for (const entry of ended?.remove ?? []) {
+    batch.apply.delete(entry.id);
+    batch.remove.push(entry);
+  }
+  for (const refusal of ended?.refused ?? []) batch.refused.push(refusal);
 };
 
 /** Once a host survey has succeeded, judges the policies that were held for it as if they had just arrived. */

@@ -7,7 +7,7 @@ import { type Applied, PACKET_COUNTS } from '../backends/backend.ts';
 import type { Reconciled } from '../backends/reconciliation.ts';
 import { heldForHost } from '../guardrails/held-policies.ts';
 import type { HostNetwork } from '../guardrails/protected-addresses.ts';
-import { prohibitionOf } from '../guardrails/verdict.ts';
+import { type Allowance, prohibitionOf } from '../guardrails/verdict.ts';
 import type { Refusal } from '../proof/verification.ts';
 import type { Batch, Fx, Self, State } from '../state.ts';
 import { allDesired, allowances, desired, type Entry, isLeaving, viewOf } from './registry.ts';
@@ -255,10 +255,13 @@ const removeProhibited = (state: State, fx: Fx, atMs: number): void => {
 };
 
 /** Marks prohibited policies as removed. Returns the batch for the backend, or undefined if there is nothing to remove. */
-export const endProhibited = (state: State, atMs: number): Batch | undefined => {
+export const endProhibited = (
+  state: State,
+  atMs: number,
+  allowed: readonly Allowance[] = allowances(state.registry, atMs),
+): Batch | undefined => {
   const remove: Entry[] = [];
   const refused: Refusal[] = [];
-  const allowed = allowances(state.registry, atMs);
   for (const entry of allDesired(state.registry, atMs)) {
     const why = prohibitionOf(entry, state.agentRules!, state.host, allowed);
     // A failed survey removes nothing, because the policies in force passed this check after the last successful survey.

@@ -99,3 +99,23 @@ test('a block that it took out does not return with the proof of a validator tha
   await agent.receive(updateOf(policy, { commitProof: policy.later }, 'v2'));
   expect(await statusOf(agent)).toMatchObject({ [policy.policyId]: 'removed' });
 });
+
+test.each(['expired', 'was deleted'])(
+  'an allowance that %s while the agent was away ends the older blocks, and no newer one',
+  async (how) => {
+    const { block, allow, removal } = ordering();
+    const [known, missed] = [block('known', host), block('missed', host)];
+    const free = allow('free', host, how === 'expired' ? 2 : 600);
+    const back = removal('free', host);
+    const after = block('after', host);
+    const agent = await home.begin();
+    await agent.receive(updateOf(known));
+    home.nowMs = free.state.committedMs + 3000;
+    const ending = how === 'expired' ? [] : [back];
+    await agent.receive(updateOf(missed), updateOf(free), ...ending, updateOf(after));
+    const expected = { known: 'removed', missed: 'removed', after: 'applied' };
+    expect(await statusOf(agent)).toMatchObject(expected);
+    await home.end();
+    expect(await statusOf(await home.begin())).toMatchObject(expected);
+  },
+);
