@@ -261,7 +261,8 @@ const take = (
     batch.apply.set(entry.id, entry);
     return false;
   }
-  if (before?.status === 'applied') {
+  // With another expiry this is a new policy, which has taken the id before a tick has ended the old one.
+  if (before?.status === 'applied' && before.expiresMs === entry.expiresMs) {
     // A newer proof of a policy in force changes its record, not the firewall.
     Object.assign(entry, { status: 'applied', reason: before.reason, turn: before.turn });
     entry.appliedAtMs = before.appliedAtMs;

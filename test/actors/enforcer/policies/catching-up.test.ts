@@ -1,8 +1,10 @@
 /** An agent that was away reads in one fetch what other agents read one by one, and must come to the same end. */
 import { expect, test } from 'vitest';
+import { chainOf } from '#test/kit/chain/chain.ts';
+import { policyTx } from '#test/kit/chain/messages.ts';
 import type { Agent } from '../../../integration/firewall/agent.ts';
 import { agentHome, viewsOf } from '../agents.ts';
-import { committedPolicy, orderedPolicy, updateOf } from '../policies.ts';
+import { committedPolicy, genesis, orderedPolicy, provenBlock, updateOf } from '../policies.ts';
 
 const policy = committedPolicy();
 const home = agentHome(policy.state.committedMs + 100);
@@ -27,4 +29,18 @@ test('a policy that is held and deleted in one fetch does not wait for approval 
   await (await home.begin()).receive(updateOf(added), removal);
   await home.end();
   expect(await statusOf(await home.begin())).toEqual({ [added.policyId]: 'removed' });
+});
+
+test('a policy that takes the id of one that has just expired is written and acknowledged', async () => {
+  const chain = chainOf(genesis);
+  const first = provenBlock(chain, policyTx({ guardrails: { ttl_seconds: 2 } }));
+  const timeMs = first.state.expiresMs;
+  const again = policyTx({ target: { ips: ['203.0.113.9'] } }, { counter: 2 });
+  const second = provenBlock(chain, again, { timeMs });
+  expect(second.policyId).toBe(first.policyId);
+  const agent = await home.begin();
+  await agent.receive(updateOf(first));
+  home.nowMs = timeMs + 100;
+  await agent.receive(updateOf(second));
+  expect(agent.acks()).toEqual(['applied', 'applied']);
 });
