@@ -2,6 +2,7 @@
 import type { Entry } from '../policies/registry.ts';
 import {
   type Applied,
+  applied,
   type Backend,
   type Fault,
   failed,
@@ -29,6 +30,20 @@ const NOTHING = {
   ...{ isEqual: false, fault: undefined },
 };
 
+/**
+ * Writes only the policies that had failed. One of them may fail every few seconds for days, and writing everything anew each time
+ * would refill the budgets of all limits and erase what the firewall has counted.
+ */
+const retry = async (
+  backend: Backend,
+  desired: readonly Entry[],
+  missing: readonly Entry[],
+  atMs: number,
+): Promise<readonly Applied[]> => {
+  const retried = new Map((await backend.change(missing, [], atMs)).map((one) => [one.id, one]));
+  return desired.map((entry) => retried.get(entry.id) ?? applied(entry));
+};
+
 export const reconcile = async (
   backend: Backend,
   desired: readonly Entry[],
@@ -42,7 +57,13 @@ export const reconcile = async (
   const foreign = census.value.foreign + [...ids].filter((id) => !wanted.has(id)).length;
   if (missing.length + foreign === 0 && !isBare)
     return { ...NOTHING, packets, effects, isEqual: true };
-  const outcomes = await backend.restore(desired, now());
+  const isIntact =
+    foreign === 0 &&
+    !isBare &&
+    desired.every(({ id, status }) => status === (ids.has(id) ? 'applied' : 'failed'));
+  const outcomes = await (isIntact
+    ? retry(backend, desired, missing, now())
+    : backend.restore(desired, now()));
   return { missing, foreign, outcomes, packets, effects, isEqual: false, fault: undefined };
 };
 

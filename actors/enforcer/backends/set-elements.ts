@@ -118,9 +118,14 @@ export const desiredElements = (layout: Layout) => {
     has: (id: string): boolean => policies.has(id),
     ids: (): IterableIterator<string> => policies.keys(),
     setNames: (): IterableIterator<string> => tables.keys(),
-    /** Sets of exempt addresses are not counted, so that no number of blocks can crowd them out. */
+    /** Sets of exempt addresses are not counted, so that no number of blocks can crowd them out. Nor are empty sets, which a new set replaces. */
     setCount: (): number =>
-      tables.values().reduce((count, { set }) => count + Number(set.effect.action !== 'allow'), 0),
+      tables
+        .values()
+        .reduce(
+          (count, table) => count + Number(table.set.effect.action !== 'allow' && !isEmpty(table)),
+          0,
+        ),
     changes,
     everything,
     /** Finds the policies whose elements are all present, and counts the elements that no policy needs. */

@@ -77,6 +77,22 @@ for (const { name, has, needs, backend: backendIn, shown } of KINDS) {
       expect(await reconcile(backend, [], now)).toMatchObject({ isEqual: true });
     });
 
+    test('retrying a policy that cannot be enforced gives no limit a new budget', async () => {
+      const target = { ips: [ATTACKER[4]], direction: 'ingress' as const };
+      const criteria = { attempts_per_window: 3, window_s: 3600 };
+      const limit = entryOf({ action: 'rate_limit', criteria, target });
+      const forPods = entryOf({ target: { ...target, namespace: 'web' } });
+      await bring(backend, limit);
+      expect(await heard()).toBeLessThanOrEqual(3);
+      const desired = [
+        { ...forPods, status: 'failed' },
+        { ...limit, status: 'applied' },
+      ] as const;
+      const { outcomes } = await reconcile(backend, desired, now);
+      expect(outcomes).toMatchObject([{ code: 'not-enforceable' }, { ok: true }]);
+      expect(await heard()).toBe(0);
+    });
+
     test('a write after somebody removed everything brings back everything', async () => {
       const first = blocked();
       await bring(backend, first);

@@ -99,3 +99,17 @@ test('rules of others that came before ours while ours were written are noticed 
   await backend.restore([entry], clock.nowMs);
   expect(await backend.inspect(clock.nowMs)).toMatchObject({ value: { ids: new Set([entry.id]) } });
 });
+
+test('a policy for which no set was left gets the set of one that has ended', async () => {
+  const { clock, backend } = slowKernel({ writeMs: 0, readMs: 0 });
+  const limits = Array.from({ length: 257 }, (_, k) =>
+    entryOf({
+      action: 'rate_limit',
+      target: { ips: ['192.0.2.7'], direction: 'ingress' },
+      criteria: { attempts_per_window: k + 1, window_s: 1 },
+    }),
+  );
+  expect((await backend.restore(limits, clock.nowMs)).at(-1)).toMatchObject({ ok: false });
+  await backend.change([], [limits[0]!.id], clock.nowMs);
+  expect(await backend.change(limits.slice(-1), [], clock.nowMs)).toMatchObject([{ ok: true }]);
+});
