@@ -192,6 +192,23 @@ const clientWith = (passwordFile: string): typeof pg.Client =>
 const embeddedIn = async (folder: string, signal: AbortSignal | undefined) =>
   (await import('./embedded-server.ts')).startEmbedded(folder, signal);
 
+/** A start after a crash replays this much of the write-ahead log, which takes a second or two. */
+const LOG_BYTES_MAX = 64 << 20;
+const IS_CHECKPOINT_DUE =
+  'SELECT pg_current_wal_lsn() - redo_lsn > $1 AS is_due FROM pg_control_checkpoint()';
+
+/**
+ * PGlite has no checkpointer process, so its write-ahead log would grow until it is closed. The checkpoint comes before a
+ * transaction, so that its failure is not taken for that of a transaction that has committed.
+ */
+const withCheckpoints =
+  (transaction: Database['transaction'], query: Database['query']): Database['transaction'] =>
+  async (work, look) => {
+    const { rows } = await query(IS_CHECKPOINT_DUE, [LOG_BYTES_MAX]);
+    if (rows[0]?.is_due === true) await query('CHECKPOINT');
+    return await transaction(work, look);
+  };
+
 /** Opens, migrates and returns the database; rejects when it cannot be reached or migrated. */
 export const openDatabase = async (settings: DatabaseSettings): Promise<Database> => {
   const { url, folder, signal, statementTimeoutMs, passwordFile } = settings;
@@ -230,5 +247,7 @@ export const openDatabase = async (settings: DatabaseSettings): Promise<Database
     await close();
     throw error;
   }
-  return { transaction, query, retries, isDead: embedded?.isDead ?? (() => false), close };
+  if (embedded === undefined) return { transaction, query, retries, isDead: () => false, close };
+  const { isDead } = embedded;
+  return { transaction: withCheckpoints(transaction, query), query, retries, isDead, close };
 };
