@@ -210,17 +210,28 @@ export const unseenPolicies = (ledger: Ledger): number => {
   return missing;
 };
 
+const keepNewest = ({ policies }: Ledger, tracks: readonly PolicyTrack[]): void => {
+  for (const { id } of tracks.slice(0, -EARLY_MAX)) policies.delete(id);
+};
+
+/** A policy is forgotten together with its height, so those that have outlived their height would otherwise stay for ever. */
+const forgetOutlived = (ledger: Ledger, newest: number): void => {
+  const unanswered: PolicyTrack[] = [];
+  for (const track of ledger.policies.values()) {
+    const { id, height, acked } = track;
+    if (height === 0 || height > newest - HEIGHTS_MAX || ledger.heights.has(height)) continue;
+    if (acked === '') unanswered.push(track);
+    else ledger.policies.delete(id);
+  }
+  keepNewest(ledger, unanswered);
+};
+
 /** Forgets heights and policies that are settled; the durable store keeps them. */
 export const settle = (ledger: Ledger, keepHeights: number): void => {
   const newest = Math.max(0, ...ledger.heights.keys());
-  const byHeight = new Map<number, PolicyTrack[]>();
-  for (const track of ledger.policies.values()) {
-    byHeight.set(track.height, [...(byHeight.get(track.height) ?? []), track]);
-  }
-  const early = byHeight.get(0) ?? [];
-  for (const { id } of early.slice(0, Math.max(0, early.length - EARLY_MAX))) {
-    ledger.policies.delete(id);
-  }
+  forgetOutlived(ledger, newest);
+  const byHeight = Map.groupBy(ledger.policies.values(), ({ height }) => height);
+  keepNewest(ledger, byHeight.get(0) ?? []);
   for (const [height, entry] of ledger.heights) {
     const tracks = byHeight.get(height) ?? [];
     const settled =

@@ -2,9 +2,11 @@
 import { expect, test } from 'vitest';
 import {
   EARLY_MAX,
+  type Ledger,
   newLedger,
   sawAck,
   sawPolicy,
+  sayHeight,
   settle,
   takeChanges,
 } from '#actors/feedback/ledger.ts';
@@ -34,4 +36,30 @@ test('of acknowledgements whose policy is not known the newest are kept, so many
   settle(ledger, 1);
   expect(ledger.policies.size).toBe(1 + EARLY_MAX);
   expect(['open', 'p0', 'p1'].map((id) => ledger.policies.has(id))).toEqual([true, false, true]);
+});
+
+/** Enough blocks that the first ones are no longer in memory. */
+const commitMany = (ledger: Ledger): void => {
+  const word = { validator: 'v', said: '', policies: 0 };
+  for (let height = 1; height <= 5000; height++) sayHeight(ledger, height, word, 1);
+};
+
+test('an acknowledged policy is forgotten although it was read long after its block, but not before its block', () => {
+  const ledger = newLedger();
+  commitMany(ledger);
+  for (const [id, height] of Object.entries({ late: 1, ahead: 6000 })) {
+    sawPolicy(ledger, id, height, 0);
+    sawAck(ledger, id, applied, 0);
+  }
+  settle(ledger, 1);
+  expect([...ledger.policies.keys()]).toEqual(['ahead']);
+});
+
+test('of the old policies that no agent answers, only the newest are kept', () => {
+  const ledger = newLedger();
+  for (let n = 0; n <= EARLY_MAX; n++) sawPolicy(ledger, `p${n}`, 1 + (n % 100), n);
+  commitMany(ledger);
+  settle(ledger, 1);
+  expect(ledger.policies.size).toBe(EARLY_MAX);
+  expect(ledger.policies.has('p0')).toBe(false);
 });
