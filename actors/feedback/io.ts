@@ -18,6 +18,7 @@ import {
   type PolicyTrack,
 } from './ledger.ts';
 import { type Anomaly, type AnomalyView, isTerminal, viewOf } from './lifecycle.ts';
+import { type Listing, openListing } from './listing.ts';
 import { type LifecycleMirror, openMirror } from './mirror.ts';
 import type { LifecycleState } from './protocol.ts';
 import {
@@ -35,6 +36,8 @@ const ACKS_KEPT_MS = 14 * 86_400_000;
 const ACKS_MAX = 1000;
 const LIST_MAX = 1000;
 const HEIGHTS_KEPT = 4096;
+/** The final states that count for the acceptance rate. */
+const OUTCOMES: readonly LifecycleState[] = ['COMMITTED', 'REJECTED', 'TIMEOUT'];
 const encoder = new TextEncoder();
 
 type Body = { readonly body: string };
@@ -101,16 +104,18 @@ const writer = (store: Store, marks: ReadMarks, early: EarlyReports, mirror: Lif
     });
 };
 
-const reader = (store: Store, marks: ReadMarks, early: EarlyReports, config: FeedbackConfig) => {
+const reader = (
+  store: Store,
+  marks: ReadMarks,
+  early: EarlyReports,
+  listing: Listing,
+  config: FeedbackConfig,
+) => {
   const open = store.statement<[], Body>(
     'SELECT body FROM anomalies WHERE ended = 0 ORDER BY at_ms',
   );
   const finished = store.statement<[number], { readonly id: string; readonly state: string }>(
     'SELECT id, state FROM anomalies WHERE ended = 1 ORDER BY at_ms DESC LIMIT ?',
-  );
-  const outcomes = store.statement<[number], { readonly state: string }>(
-    `SELECT state FROM anomalies WHERE state IN ('COMMITTED', 'REJECTED', 'TIMEOUT')
-     ORDER BY at_ms DESC LIMIT ?`,
   );
   const heights = store.statement<[number], Body>(
     'SELECT body FROM heights ORDER BY height DESC LIMIT ?',
@@ -130,9 +135,9 @@ const reader = (store: Store, marks: ReadMarks, early: EarlyReports, config: Fee
         .all(FINISHED_MAX)
         .map((row) => [row.id, row.state as LifecycleState] as const)
         .reverse(),
-      outcomes: outcomes
-        .all(config.acceptanceWindow)
-        .map((row) => row.state === 'COMMITTED')
+      outcomes: listing
+        .newest({ states: OUTCOMES, severityMin: 0, before: 0, limit: config.acceptanceWindow })
+        .found.map((row) => row.state === 'COMMITTED')
         .reverse(),
       heights: recent.reverse(),
       policies: tracks.filter((track) => track.acked === '' || kept.has(track.height)),
@@ -159,23 +164,14 @@ const finder = (store: Store, judgements: Judgements, calibrator: Calibrator) =>
 };
 
 type List = Commands['list'];
-const lister = (store: Store, judgements: Judgements) => {
-  const where = `(?1 = '' OR state = ?1) AND severity >= ?2 AND (?3 = 0 OR at_ms < ?3)`;
-  const page = store.statement<[string, number, number, number], Body>(
-    `SELECT body FROM anomalies WHERE ${where} ORDER BY at_ms DESC LIMIT ?4`,
-  );
-  const count = store.statement<[string, number, number], { readonly n: number }>(
-    `SELECT count(*) AS n FROM anomalies WHERE ${where}`,
-  );
-  return ({ state, severityMin, before, limit }: List) => {
-    const rows = page.all(state, severityMin, before, Math.min(limit, LIST_MAX));
-    const views = parsed<Anomaly>(rows).map((anomaly) => judged(anomaly, judgements));
-    return {
-      anomalies: encoder.encode(JSON.stringify(views)),
-      total: count.get(state, severityMin, before)!.n,
-    };
+const lister =
+  (listing: Listing, judgements: Judgements) =>
+  ({ state, severityMin, before, limit }: List) => {
+    const selection = { severityMin, before, limit: Math.min(limit, LIST_MAX) };
+    const { found, total } = listing.newest({ ...selection, states: state === '' ? [] : [state] });
+    const views = parsed<Anomaly>(found).map((anomaly) => judged(anomaly, judgements));
+    return { anomalies: encoder.encode(JSON.stringify(views)), total };
   };
-};
 
 export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
   const store = openStore(join(port.dataDir, STORE_FILE), { migrations: MIGRATIONS });
@@ -184,17 +180,15 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
   const marks = readMarks(store);
   const early = openEarlyReports(store);
   const save = writer(store, marks, early, mirror);
-  const load = reader(store, marks, early, config);
+  const listing = openListing(store);
+  const load = reader(store, marks, early, listing, config);
   const judgements = openJudgements(store);
   const changes = openChanges(store);
-  const list = lister(store, judgements);
+  const list = lister(listing, judgements);
   const calibrator = openCalibrator(store);
   const find = finder(store, judgements, calibrator);
   const acks = store.statement<[string, number], Body>(
     'SELECT body FROM acks WHERE policy = ? ORDER BY heard_ms DESC LIMIT ?',
-  );
-  const counts = store.statement<[], { readonly state: string; readonly n: number }>(
-    'SELECT state, count(*) AS n FROM anomalies GROUP BY state',
   );
   const deliver = (message: Self): void => {
     // Each request has one result and requests are bounded, so a full mailbox is a bug and not overload.
@@ -230,10 +224,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
         const words = parsed<AgentWord>(acks.all(policy, ACKS_MAX));
         deliver({ kind: 'acked', replyTo, acks: encoder.encode(JSON.stringify(words)) });
       },
-      count: ({ replyTo }) => {
-        const byState = Object.fromEntries(counts.all().map((row) => [row.state, row.n]));
-        deliver({ kind: 'counted', replyTo, counts: byState });
-      },
+      count: ({ replyTo }) => deliver({ kind: 'counted', replyTo, counts: listing.counts() }),
     },
     close: async () => {
       await mirror.close();

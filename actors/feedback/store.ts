@@ -3,6 +3,7 @@ import { READ_MARKS_TABLE } from '#runtime/bus/read-marks.ts';
 import { EARLY_REPORTS_TABLE } from './early-reports.ts';
 import { JUDGEMENTS_TABLE } from './judging/judgements.ts';
 import { CHANGES_TABLE, HARMS_TABLE } from './learning/changes.ts';
+import { TALLIES_TABLE } from './listing.ts';
 import { MIRROR_MIGRATION } from './mirror.ts';
 
 export const STORE_FILE = 'feedback.sqlite';
@@ -24,4 +25,5 @@ export const MIGRATIONS = [
   CHANGES_TABLE,
   HARMS_TABLE,
   EARLY_REPORTS_TABLE,
+  TALLIES_TABLE,
 ];
