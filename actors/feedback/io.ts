@@ -13,6 +13,7 @@ import { openChanges, type Thresholds } from './learning/changes.ts';
 import {
   type AgentWord,
   type Changes,
+  EARLY_MAX,
   FINISHED_MAX,
   type HeightWords,
   type PolicyTrack,
@@ -29,7 +30,7 @@ import {
   type Missed,
   type Self,
 } from './state.ts';
-import { MIGRATIONS, STORE_FILE } from './store.ts';
+import { CHECKED_TABLES, MIGRATIONS, POLICY_HEIGHT, STORE_FILE } from './store.ts';
 
 /** Acknowledgements are kept for twice the longest policy duration on the escalation ladder. */
 const ACKS_KEPT_MS = 14 * 86_400_000;
@@ -120,12 +121,20 @@ const reader = (
   const heights = store.statement<[number], Body>(
     'SELECT body FROM heights ORDER BY height DESC LIMIT ?',
   );
-  const policies = store.statement<[], Body>('SELECT body FROM policies');
+  const policies = store.statement<[number], Body>(
+    `SELECT body FROM policies WHERE acked IN ('', 'applied', 'failed') AND ${POLICY_HEIGHT} >= ?`,
+  );
+  const unanswered = store.statement<[number, number], Body>(
+    `SELECT body FROM policies WHERE acked = '' AND ${POLICY_HEIGHT} < ?
+     ORDER BY ${POLICY_HEIGHT} DESC LIMIT ?`,
+  );
   return () => {
     const recent = parsed<HeightWords>(heights.all(HEIGHTS_KEPT));
     const kept = new Set(recent.map((entry) => entry.height));
     const anomalies = parsed<Anomaly>(open.all());
-    const tracks = parsed<PolicyTrack>(policies.all());
+    const oldest = recent.at(-1)?.height ?? 0;
+    const older = unanswered.all(oldest, EARLY_MAX).reverse();
+    const tracks = parsed<PolicyTrack>([...older, ...policies.all(oldest)]);
     const positions = HEARD.map((topic) => [topic, marks.positions(TOPICS[topic])] as const);
     return {
       positions: Object.fromEntries(positions) as Record<HeardTopic, readonly number[]>,
@@ -174,7 +183,10 @@ const lister =
   };
 
 export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
-  const store = openStore(join(port.dataDir, STORE_FILE), { migrations: MIGRATIONS });
+  const store = openStore(join(port.dataDir, STORE_FILE), {
+    migrations: MIGRATIONS,
+    checked: CHECKED_TABLES,
+  });
   const genesis = readGenesis(port.node.genesis);
   const mirror = await openMirror(store, config.redis, port);
   const marks = readMarks(store);

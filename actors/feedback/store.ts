@@ -8,6 +8,21 @@ import { MIRROR_MIGRATION } from './mirror.ts';
 
 export const STORE_FILE = 'feedback.sqlite';
 
+/** The tables that are checked in full at every start. The others grow with the node's history, and so would the check. */
+export const CHECKED_TABLES = [
+  'read_marks',
+  'acks',
+  'early_reports',
+  'tallies',
+  'judgements',
+  'threshold_changes',
+  'harms',
+  'mirror_mark',
+] as const;
+
+/** A query uses the index of policies only if it has this very expression. */
+export const POLICY_HEIGHT = "json_extract(body, '$.height')";
+
 export const MIGRATIONS = [
   `CREATE TABLE anomalies (id TEXT PRIMARY KEY, state TEXT NOT NULL, severity INTEGER NOT NULL,
      at_ms INTEGER NOT NULL, ended INTEGER NOT NULL, body TEXT NOT NULL);
@@ -26,4 +41,5 @@ export const MIGRATIONS = [
   HARMS_TABLE,
   EARLY_REPORTS_TABLE,
   TALLIES_TABLE,
+  `CREATE INDEX policies_by_height ON policies (acked, ${POLICY_HEIGHT});`,
 ];

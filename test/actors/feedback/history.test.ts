@@ -80,3 +80,17 @@ test('totals follow an anomaly from state to state', async () => {
   expect(await counts()).toEqual({ COMMITTED: 2, REJECTED: 1 });
   expect(await list({ state: 'COMMITTED' })).toBe('a 2 of 2');
 });
+
+const HEIGHTS = `INSERT INTO heights SELECT 15000 + i, json_object('height', 15000 + i, 'policies', 1)`;
+/** One policy for each height, of which the fifth is unanswered. The padding stands in for a longer history. */
+const POLICIES = `INSERT INTO policies SELECT i, iif(i = 5, '', 'applied'),
+  json_object('id', i || '', 'height', i, 'acked', iif(i = 5, '', 'applied'), 'more', printf('%400s', ''))`;
+
+test('a start reads the policies of recent heights and the unanswered ones, and not the others', async () => {
+  const folder = storeWith([2, HEIGHTS], [15_002, POLICIES]);
+  const before = readBytes();
+  const { commands, last } = await start(folder);
+  await commands.open(null);
+  expect(last('opened').policies.map(({ id }) => id)).toEqual(['5', '15001', '15002']);
+  expect(readBytes() - before).toBeLessThan(1 << 20);
+});
