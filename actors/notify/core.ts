@@ -93,6 +93,15 @@ const onEnds = (
   readOn(reading, topic, fx);
 };
 
+/**
+ * Of the topics with a backlog, only the one that is furthest behind is read. A detection has several commits, so its topic would
+ * otherwise run ahead until detections are evicted before their commits are read. The same holds for policies and acknowledgements.
+ */
+const readInStep = ({ reading, behindMs }: State, topic: HeardTopic, fx: Fx): void => {
+  const ownMs = behindMs.get(topic);
+  if (ownMs === undefined || ownMs <= Math.min(...behindMs.values())) readOn(reading, topic, fx);
+};
+
 const fetched = (
   state: State,
   message: Extract<Self, { kind: 'fetched' }>,
@@ -102,8 +111,13 @@ const fetched = (
   const { topic } = message;
   const { reading } = state;
   const records = received(reading, message, fx, (record) => hear(state, topic, record, fx, atMs));
-  if (records === undefined) return;
-  if (records.length < reading.subs[topic].maxRecords) state.caughtUpMs[topic] = atMs;
+  // A fetch that is full shows that more records wait.
+  const last = records?.[reading.subs[topic].maxRecords - 1];
+  if (last === undefined) state.behindMs.delete(topic);
+  else state.behindMs.set(topic, last.timestampMs);
+  for (const behind of state.behindMs.keys()) readInStep(state, behind, fx);
+  if (records === undefined || last !== undefined) return;
+  state.caughtUpMs[topic] = atMs;
   readOn(reading, topic, fx);
 };
 
@@ -125,7 +139,7 @@ const onSaved = (
   saved(reading, records, fx);
   for (const topic of HEARD) {
     // On the first start, a topic cannot be fetched until its starting offsets are known.
-    if (reading.subs[topic].positions.length > 0) readOn(reading, topic, fx);
+    if (reading.subs[topic].positions.length > 0) readInStep(state, topic, fx);
   }
   state.durableSeq = seq;
   if (state.changes.size > 0) saveSoon(reading, fx);
@@ -182,6 +196,7 @@ export const createCore = (crypto: Crypto): Core<NotifyConfig, State, Self, Comm
     changes: new Map(),
     ...{ seq: 0, durableSeq: 0 },
     awaited: new Map(),
+    behindMs: new Map(),
     caughtUpMs: { anomalies: 0, evidenceRequests: 0, commits: 0, policyUpdates: 0, policyAcks: 0 },
     ...{ openedMs: 0, committedMs: 0, validatorMs: 0, latestMs: 0, aheadMs: 0 },
   }),

@@ -113,3 +113,23 @@ test('a message that some of its receivers have is not sent again', () => {
   pass(MINUTE_MS);
   expect([answers, sent, state.kept.queue.size]).toEqual([[], [], 0]);
 });
+
+test('in a backlog no topic is read far ahead of another, so a detection is still known when its commits are read', () => {
+  const { state, hearOld, isFetching, fail, pass } = notifier();
+  const scan = detection(9);
+  const whole = (value: Uint8Array) => Array(state.reading.subs.commits.maxRecords).fill(value);
+  const [detections, commits] = [whole(scan.value), whole(commitBy(0, [scan.id]))];
+  const fetching = () => (['anomalies', 'commits'] as const).filter(isFetching);
+  hearOld('commits', 100, commits);
+  hearOld('anomalies', 200, detections);
+  expect(fetching()).toEqual(['commits']);
+  pass(1000);
+  expect(fetching()).toEqual(['anomalies', 'commits']);
+
+  // A topic that cannot be read holds up no other.
+  hearOld('anomalies', 300, detections);
+  hearOld('commits', 400, commits);
+  expect(fetching()).toEqual(['anomalies']);
+  fail('anomalies');
+  expect(fetching()).toEqual(['commits']);
+});

@@ -154,10 +154,11 @@ export const notifier = (settings: object = {}, disk: Kept = newKept()) => {
   const driver = coreDriver({ ...core, step }, state, { ask, io }, START_MS);
   driver.settle();
 
-  const hear = (topic: HeardTopic, ...values: readonly Uint8Array[]): void => {
+  /** The records have been on the bus since `timestampMs`. */
+  const hearOld = (topic: HeardTopic, timestampMs: number, values: readonly Uint8Array[]): void => {
     const from = offsets.get(topic) ?? 0;
     const records = values.map((value, k) => ({
-      ...{ partition: 0, offset: from + k, timestampMs: driver.nowMs, key: '', headers: {}, value },
+      ...{ partition: 0, offset: from + k, timestampMs, key: '', headers: {}, value },
     }));
     offsets.set(topic, from + values.length);
     const resume = polls.get(topic);
@@ -167,8 +168,18 @@ export const notifier = (settings: object = {}, disk: Kept = newKept()) => {
     driver.answer(resume, { outcome: 'ok', records: encodeRecords(records), positions });
     driver.settle();
   };
+  const hear = (topic: HeardTopic, ...values: readonly Uint8Array[]): void =>
+    hearOld(topic, driver.nowMs, values);
   return {
-    ...{ state, disk, sent, answers, away, sending, world, hear },
+    ...{ state, disk, sent, answers, away, sending, world, hear, hearOld },
+    isFetching: (topic: HeardTopic): boolean => polls.has(topic),
+    /** The bus fails the open fetch of a topic. */
+    fail: (topic: HeardTopic): void => {
+      const resume = polls.get(topic)!;
+      polls.delete(topic);
+      driver.answer(resume, { outcome: 'unavailable', records: new Uint8Array(0), positions: [] });
+      driver.settle();
+    },
     /** The clock of the machine is set; timers run on as they were. */
     setClock: (byMs: number): void => {
       world.clockOffMs += byMs;
