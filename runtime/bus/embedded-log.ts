@@ -13,7 +13,14 @@ const MIGRATIONS = [
    CREATE TABLE marks (
      topic TEXT NOT NULL, grp TEXT NOT NULL, part INTEGER NOT NULL, next INTEGER NOT NULL,
      PRIMARY KEY (topic, grp, part));`,
+  // The size of each partition is stored, because adding it up would read every record at each start.
+  `ALTER TABLE ends ADD COLUMN bytes INTEGER NOT NULL DEFAULT 0;
+   UPDATE ends SET bytes = (SELECT coalesce(sum(r.bytes), 0) FROM records r
+     WHERE r.topic = ends.topic AND r.part = ends.part);`,
 ];
+
+/** The tables that are checked in full at every start. Records grow to gigabytes, and their readers verify signatures. */
+const CHECKED_TABLES = ['ends', 'marks'] as const;
 
 export type Appended = Publish & {
   readonly partition: number;
@@ -80,10 +87,14 @@ const droppingOf = (store: Store) => {
   const drop = store.statement<[string, number, number], { bytes: number }>(
     'DELETE FROM records WHERE topic = ? AND part = ? AND offset < ? RETURNING bytes',
   );
+  const shrink = store.statement<[number, string, number]>(
+    'UPDATE ends SET bytes = bytes - ? WHERE topic = ? AND part = ?',
+  );
   /** Returns how many bytes were deleted. */
   const dropBelow = (topic: string, part: number, offset: number): number => {
     let freed = 0;
     for (const { bytes: size } of drop.each(topic, part, offset)) freed += size;
+    shrink.run(freed, topic, part);
     return freed;
   };
   return {
@@ -119,12 +130,13 @@ const droppingOf = (store: Store) => {
 };
 
 export const openLog = (file: string) => {
-  const store = openStore(file, { migrations: MIGRATIONS });
+  const store = openStore(file, { migrations: MIGRATIONS, checked: CHECKED_TABLES });
   const insert = store.statement<
     [string, number, number, number, string, string, Uint8Array, number]
   >('INSERT INTO records VALUES (?, ?, ?, ?, ?, ?, ?, ?)');
-  const end = store.statement<[string, number, number]>(
-    'INSERT INTO ends VALUES (?, ?, ?) ON CONFLICT (topic, part) DO UPDATE SET next = excluded.next',
+  const end = store.statement<[string, number, number, number]>(
+    `INSERT INTO ends VALUES (?, ?, ?, ?) ON CONFLICT (topic, part)
+     DO UPDATE SET next = excluded.next, bytes = bytes + excluded.bytes`,
   );
   const ends = store.statement<[], { topic: string; partition: number; end: number }>(
     'SELECT topic, part AS partition, next AS end FROM ends',
@@ -137,12 +149,12 @@ export const openLog = (file: string) => {
     'SELECT part, next FROM marks WHERE topic = ? AND grp = ?',
   );
   const bytes = store.statement<[string], { bytes: number }>(
-    'SELECT coalesce(sum(bytes), 0) AS bytes FROM records WHERE topic = ?',
+    'SELECT coalesce(sum(bytes), 0) AS bytes FROM ends WHERE topic = ?',
   );
   return {
     append: ({ topic, partition, offset, atMs, key, headers, value, bytes: size }: Appended) => {
       insert.run(topic, partition, offset, atMs, key, JSON.stringify(headers), value, size);
-      end.run(topic, partition, offset + 1);
+      end.run(topic, partition, offset + 1, size);
     },
     ends: () => ends.all(),
     read: readingOf(store),

@@ -1,5 +1,4 @@
 /** The store keeps every anomaly and policy for ever. The work of a start or a question must not grow with them. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { config } from '#actors/feedback/config.ts';
@@ -9,12 +8,9 @@ import { MIGRATIONS, STORE_FILE } from '#actors/feedback/store.ts';
 import { openStore } from '#native/store.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { portOf } from '#test/kit/chain/executor-host.ts';
+import { readBytes } from '#test/kit/machine/read-bytes.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { stored } from './host.ts';
-
-/** What this thread has read from files. Unlike time, it does not depend on the load of the machine. */
-const readBytes = (): number =>
-  Number(/rchar: (\d+)/.exec(readFileSync('/proc/thread-self/io', 'utf8'))![1]);
 
 /** Runs each statement for `i` from 1 to its count on a store of release 0.1.0, and converts that store. */
 const storeWith = (...fills: readonly (readonly [count: number, sql: string])[]): string => {

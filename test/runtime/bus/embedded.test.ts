@@ -1,8 +1,11 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from 'vitest';
 import { openEmbedded } from '#runtime/bus/embedded.ts';
+import { openLog } from '#runtime/bus/embedded-log.ts';
+import { readBytes } from '#test/kit/machine/read-bytes.ts';
 import { busContract } from './contract.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'cybermesh-bus-'));
@@ -114,4 +117,32 @@ test('fewer partitions in the settings hide no records that are in the log', asy
   const bus = open('fewer', undefined, undefined, 1);
   expect(await bus.fetch('a', 'g', [], 10)).toMatchObject({ records: { length: 6 } });
   await bus.close();
+});
+
+test('a start does not read the records that the log has gathered', async () => {
+  const before = open('gathered', 1 << 30);
+  await before.publish(Array(200).fill(large));
+  await before.close();
+  const bytes = readBytes();
+  const bus = open('gathered', 1 << 30);
+  expect(readBytes() - bytes).toBeLessThan(200_000);
+  await bus.close();
+});
+
+test('the size of a topic is known after records were dropped, and in a log of release 0.1.0', async () => {
+  const bus = open('sized', 50_000);
+  for (let k = 0; k < 6; k++) await bus.publish([{ ...large, key: `${k}` }]);
+  await bus.close();
+  const file = join(folder, 'sized.sqlite');
+  const sizes = (): number[] => {
+    const log = openLog(file);
+    const found = ['a', 'b'].map(log.bytes);
+    log.close();
+    return found;
+  };
+  expect(sizes()).toEqual([2 * 20_065, 0]);
+  const old = new DatabaseSync(file);
+  old.exec('ALTER TABLE ends DROP COLUMN bytes; PRAGMA user_version = 1');
+  old.close();
+  expect(sizes()).toEqual([2 * 20_065, 0]);
 });
