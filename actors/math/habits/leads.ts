@@ -6,8 +6,9 @@
 
 import { CLUE } from '#proto/clues.ts';
 import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
+import { watchedAt } from './clock.ts';
 import { type Contact, has, isOpen, isUnheard } from './contact.ts';
-import { type Hosts, isRare } from './hosts.ts';
+import { type Hosts, isRare, MARK_LASTS_S } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 import { isService, WEB } from './services.ts';
 
@@ -18,6 +19,8 @@ export type Leads = {
   readonly leads: Kept<Lead>;
   /** By host, the peers with which it has such connections. A P2P node has many. */
   readonly partners: Lru<string, string[]>;
+  /** By host and partner, the watched time of their latest traffic, s. Habits that an earlier version saved lack it. */
+  metS?: Lru<string, number>;
 };
 export const newLeads = (pairsMax: number): Leads => ({
   leads: newKept(pairsMax),
@@ -59,6 +62,24 @@ const pulsesOf = ({ isBegun, upSegments, upBytes, downBytes }: Contact): number 
 const isStrange = (contact: Contact): boolean =>
   (isUnheard(contact) && !isOpen(contact)) || has(contact, CLUE.lone, CLUE.nameless);
 
+/** Renews the contacted peer, and forgets the silent ones. Stray peers must not add up over months. */
+const notePartner = (leads: Leads, { clock }: Hosts, { source, target, beganS }: Contact): void => {
+  leads.metS ??= newLru();
+  const { partners, metS } = leads;
+  const { sizeMax } = leads.leads;
+  const nowS = watchedAt(clock, beganS);
+  const others = (peek(partners, source) ?? []).filter(
+    (peer) => peer !== target && nowS - (peek(metS, source + peer) ?? nowS) <= MARK_LASTS_S,
+  );
+  const known = [...others.slice(-PARTNERS_MAX), target];
+  for (const peer of known) {
+    // A partner that was saved without a time counts from now.
+    const atS = peer === target ? nowS : (peek(metS, source + peer) ?? nowS);
+    touch(metS, source + peer, atS, (PARTNERS_MAX + 1) * sizeMax);
+  }
+  touch(partners, source, known, sizeMax);
+};
+
 const leadOf = ({ leads: kept, partners }: Leads, contact: Contact): Lead | undefined => {
   const { source, target, toPort } = contact;
   const isBegun = contact.isBegun && isStrange(contact);
@@ -68,9 +89,6 @@ const leadOf = ({ leads: kept, partners }: Leads, contact: Contact): Lead | unde
   if (!isBegun) return peek(kept.settled, key) ?? peek(kept.fresh, key);
   const lead = keptAt(kept, key, () => ({ orders: 0, pulses: 0, upBytes: 0, downBytes: 0 }));
   settleAt(kept, key);
-  const known = peek(partners, source) ?? [];
-  if (known.length <= PARTNERS_MAX && !known.includes(target)) known.push(target);
-  touch(partners, source, known, kept.sizeMax);
   return lead;
 };
 
@@ -88,6 +106,7 @@ export const obey = (
   if (isWeb && has(contact, CLUE.hello)) return undefined;
   const lead = leadOf(leads, contact);
   if (lead === undefined) return undefined;
+  notePartner(leads, hosts, contact);
   lead.orders += Math.min(wakes, upSegments);
   const pulses = pulsesOf(contact);
   lead.pulses += pulses;

@@ -95,3 +95,26 @@ test('suspicious peers that were met over months do not make a host a P2P node',
   expect(foundAfter(peers(60), 70 * DAY_S, [report])).toEqual([]);
   expect(foundAfter(peers(10 * DAY_S), 70 * DAY_S, [report])).toEqual(C2);
 });
+
+const LED: Flow = { atS: 0, to: MASTER, port: 4_782, wakes: 3, clues: CLUE.unheard };
+const partners = (everyS: number): Flow[] =>
+  many(4, (i) => ({ ...LED, wakes: 0, atS: i * everyS, to: `81.${i}.0.1` }));
+
+test('peers in unknown protocols hide remote control only for eight days', () => {
+  expect(foundAfter(partners(60), 7 * DAY_S, [LED])).toEqual([]);
+  expect(foundAfter(partners(60), 9 * DAY_S, [LED])).toEqual(C2);
+  expect(foundAfter(partners(10 * DAY_S), 31 * DAY_S, [LED])).toEqual(C2);
+});
+
+test('a P2P node whose connections last for weeks stays one', () => {
+  const goOn = partners(60).map((one) => ({ ...one, atS: 7 * DAY_S, clues: 0, isLater: true }));
+  expect(foundAfter([...partners(60), ...goOn], 14 * DAY_S, [LED])).toEqual([]);
+});
+
+test('peers that were saved without their times count at first, and end like any other', () => {
+  const habits = newHabits(settings);
+  foundAfter([], 0, partners(60), habits);
+  delete habits.leads.metS;
+  expect(foundAfter([], DAY_S, [LED], habits)).toEqual([]);
+  expect(foundAfter([], 11 * DAY_S, [LED], habits)).toEqual(C2);
+});
