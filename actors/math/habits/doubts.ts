@@ -11,16 +11,18 @@ import { DOUBT } from '#proto/doubts.ts';
 import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { type Fetches, isSoonAfter } from './after-program.ts';
 import { rhythmOf } from './callbacks.ts';
+import { watchedAt } from './clock.ts';
 import type { Contact } from './contact.ts';
 import { type DeadEnds, isSearching, isStillSearching } from './dead-ends.ts';
 import { type Hosts, isRare, MARK_LASTS_S } from './hosts.ts';
-import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
+import { isRenewedAt, type Kept, keptAt, newKept, settleAt } from './kept.ts';
 import { isSubmission, type Readers } from './mailings.ts';
 import { type Point, pointsIf, sumOf } from './points.ts';
 import { isMessenger, isService, isTlsPort, WEB } from './services.ts';
 
-/** The accumulated traffic between one host and one server. */
+/** The traffic between one host and one server. It ends after a long silence, since hosts are cleaned and addresses reassigned. */
 type Dealing = {
+  seenS?: number;
   doubts: number;
   clues: number;
   upBytes: number;
@@ -351,10 +353,11 @@ export const doubt = (
   const { source, target, doubts, clues, protocol, beganS } = contact;
   const key = `${source}${target}`;
   if (protocol !== TCP || isMessenger(contact.to)) return undefined;
-  const isKnown = holds(dealings.settled, key) || holds(dealings.fresh, key);
+  const seenS = watchedAt(hosts.clock, beganS);
+  const isKnown = isRenewedAt(dealings, key, seenS, MARK_LASTS_S);
   if (!isKnown && doubts === 0 && (clues & SPEAKING) === 0) return undefined;
   const dealing = keptAt(dealings, key, () => ({
-    ...{ doubts: 0, clues: 0, upBytes: 0, downBytes: 0, beats: 0, atS: [], ports: [] },
+    ...{ seenS, doubts: 0, clues: 0, upBytes: 0, downBytes: 0, beats: 0, atS: [], ports: [] },
   }));
   if (dealing.atS.length === 0) dealing.isAfterProgram = isSoonAfter(fetches, source, beganS);
   dealing.isFound ||= isSearching(deadEnds, source, beganS);

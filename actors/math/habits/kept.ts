@@ -59,3 +59,22 @@ export const settleAt = <V>(kept: Kept<V>, key: string): void => {
   if (value === undefined) return;
   touch(kept.settled, key, value, kept.sizeMax);
 };
+
+/**
+ * Whether the key has a fresh or settled entry that was seen within `lastsS` before `nowS`. It then counts as seen now, and an older
+ * one is removed. One that was saved without a time counts from now.
+ */
+export const isRenewedAt = <V extends { seenS?: number }>(
+  { fresh, settled }: Kept<V>,
+  key: string,
+  nowS: number,
+  lastsS: number,
+): boolean => {
+  const table = holds(settled, key) ? settled : fresh;
+  const known = peek(table, key);
+  if (known === undefined) return false;
+  const isRecent = nowS - (known.seenS ?? nowS) <= lastsS;
+  if (isRecent) known.seenS = nowS;
+  else remove(table, key);
+  return isRecent;
+};

@@ -118,3 +118,10 @@ test('peers that were saved without their times count at first, and end like any
   expect(foundAfter([], DAY_S, [LED], habits)).toEqual([]);
   expect(foundAfter([], 11 * DAY_S, [LED], habits)).toEqual(C2);
 });
+
+test('the points against an address end after eight days without contact', () => {
+  const mining: Flow = { atS: 0, to: MASTER, doubts: DOUBT.mine | DOUBT.tool };
+  const visit: Flow = { atS: 0, to: MASTER, clues: CLUE.hello };
+  expect(foundAfter([mining, { ...mining, atS: 7 * DAY_S }], 14 * DAY_S, [visit])).toEqual(C2);
+  expect(foundAfter([mining], 9 * DAY_S, [visit])).toEqual([]);
+});
