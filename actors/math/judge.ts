@@ -226,6 +226,18 @@ const accuse = (judgement: Judgement, subject: number, outcome: Outcome): void =
   put(judgement, subject, threat, strength, COUNTED_SUPPORT);
 };
 
+/** A longer time without a window counts only this much towards `frozenMaxS`. */
+const PAUSE_MAX_MS = 60_000;
+
+/** A host that falls silent after a flood has not gone on deviating. Otherwise its next flood would be learned at once. */
+const skipPause = (baseline: Baseline, atMs: number): void => {
+  const pauseMs = atMs - baseline.lastMs;
+  if (baseline.frozenSinceMs < 0 || Math.abs(pauseMs) <= PAUSE_MAX_MS) return;
+  baseline.frozenSinceMs += pauseMs - PAUSE_MAX_MS;
+  // The sums of the old flood would keep ordinary traffic deviating.
+  baseline.sums.fill(0);
+};
+
 /** Learning is suspended while windows deviate. If they do so for `frozenMaxS`, the baseline is reset. */
 const settle = (
   config: MathConfig,
@@ -235,6 +247,7 @@ const settle = (
   far: boolean,
   teaching: boolean,
 ): void => {
+  skipPause(baseline, atMs);
   baseline.lastMs = atMs;
   if (far || !teaching) {
     if (baseline.frozenSinceMs < 0) baseline.frozenSinceMs = atMs;

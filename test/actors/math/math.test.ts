@@ -160,3 +160,21 @@ test('a new epoch begins without a memory, and the same batches give the same by
   };
   expect(run(2)).toEqual(run(3));
 });
+
+test('a quiet host does not learn a flood sooner because it had one the day before', () => {
+  const visits = (fromMs: number, seconds: number, perSecond: number): Packet[] =>
+    Array.from({ length: seconds * perSecond }, (_, i) =>
+      session(fromMs + (i * 1_000) / perSecond, A, 2_000 + i, B, 443, 400),
+    ).flat();
+  const lastScore = (before: readonly Packet[]): number => {
+    const packets = [...visits(0, 60, 5), ...before, ...visits(86_400e3, 20, 100)];
+    const { rows, scores } = judgeAll(windowsOf(packets));
+    const last = rows.findLast(
+      ({ side, address, of }) =>
+        side === 'destination' && address === B && of('spanMs') === 1_000 && of('flows') > 90,
+    );
+    return scoreAt(scores, last!.row, 'ddos');
+  };
+  expect(lastScore([])).toBeGreaterThan(0.9);
+  expect(lastScore(visits(60_000, 5, 100))).toBeGreaterThan(0.9);
+});
