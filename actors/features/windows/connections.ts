@@ -21,10 +21,13 @@ export const newConnections = (entries: number): Connections => {
   const sets = 2 ** Math.ceil(Math.log2(Math.max(entries, WAYS) / WAYS));
   const words = new Uint32Array(sets * WAYS * ENTRY_WORDS);
   const prints = new Int32Array(sets * WAYS);
-  return { sets, prints, words, weights: new Float32Array(words.buffer), turn: newTurn() };
+  const weights = new Float32Array(words.buffer);
+  return { sets, prints, words, weights, turn: newTurn(), silentS: 0, resumedSecond: 0 };
 };
 
-export const clearConnections = ({ words }: Connections): void => {
+export const clearConnections = (table: Connections): void => {
+  const { words } = table;
+  table.silentS = table.resumedSecond = 0;
   for (let at = 0; at < words.length; at += ENTRY_WORDS) words[at + E.state] = STATE.empty;
 };
 
@@ -162,6 +165,16 @@ const logIn = (table: Connections, at: number, p: Segment): void => {
   words[at + E.login] = turn.fromInitiator ? p.clientHash : 0;
 };
 
+/**
+ * The weight that an idle conversation passes on when it begins again; 0 = none. A stream that was idle only while the sensor saw
+ * nothing has probably gone on, and the reason for its weight will not be seen a second time.
+ */
+const keptWeightOf = (table: Connections, at: number, p: Segment): number => {
+  const lastSecond = table.words[at + E.lastSecond]!;
+  if (p.protocol !== UDP || lastSecond >= table.resumedSecond) return 0;
+  return p.second - lastSecond - table.silentS <= IDLE_MAX_S ? table.weights[at + E.lightest]! : 0;
+};
+
 /** Follows one packet; the returned turn is valid until the next call. */
 export const follow = (table: Connections, p: Segment): Turn => {
   const { turn } = table;
@@ -180,7 +193,9 @@ export const follow = (table: Connections, p: Segment): Turn => {
   const idle = p.second - table.words[at + E.lastSecond]!;
   const opens = p.protocol === TCP && firstState(p.tcpFlags) === STATE.begun;
   if (!known || idle > IDLE_MAX_S || (opens && isOver(state))) {
+    const lightest = known ? keptWeightOf(table, at, p) : 0;
     begin(table, at, print, p, source, destination);
+    if (lightest > 0) table.weights[at + E.lightest] = lightest;
     return turn;
   }
   table.words[at + E.lastSecond] = p.second;

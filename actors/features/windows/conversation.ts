@@ -93,4 +93,7 @@ export type Connections = {
   /** A floating-point view of `words`. */
   readonly weights: Float32Array;
   readonly turn: Turn;
+  /** The newest long time in which the sensor saw no traffic at all: its length, and the second that ended it. */
+  silentS: number;
+  resumedSecond: number;
 };

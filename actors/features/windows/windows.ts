@@ -254,6 +254,13 @@ export const flushWindows = (windows: Windows): void => {
   rememberStep(windows);
 };
 
+/** The sensor saw nothing until `second`: its mirror port was down, its machine was suspended, or its clock was set forward. */
+const bridgeSilence = (windows: Windows, second: number): void => {
+  const silentS = second - windows.second;
+  windows.connections.silentS = silentS;
+  windows.connections.resumedSecond = second;
+};
+
 /**
  * Moves the clock to capture time `timeUs`. A slightly reordered packet counts in its own second. A single late packet is dropped
  * (false). A run of late packets starts a new, empty timeline, as with the next file or a merged capture.
@@ -270,6 +277,7 @@ export const advance = (windows: Windows, timeUs: number): boolean => {
     if (Math.floor(second / COARSE_SECONDS) > Math.floor(windows.second / COARSE_SECONDS)) {
       rememberStep(windows);
     }
+    if (second - windows.second > FORGET_AFTER_S) bridgeSilence(windows, second);
     windows.second = second;
     windows.firstSecond ||= second;
     if (second - windows.forgotSecond >= FORGET_EVERY_S) {
