@@ -259,6 +259,13 @@ const bridgeSilence = (windows: Windows, second: number): void => {
   const silentS = second - windows.second;
   windows.connections.silentS = silentS;
   windows.connections.resumedSecond = second;
+  // A server that is polled all day keeps its baseline, or its usual clients would be a surge of bots.
+  for (const place of windows.destinations.taken) {
+    const server = windows.destinations.places[place]!;
+    if (server.usualRepeats === 0 || windows.second - server.usualSecond > FORGET_AFTER_S) continue;
+    server.usualSecond += silentS;
+    server.lastSecond += silentS;
+  }
 };
 
 /**

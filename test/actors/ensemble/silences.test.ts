@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { UDP } from '#test/lab/packet.ts';
 import { scenarioNamed } from '#test/lab/scenarios.ts';
 import type { Scene } from '#test/lab/scene.ts';
-import { ask } from '#test/lab/talk.ts';
+import { ask, talk } from '#test/lab/talk.ts';
 import { judgeVariant } from '../../../bench/detection/evaluation/variant.ts';
 
 const judged = (make: (scene: Scene) => void) =>
@@ -33,6 +33,33 @@ test.each([
       ask(scene, { ...ends, atUs: scene.beganUs + atS * 1e6 }, 40, 120);
     }
     video(scene, 300, fromPort);
+  };
+  expect(await threatsOf(make)).toEqual(threats);
+});
+
+/** Clients that each repeat one request over TLS ten times a second. */
+const polling = (scene: Scene, clients: number, fromS: number, untilS: number): void => {
+  const { rng, beganUs } = scene;
+  const site = { server: scene.inside(3), port: 443, tripUs: 2_000 };
+  for (let k = 0; k < clients; k += 1) {
+    const atUs = beganUs + fromS * 1e6 + rng.between(0, 1e5);
+    const line = talk(scene, { ...site, client: scene.outside(), atUs });
+    line.open();
+    while (line.nowUs() < beganUs + untilS * 1e6) {
+      line.say('client', 200, '\x17\x03\x03');
+      line.say('server', 900, '\x17\x03\x03');
+      line.wait(100_000);
+    }
+  }
+};
+
+test.each([
+  [20, []],
+  [80, ['ddos']],
+])('a server that 20 clients polled before a silence has %i after it', async (clients, threats) => {
+  const make = (scene: Scene): void => {
+    polling(scene, 20, 0, 40);
+    polling(scene, clients, 640, 660);
   };
   expect(await threatsOf(make)).toEqual(threats);
 });
