@@ -190,6 +190,7 @@ const isCurrent = (state: State, message: Batch, fx: Fx): boolean => {
     state.epoch = message.epoch;
     state.capture = message.capture;
     state.isRecorded = message.isRecorded === true;
+    state.windows.isOfInterface = message.capture.startsWith('live:');
     state.seq = 0;
   }
   state.isUsed = true;

@@ -55,10 +55,10 @@ export const forgetAcquaintances = ({ words }: Acquaintances): void => {
   words.fill(0);
 };
 
-/** Shifts all entries by the sensor's downtime, so that it does not count towards their expiry. */
+/** Shifts all entries by the sensor's downtime or a step of its clock, so that it does not count towards their expiry. */
 export const resumeAcquaintances = ({ words }: Acquaintances, pauseS: number): void => {
   for (let at = 1; at < words.length; at += ENTRY_WORDS) {
-    if (words[at] !== 0) words[at] = words[at]! + pauseS;
+    if (words[at] !== 0) words[at] = Math.max(0, words[at]! + pauseS);
   }
 };
 

@@ -2,9 +2,16 @@
  * The relations between hosts: the tables that exempt cameras, monitors and the clients of a service that is down. They take up to
  * an hour to learn, so a sensor with a live source keeps them across its restarts.
  */
-import { resumeAcquaintances } from './acquaintances.ts';
-import { resumeRoutines } from './routines.ts';
-import type { Windows } from './windows.ts';
+import { type Acquaintances, forgetAcquaintances, resumeAcquaintances } from './acquaintances.ts';
+import { forgetRoutines, type Routines, resumeRoutines } from './routines.ts';
+
+type Known = {
+  readonly acquaintances: Acquaintances;
+  readonly services: Acquaintances;
+  readonly lostNames: Acquaintances;
+  readonly routines: Routines;
+  readonly second: number;
+};
 
 export type Relations = {
   /** Capture times of the first and the newest traffic of the epoch that they come from, s. */
@@ -19,16 +26,16 @@ const OVERLAP_MAX_S = 60;
 /** After a longer pause, addresses may belong to other machines. */
 const PAUSE_MAX_S = 86_400;
 
-const acquaintancesOf = ({ acquaintances, services, lostNames }: Windows) =>
+const acquaintancesOf = ({ acquaintances, services, lostNames }: Known) =>
   [acquaintances, services, lostNames] as const;
 
-const tablesOf = (windows: Windows): readonly Uint32Array[] =>
+const tablesOf = (windows: Known): readonly Uint32Array[] =>
   [...acquaintancesOf(windows), windows.routines].map(({ words }) => words);
 
 const lengthOf = (tables: readonly Uint32Array[]): number =>
   tables.reduce((sum, { length }) => sum + length, 0);
 
-export const relationsOf = (windows: Windows, firstSecond: number): Relations => {
+export const relationsOf = (windows: Known, firstSecond: number): Relations => {
   const tables = tablesOf(windows);
   const words = new Uint32Array(lengthOf(tables));
   let at = 0;
@@ -43,7 +50,7 @@ export const relationsOf = (windows: Windows, firstSecond: number): Relations =>
  * Restores the relations for traffic that begins at `second`, as if the sensor had not been down. They are not restored for traffic
  * from another time, or for a replay of the same traffic.
  */
-export const resumeRelations = (windows: Windows, relations: Relations, second: number): void => {
+export const resumeRelations = (windows: Known, relations: Relations, second: number): void => {
   const { firstSecond, lastSecond, words } = relations;
   const pauseS = second - lastSecond;
   const tables = tablesOf(windows);
@@ -56,4 +63,15 @@ export const resumeRelations = (windows: Windows, relations: Relations, second: 
   }
   for (const table of acquaintancesOf(windows)) resumeAcquaintances(table, Math.max(0, pauseS));
   resumeRoutines(windows.routines, lastSecond, second);
+};
+
+export const forgetRelations = (windows: Known): void => {
+  for (const table of acquaintancesOf(windows)) forgetAcquaintances(table);
+  forgetRoutines(windows.routines);
+};
+
+/** The clock was set back to `second`. The network is still the same, so the relations keep their age. */
+export const moveRelations = (windows: Known, second: number): void => {
+  for (const table of acquaintancesOf(windows)) resumeAcquaintances(table, second - windows.second);
+  resumeRoutines(windows.routines, windows.second, second);
 };

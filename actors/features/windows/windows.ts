@@ -4,7 +4,7 @@
  * after 32, 64, 128 ... packets, so that a flood is seen while it grows.
  */
 import { LOGIN_DOUBT, WINDOW, WINDOWS_MAX, type WindowSide } from '#proto/flow-batch.ts';
-import { type Acquaintances, forgetAcquaintances, newAcquaintances } from './acquaintances.ts';
+import { type Acquaintances, newAcquaintances } from './acquaintances.ts';
 import { clearConnections, newConnections } from './connections.ts';
 import type { Connections } from './conversation.ts';
 import {
@@ -33,7 +33,8 @@ import { describeWindow } from './initiators.ts';
 import { floodedNetworks, writeNetwork } from './networks.ts';
 import { type Border, newBorder } from './one-way.ts';
 import { type Entropies, entropiesOf, newEntropies, withholdFresh, writeWindow } from './record.ts';
-import { forgetRoutines, newRoutines, type Routines } from './routines.ts';
+import { forgetRelations, moveRelations } from './relations.ts';
+import { newRoutines, type Routines } from './routines.ts';
 import { newSegment, type Segment } from './segment.ts';
 import type { WindowSettings } from './settings.ts';
 import { signsSince } from './signs.ts';
@@ -86,6 +87,8 @@ export type Windows = {
   isInMinutes: boolean;
   /** The source provides finished flows instead of packets. */
   isOfFlows: boolean;
+  /** The source is a network interface, so its time goes back only when the clock is set. */
+  isOfInterface: boolean;
   /** The second of the newest flow whose handshake was only presumed; 0 = none. */
   presumedSecond: number;
   second: number;
@@ -128,6 +131,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     late: 0,
     isInMinutes: true,
     isOfFlows: false,
+    isOfInterface: false,
     presumedSecond: 0,
     second: 0,
     firstSecond: 0,
@@ -137,14 +141,10 @@ export const createWindows = (settings: WindowSettings): Windows => {
   };
 };
 
-const forgetAll = (windows: Windows): void => {
+const forgetTraffic = (windows: Windows): void => {
   clearHostTable(windows.sources);
   clearHostTable(windows.destinations);
   clearConnections(windows.connections);
-  forgetAcquaintances(windows.acquaintances);
-  forgetAcquaintances(windows.services);
-  forgetAcquaintances(windows.lostNames);
-  forgetRoutines(windows.routines);
   forgetFragments(windows.fragments);
   Object.assign(windows.uplink, { answeredS: 0 }).waiting.clear();
   Object.assign(windows.border, newBorder());
@@ -156,7 +156,8 @@ const forgetAll = (windows: Windows): void => {
 
 /** Clears the state for a new epoch, including the records that have not been taken. */
 export const resetWindows = (windows: Windows): void => {
-  forgetAll(windows);
+  forgetRelations(windows);
+  forgetTraffic(windows);
   windows.isInMinutes = true;
   windows.isOfFlows = false;
   windows.pending.fill(0, 0, windows.pendingCount * WINDOW.size);
@@ -300,7 +301,9 @@ export const advance = (windows: Windows, timeUs: number): boolean => {
     return false;
   }
   closeSecond(windows);
-  forgetAll(windows);
+  if (windows.isOfInterface) moveRelations(windows, second);
+  else forgetRelations(windows);
+  forgetTraffic(windows);
   windows.second = windows.firstSecond = second;
   return true;
 };

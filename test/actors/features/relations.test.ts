@@ -145,3 +145,13 @@ test('sizes and hashes of the tables stay as they are, or files of this version 
   const words = gunzipSync(readFileSync(fileIn(await used())));
   expect(createHash('sha256').update(words).digest('hex').slice(0, 16)).toBe('5d02ed22fb342b35');
 });
+
+test.each([
+  ['an interface keeps', 'live:eth0', 2],
+  ['piped captures of different times do not keep', 'pcap:-', 1],
+])('%s them when the clock is set back', async (_, capture, pairs) => {
+  const sensor = await live(newFolder());
+  sensor.hear(1, 600, { capture });
+  for (let k = 0; k < 30; k += 1) sensor.hear(2, k, { capture });
+  expect(sensor.pairs()).toBe(pairs);
+});
