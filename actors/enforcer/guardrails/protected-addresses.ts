@@ -3,7 +3,7 @@
  * may. Pure.
  */
 import { HOST_UNSEEN } from '#proto/ack-codes.ts';
-import { type Address, type Cidr, contains, formatIp } from '#proto/ip.ts';
+import { type Address, type Cidr, contains, formatIp, overlaps } from '#proto/ip.ts';
 import { type PolicyRule, targetNetworks, touched } from '#proto/policy.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 
@@ -79,12 +79,15 @@ export const checkProtectedAddresses = (
   if (harmless(rule)) return ok(undefined);
   if (host.unseen !== undefined) return err({ code: HOST_UNSEEN, reason: host.unseen });
   const slows = rule.action === 'rate_limit' && rule.target.direction === 'ingress';
+  // What the host sends to itself meets no limit, and to a service of the host its peers are clients like any other.
+  const remote = (servers: readonly Cidr[]): readonly Cidr[] =>
+    slows ? servers.filter((one) => !host.own.some((own) => overlaps(own, one))) : servers;
   const sacred: readonly (readonly [LocalCode, readonly Cidr[]])[] = [
     ['own-address', slows ? [] : host.own],
     ['default-gateway', host.gateways],
-    ['dns-server', host.resolvers],
+    ['dns-server', remote(host.resolvers)],
     ['admin-session', host.admins],
-    ['node-service', host.services],
+    ['node-service', remote(host.services)],
   ];
   for (const network of targetNetworks(rule.target)) {
     const problem = touched(network, sacred);

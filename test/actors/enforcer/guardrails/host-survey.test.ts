@@ -65,6 +65,21 @@ test('a host may slow what comes to its own address, and dry runs harm nobody', 
   expect(code(rule({ ips: ['192.0.2.1'] }, 'drop', true))).toBe('allowed');
 });
 
+test('a host that is its own name server and broker may slow what comes to it, and no more', () => {
+  const self = at('192.0.2.10');
+  const host = {
+    ...around,
+    resolvers: [self, ...around.resolvers],
+    services: [self, ...around.services],
+  };
+  const limit = (cidr: string) =>
+    code(rule({ cidrs: [cidr], direction: 'ingress' }, 'rate_limit'), host);
+  expect(limit('192.0.2.10/32')).toBe('allowed');
+  expect(limit('192.0.2.53/32')).toBe('dns-server');
+  expect(limit('198.51.100.92/32')).toBe('node-service');
+  expect(code(rule({ ips: ['192.0.2.10'] }, 'rate_limit'), host)).toBe('own-address');
+});
+
 test('who has not seen its host blocks nothing on it', () => {
   const blind = { ...NO_HOST, unseen: 'install iproute2' };
   expect(code(rule({ ips: ['198.51.100.21'] }), blind)).toBe('host-unseen');
