@@ -19,7 +19,7 @@ export type Reconciled = {
   readonly outcomes: readonly Applied[];
   readonly packets: Inspection['packets'];
   readonly effects: Inspection['effects'];
-  /** The backend was read, and it enforces exactly the desired policies. */
+  /** The backend was read, and it enforces exactly the desired policies, except for those that are known to have failed. */
   readonly isEqual: boolean;
   /** Why the backend could not be read, or could not be cleared for the brake. */
   readonly fault: Fault | undefined;
@@ -64,7 +64,7 @@ export const reconcile = async (
   const outcomes = await (isIntact
     ? retry(backend, desired, missing, now())
     : backend.restore(desired, now()));
-  return { missing, foreign, outcomes, packets, effects, isEqual: false, fault: undefined };
+  return { missing, foreign, outcomes, packets, effects, isEqual: isIntact, fault: undefined };
 };
 
 /** Writes all desired policies without comparing first, because rules that exist at startup are not trusted. */

@@ -6,7 +6,7 @@ import { config } from '#actors/enforcer/config.ts';
 import { writeKeyPair } from '#native/crypto.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { cybermesh, ROOT } from '#test/kit/node/processes.ts';
-import { committedPolicy, updateOf } from '../../actors/enforcer/policies.ts';
+import { committedPolicy, orderedPolicy, updateOf } from '../../actors/enforcer/policies.ts';
 import { type Agent, agentIn } from '../firewall/agent.ts';
 import { CLUSTER_NETWORKS, type Setting, setting, stranger } from './setting.ts';
 
@@ -112,6 +112,22 @@ test('while the API server is away policies fail by name, and come into force wh
   await agent.tell({ kind: 'reconcile' });
   expect(agent.acks()).toEqual(['applied']);
   expect(world.reaches(ATTACKER)).toBe(false);
+});
+
+test('a removal that failed once is acknowledged although another policy cannot be enforced', async () => {
+  const limit = orderedPolicy({ action: 'rate_limit' }, genesis).added;
+  await agent.receive(updateOf(policy), updateOf(limit));
+  expect(agent.acks()).toEqual(['applied', 'failed not-enforceable']);
+  world.api.before = () => ({ status: 403, message: 'not now' });
+  await agent.receive(updateOf({ ...policy, ...policy.removed }, { action: 'remove' }));
+  await agent.tell({ kind: 'reconcile' });
+  expect(agent.acks()).toEqual(['failed no-permission']);
+  world.api.before = () => undefined;
+  // The first comparison removes the block, and the second one finds it gone.
+  await agent.tell({ kind: 'reconcile' });
+  await agent.tell({ kind: 'reconcile' });
+  expect(world.reaches(ATTACKER)).toBe(true);
+  expect(agent.acks()).toEqual(['applied']);
 });
 
 test('with the kill switch on, a restart takes away what was in force', async () => {
