@@ -82,7 +82,7 @@ export type PolicyEffect = {
   readonly knownPackets: number;
   /** The part of `knownPackets` that came from addresses which the policy does not block individually. */
   readonly collateralPackets: number;
-  /** For a rate limit, the packets per second that it recently had to meter; undefined until that is measured. */
+  /** For a rate limit, the packets per second that it recently had to meter; undefined until that is measured, and infinite while the firewall cannot count them. */
   readonly strangersPerS: number | undefined;
 };
 export const PACKET_COUNTS = ['drop', 'reject', 'rate_limit', 'dry_run'] as const;

@@ -3,7 +3,7 @@
  * and whether a limit still has anything to limit. Computed from what the firewall counts for each address. Pure but for its
  * memory.
  */
-import { type Address, type Cidr, contains, parseIp } from '#proto/ip.ts';
+import { type Address, type Cidr, contains, formatIp, isV4, parseIp } from '#proto/ip.ts';
 import { type PolicyRule, targetNetworks } from '#proto/policy.ts';
 import type { PolicyEffect } from './backend.ts';
 import type { Contents } from './set-elements.ts';
@@ -31,6 +31,8 @@ export const NOTHING_OBSERVED: Observed = {
 
 /** Attackers complete handshakes too, so a client predates an attack only if it was known this long before the policy's commit. */
 export const KNOWN_BEFORE_MS = 300_000;
+/** A full set accepts no new address until others expire. The agent reads all addresses at each reconciliation. */
+export const ADDRESSES_MAX = 16_384;
 const MS_PER_S = 1000;
 /** An address has this many bits, whatever its family. */
 const ADDRESS_BITS = 128;
@@ -70,6 +72,14 @@ const sum = (counts: readonly Counted[]): number =>
 /** A block of a single address hits it on purpose, because its evidence cannot be forged. Every other hit is collateral damage. */
 const isMeant = ({ isLimit, networks }: Policy, address: Address): boolean =>
   !isLimit && networks.some((one) => one.bits === ADDRESS_BITS && contains(one, address));
+
+/** Returns a test for networks whose packets may go uncounted, because the firewall has no room for a counter that they need. */
+const uncountedIn = (strangers: Counts): ((network: Cidr) => boolean) => {
+  const v6 = strangers.keys().reduce((count, key) => count + Number(key.includes(':')), 0);
+  return ({ address, bits }) =>
+    (isV4(address) ? strangers.size - v6 : v6) >= ADDRESSES_MAX &&
+    !(bits === ADDRESS_BITS && strangers.has(formatIp(address)));
+};
 
 const effectOf = (
   policy: Policy,
@@ -134,10 +144,14 @@ export const policyEffects = () => {
       );
       const hits = counted(growth(before?.hits ?? new Map(), observed.hits), atMs);
       const strangers = counted(growth(before?.strangers ?? new Map(), observed.strangers), atMs);
+      const isUncounted = uncountedIn(observed.strangers);
       for (const policy of policies.values()) {
         if (!policy.isLimit && hits.length === 0) continue;
         const seconds = (atMs - Math.max(policy.sinceMs, last?.atMs ?? 0)) / MS_PER_S;
         policy.effect = effectOf(policy, hits, strangers, seconds);
+        if (policy.isLimit && policy.networks.some(isUncounted)) {
+          policy.effect = { ...policy.effect, strangersPerS: Number.POSITIVE_INFINITY };
+        }
       }
       last = { observed, atMs };
     },

@@ -4,12 +4,12 @@
  * the same as in the nftables backend. Pure.
  */
 import type { Family } from '../firewall-rules.ts';
+import { ADDRESSES_MAX } from '../policy-effects.ts';
 import { TALKER_MS } from '../regulars.ts';
 import type { Element } from '../set-elements.ts';
 import { SET_PREFIX } from './layout.ts';
 
 export const FAMILIES: readonly Family[] = [4, 6];
-export const ADDRESSES_MAX = 16_384;
 const REMEMBERED_S = 3600;
 
 export const clientsOf = (family: Family): string => `${SET_PREFIX}clients${family}`;

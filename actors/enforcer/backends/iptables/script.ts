@@ -1,10 +1,10 @@
 /** Writes the scripts for `ipset restore` and `iptables-restore --noflush`. Pure. */
 import { type FailsafePorts, portList } from '../../guardrails/failsafe-ports.ts';
 import { type Family, rateOf } from '../firewall-rules.ts';
+import { ADDRESSES_MAX } from '../policy-effects.ts';
 import type { ProxyOptions } from '../proxy-options.ts';
 import { type Element, exemptSetOf, type SetChange, type SetSpec } from '../set-elements.ts';
 import {
-  ADDRESSES_MAX,
   countFor,
   createClientSets,
   hitsOf,

@@ -6,12 +6,10 @@
  */
 
 import type { Family } from '../firewall-rules.ts';
+import { ADDRESSES_MAX } from '../policy-effects.ts';
 import { CLIENT_MS, TALKER_MS } from '../regulars.ts';
 import type { Element } from '../set-elements.ts';
 import { addressField, addressType, FAMILIES, OURS, timeoutText } from './table.ts';
-
-/** A full set accepts no new address until others expire. The agent reads all addresses at each reconciliation. */
-const ADDRESSES_MAX = 16_384;
 
 export const clientsOf = (family: Family): string => `clients${family}`;
 export const hitsOf = (family: Family): string => `hits${family}`;

@@ -22,3 +22,20 @@ test.each([
     expect(effects.effects().get(entry.id)).toMatchObject({ strangersPerS: 2000, knownPackets });
   },
 );
+
+test('a limit whose packets cannot be counted for lack of room does not seem idle', () => {
+  const counted = Array.from({ length: 16_384 }, (_, k) => `10.128.${k >> 8}.${k & 255}`);
+  const limits = [`${TARGET}/32`, '10.128.0.0/16', '10.128.0.0/32', '2001:db8::7/128'].map((cidr) =>
+    entryOf({ action: 'rate_limit', target: { cidrs: [cidr], direction: 'ingress' } }),
+  );
+  const effects = policyEffects();
+  for (const limit of limits) effects.put(limit, 0);
+  const idleWith = (addresses: readonly string[], atMs: number): readonly boolean[] => {
+    const strangers = new Map(addresses.map((address) => [address, 0]));
+    effects.observe({ ...NOTHING_OBSERVED, strangers }, atMs);
+    return limits.map(({ id }) => effects.effects().get(id)?.strangersPerS === 0);
+  };
+  // The third limit has its counter, and the fourth one has room in the set of its own family.
+  expect(idleWith(counted, 10_000)).toEqual([false, false, true, true]);
+  expect(idleWith(counted.slice(1), 20_000)).toEqual([true, true, true, true]);
+});
