@@ -32,6 +32,7 @@ import {
   allHeld,
   archive,
   countActive,
+  type Entry,
   expired,
   newRegistry,
 } from './policies/registry.ts';
@@ -107,9 +108,7 @@ const saved = (
   if (message.positions.length > 0) batchSaved(state, fx, atMs);
 };
 
-const tick = (state: State, fx: Fx, atMs: number): void => {
-  const { registry, lifetimes, config } = state;
-  const over = [...expired(registry, atMs), ...outlived(lifetimes, registry, config.tickMs, atMs)];
+const expire = (state: State, over: readonly Entry[], fx: Fx, atMs: number): void => {
   for (const entry of over) {
     entry.status = 'expired';
     entry.endedAtMs = atMs;
@@ -119,6 +118,12 @@ const tick = (state: State, fx: Fx, atMs: number): void => {
     const nothing = { apply: [], renewed: [], held: [], refused: [], admitted: [], positions: [] };
     fx.io('enforce', { ...nothing, remove: over, sinceMs: atMs });
   }
+};
+
+const tick = (state: State, fx: Fx, atMs: number): void => {
+  const { registry, lifetimes, config } = state;
+  const over = [...expired(registry, atMs), ...outlived(lifetimes, registry, config.tickMs, atMs)];
+  expire(state, over, fx, atMs);
   archiveEnded(state, fx, atMs);
   showLevels(state, fx, atMs);
   fx.io('look', null);
@@ -133,6 +138,8 @@ const archiveEnded = ({ registry }: State, fx: Fx, atMs: number): void => {
 };
 
 const compare = (state: State, fx: Fx, atMs: number): void => {
+  // The backend still has the policies that expired since the last tick, and they would count as foreign changes.
+  expire(state, expired(state.registry, atMs), fx, atMs);
   state.readBackMs = undefined;
   state.comparedAtMs = atMs;
   fx.io('reconcile', allDesired(state.registry, atMs));

@@ -1,6 +1,8 @@
-/** When the agent compares the firewall with its policies, while the backend keeps refusing new ones. */
+/** When the agent compares the firewall with its policies, and what it does first. */
 import { expect, test } from 'vitest';
 import { failed } from '#actors/enforcer/backends/backend.ts';
+import { noopBackend } from '#actors/enforcer/backends/noop.ts';
+import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { config } from '#actors/enforcer/config.ts';
 import { type Commands, createCore, type Self } from '#actors/enforcer/core.ts';
 import { crypto } from '#native/crypto.ts';
@@ -32,4 +34,26 @@ test('a policy that fails every two seconds does not put off the comparison', ()
     if (timer !== undefined) dueMs = atMs + Number(timer.delayMs);
   }
   expect(comparedMs).toEqual([5000, 11_000, 17_000]);
+});
+
+test('a policy that has expired since the last tick is not taken for a foreign change', async () => {
+  const core = createCore(crypto);
+  const state = core.init(config.parse({}));
+  const entry = { ...entryOf({ target: { ips: ['192.0.2.7'] } }), status: 'applied' as const };
+  state.registry.entries.set(entry.id, entry);
+  const backend = noopBackend();
+  await backend.restore([entry], entry.committedMs);
+  const fx = recorder<Self, Commands>();
+  const atMs = entry.expiresMs;
+  core.step(state, { kind: 'reconcile' }, fx, atMs);
+  const found: unknown[] = [];
+  for (const { command, argument } of fx.take()) {
+    if (command === 'enforce') {
+      const ended = (argument as Commands['enforce']).remove.map(({ id }) => id);
+      await backend.change([], ended, atMs);
+    } else if (command === 'reconcile') {
+      found.push(await reconcile(backend, argument as Commands['reconcile'], () => atMs));
+    }
+  }
+  expect(found).toMatchObject([{ foreign: 0, isEqual: true }]);
 });
