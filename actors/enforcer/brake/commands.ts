@@ -107,13 +107,16 @@ export const brakeCommands = (
 ): IoAdapter<Pick<Commands, 'look' | 'engageBrake' | 'releaseBrake'>>['commands'] => {
   const { brake, clear, deliver } = port;
   let known: string | undefined;
-  let approvals = '{}';
+  let approvals = '[]';
   const hearApprovals = (): void => {
-    const found = readApprovals(port.node.dataDir);
+    // An approval ends with its policy, because another policy may then take the same id.
+    const found = Object.entries(readApprovals(port.node.dataDir)).filter(
+      ([, { untilMs }]) => untilMs > port.now(),
+    );
     const text = JSON.stringify(found);
     if (text === approvals) return;
     approvals = text;
-    const by = Object.entries(found).map(([id, one]) => [id, one.by] as const);
+    const by = found.map(([id, one]) => [id, one.by] as const);
     deliver({ kind: 'approved', by: new Map(by) });
   };
   const look = (): void => {

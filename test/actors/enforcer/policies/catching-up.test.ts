@@ -1,5 +1,6 @@
 /** An agent that was away reads in one fetch what other agents read one by one, and must come to the same end. */
 import { expect, test } from 'vitest';
+import { approve } from '#actors/enforcer/guardrails/approvals.ts';
 import { chainOf } from '#test/kit/chain/chain.ts';
 import { policyTx } from '#test/kit/chain/messages.ts';
 import type { Agent } from '../../../integration/firewall/agent.ts';
@@ -43,4 +44,21 @@ test('a policy that takes the id of one that has just expired is written and ack
   home.nowMs = timeMs + 100;
   await agent.receive(updateOf(second));
   expect(agent.acks()).toEqual(['applied', 'applied']);
+});
+
+test('the approval of a policy that has expired does not pass to one that takes its id', async () => {
+  const chain = chainOf(genesis);
+  const guardrails = { ttl_seconds: 2, approval_required: true };
+  const first = provenBlock(chain, policyTx({ guardrails }));
+  const timeMs = first.state.expiresMs;
+  const second = provenBlock(chain, policyTx({ guardrails }, { counter: 2 }), { timeMs });
+  const agent = await home.begin();
+  await agent.receive(updateOf(first));
+  approve(home.path, [{ id: first.policyId, untilMs: timeMs, held: '' }], 'ada', '', home.nowMs);
+  await agent.tell({ kind: 'tick' });
+  expect(agent.acks()).toEqual(['failed approval-required', 'applied']);
+  home.nowMs = timeMs + 100;
+  await agent.tell({ kind: 'tick' });
+  await agent.receive(updateOf(second));
+  expect(await statusOf(agent)).toEqual({ [first.policyId]: 'held' });
 });
