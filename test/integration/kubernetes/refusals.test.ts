@@ -363,3 +363,15 @@ test('beyond the exceptions that are allowed policies fail by name, and the earl
   const wide: Wish = { target: { ips: [ATTACKER], ports: [22], direction: 'ingress' } };
   expect(codes(await tight.restore([entryOf(wide)], now()))).toEqual(['not-enforceable']);
 });
+
+test('a policy that had too many exceptions does not lift a later one at a restart', async () => {
+  const tight = world.backend({ exceptionsMax: 3 });
+  const wide = entryOf({ target: { ips: ['192.0.2.7'], ports: [22], direction: 'ingress' } });
+  const later = entryOf({ target: { ips: [ATTACKER], direction: 'ingress' } });
+  expect(codes(await tight.change([wide], [], now()))).toEqual(['not-enforceable']);
+  expect(codes(await tight.change([later], [], now()))).toEqual(['applied']);
+  wide.status = 'failed';
+  later.status = 'applied';
+  expect(codes(await tight.restore([wide, later], now()))).toEqual(['not-enforceable', 'applied']);
+  expect(world.reaches(ATTACKER)).toBe(false);
+});

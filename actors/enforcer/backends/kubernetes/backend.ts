@@ -139,7 +139,9 @@ const bring = async (
   const { options, cluster, wishes, owed } = held;
   forgetOwed(held, atMs);
   for (const id of ended) wishes.delete(id);
-  for (const entry of entries) {
+  // The last policies give way when there are too many exceptions, and those must not be the ones that are in force.
+  const rank = ({ status }: Entry): number => Number(status !== 'applied');
+  for (const entry of entries.toSorted((a, b) => rank(a) - rank(b))) {
     wishes.delete(entry.id);
     owed.delete(entry.id);
     const wish = wishOf(entry, options.namespaces, cluster);
