@@ -133,6 +133,18 @@ const accepted = (state: State, message: VerifiedMessage, fx: Fx, atMs: number):
   reportAccepted(state, message, atMs);
 };
 
+/** Finishes the record of a verified message that the chain has already. */
+export const finishKnown = (
+  state: State,
+  { item: { place }, message }: Waiting,
+  fx: Fx,
+  atMs: number,
+): void => {
+  remember(state, message, place, atMs);
+  if (place !== null) finish(state, place);
+  accepted(state, message, fx, atMs);
+};
+
 /** Puts a verified message into the mempool, or returns what it has to wait for. */
 export const enter = (
   state: State,
@@ -206,15 +218,14 @@ export const receive = (
     if (!known) reportRejected(state, item, judged.error.code, atMs);
     return undefined;
   }
+  const waiting = { item, message: judged.value };
   if (known) {
-    remember(state, judged.value, place, atMs);
-    finish(state, place);
-    accepted(state, judged.value, fx, atMs);
+    finishKnown(state, waiting, fx, atMs);
     return undefined;
   }
-  const waiting = { item, message: judged.value };
   const outcome = enter(state, chain, waiting, fx, atMs);
-  return outcome === 'entered' ? undefined : { ...waiting, lacks: outcome };
+  if (outcome === 'entered') return undefined;
+  return { ...waiting, txId: hex(txIdBytes(transactionOf(item), state.crypto)), lacks: outcome };
 };
 
 /** Whether nothing is left to do for a record that was read before. */

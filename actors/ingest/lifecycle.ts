@@ -8,7 +8,7 @@ import { replica } from '#actors/replica/protocol.ts';
 import { fromHex, hex } from '#proto/bytes.ts';
 import { BLOCK_TX_MAX, encodeTransactions } from '#proto/consensus/transaction.ts';
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
-import { bury, type Fault, finish } from './admission.ts';
+import { bury, type Fault, finish, finishKnown } from './admission.ts';
 import { look, oldestOf } from './lateness.ts';
 import { best, type Entry, expire, remove } from './mempool.ts';
 import { forgetContent, forgetNonces } from './nonces.ts';
@@ -48,9 +48,18 @@ const settle = (state: State, entry: Entry): void => {
 
 export const included = (state: State, message: Of<'included'>, fx: Fx, atMs: number): void => {
   state.height = Math.max(state.height, message.height);
-  for (const id of message.ids) {
-    const entry = remove(state.pool, hex(id));
+  const txIds = new Set(message.ids.map(hex));
+  for (const txId of txIds) {
+    const entry = remove(state.pool, txId);
     if (entry !== undefined) settle(state, entry);
+  }
+  // The leader may have admitted what is still held back here, above all while this validator catches up.
+  for (const lane of state.lanes.values()) {
+    lane.held = lane.held.filter((held) => {
+      const isIncluded = txIds.has(held.txId);
+      if (isIncluded) finishKnown(state, held, fx, atMs);
+      return !isIncluded;
+    });
   }
   state.lateness.headMs = Math.max(state.lateness.headMs, message.timeMs);
   look(state, atMs);

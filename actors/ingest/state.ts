@@ -118,7 +118,11 @@ export type Waiting = { readonly item: Item; readonly message: VerifiedMessage }
  * A message that is held back. It lacks room, if the mempool is full or the rate limit is reached,
  * or only the quota of its producer.
  */
-export type Held = Waiting & { readonly lacks: 'room' | 'quota' };
+export type Held = Waiting & {
+  /** The id of its transaction, in hex. */
+  readonly txId: string;
+  readonly lacks: 'room' | 'quota';
+};
 
 /**
  * `settles` is the record that is finished when the bus has taken this dead letter. It is null for

@@ -1,0 +1,47 @@
+/** Ingest under a backlog: many messages are held back or wait in the mempool. */
+import { expect, test } from 'vitest';
+import { crypto } from '#native/crypto.ts';
+import { type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
+import { TOPICS } from '#proto/wire/topics.ts';
+import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
+import { type IngestHost, ingestHost, letters } from '#test/kit/chain/ingest-host.ts';
+import { anomalyTx } from '#test/kit/chain/messages.ts';
+
+const MINUTE_MS = 60_000;
+
+const numbered = (n: number): Transaction => anomalyTx({ flows: n }, { counter: n });
+const many = (count: number): readonly Transaction[] =>
+  Array.from({ length: count }, (_, k) => numbered(k + 1));
+
+const commit = (host: IngestHost, txs: readonly Transaction[], laterMs = 0): void => {
+  const ids = txs.map((tx) => txIdBytes(tx, crypto));
+  host.send({ kind: 'included', height: 1, timeMs: host.driver.nowMs + laterMs, ids });
+};
+
+const withQuota = (quotaPerMinute: number, poolTransactionsMax = 1000): IngestHost => {
+  const genesis = testGenesis();
+  const producers = genesis.producers.map((one) => ({ ...one, quotaPerMinute }));
+  return ingestHost({ poolTransactionsMax }, { ...genesis, producers });
+};
+
+test('messages that are committed while they are held back are finished, and are no dead letters', () => {
+  const host = withQuota(2);
+  const txs = many(5);
+  for (const tx of txs) host.message(tx);
+  // A validator that catches up executes minutes of the chain in a moment.
+  commit(host, txs);
+  commit(host, [], 6 * MINUTE_MS);
+  host.advance(1000);
+  expect([letters(host), host.mark(TOPICS.anomalies)]).toEqual([[], 5]);
+  const reports = host.seen.filter(({ effect }) => effect === 'report');
+  expect(reports.map(({ evidenceAccepted }) => evidenceAccepted)).toEqual(txs.map(() => true));
+});
+
+test('messages that are committed while they wait for room take no room afterwards', () => {
+  const host = ingestHost({ poolTransactionsMax: 2 });
+  const txs = many(4);
+  for (const tx of txs) host.message(tx);
+  commit(host, txs.slice(0, 3));
+  host.advance(200);
+  expect(host.take()).toEqual(txs.slice(3));
+});
