@@ -59,7 +59,12 @@ const isHeldUp = ({ held }: Lane, { heldBytesMax }: State['config']): boolean =>
   return bytes >= heldBytesMax;
 };
 
-const retryLater = (fx: Fx): void => fx.after(HELD_RETRY_MS, { kind: 'retry' }, 'retry');
+/** A running timer is left alone, because the batches of one topic would otherwise keep putting off the retry of the others. */
+const retryLater = (state: State, fx: Fx): void => {
+  if (state.isRetrySet) return;
+  state.isRetrySet = true;
+  fx.after(HELD_RETRY_MS, { kind: 'retry' }, 'retry');
+};
 
 /**
  * Fetches the next records, unless messages of this topic wait for room or too many records are
@@ -72,9 +77,9 @@ const readOn = (state: State, lane: Lane, fx: Fx): void => {
     openCount(lane.sub) >= state.config.openRecordsMax;
   if (waits) {
     fx.emit('back_pressure', 1);
-    return retryLater(fx);
+    return retryLater(state, fx);
   }
-  if (lane.held.length > 0) retryLater(fx);
+  if (lane.held.length > 0) retryLater(state, fx);
   poll(lane.sub, fx, { kind: 'fetched', topic: lane.topic });
 };
 
@@ -195,12 +200,13 @@ const enterHeld = (state: State, chain: Chain, lane: Lane, fx: Fx, atMs: number)
 };
 
 export const retryHeld = (state: State, fx: Fx, atMs: number): void => {
+  state.isRetrySet = false;
   const { chain } = state;
   if (chain === undefined) return;
   for (const lane of state.lanes.values()) {
     enterHeld(state, chain, lane, fx, atMs);
     if (!lane.busy && !lane.sub.polling) readOn(state, lane, fx);
-    else if (lane.held.length > 0) retryLater(fx);
+    else if (lane.held.length > 0) retryLater(state, fx);
   }
 };
 

@@ -172,6 +172,8 @@ export type State = {
   readonly reports: Publisher<Post>;
   /** Reports that will be signed at the end of the step, or when the key is loaded. */
   unsigned: Report[];
+  /** Whether the timer for the next `retry` is running. */
+  isRetrySet: boolean;
   readonly batches: Map<number, Batch>;
   nextBatch: number;
   /** Forwarded transactions that have not been decoded yet. */
@@ -223,6 +225,7 @@ export const initialState = (config: IngestConfig, crypto: Crypto, verify: Verif
   letters: publisher({ topic: TOPICS.dlq }),
   reports: publisher({ topic: TOPICS.evidenceRequests }),
   unsigned: [],
+  isRetrySet: false,
   batches: new Map(),
   nextBatch: 1,
   forwards: new Map(),

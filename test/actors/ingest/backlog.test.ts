@@ -5,7 +5,7 @@ import { type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { type IngestHost, ingestHost, letters } from '#test/kit/chain/ingest-host.ts';
-import { anomalyTx } from '#test/kit/chain/messages.ts';
+import { anomalyTx, policyTx } from '#test/kit/chain/messages.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -44,4 +44,16 @@ test('messages that are committed while they wait for room take no room afterwar
   commit(host, txs.slice(0, 3));
   host.advance(200);
   expect(host.take()).toEqual(txs.slice(3));
+});
+
+test('a stream of messages over their quota does not keep an order from the room that is free', () => {
+  const host = withQuota(2, 2);
+  const [first, second, ...stream] = many(12);
+  for (const tx of [first!, second!, policyTx()]) host.message(tx);
+  commit(host, host.take());
+  for (const tx of stream) {
+    host.message(tx);
+    host.advance(50);
+  }
+  expect(host.take()).toEqual([policyTx()]);
 });
