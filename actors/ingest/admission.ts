@@ -225,7 +225,8 @@ export const receive = (
   }
   const outcome = enter(state, chain, waiting, fx, atMs);
   if (outcome === 'entered') return undefined;
-  return { ...waiting, txId: hex(txIdBytes(transactionOf(item), state.crypto)), lacks: outcome };
+  const txId = hex(txIdBytes(transactionOf(item), state.crypto));
+  return { ...waiting, txId, lacks: outcome, triedMs: atMs };
 };
 
 /** Whether nothing is left to do for a record that was read before. */

@@ -14,10 +14,11 @@ import { follow, onFetched, openCount, poll } from '#runtime/bus/subscription.ts
 import { bury, enter, receive, receiveForwarded } from './admission.ts';
 import { offerForward, takeForward } from './forward-queue.ts';
 import { type Item, itemOf } from './intake.ts';
-import { oldestOf } from './lateness.ts';
+import { isOverdue, oldestOf } from './lateness.ts';
 import { admit } from './mempool.ts';
+import { quotaMinute } from './pace.ts';
 import { reportRejected } from './reports.ts';
-import type { Batch, Chain, Fx, Held, Lane, NonceClaim, Self, State } from './state.ts';
+import type { Batch, Chain, Fx, Lane, NonceClaim, Self, State } from './state.ts';
 
 const KNOWN_DEADLINE_MS = 2000;
 const KNOWN_RETRY_MS = 200;
@@ -182,20 +183,31 @@ const admitBatch = (
 
 /**
  * Tries again to admit the messages that were held back, and rejects those that have become too old
- * for any block.
+ * for any block. Thousands may wait and this runs for every batch, so those without a chance are
+ * not tried: a quota lasts for its minute, and behind a message without room the others wait too.
  */
 const enterHeld = (state: State, chain: Chain, lane: Lane, fx: Fx, atMs: number): void => {
   const oldestMs = oldestOf(state, chain);
-  lane.held = lane.held.flatMap((held): Held[] => {
-    const { item, message } = held;
-    if (message.message.ts * 1000 >= oldestMs) {
-      const outcome = enter(state, chain, held, fx, atMs);
-      return outcome === 'entered' ? [] : [{ ...held, lacks: outcome }];
+  const minute = quotaMinute(atMs);
+  // An overdue message may find room where others find none.
+  const isFull = { overdue: false, onTime: false };
+  lane.held = lane.held.filter((held) => {
+    const { item } = held;
+    if (item.tsMs < oldestMs) {
+      const error = { code: 'timestamp', detail: 'grew too old while it waited for room' };
+      if (item.place !== null) bury(state, item, item.place, error, fx);
+      reportRejected(state, item, error.code, atMs);
+      return false;
     }
-    const error = { code: 'timestamp', detail: 'grew too old while it waited for room' };
-    if (item.place !== null) bury(state, item, item.place, error, fx);
-    reportRejected(state, item, error.code, atMs);
-    return [];
+    if (held.lacks === 'quota' && quotaMinute(held.triedMs) === minute) return true;
+    const kind = isOverdue(state, chain, item.tsMs, atMs) ? 'overdue' : 'onTime';
+    if (isFull[kind]) return true;
+    const outcome = enter(state, chain, held, fx, atMs);
+    if (outcome === 'entered') return false;
+    isFull[kind] = outcome === 'room';
+    held.lacks = outcome;
+    held.triedMs = atMs;
+    return true;
   });
 };
 

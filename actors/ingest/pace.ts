@@ -22,6 +22,9 @@ export const pace = (perSecond: number): Pace => ({
   counts: new Map(),
 });
 
+/** Quotas begin anew with each of these minutes. */
+export const quotaMinute = (atMs: number): number => Math.floor(atMs / MINUTE_MS);
+
 /** Charges one admission to both limits. If either is exhausted, returns its name and charges neither. */
 export const mayEnter = (
   one: Pace,
@@ -32,7 +35,7 @@ export const mayEnter = (
   const elapsedMs = Math.max(0, atMs - one.refilledMs);
   one.tokens = Math.min(one.perSecond, one.tokens + (elapsedMs * one.perSecond) / SECOND_MS);
   one.refilledMs = atMs;
-  const minute = Math.floor(atMs / MINUTE_MS);
+  const minute = quotaMinute(atMs);
   if (minute !== one.minute) {
     one.minute = minute;
     one.counts.clear();

@@ -121,7 +121,9 @@ export type Waiting = { readonly item: Item; readonly message: VerifiedMessage }
 export type Held = Waiting & {
   /** The id of its transaction, in hex. */
   readonly txId: string;
-  readonly lacks: 'room' | 'quota';
+  lacks: 'room' | 'quota';
+  /** When it was last found to lack that. */
+  triedMs: number;
 };
 
 /**

@@ -1,5 +1,5 @@
 /** Ingest under a backlog: many messages are held back or wait in the mempool. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { crypto } from '#native/crypto.ts';
 import { type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
@@ -56,4 +56,21 @@ test('a stream of messages over their quota does not keep an order from the room
     host.advance(50);
   }
   expect(host.take()).toEqual([policyTx()]);
+});
+
+test('messages over their quota are not tried again before the next minute', () => {
+  const host = withQuota(2);
+  const tries = vi.spyOn(host.state.chain!.quotas, 'get');
+  for (const tx of many(40)) host.message(tx);
+  host.advance(1000);
+  expect(tries).toHaveBeenCalledTimes(40);
+});
+
+test('a full mempool is offered only the first of the messages that wait for it', () => {
+  const host = withQuota(2, 2);
+  for (const tx of many(40)) host.message(tx);
+  host.advance(MINUTE_MS);
+  const tries = vi.spyOn(host.state.chain!.quotas, 'get');
+  host.advance(100);
+  expect(tries).toHaveBeenCalledTimes(1);
 });
