@@ -19,7 +19,7 @@ type Of<K extends Self['kind']> = Extract<Self, { kind: K }>;
 
 /** A `list` field has at most 4,096 items. */
 const LIST_ITEMS_MAX = 4000;
-/** One message to the peers has about this many bytes at most. */
+/** One message to the peers has about this many bytes at most, and no more transactions than a block. */
 const FORWARD_BYTES_MAX = 4 << 20;
 /**
  * After this time in the mempool the chain is asked whether it has the content of a transaction
@@ -135,7 +135,7 @@ const forwardWaiting = (state: State, fx: Fx, atMs: number): void => {
     let bytes = 0;
     const end = own.findIndex((tx, at) => {
       bytes += tx.bytes.length;
-      return at > 0 && bytes > FORWARD_BYTES_MAX;
+      return at >= BLOCK_TX_MAX || (at > 0 && bytes > FORWARD_BYTES_MAX);
     });
     const some = end < 0 ? own : own.slice(0, end);
     fx.tell(replica, { kind: 'forward', transactions: encodeTransactions(some) });

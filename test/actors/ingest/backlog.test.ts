@@ -1,7 +1,13 @@
 /** Ingest under a backlog: many messages are held back or wait in the mempool. */
 import { expect, test, vi } from 'vitest';
+import { admit } from '#actors/ingest/mempool.ts';
 import { crypto } from '#native/crypto.ts';
-import { type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
+import {
+  BLOCK_TX_MAX,
+  decodeTransactions,
+  type Transaction,
+  txIdBytes,
+} from '#proto/consensus/transaction.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { type IngestHost, ingestHost, letters } from '#test/kit/chain/ingest-host.ts';
@@ -73,4 +79,24 @@ test('a full mempool is offered only the first of the messages that wait for it'
   const tries = vi.spyOn(host.state.chain!.quotas, 'get');
   host.advance(100);
   expect(tries).toHaveBeenCalledTimes(1);
+});
+
+test('a backlog is forwarded in parts that the replica and its peers can decode', () => {
+  const host = ingestHost({ poolTransactionsMax: 2 * BLOCK_TX_MAX });
+  const { pool, unforwarded } = host.state;
+  const { nowMs } = host.driver;
+  const entry = { tx: numbered(1), key: '', severity: 1, tsMs: nowMs, admittedMs: nowMs };
+  for (let offset = 0; offset <= BLOCK_TX_MAX; offset++) {
+    const txId = String(offset);
+    const place = { topic: TOPICS.anomalies, partition: 0, offset };
+    admit(pool, { ...entry, txId, contentHash: txId, place });
+    unforwarded.push({ txId, admittedMs: nowMs });
+  }
+  host.advance(1000);
+  const counts = host.seen.flatMap(({ message }) => {
+    const { transactions } = (message ?? {}) as { transactions?: Uint8Array };
+    const txs = transactions && decodeTransactions(transactions);
+    return txs === undefined ? [] : [txs.ok ? txs.value.length : txs.error];
+  });
+  expect(counts).toEqual([BLOCK_TX_MAX, 1]);
 });
