@@ -162,7 +162,8 @@ const handle = (state: State, message: Self, fx: Fx): void => {
     case 'due':
       return prove(state, message.job, fx);
     case 'proven':
-      return proven(state, message, fx);
+      proven(state, message, fx);
+      return readOn(state, fx);
     case 'newest':
       return newest(state, message, fx);
     case 'signed':

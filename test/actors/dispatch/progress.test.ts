@@ -15,8 +15,8 @@ import { policyTx } from '#test/kit/chain/messages.ts';
 import { recordsIn, type TestBus, testBus } from '#test/kit/chain/test-bus.ts';
 
 /** A chain with one block for each transaction, and a way to start dispatch on it again and again. */
-const worldWith = async (txs: readonly Transaction[]) => {
-  const chain = await executorHost(freshFolder(), testGenesis());
+const worldWith = async (txs: readonly Transaction[], horizonBlocks = 1024, othersAfterMs = 0) => {
+  const chain = await executorHost(freshFolder(), testGenesis(), { horizonBlocks });
   let parent = genesisParent(chain);
   for (const tx of txs) {
     const block = build(chain, parent, [tx]);
@@ -25,7 +25,7 @@ const worldWith = async (txs: readonly Transaction[]) => {
   }
   const [bus, folder] = [testBus(), freshFolder()];
   const key = writeKeyFile(folder, 'key', 1);
-  const settings = { blocksOpenMax: 2, othersAfterMs: 0 };
+  const settings = { blocksOpenMax: 2, othersAfterMs };
   const start = () =>
     dispatchHost('v1', key, folder, chain, bus, GENESIS_TIME_MS, crypto, settings);
   return { bus, start };
@@ -59,6 +59,18 @@ test('policies go out while the bus takes no commit events, and those follow onc
   bus.away = undefined;
   after.advance(3000);
   expect([policiesOn(bus), heightsOn(bus)]).toEqual([[], [1, 2, 3, 4, 5]]);
+});
+
+test('old blocks whose policies are all gone do not hold up the blocks behind them', async () => {
+  const ids = Array.from({ length: 10 }, (_, n) => `p-${n}`);
+  const txs = [
+    ...ids.map((policy_id, n) => policyTx({ policy_id }, { counter: n })),
+    ...ids.map((policy_id, n) => policyTx({ policy_id, action: 'remove' }, { counter: 10 + n })),
+  ];
+  const { start } = await worldWith(txs, 16, 100);
+  const host = await start();
+  host.advance(2000);
+  expect(host.state.cursor).toBe(txs.length);
 });
 
 test('a policy may be named `commit`', async () => {
