@@ -8,6 +8,8 @@ import { SWEEP_MAX } from './housekeeping.ts';
 import type { Fx, Self } from './messages.ts';
 
 const AHEAD_MS = 600_000;
+/** After a long outage much of the state is overdue. It stays on disk while enough for a hundred blocks is in memory. */
+const AHEAD_DUES_MAX = 100 * SWEEP_MAX.retention;
 /** The limit on waiting requests. The replica sends one at a time, or a few while it catches up. */
 const EARLY_MAX = 64;
 
@@ -21,7 +23,7 @@ const readUntil = ({ ledger }: Chain, toMs: number, fx: Fx): void => {
 
 export const readAhead = (chain: Chain, fx: Fx): void => {
   const { head, book } = chain.ledger;
-  if (head.header.timeMs + AHEAD_MS / 2 > book.notedMs) {
+  if (head.header.timeMs + AHEAD_MS / 2 > book.notedMs && knownDues(book) < AHEAD_DUES_MAX) {
     readUntil(chain, head.header.timeMs + AHEAD_MS, fx);
   }
 };

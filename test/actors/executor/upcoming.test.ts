@@ -3,7 +3,7 @@ import { agenda, noteDues } from '#actors/executor/agenda.ts';
 import type { Chain, Commands } from '#actors/executor/chain.ts';
 import { SWEEP_MAX } from '#actors/executor/housekeeping.ts';
 import type { Self } from '#actors/executor/messages.ts';
-import { duesRead, hasToWait } from '#actors/executor/upcoming.ts';
+import { duesRead, hasToWait, readAhead } from '#actors/executor/upcoming.ts';
 import { defaultParameters } from '#proto/genesis.ts';
 import { recorder } from '#runtime/recorder.ts';
 
@@ -43,4 +43,17 @@ test('a leader that names a time in the far future makes nobody read more than b
   const enough = 2 * SWEEP_MAX.retention;
   expect(hasToWait(chainWith(enough), ask, NOW_MS + YEAR_MS, fx)).toBe(false);
   expect(hasToWait(chainWith(enough - 1), ask, NOW_MS + YEAR_MS, fx)).toBe(true);
+});
+
+test('after a long outage, overdue records stay on disk while plenty of them are in memory', () => {
+  const readsWith = (overdue: number): number => {
+    const chain = chainWith(overdue);
+    Object.assign(chain.ledger, { head: { header: { timeMs: NOW_MS + YEAR_MS } } });
+    const fx = recorder<Self, Commands>(true);
+    readAhead(chain, fx);
+    return fx.take().length;
+  };
+  expect([readsWith(5 * SWEEP_MAX.retention), readsWith(100 * SWEEP_MAX.retention)]).toEqual([
+    1, 0,
+  ]);
 });
