@@ -37,6 +37,9 @@ export type ValueJob = {
   };
 };
 
+/** The answer to a state query without its value. `hash` is null if there is no value to read. */
+export type Lookup = Omit<ValueJob, 'hash'> & { readonly hash: Uint8Array | null };
+
 /** A state version that is older than those in memory and is being rebuilt from undo rows. */
 export type OlderVersion = {
   readonly height: number;
@@ -44,6 +47,8 @@ export type OlderVersion = {
   /** The height to which `tree` has been rolled back so far. */
   at: number;
   tree: Tree;
+  /** One for each of `asks`, once this version has been reached or has proved to be out of reach. */
+  lookups: readonly Lookup[] | undefined;
 };
 
 /** The changed pages of the state tree, by position. null removes a page. */
@@ -110,7 +115,7 @@ export type Chain = {
   nextRead: number;
   /** Height of the damaged block that was reported last; 0: none. */
   damaged: number;
-  /** The queue of older versions to rebuild. The first one is in progress. */
+  /** The queue of older versions to rebuild. The first one is in progress, and passes others on its way. */
   readonly older: OlderVersion[];
   /** Requests that wait until the expiries up to their block's time have been read from disk. */
   readonly early: (Ask<'build'> | Ask<'execute'> | Ask<'commit'>)[];
