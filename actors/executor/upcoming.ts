@@ -34,8 +34,11 @@ type Later = Ask<'build'> | Ask<'execute'> | Ask<'commit'>;
  * A block sweeps a bounded number of keys, earliest first, so later expiries do not matter once enough are known. A
  * leader therefore cannot make validators read the whole state by proposing a time in the far future.
  */
-const isKnown = ({ ledger: { book }, executed }: Chain, timeMs: number): boolean =>
-  timeMs <= book.knownMs || knownDues(book) >= SWEEP_MAX.retention * (executed.size + 1);
+const isKnown = ({ ledger: { book }, executed }: Chain, timeMs: number): boolean => {
+  // Each uncommitted block may have swept known keys, and each of its transactions may have renewed an offence among them.
+  const lapsed = executed.size * (SWEEP_MAX.retention + book.parameters.blockTxMax);
+  return timeMs <= book.knownMs || knownDues(book) >= lapsed + SWEEP_MAX.retention;
+};
 
 /** Queues the message and returns true if it must wait. `timeMs` is its block's time. Later messages queue behind it. */
 export const hasToWait = (chain: Chain, message: Later, timeMs: number, fx: Fx): boolean => {

@@ -40,7 +40,7 @@ test('a block that is later than what is known waits for the disk, and those beh
 
 test('a leader that names a time in the far future makes nobody read more than blocks can sweep', () => {
   const fx = recorder<Self, Commands>(true);
-  const enough = 2 * SWEEP_MAX.retention;
+  const enough = 2 * SWEEP_MAX.retention + defaultParameters.blockTxMax;
   expect(hasToWait(chainWith(enough), ask, NOW_MS + YEAR_MS, fx)).toBe(false);
   expect(hasToWait(chainWith(enough - 1), ask, NOW_MS + YEAR_MS, fx)).toBe(true);
 });
@@ -56,4 +56,12 @@ test('after a long outage, overdue records stay on disk while plenty of them are
   expect([readsWith(5 * SWEEP_MAX.retention), readsWith(100 * SWEEP_MAX.retention)]).toEqual([
     1, 0,
   ]);
+});
+
+test('a block waits if its uncommitted ancestors may have swept or renewed what it would sweep', () => {
+  const ancestors = 3;
+  const lapsed = ancestors * (SWEEP_MAX.retention + defaultParameters.blockTxMax);
+  const chain = chainWith(lapsed + SWEEP_MAX.retention - 1);
+  for (let k = 0; k < ancestors; k++) chain.executed.set(`${k}`, {} as never);
+  expect(hasToWait(chain, ask, NOW_MS + YEAR_MS, recorder<Self, Commands>(true))).toBe(true);
 });
