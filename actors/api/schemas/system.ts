@@ -95,7 +95,9 @@ const feedback = z
   .strictObject({
     counts: z.record(z.string(), count).describe('The number of anomalies in each state'),
     open: count,
-    openPolicies: count.describe('Policies that no agent has acknowledged yet'),
+    openPolicies: count.describe(
+      'Policies that no agent has acknowledged yet; of those older than 4,096 blocks, at most 10,000',
+    ),
     acceptance: z
       .number()
       .min(0)
