@@ -14,14 +14,14 @@ import type { Asking } from './asking.ts';
 import { declinedBy } from './declining.ts';
 import type { Host } from './host.ts';
 import type { Message, Received } from './message.ts';
+import type { Owed } from './owed.ts';
 import type { Receipts } from './receipts.ts';
 
 type Receiver = ActorContext & {
   readonly asking: Asking;
   readonly receipts: Receipts;
   kind: string;
-  /** The latest deadline among the questions that the actor has received. */
-  owesUntilMs: number;
+  readonly owed: Owed | undefined;
 };
 
 export class Inbox {
@@ -54,7 +54,10 @@ export class Inbox {
     if (tag & QUESTION && !this.isAwaited(lane, at, kind)) return undefined;
     if (tag & DELIVERY && !this.isNew(lane, at, kind)) return undefined;
     const message = this.decode(lane, at, kind, this.protocol.receive) as Received | undefined;
-    if (tag & QUESTION) this.mailbox.deadlines.handle(message?.replyTo);
+    if (tag & QUESTION) {
+      this.mailbox.deadlines.handle(message?.replyTo);
+      this.mailbox.owed?.add(message?.replyTo);
+    }
     return message;
   }
 
@@ -71,7 +74,6 @@ export class Inbox {
     const { index, i32 } = lane;
     if (!overdue && !this.host.givenUp(index, i32[at + 3]!, i32[at + 4]!)) {
       this.mailbox.deadlines.begin(dueMs);
-      if (dueMs > this.mailbox.owesUntilMs) this.mailbox.owesUntilMs = dueMs;
       return true;
     }
     lane.take(at);

@@ -33,6 +33,7 @@ import type { Host } from './host.ts';
 import type { Identity } from './identity.ts';
 import { Inbox } from './inbox.ts';
 import type { Message, Received } from './message.ts';
+import { Owed } from './owed.ts';
 import { type Own, OwnMessages, type Ticket } from './own-messages.ts';
 import type { Receipts } from './receipts.ts';
 import type { Routes } from './routes.ts';
@@ -84,8 +85,8 @@ export class Mailbox implements ActorContext {
   /** The input that the next pass begins with, so that all inputs get their turn. */
   nextInput = 0;
   closed = false;
-  /** The latest deadline among the questions that the actor has received, in monotonic milliseconds. */
-  owesUntilMs = 0;
+  /** Only an actor that may passivate keeps track of the answers that it owes. */
+  owed: Owed | undefined;
   /**
    * `asleep` means that the actor is passivated, and `moving` that its io is being opened or closed. It takes no steps in either
    * state.
@@ -212,12 +213,13 @@ export class Mailbox implements ActorContext {
     const { asking, timers, watches, cancellations, services, deliveries, receipts } = this;
     const pending = asking.open + timers.pending + watches.pending + cancellations.pending;
     const tied = services.pending + deliveries.pending + receipts.pending + this.stashed.pending;
-    if (
-      pending + tied + this.held.length + this.fx.starting.pending > 0 ||
-      this.owesUntilMs > monotonicMs()
-    )
-      return false;
-    return !this.suspended && !this.waiting();
+    if (pending + tied + this.held.length + this.fx.starting.pending > 0) return false;
+    return !this.suspended && !this.waiting() && !this.owed?.any();
+  }
+
+  /** From now on, the actor is not `settled` while an asker waits for its answer. */
+  trackOwed(): void {
+    this.owed = new Owed((to) => this.host.waits(to));
   }
 
   /** True if only messages from other actors can give this actor work within `spanMs`, so that the thread may block. */

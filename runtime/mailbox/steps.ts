@@ -14,6 +14,7 @@ import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Inbox } from './inbox.ts';
 import type { Received } from './message.ts';
+import type { Owed } from './owed.ts';
 import type { Own, OwnMessages } from './own-messages.ts';
 import type { Receipts } from './receipts.ts';
 
@@ -26,6 +27,7 @@ type Stepping = ActorContext & {
   readonly local: OwnMessages;
   readonly receipts: Receipts;
   readonly evacuation: Evacuation;
+  readonly owed: Owed | undefined;
   readonly interrupted: boolean;
   readonly halted: boolean;
   calls: Promise<void>[];
@@ -186,7 +188,10 @@ export class Steps {
     }
     ticket?.begun?.();
     const newest: Received = ticket?.message?.() ?? message;
-    if (asked !== undefined) deadlines.handle(newest.replyTo);
+    if (asked !== undefined) {
+      deadlines.handle(newest.replyTo);
+      mailbox.owed?.add(newest.replyTo);
+    }
     mailbox.named = newest.kind;
     if (delivered === undefined) hand.step(out.nextSpan());
     else hand.takeAgain(delivered.from, delivered.n, out.nextSpan());

@@ -25,6 +25,7 @@ const CHECKS = 4;
 
 export const passivate = (mailbox: Mailbox, afterMs: number, on: Bedroom): Passivation => {
   mailbox.metrics.gauge('passive', 0); // The previous incarnation may have ended while passivated.
+  mailbox.trackOwed();
   let handled = -1;
   let quiet = 0;
   const sleep = async (): Promise<void> => {

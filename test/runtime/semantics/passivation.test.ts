@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { address } from '#runtime/actor.ts';
+import { declaration } from './fixtures/puppet.ts';
 import { puppet, type Step, staged, type Theatre } from './puppets.ts';
 
 /** Counts its messages in its state. */
@@ -85,6 +87,51 @@ test.concurrent('who owes an answer stays awake until the deadline of the questi
   expect(asleep(stage, 'debtor')).toBe(false);
   await wait('a'); // the timeout
   await stage.until(() => asleep(stage, 'debtor'));
+});
+
+test.concurrent('who owes an answer to the program stays awake, too', async (context) => {
+  const query: Step = ({ message, state, say }) => {
+    state.replyTo = message.replyTo;
+    say('asked');
+  };
+  const stage = await staged(context, [
+    puppet('debtor', { passivateMs: 100, on: { query } }),
+    puppet('idle', { passivateMs: 100, thread: 'debtor' }),
+  ]);
+  const ask = (name: string) =>
+    stage.system.ask(address(name, declaration), { kind: 'query', n: 1, key: '' }, 600_000);
+  const slept = (path: string): number => numbers(stage, path).counters.passivations ?? 0;
+  const answer = ask('debtor');
+  await stage.wait('asked');
+  const before = slept('debtor');
+  // A neighbour that falls asleep twice meanwhile shows that the idle time has passed.
+  for (let round = 0; round < 2; round++) {
+    const count = slept('idle');
+    await stage.system.tell(address('idle', declaration), { kind: 'note', n: 1, key: '' });
+    await stage.until(() => slept('idle') > count);
+  }
+  expect(slept('debtor')).toBe(before);
+  stage.run('debtor', ({ fx, state }) => fx.reply(state.replyTo as never, { n: 7, by: '' }));
+  expect(await answer).toMatchObject({ ok: true, value: { n: 7 } });
+  await stage.until(() => asleep(stage, 'debtor'));
+});
+
+test.concurrent('a question that was answered or given up keeps nobody awake until its deadline', async (context) => {
+  const query: Step = ({ fx, message, say }) => {
+    if (message.n === 1) fx.reply(message.replyTo as never, { n: 1, by: '' });
+    else say('asked');
+  };
+  const stage = await staged(context, [
+    puppet('sleeper', { passivateMs: 100, on: { query } }),
+    puppet('asker', { sends: ['sleeper'] }),
+  ]);
+  stage.run('asker', ({ fx, to }) => {
+    for (const n of [1, 2])
+      fx.ask(to('sleeper'), { kind: 'query', n, key: '' }, { kind: 'a' } as never, 600_000, `${n}`);
+  });
+  await stage.wait('asked');
+  stage.run('asker', ({ fx }) => fx.giveUp('2'));
+  await stage.until(() => asleep(stage, 'sleeper'));
 });
 
 test.concurrent('an actor that sleeps stays listed, can be watched, dies and is stopped like any other', async (context) => {
