@@ -89,8 +89,11 @@ export const openDesk = (
     isFull = isOver;
     return !isOver;
   };
-  const work = gathered(() => {
+  const dropHandled = (): void => {
     if (handled.length > 0) letters.drop(handled.splice(0));
+  };
+  const work = gathered(() => {
+    dropHandled();
     if (waiting.length > 0 && hasRoom()) {
       const sent = waiting.splice(0);
       letters.keep(sent.map(({ letter }) => letter));
@@ -101,6 +104,7 @@ export const openDesk = (
   return {
     letters,
     hasRoom,
+    dropHandled,
     pump: hands.pump,
     keep: (sent: Sent): Promise<void> => {
       waiting.push(sent);
@@ -153,6 +157,12 @@ export const ioOf =
         },
       },
       close: async () => {
+        try {
+          desk?.dropHandled();
+        } catch (error) {
+          // The mailbox has to close and release its lock even if the disk refuses the write.
+          port.log('warn', `some handled messages will be handled again: ${error}`);
+        }
         await post?.close();
         desk?.letters.close();
       },

@@ -1,7 +1,9 @@
 /**
  * Reports the tells that are lost when an actor is closed, because they are in its private memory and not in a lane: stashed
- * messages, those that wait for room at their receivers, and those from another node that its stand-in has not passed on.
+ * messages, those that wait for room at their receivers, and those from another node that its stand-in has not passed on. A durable
+ * mailbox takes its receiver's last confirmations at that moment.
  */
+import { KEEPER } from '../durable/keeping.ts';
 import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import { takeTold } from '../remote/leftovers.ts';
@@ -21,6 +23,19 @@ const reportRelayed = (standIn: Mailbox, host: Host): void => {
   for (const to of takeTold(standIn)) host.dead(standIn, 'actor-stopped', `#${to}`, 'tell', true);
 };
 
+/**
+ * A durable mailbox is closed right after its receiver, and may not have seen the last confirmations yet. Their letters would stay on
+ * disk and be handled again. Its other own messages need no step, because they concern letters that are stored or unconfirmed.
+ */
+const takeConfirmations = (keeper: Mailbox): void => {
+  const { deliveries, local, actor, state, fx, atMs } = keeper;
+  deliveries.pump();
+  while (local.length > 0) {
+    const { message, cause } = local.shift();
+    if (cause === CAUSE.answer) actor.core.step(state, message, fx, atMs);
+  }
+};
+
 /** Returns the function that has to be called with each actor of the thread when it is closed. */
 export const unhandledOn = (
   host: Host,
@@ -30,8 +45,11 @@ export const unhandledOn = (
   const standIns: Mailbox[] = [];
   return (mailbox) => {
     mailbox.held.abandonTold();
-    if (places[mailbox.index]!.at === undefined) reportOwn(mailbox, host);
+    const { at, actor } = places[mailbox.index]!;
+    if (at === undefined) reportOwn(mailbox, host);
     else standIns.push(mailbox);
+    const isOpen = !mailbox.closed && mailbox.adapter !== undefined;
+    if (at === undefined && actor === KEEPER && isOpen) takeConfirmations(mailbox);
     for (const standIn of standIns) reportRelayed(standIn, host);
   };
 };

@@ -67,6 +67,27 @@ test('it takes its mailbox along when it ends, and shares the thread of other ma
   expect(system.metrics().actors.map((actor) => actor.path)).toEqual(before);
 });
 
+test('what it has confirmed before it is stopped does not come again, however slow its mailbox is', async () => {
+  const own = path.join(made.path, 'confirmed');
+  const read = () => (existsSync(own) ? readFileSync(own, 'utf8') : '');
+  const start = async () => {
+    const config = { file: own, reads: true };
+    const started = await system.start(reader, { ...line, name: 'kim', config });
+    if (!started.ok) throw new Error(started.reason);
+    return started.value;
+  };
+  const kim = await start();
+  await system.inside.suspend('customers.kim.kim');
+  await post(kim, 1, 2, 3);
+  await system.inside.suspend('customers.kim.mailboxes.kim');
+  await system.inside.resume('customers.kim.kim');
+  await until(() => read().includes('2'));
+  await system.stop(kim);
+  await post(await start(), 4);
+  await until(() => read().includes('4'));
+  expect(read()).toBe('1\n2\n3\n4\n');
+});
+
 test('others can share its thread by its name', async () => {
   await hire('ada', false);
   const given = { ...line, config: { file, reads: false }, thread: 'ada' };
