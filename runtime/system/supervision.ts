@@ -147,6 +147,8 @@ export class Supervision {
   died(members: readonly Member[], reason: Reason, error = ''): void {
     const alive = members.filter(isAlive);
     if (alive.length === 0) return;
+    // An actor that stops itself has started, even if the report of its end overtakes the answer to its start.
+    for (const m of alive) if (!isFailure(reason) && this.newcomers.has(m)) this.started(m, false);
     const isNew = (m: Member): boolean =>
       this.newcomers.fail(m, new Error(`${m.place.path} ended while it started`));
     const fresh = alive.filter((m) => !isNew(m));

@@ -5,6 +5,7 @@ import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { random } from '#test/kit/simulator/random.ts';
 import { fixture } from './driver.ts';
+import { brief } from './fixtures/brief.ts';
 import { clerk } from './fixtures/clerk.ts';
 import { scripted } from './fixtures/scripted.ts';
 import { counted, numbersOf, run, scriptedLine, to, who } from './scripts.ts';
@@ -42,6 +43,20 @@ test('a stop overtakes no start before it, and a start waits for the stop before
   expect(first).toMatchObject({ error: 'failed', reason: 'a was stopped while it started' });
   expect(second.ok).toBe(true);
   expect(await who(system, 'a')).toBe('a');
+});
+
+test('a child that does its work and stops itself has started, even if its end is heard first', async () => {
+  // The main thread is held in this event until the report of the end waits behind it, and so overtakes an answer still unread.
+  system.events.subscribe((event) => {
+    if (event.kind !== 'log' || event.text !== 'done') return;
+    while (numbersOf(system, 'brief')?.counters.reported === undefined);
+  });
+  const line = { name: 'brief', module: fixture('brief'), restart: 'transient' } as const;
+  expect(await system.start(brief, { ...line, ...SHARED })).toMatchObject({ ok: true });
+  await until(() => paths().length === 1);
+  const course = seen.flatMap((event) => ('path' in event && event.path === 'brief' ? event : []));
+  const kinds = course.map(({ kind }) => kind).filter((kind) => kind !== 'log');
+  expect(kinds).toEqual(['started', 'ended']);
 });
 
 test('who is stopped twice drains once, and its successor stays', async () => {
