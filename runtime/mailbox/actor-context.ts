@@ -31,6 +31,7 @@ export type ActorContext = {
   readonly hand: Hand;
   readonly out: OutEnvelope;
   readonly deadlines: Deadlines;
+  readonly routes: { isBarred(name: string): boolean };
   /** Unix milliseconds of the current pass. */
   readonly atMs: number;
   /** Kind of the message that is being handled. */

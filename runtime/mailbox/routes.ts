@@ -133,6 +133,16 @@ export class Routes {
     return this.to({ name: KEEPER, branch: `.${path}`, declaration });
   }
 
+  /** True if an address with this name has led to a living actor that this one may not send to. */
+  isBarred(name: string): boolean {
+    const lacksLane = ({ target, lane, gone }: Route): boolean =>
+      target >= 0 && lane === undefined && !gone;
+    return [this.byName, ...this.byBranch.values()].some((routes) => {
+      const route = routes.get(name);
+      return route !== undefined && (route.pool?.members ?? [route]).some(lacksLane);
+    });
+  }
+
   private find(address: Address): Route {
     const { name, branch } = address;
     if (branch === undefined) return this.byName.get(name) ?? this.add(address, this.byName, name);

@@ -11,9 +11,10 @@ export type UndeclaredCheck = (actor: ActorContext, name: string) => string | un
 export const undeclaredCheck = (places: readonly ActorPlace[]): UndeclaredCheck => {
   const known = new Set(places.map((place) => place.actor));
   const reported = new Set<string>();
-  return ({ path, actor, config }, name) => {
+  return ({ path, actor, config, routes }, name) => {
     const key = `${path} ${name}`;
-    if (!known.has(name) || reported.has(key)) return undefined;
+    // Actors that are started after this thread are not among the known ones.
+    if (reported.has(key) || !(known.has(name) || routes.isBarred(name))) return undefined;
     const sends = typeof actor.sends === 'function' ? actor.sends(config) : actor.sends;
     if (sends.some((to) => 'name' in to && to.name === name)) return undefined;
     reported.add(key);

@@ -59,6 +59,16 @@ test('a child that does its work and stops itself has started, even if its end i
   expect(kinds).toEqual(['started', 'ended']);
 });
 
+test('an address that is missing in `sends` is named when its actor was started later, too', async () => {
+  const line = { name: 'ada', module: fixture('clerk'), config: { customer: 'ada' }, ...SHARED };
+  await system.start(clerk, line);
+  await run(system, 'host', ({ fx }) =>
+    fx.tell({ name: 'clerk', branch: '.ada', declaration: {} }, { kind: 'any' }),
+  );
+  await until(() => seen.some(({ kind }) => kind === 'dead'));
+  expect(said()).toEqual([expect.stringContaining('clerk exists, but is missing in the `sends`')]);
+});
+
 test('who is stopped twice drains once, and its successor stays', async () => {
   const line = { name: 'ada', module: fixture('clerk'), config: { customer: 'ada' }, ...SHARED };
   const ada = await system.start(clerk, line);
