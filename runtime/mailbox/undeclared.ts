@@ -13,10 +13,11 @@ export const undeclaredCheck = (places: readonly ActorPlace[]): UndeclaredCheck 
   const reported = new Set<string>();
   return ({ path, actor, config, routes }, name) => {
     const key = `${path} ${name}`;
-    // Actors that are started after this thread are not among the known ones.
-    if (reported.has(key) || !(known.has(name) || routes.isBarred(name))) return undefined;
+    if (reported.has(key)) return undefined;
     const sends = typeof actor.sends === 'function' ? actor.sends(config) : actor.sends;
     if (sends.some((to) => 'name' in to && to.name === name)) return undefined;
+    // Actors that are started after this thread are not among the known ones.
+    if (!known.has(name) && !routes.isBarred(name)) return undefined;
     reported.add(key);
     return `${name} exists, but is missing in the \`sends\` of this actor, so no message reaches it`;
   };
