@@ -174,11 +174,14 @@ export type QuestionOf<D extends Declaration> = {
 export type AnswerTo<D extends Declaration, K extends keyof D> =
   D[K] extends Question<Fields, infer A> ? Body<A> : never;
 
+/** A plain message may have a field named `answer` or `deliver`, and a set of fields may have one named `code`. */
+const isField = (value: Field<unknown> | Fields): boolean => typeof value.code === 'string';
+
 export const isQuestion = (d: Declared): d is Question<Fields, Fields> =>
-  'answer' in d && !('code' in (d.answer as object));
+  'answer' in d && !isField(d.answer);
 
 export const isDelivery = (d: Declared): d is Delivery<Fields> =>
-  'deliver' in d && !('code' in (d.deliver as object));
+  'deliver' in d && !isField(d.deliver);
 
 /** Returns the fields of a plain message, a question or a delivery. */
 export const fieldsOf = (d: Declared): Fields =>

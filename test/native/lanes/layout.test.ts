@@ -6,9 +6,12 @@ import {
   bool,
   bytes,
   type Declaration,
+  delivery,
   type Field,
   f64,
   i64,
+  isDelivery,
+  isQuestion,
   list,
   oneOf,
   optional,
@@ -169,6 +172,22 @@ test('names that would collide with the envelope are refused', () => {
   expect(() => compile({ m: { kind: u32 } })).toThrow('cannot be named kind');
   expect(() => compile({ m: { 'a-b': u32 } })).toThrow('cannot be named a-b');
 });
+
+test.each(['code', 'size', 'ask', 'answer', 'deliver', 'fields', 'constructor', 'default', 'm'])(
+  'a field may be named %s, whatever the type of its message',
+  (name) => {
+    const fields = { [name]: u32 };
+    const declaration = { told: fields, asked: question(fields, fields), sent: delivery(fields) };
+    expect(Object.values(declaration).map((one) => [isQuestion(one), isDelivery(one)])).toEqual([
+      [false, false],
+      [true, false],
+      [false, true],
+    ]);
+    for (const kind of Object.keys(declaration)) {
+      expect(pass(declaration, { kind, [name]: 7 })).toMatchObject({ kind, [name]: 7 });
+    }
+  },
+);
 
 test('blobs from inline to many slabs', () => {
   const given = pair(1 << 16);
