@@ -205,7 +205,8 @@ export const guard = (
       const detail = `responses already use ${config.processorPercentMax} % of a core; try again`;
       throw new ProblemError('unavailable', detail);
     }
-    if (request.routeOptions.url?.endsWith(stream)) return;
+    // Other methods open no stream. Without a place, any number of them could wait for their bodies.
+    if (request.method === 'GET' && request.routeOptions.url?.endsWith(stream)) return;
     if (!takePlace(request, reply)) {
       port.emit('refused', 1);
       const detail = `${config.requestsMax} requests are already in progress; try again`;

@@ -78,3 +78,14 @@ test('a client that hangs up before its answer leaves its place to the next', as
   leaving.destroy();
   await expect.poll(async () => askHealth(await connected(''))).toBe(OK);
 });
+
+test('requests to the live stream whose bodies never come cannot take all connections', async () => {
+  const settings = { connectionsMax: 3, requestsMax: 1, requestMs: 120_000 };
+  host = await openHttp({ respond: () => undefined, settings });
+  const unfinished =
+    'POST /api/v1/live HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\nExpect: 100-continue\r\n\r\n';
+  for (let k = 0; k < settings.connectionsMax; k++) await outcomeOf(await connected(unfinished));
+  // This API is read-only, so a refusal shows that the order has reached it.
+  const order = 'PUT /api/v1/control/kill-switch HTTP/1.1\r\nHost: localhost\r\n\r\n';
+  expect(await outcomeOf(await connected(order))).toBe('HTTP/1.1 403 Forbidden');
+});
