@@ -31,6 +31,8 @@ const SWEEP_MS = 1000;
 const SAVE_MS = 100;
 const ENDS_DEADLINE_MS = 5000;
 const ENDS_RETRY_MS = 1000;
+/** A topic waits no longer for one that is further behind, because a flood can keep that one behind for ever. */
+const IN_STEP_WAIT_MS = 5000;
 
 /** Requests the topic's end offsets, so that records from before the first start cause no notifications. */
 const askEnd = (state: State, topic: HeardTopic, fx: Fx): void => {
@@ -97,9 +99,10 @@ const onEnds = (
  * Of the topics with a backlog, only the one that is furthest behind is read. A detection has several commits, so its topic would
  * otherwise run ahead until detections are evicted before their commits are read. The same holds for policies and acknowledgements.
  */
-const readInStep = ({ reading, behindMs }: State, topic: HeardTopic, fx: Fx): void => {
-  const ownMs = behindMs.get(topic);
-  if (ownMs === undefined || ownMs <= Math.min(...behindMs.values())) readOn(reading, topic, fx);
+const readInStep = ({ reading, behind }: State, topic: HeardTopic, fx: Fx): void => {
+  const ownMs = behind.get(topic)?.busMs;
+  const oldestMs = Math.min(...behind.values().map(({ busMs }) => busMs));
+  if (ownMs === undefined || ownMs <= oldestMs) readOn(reading, topic, fx);
 };
 
 const fetched = (
@@ -113,9 +116,9 @@ const fetched = (
   const records = received(reading, message, fx, (record) => hear(state, topic, record, fx, atMs));
   // A fetch that is full shows that more records wait.
   const last = records?.[reading.subs[topic].maxRecords - 1];
-  if (last === undefined) state.behindMs.delete(topic);
-  else state.behindMs.set(topic, last.timestampMs);
-  for (const behind of state.behindMs.keys()) readInStep(state, behind, fx);
+  if (last === undefined) state.behind.delete(topic);
+  else state.behind.set(topic, { busMs: last.timestampMs, readMs: atMs });
+  for (const behind of state.behind.keys()) readInStep(state, behind, fx);
   if (records === undefined || last !== undefined) return;
   state.caughtUpMs[topic] = atMs;
   readOn(reading, topic, fx);
@@ -147,6 +150,9 @@ const onSaved = (
 };
 
 const sweep = (state: State, fx: Fx, atMs: number): void => {
+  for (const [topic, { readMs }] of state.behind) {
+    if (atMs - readMs >= IN_STEP_WAIT_MS) readOn(state.reading, topic, fx);
+  }
   watchQuorum(state, atMs);
   watchAgents(state, atMs);
   tellDue(state, fx, atMs);
@@ -196,7 +202,7 @@ export const createCore = (crypto: Crypto): Core<NotifyConfig, State, Self, Comm
     changes: new Map(),
     ...{ seq: 0, durableSeq: 0 },
     awaited: new Map(),
-    behindMs: new Map(),
+    behind: new Map(),
     caughtUpMs: { anomalies: 0, evidenceRequests: 0, commits: 0, policyUpdates: 0, policyAcks: 0 },
     ...{ openedMs: 0, committedMs: 0, validatorMs: 0, latestMs: 0, aheadMs: 0 },
   }),

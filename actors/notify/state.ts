@@ -161,8 +161,8 @@ export type State = {
   readonly awaited: Map<string, { heardMs: number; readonly answeredBy: Set<string> }>;
   /** When each topic had been read to its end last, Unix ms. */
   readonly caughtUpMs: { [T in HeardTopic]: number };
-  /** For each topic with a backlog, the time on the bus of the last record that was read, Unix ms. */
-  readonly behindMs: Map<HeardTopic, number>;
+  /** For each topic with a backlog, the time on the bus of the last record that was read, and when that was read, in Unix ms. */
+  readonly behind: Map<HeardTopic, { readonly busMs: number; readonly readMs: number }>;
   /** When the actor started, when a detection was last committed, and when a validator last sent a message, in Unix ms. */
   openedMs: number;
   committedMs: number;

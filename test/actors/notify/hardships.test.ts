@@ -133,3 +133,18 @@ test('in a backlog no topic is read far ahead of another, so a detection is stil
   fail('anomalies');
   expect(fetching()).toEqual(['commits']);
 });
+
+test('a topic whose old records never end holds up another for five seconds at a time', () => {
+  const { state, hearOld, isFetching, wait } = notifier();
+  const whole = Array(state.reading.subs.commits.maxRecords).fill(new Uint8Array(1));
+  const isReadAfterASecond = (): boolean => {
+    hearOld('anomalies', 100, whole);
+    wait(1000);
+    return isFetching('commits');
+  };
+  hearOld('anomalies', 100, whole);
+  for (const timestampMs of [200, 300]) {
+    hearOld('commits', timestampMs, whole);
+    expect(Array.from({ length: 5 }, isReadAfterASecond).indexOf(true)).toBe(4);
+  }
+});

@@ -195,6 +195,8 @@ export const notifier = (settings: object = {}, disk: Kept = newKept()) => {
       const { channel, key } = sending.shift()!;
       driver.send({ kind: 'sent', channel, key, outcome: 'delivered', detail: '' });
     },
+    /** Time passes, in which the bus answers nothing. */
+    wait: (ms: number): void => driver.advance(ms),
     /** Time passes, in which the bus answers each poll that nothing is there. */
     pass: (ms: number): void => {
       const endMs = driver.nowMs + ms;
