@@ -11,6 +11,7 @@
  * are deleted. If that is not enough, publishing fails with `unavailable` until a consumer has moved
  * on. In a topic that no group reads, the oldest records are deleted.
  */
+import { monotonicMs } from '#native/clock.ts';
 import {
   type Bus,
   FETCH_BYTES_MAX,
@@ -59,6 +60,7 @@ type Book = {
   readonly begun: Map<string, string>;
   /** The groups that have read or committed anything since `openedMs`. */
   readonly present: Set<string>;
+  /** On the monotonic clock, because the machine's clock is often set forward just after a start. */
   readonly openedMs: number;
   /** Topics that have been reported as full. */
   readonly full: Set<string>;
@@ -105,7 +107,7 @@ const ABSENT_MS = 600_000;
 
 /** Forgets the marks of groups that are gone, which would never move again. True if there were any. */
 const forgetAbsent = ({ settings, log, present, openedMs }: Book, topic: string): boolean => {
-  if (settings.now() - openedMs < ABSENT_MS) return false;
+  if (monotonicMs() - openedMs < ABSENT_MS) return false;
   const absent = log.groups(topic).filter((group) => !present.has(group));
   for (const group of absent) {
     log.forgetGroup(topic, group);
@@ -265,7 +267,7 @@ const bookOf = (settings: EmbeddedSettings): Book => {
     marks: new Map(),
     begun: new Map(),
     present: new Set(),
-    openedMs: settings.now(),
+    openedMs: monotonicMs(),
     full: new Set(),
     fault: '',
   };

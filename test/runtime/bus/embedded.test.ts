@@ -2,7 +2,7 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { openEmbedded } from '#runtime/bus/embedded.ts';
 import { openLog } from '#runtime/bus/embedded-log.ts';
 import { readBytes } from '#test/kit/machine/read-bytes.ts';
@@ -99,7 +99,11 @@ test('a group that no longer reads does not keep a full topic from being written
   await bus.commit('a', 'slow', ends);
   // It may only be starting.
   expect(await bus.publish([large])).toMatchObject([{ outcome: 'unavailable' }]);
+  // A clock that is set forward gives it no less time.
   atMs += 3_600_000;
+  expect(await bus.publish([large])).toMatchObject([{ outcome: 'unavailable' }]);
+  const later = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 3_600_000);
+  onTestFinished(() => later.mockRestore());
   expect(await bus.publish([large, large, large])).toMatchObject([
     { outcome: 'ok' },
     { outcome: 'ok' },
