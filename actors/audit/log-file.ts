@@ -2,6 +2,7 @@
  * The files of the audit log. Each is named after its first entry and only grows; what is acknowledged has been flushed to
  * the disk. A line that a crash has cut short was acknowledged to nobody, and is taken away at the next start.
  */
+import { lstatSync } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, readFile, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { diskFault } from '#native/disk.ts';
@@ -21,14 +22,25 @@ export const segmentsIn = async (folder: string): Promise<readonly Segment[]> =>
   return names.map((name) => ({ file: join(folder, name), firstSeq: Number(name.slice(0, 12)) }));
 };
 
+type Lines = { readonly lines: readonly string[]; readonly tornBytes: number };
+
 /** Returns the complete lines of a file, and the number of bytes after the last one. */
-export const linesIn = async (
-  file: string,
-): Promise<{ readonly lines: readonly string[]; readonly tornBytes: number }> => {
+export const linesIn = async (file: string): Promise<Lines> => {
   const bytes = await readFile(file);
   const end = bytes.lastIndexOf(NEW_LINE) + 1;
   const text = bytes.toString('utf8', 0, Math.max(0, end - 1));
   return { lines: end === 0 ? [] : text.split('\n'), tornBytes: bytes.length - end };
+};
+
+/** For readers beside a running node. Returns undefined if rotation has deleted the file since it was listed. */
+export const linesIfKept = async (file: string): Promise<Lines | undefined> => {
+  try {
+    return await linesIn(file);
+  } catch (fault) {
+    // A link to nowhere gives the same error as a deleted file, but is still listed.
+    if (lstatSync(file, { throwIfNoEntry: false }) === undefined) return undefined;
+    throw fault;
+  }
 };
 
 /** The sequence number and hash of the last entry that is to be deleted. */

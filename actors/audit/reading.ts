@@ -1,7 +1,7 @@
 /** Reads entries back, the newest first. */
 import type { Filter } from './core.ts';
 import type { Sealed } from './entry.ts';
-import { linesIn, segmentsIn } from './log-file.ts';
+import { linesIfKept, segmentsIn } from './log-file.ts';
 
 export const LISTED_MAX = 1000;
 
@@ -31,7 +31,7 @@ export type Wanted = Omit<Filter, 'limit'> & {
 /** The matching entries of one file, in log order. */
 const fittingIn = async (file: string, wanted: Wanted): Promise<readonly Sealed[]> => {
   const { before, sinceMs = 0, ...rest } = wanted;
-  const { lines } = await linesIn(file);
+  const lines = (await linesIfKept(file))?.lines ?? [];
   return lines
     .flatMap((line) => entryIn(line) ?? [])
     .filter(

@@ -10,7 +10,7 @@ import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts'
 import { fail, noLog, placeOf, SET_OPTION } from './folder.ts';
 import type { Head } from './heads.ts';
 import { heldIn } from './held.ts';
-import { linesIn, segmentsIn } from './log-file.ts';
+import { linesIfKept, segmentsIn } from './log-file.ts';
 import { type Checked, checking } from './verification.ts';
 
 const OPTIONS = {
@@ -70,7 +70,9 @@ const check = async (
   );
   let [tornBytes, inserted] = [0, ''];
   for (const { file } of await segmentsIn(log)) {
-    const read = await linesIn(file);
+    const read = await linesIfKept(file);
+    // The entry that accounts for the deletion may be in a file that was not listed yet.
+    if (read === undefined) return check(log, keys, others);
     // A node removes a partial line before it appends, so this one was inserted. Other tools would read it as an entry.
     if (tornBytes > 0 && read.lines.length > 0) {
       inserted = `${tornBytes} bytes were inserted behind entry ${result().lastSeq}`;
