@@ -46,6 +46,8 @@ type Work = {
   readonly from: TopicPlace;
   readonly anew: Set<number>;
   next: readonly number[];
+  /** Whether the last page had records only of partitions that are ahead, so that none was taken. */
+  wasPutBack: boolean;
   /** Records before `from` and those of this run. */
   rows: number;
   /** The number of non-flow records in this run; undefined once a flow has arrived or the warning has been logged. */
@@ -96,6 +98,23 @@ const merge = (work: Work, isAll: boolean): void => {
 };
 
 type Fetched = Extract<Awaited<ReturnType<Bus['fetch']>>, { outcome: 'ok' }>;
+
+/**
+ * Puts back the records of partitions that are far ahead, so that they are fetched again later. A fetch has as much of a quiet
+ * partition as of a busy one. In a backlog the quiet one would run ahead until too many wait, and make the flows of the other late.
+ */
+const paced = (work: Work, page: Fetched): Fetched => {
+  const { queues, source, next } = work;
+  const isAhead = queues.map(({ length }) => length > source.flowsMax / (2 * queues.length));
+  if (!isAhead.includes(true)) return page;
+  const records = page.records.filter(({ partition }) => isAhead[partition] !== true);
+  // If the other partitions deliver nothing twice in a row, they may never do so, and are not waited for.
+  const isStuck = records.length === 0 && work.wasPutBack;
+  work.wasPutBack = records.length === 0 && !isStuck;
+  if (isStuck) return page;
+  const positions = page.positions.map((at, part) => (isAhead[part] === true ? next[part]! : at));
+  return { ...page, records, positions };
+};
 
 /** Returns the number of flows in the page. */
 const take = (work: Work, read: ReturnType<typeof recordReader>, page: Fetched): number => {
@@ -182,8 +201,8 @@ async function* steps(
     const page = await driver.fetch(topic, group, positions, RECORDS_MAX);
     if (page.outcome === 'ok') {
       // Suricata writes statistics every few seconds, also when no flow ends.
-      if (take(work, read, page) > 0) newsMs = now();
-      positions = page.positions;
+      if (take(work, read, paced(work, page)) > 0) newsMs = now();
+      positions = work.next;
       const isNews = page.records.length > 0;
       const isBehind = isNews && positions.some((_, partition) => !isAtEnd(work, partition));
       quietMs = isBehind ? 0 : now() - newsMs;
@@ -212,6 +231,7 @@ export const topicReading = (
     ...{ queues: [], ends: [], open: [], out: [], reasons: new Map(), anew: new Set() },
     order: orderOf(source.waitS, source.flowsMax),
     handshakes: newLru(),
+    wasPutBack: false,
   };
   const closed = new AbortController();
   let bus: Promise<Bus> | undefined;
