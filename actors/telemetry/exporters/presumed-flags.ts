@@ -88,8 +88,18 @@ const flagsOfNew = (record: FlowRecord, there: Sizes, back: Sizes): Flags => {
   return [SYN | rest[0], SYN | rest[1]];
 };
 
-/** The table of known connections takes 4 MiB. On a collision, the older connection is forgotten. */
+/** The table of known connections takes 8 MiB. On a collision, the older connection is forgotten. */
 const KNOWN_BITS = 20;
+/** Clients use their ports again, so a connection is forgotten after this silence. TCP sends keepalives after two hours. */
+const SILENT_S_MAX = 3 * 3_600;
+
+/** The name of the connection in each slot, and the Unix second of its last packet. */
+type Known = { readonly names: Int32Array; readonly lastS: Uint32Array };
+
+const newKnown = (): Known => ({
+  names: new Int32Array(1 << KNOWN_BITS),
+  lastS: new Uint32Array(1 << KNOWN_BITS),
+});
 
 /** A hash that is the same for both directions. It has no seed, so that results are reproducible. */
 const nameOf = ({ addresses, sourcePort, destinationPort }: FlowRecord): number => {
@@ -144,7 +154,7 @@ const withLaterFlags = (record: FlowRecord): FlowRecord => {
 
 /** Infers the flags of flows whose exporter sends none, or only those of the first packet. Other flows are unchanged. */
 export const flagPresumer = (): ((record: FlowRecord, sight: Sight) => FlowRecord) => {
-  let known: Int32Array | undefined;
+  let known: Known | undefined;
   return (record, sight) => {
     const { protocol, sampling, forward, backward } = record;
     if (protocol !== TCP || sampling > 1) return record;
@@ -155,12 +165,17 @@ export const flagPresumer = (): ((record: FlowRecord, sight: Sight) => FlowRecor
     sight.flags = habitOf(record) ?? sight.flags;
     if (!hasNoFlags(record)) return sight.flags === 'first' ? withLaterFlags(record) : record;
     if (forward.flags !== undefined && sight.flags !== 'none') return record;
-    known ??= new Int32Array(1 << KNOWN_BITS);
+    known ??= newKnown();
     const name = nameOf(record);
     const at = name >>> (32 - KNOWN_BITS);
     const sizes = [sizesOf(record, forward), sizesOf(record, backward)] as const;
-    const flags = known[at] === name ? flagsOfRest(...sizes) : flagsOfNew(record, ...sizes);
-    if (((flags[0] | flags[1]) & PSH) !== 0) known[at] = name;
+    const isKnown =
+      known.names[at] === name && record.firstUs / 1e6 - known.lastS[at]! <= SILENT_S_MAX;
+    const flags = isKnown ? flagsOfRest(...sizes) : flagsOfNew(record, ...sizes);
+    if (isKnown || ((flags[0] | flags[1]) & PSH) !== 0) {
+      known.names[at] = name;
+      known.lastS[at] = record.lastUs / 1e6;
+    }
     return withFlags(record, flags);
   };
 };

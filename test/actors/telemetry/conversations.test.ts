@@ -301,6 +301,20 @@ describe('an exporter without flags', () => {
     ]);
   });
 
+  test.each([
+    ['a connection that was idle for two hours begins nothing', 2, ack | psh],
+    ['a connection on the ports of one of yesterday is a new one', 24, syn | ack | psh],
+  ])('%s', (_, hours, flags) => {
+    const waiting = conversations(20, 100);
+    const exporter = router();
+    const told = [0, 1, 2].map((k) => {
+      const ago = -3_600 * hours * k;
+      waiting.put(request(40_000, { ...way(TALK[0]), ago }), exporter);
+      return taken(waiting, NOW_S + 60 - ago, 10)[0]?.forward.flags;
+    });
+    expect(told).toEqual([syn | ack | psh, flags, flags]);
+  });
+
   test('is known by an answer without any, where it writes 0', () => {
     const waiting = conversations(20, 100);
     const exporter = router();
