@@ -29,7 +29,8 @@ export const progressOf = (now: () => number, keep: (mark: TableMark) => void): 
     },
     judged: (seq) => {
       for (; count < seq; count += 1) stream?.judged();
-      if (now() - savedMs >= SAVE_EVERY_MS) save();
+      // The clock may also have been set back.
+      if (Math.abs(now() - savedMs) >= SAVE_EVERY_MS) save();
     },
     save,
   };
