@@ -120,6 +120,13 @@ const rotatedOf = (log: string): readonly SourceFile[] => {
   return newestFirst(files);
 };
 
+/** The clock of a file server may be ahead of ours, and a writer may finish a rotated file after it has begun the next. */
+const AHEAD_MS = 60_000;
+
+/** Whether a rotated file was changed in the future, which means before the clock was set back. */
+const isAhead = ({ modifiedMs }: SourceFile, log: SourceFile | undefined): boolean =>
+  modifiedMs > Math.max(Date.now(), log?.modifiedMs ?? 0) + AHEAD_MS;
+
 /**
  * Finds the piece to read after `place`; undefined if the log does not exist. `isLost` means that the file of `place` is gone,
  * together with its unread lines.
@@ -135,6 +142,8 @@ export const pieceAfter = async (
     return { piece: { file, offset: place.offset, isCurrent: true }, isLost: false };
   }
   let next: Piece | undefined = current;
+  /** The same without files from before the clock was set back, which only look newer than those that were written since. */
+  let nextSince = next;
   // If there are several copies, use the newest. After an older copy, the next file would repeat the same content.
   for (const one of rotatedOf(log)) {
     const piece = { file: one, offset: 0, isCurrent: false };
@@ -142,9 +151,11 @@ export const pieceAfter = async (
     // An empty file has no first bytes that could identify it.
     if (head.length === 0) continue;
     if (isPlaceIn(place, head)) {
-      return { piece: place.isDone ? next : { ...piece, offset: place.offset }, isLost: false };
+      const after = isAhead(one, file) ? next : nextSince;
+      return { piece: place.isDone ? after : { ...piece, offset: place.offset }, isLost: false };
     }
     next = piece;
+    if (!isAhead(one, file)) nextSince = piece;
   }
   return { piece: current, isLost: !place.isDone };
 };

@@ -103,6 +103,14 @@ test('a file that is compressed after its successor has ended, as by the kubelet
   expect((await readOn(log, BEHIND_A)).lines).toEqual(['b', 'c', 'd']);
 });
 
+test('a file that was rotated while the clock was ahead is not read again after later rotations', async () => {
+  const files = { 'eve.json.3': 'old\n', 'eve.json.2': 'a\n', 'eve.json.1': 'b\n' };
+  const log = written({ ...files, 'eve.json': 'c\n' });
+  const tomorrow = new Date(Date.now() + 86_400_000);
+  utimesSync(`${log}.3`, tomorrow, tomorrow);
+  expect((await readOn(log, BEHIND_A)).lines).toEqual(['b', 'c']);
+});
+
 test.each([2, 2 << 20])(
   'the %i zeros that truncation leaves under a writer that does not append are no part of a line',
   async (bytes) => {
