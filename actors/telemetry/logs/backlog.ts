@@ -49,18 +49,26 @@ const hasWaited = ({ earlier }: Backlog, line: number): boolean =>
 export const isDone = (backlog: Backlog, line: number, lastUs: number): boolean =>
   line < backlog.earlier.lines && lastUs <= backlog.earlier.newestUs && !hasWaited(backlog, line);
 
-/** In Unix us: the time of the newest analysed flow, and an upper bound on the times of all flows read. */
-export type Clock = { readonly judgedUs: number; readonly newestUs: number };
+/** In Unix us: the time of the newest analysed flow, an upper bound on the times of all flows read, and the present. */
+export type Clock = {
+  readonly judgedUs: number;
+  readonly newestUs: number;
+  readonly nowUs: number;
+};
+
+/** A line that is further in the future was written before a clock was set back. Waiting for its flows would freeze the position. */
+const AHEAD_US = 600e6;
 
 /** The position at which the next run resumes. `end` is the place after the last line read. */
 export const positionOf = (
   backlog: Backlog,
   end: LogPlace | undefined,
-  { judgedUs, newestUs }: Clock,
+  { judgedUs, newestUs, nowUs }: Clock,
 ): LogPosition | undefined => {
   const { waiting, earlier } = backlog;
-  for (const [line, { untilUs = Infinity }] of waiting) {
-    if (untilUs <= judgedUs) waiting.delete(line);
+  for (const [line, { untilUs }] of waiting) {
+    if (untilUs === undefined) continue;
+    if (untilUs <= judgedUs || untilUs > nowUs + AHEAD_US) waiting.delete(line);
   }
   const [first = backlog.lines, oldest] = waiting.entries().next().value ?? [];
   const place = oldest === undefined ? end : oldest.placeAt(oldest.offset);

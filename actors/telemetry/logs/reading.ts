@@ -188,7 +188,9 @@ const markOf = (work: Work, from: TableMark): TableMark => {
   const { log, besides, entries, judgedUs } = work;
   if (work.isOver) return BEGINNING;
   if (log.isLast) return from;
-  const clock = { judgedUs, newestUs: entries.newestUs };
+  // The log's clock may be ahead of ours.
+  const nowUs = Math.max(work.now() * 1e3, entries.order.newestUs());
+  const clock = { judgedUs, newestUs: entries.newestUs, nowUs };
   const position = (one: Log) => positionOf(one.backlog, one.placeAt(one.end), clock);
   const own = position(log);
   if (own === undefined) return from;

@@ -41,8 +41,8 @@ const namesIn = ({ batch }: Step): readonly number[] => {
 };
 
 /** On its clock ten seconds pass between two looks: what waits for others is soon due. */
-const runOf = (log: string, mark: TableMark, said: string[] = []) => {
-  const settings = config.parse({ source: { kind: 'zeek', path: log } });
+const runOf = (log: string, mark: TableMark, said: string[] = [], kind = 'zeek') => {
+  const settings = config.parse({ source: { kind, path: log } });
   const report = { emit: () => undefined, log: (_: string, text: string) => void said.push(text) };
   let now = T * 1e3;
   const clock = (): number => {
@@ -122,7 +122,7 @@ test('whenever runs stop and the log is rotated, each flow is judged once', asyn
 
 test('a run that stops before it has read as far as the last one hands on what that one had judged', () => {
   const placeAt = (offset: number) => placeOf(Buffer.from('head'), offset);
-  const clock = { judgedUs: 0, newestUs: 1 };
+  const clock = { judgedUs: 0, newestUs: 1, nowUs: 1 };
   const stopped = (backlog: Backlog, lines: number, waiting: readonly number[]) => {
     backlog.lines = lines;
     for (const line of waiting) backlog.waiting.set(line, { placeAt, offset: line });
@@ -160,6 +160,24 @@ test('where a file that was read has been removed, no lines of the next one are 
   const after = runOf(log, mark, said);
   expect([...judged, ...(await after.judge(4))]).toEqual([3, 4, 5, 2, 6, 7, 8]);
   after.stop();
+});
+
+test('a handshake from before the clock was set back does not keep the position in its file', async () => {
+  const log = path.join(logFolder(), 'eve.json');
+  const event = (at: number, fields: object) => ({
+    ...{ timestamp: new Date((T + at) * 1e3).toISOString(), proto: 'TCP', ...fields },
+    ...{ src_ip: '198.51.100.7', src_port: 40_000, dest_ip: '192.0.2.80', dest_port: 443 },
+  });
+  const [start, end] = [0, 1].map((at) => new Date((T + at) * 1e3).toISOString());
+  const counts = { pkts_toserver: 1, pkts_toclient: 0, bytes_toserver: 74, bytes_toclient: 0 };
+  const text = jsonLines([
+    event(86_400, { event_type: 'tls', tls: { sni: 'example.org', version: 'TLS 1.3' } }),
+    event(1, { event_type: 'flow', flow: { ...counts, start, end } }),
+  ]);
+  writeFileSync(log, text);
+  const run = runOf(log, { rows: 0 }, [], 'eve');
+  await run.judge(1);
+  expect(JSON.parse(run.stop().after!)).toEqual(placeOf(Buffer.from(text), text.length));
 });
 
 test('a slow scan is found although the log is rotated in its middle', async () => {
