@@ -238,3 +238,20 @@ test.skipIf(!hasBrowser)(
   },
   PATIENCE_MS,
 );
+
+test.skipIf(!hasBrowser)(
+  'the lists follow the node on this machine while the browser has no network (needs chromium)',
+  async () => {
+    const page = await open('/');
+    await page.getByRole('heading', { name: /under way/ }).waitFor();
+    await page.evaluate("dispatchEvent(new Event('offline'))");
+    const list = { anomalies: [{ ...reportAt(0, Date.now()), srcIp: '203.0.113.99' }], total: 1 };
+    await page.route('**/api/v1/anomalies?*', (route) =>
+      route.fulfill({ json: { ...list, next: null } }),
+    );
+    for (let second = 1; second <= 6; second += 1) host.tell({ detections: 1000 + second });
+    await page.getByRole('row', { name: /203\.0\.113\.99/ }).waitFor({ timeout: PATIENCE_MS });
+    await page.close();
+  },
+  PATIENCE_MS,
+);

@@ -18,6 +18,8 @@ export const client = new QueryClient({
   defaultOptions: {
     queries: {
       staleTime: 2000,
+      // A browser that has lost its network still reaches a node on its own machine.
+      networkMode: 'always',
       retry: (failures, fault) => failures < RETRIES && isPassing(fault),
       // After a transient failure, the query is repeated for as long as the page is visible.
       refetchInterval: ({ state }) => (isPassing(state.error) ? AGAIN_MS : false),
