@@ -255,3 +255,17 @@ test.skipIf(!hasBrowser)(
   },
   PATIENCE_MS,
 );
+
+test.skipIf(!hasBrowser)(
+  'the rates follow a node whose clock was set back (needs chromium)',
+  async () => {
+    const page = await browser.newPage();
+    await Promise.all([page.waitForResponse('**/api/v1/live'), page.goto(host.url)]);
+    host.tell({}, -3_600_000);
+    for (let second = 1; second <= 30; second += 1) host.tell({ flows: 77 * second });
+    const flows = page.getByRole('listitem').filter({ hasText: 'flows of packets a second' });
+    await flows.getByText('77', { exact: true }).waitFor({ timeout: PATIENCE_MS });
+    await page.close();
+  },
+  PATIENCE_MS,
+);

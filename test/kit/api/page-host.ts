@@ -93,8 +93,8 @@ export type PageHost = {
   readonly asked: string[];
   /** Of what was answered, not compressed. */
   readonly sentBytes: () => number;
-  /** Sends an overview to whoever listens. */
-  readonly tell: (change: Partial<OverviewView['stages']>) => void;
+  /** Sends an overview to whoever listens, a second or `afterMs` after the last one by the node's clock. */
+  readonly tell: (change: Partial<OverviewView['stages']>, afterMs?: number) => void;
   readonly close: () => Promise<void>;
 };
 
@@ -145,9 +145,9 @@ export const openPageHost = async (policies: number): Promise<PageHost> => {
     url: `http://127.0.0.1:${(app.server.address() as AddressInfo).port}`,
     asked,
     sentBytes: () => sent,
-    tell: (change) => {
+    tell: (change, afterMs = 1000) => {
       const stages = { ...overview.stages, ...change };
-      overview = { ...overview, stages, atMs: overview.atMs + 1000 };
+      overview = { ...overview, stages, atMs: overview.atMs + afterMs };
       for (const listener of listeners) listener.write(frame());
     },
     close: () => app.close(),

@@ -42,7 +42,10 @@ const heard = (frame: Overview): void => {
   const heardMs = Date.now();
   // A node that has started again counts from zero.
   const isSame = frame.stages.flows >= (live.overview?.stages.flows ?? 0);
-  const minute = isSame ? live.minute.filter((one) => frame.atMs - one.atMs < RATES_MS) : [];
+  // Frames from before the node's clock was set back would stay until it has caught up with them.
+  const isRecent = ({ atMs }: Overview): boolean =>
+    atMs <= frame.atMs && frame.atMs - atMs < RATES_MS;
+  const minute = isSame ? live.minute.filter(isRecent) : [];
   const overview = steady(frame, minute);
   change({
     ...{ overview, heardMs, aheadMs: overview.atMs - heardMs, isConnected: true },
