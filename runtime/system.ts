@@ -24,6 +24,7 @@ import { Children } from './system/children.ts';
 import { DeadLetterBook } from './system/dead-letters.ts';
 import { deathOf } from './system/death.ts';
 import { Deciders } from './system/deciders.ts';
+import { Drains } from './system/drains.ts';
 import { GuestPlaces } from './system/guests.ts';
 import { heapWarnings } from './system/heap-flags.ts';
 import type { Member } from './system/member.ts';
@@ -88,8 +89,7 @@ class Running {
   private readonly inside: Inside;
   private readonly telemetry: Telemetry;
   private control: Promise<ControlServer> | undefined;
-  /** For each draining actor, a promise that resolves when it has ended. */
-  private readonly draining = new WeakMap<Member, PromiseWithResolvers<void>>();
+  private readonly drains = new Drains();
   /** Crashes that threads have reported themselves before exiting, by thread. */
   private readonly reported = new Map<number, Crash>();
   private readonly deciders = new Deciders((path, text) => this.log('error', text, path));
@@ -133,7 +133,7 @@ class Running {
       end: (outcome) => void this.stop(outcome),
     });
     this.children = new Children(spec, this.population, this.supervision, {
-      drained: (m) => this.drained(m),
+      drained: (m) => this.drains.wait(m),
       load: (line) => this.deciders.load(line),
       removed: (members) => this.forget(members),
       warn: (text) => this.log('warn', text),
@@ -251,9 +251,7 @@ class Running {
         return this.supervision.returned(this.population.census.member(event.actor));
       case 'ended': {
         const member = this.population.census.member(event.actor);
-        const drained = this.draining.get(member);
-        if (drained === undefined) this.supervision.died([member], event.reason);
-        else drained.resolve();
+        if (!this.drains.end(member)) this.supervision.died([member], event.reason);
         return;
       }
       case 'signal':
@@ -298,7 +296,10 @@ class Running {
       case 'restarts':
         return this.supervision.returns(member);
       case 'waits':
-        return this.supervision.died([member], crash.reason, crash.error);
+        // A child that is being stopped must not be restarted, and its stop ends its incarnation.
+        if (this.drains.end(member) && !this.supervision.halted) member.state = 'failed';
+        else this.supervision.died([member], crash.reason, crash.error);
+        return;
       case 'ends': // The thread's exit follows.
         this.reported.set(member.place.thread, crash);
         return;
@@ -366,7 +367,7 @@ class Running {
     this.letters.close();
     const shutdown = await shutDown(this.population, beganMs, times, {
       report: (event) => this.report(event),
-      ended: (member) => this.drained(member),
+      ended: (member) => this.drains.wait(member),
       told: (member) => this.tells.begun(member),
     });
     this.tells.end();
@@ -376,13 +377,6 @@ class Running {
     this.stopped.resolve(stopped);
     this.events.complete();
     return stopped;
-  }
-
-  /** Resolves when an actor that drains has ended. */
-  private drained(member: Member): Promise<void> {
-    const ended = this.draining.get(member) ?? Promise.withResolvers<void>();
-    this.draining.set(member, ended);
-    return ended.promise;
   }
 
   private async release(): Promise<void> {

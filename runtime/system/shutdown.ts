@@ -50,7 +50,9 @@ export type ShutdownReport = {
 const budgetOf = (member: Member): number =>
   member.spec.shutdownMs === 'brutal_kill' ? 0 : member.spec.shutdownMs;
 
-/** Drains one actor. Resolves to false if it has not finished in time. */
+const hasCrashed = (member: Member): boolean => member.state === 'failed';
+
+/** Drains one actor. Resolves to false if it has crashed or has not finished in time. */
 export const drainOne = async (
   population: Population,
   member: Member,
@@ -70,6 +72,7 @@ export const drainOne = async (
       : whileAlive(thread, asked, what, leftMs);
     if (!(await drains)) return true;
     await whileAlive(thread, end, what, leftMs);
+    if (hasCrashed(member)) return false;
     member.state = 'stopped';
     return true;
   } catch {

@@ -6,6 +6,8 @@ import type { Shell } from './shell.ts';
 /** Prevents a second drain of an actor that is already being stopped when the system shuts down. */
 const draining = new WeakSet<Mailbox>();
 
+export const isDraining = (mailbox: Mailbox): boolean => draining.has(mailbox);
+
 /** Returns true if the actor will stop by itself. */
 export const beginDrain = (mailbox: Mailbox, shell: Shell, host: Host): boolean => {
   const { drain } = mailbox.actor.core;

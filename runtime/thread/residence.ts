@@ -37,7 +37,7 @@ import type {
 import { Sight } from '../trace/sight.ts';
 import type { TapSpec } from '../trace/tap.ts';
 import { mailboxOf } from './birth.ts';
-import { beginDrain } from './draining.ts';
+import { beginDrain, isDraining } from './draining.ts';
 import { crashReason, type Fall, hostOf, thrown } from './host.ts';
 import { type Loaded, loadAll, sendingsOfAll } from './loading.ts';
 import { type Passivation, passivate } from './passivation.ts';
@@ -342,8 +342,8 @@ export class Residence implements ThreadControl {
     // A stand-in has no state from which a new incarnation could start.
     if (at !== undefined) return this.giveUp(crash());
     const { register } = this.machine;
-    // With a full disk, the actor would fail again at once.
-    const granted = reason !== 'no-room' && register.claim(index);
+    // With a full disk, the actor would fail again at once. One that drains is being stopped.
+    const granted = reason !== 'no-room' && !isDraining(mailbox) && register.claim(index);
     if (granted) {
       register.end(index, 'down', 'crash');
       register.open(index);

@@ -81,6 +81,22 @@ test('who is stopped twice drains once, and its successor stays', async () => {
   expect(said()).toEqual(['ada served']);
 });
 
+test('a child that crashes in its drain is stopped at once, and is not restarted', async () => {
+  const failing = { module: fixture('failing-drain'), shutdownMs: 60_000 };
+  expect((await start('ada', failing)).ok).toBe(true);
+  await who(system, 'ada');
+  await system.stop(to('ada'));
+  expect(paths()).toEqual(['host']);
+  expect(said().filter((text) => text === 'begun')).toHaveLength(1);
+  const course = seen.flatMap((event) =>
+    event.kind === 'crash' ? event.crash.error : event.kind === 'restarted' ? event.kind : [],
+  );
+  expect(course).toEqual(['the drain has failed']);
+
+  expect((await start('ada', failing)).ok).toBe(true);
+  expect((await system.stop()).late).toEqual(['ada']);
+});
+
 test('what was started in a group that was started ends with it, and the group with the last one in it', async () => {
   await startGroup('tenant');
   await start('inner', { under: 'tenant' });
