@@ -194,6 +194,8 @@ const wayOf = (declared: Declared): string =>
 
 const fieldMisfit = (where: string, a: Field<unknown>, b: Field<unknown>): string | undefined => {
   if (a.code === 'struct' && b.code === 'struct') return misfitOf(where, a.fields!, b.fields!);
+  // An address travels as a path, so the messages of the actor that it names may differ.
+  if (a.code === 'address' && b.code === 'address' && a.of!.name === b.of!.name) return undefined;
   const isWrapped = a.code === 'list' || a.code === 'optional';
   if (isWrapped && a.code === b.code) return fieldMisfit(where, a.item!, b.item!);
   return JSON.stringify(a) === JSON.stringify(b) ? undefined : `${where} differs`;

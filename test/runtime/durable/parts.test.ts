@@ -4,6 +4,7 @@ import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import {
   address,
+  addressOf,
   delivery,
   f64,
   type IoPort,
@@ -46,6 +47,23 @@ test('a letter of another release is read where only optional fields differ, and
     ok: false,
     error: 'there is no delivery refund',
   });
+});
+
+test('a letter with an address is read although the messages of the addressed actor have changed', () => {
+  const before = address('buyer', { note: { text: str } });
+  const after = address('buyer', { note: { text: str, hint: optional(str) }, leave: {} });
+  const buyer = { ...before, branch: '.buyers.ada' };
+  const letter = sealed(
+    of({ to: addressOf(before) }),
+    { kind: 'order', to: buyer } as never,
+    from(1),
+  );
+  expect(openerOf(of({ to: addressOf(after) }))(letter)).toMatchObject({
+    ok: true,
+    value: { to: { name: 'buyer', branch: '.buyers.ada' } },
+  });
+  const other = of({ to: addressOf({ ...before, name: 'seller' }) });
+  expect(openerOf(other)(letter)).toEqual({ ok: false, error: 'order.to differs' });
 });
 
 const seed = 1;
