@@ -18,6 +18,7 @@ import {
   type ReplyTo,
 } from './fields.ts';
 import type { Lane } from './lane.ts';
+import { fieldCode } from './nested.ts';
 import { DELIVERY, type Envelope, HEADER_WORDS, OFFSET_MASK, QUESTION, REPLY } from './record.ts';
 
 type Message = { readonly kind: string };
@@ -148,7 +149,7 @@ const largeFields = (w: Writer, fields: Fields, names: readonly string[], heads:
     let value = `H.${get}(l,p,i[${head}])`;
     if (NESTED.has(code)) {
       const item = `F[${w.items.push(fields[n]) - 1}]`;
-      w.before.push(`const ${given}=H.encodeNested(${w.where(n)},${item},m.${n});`);
+      w.before.push(`const ${given}=H.encodeNested(${w.where(n)},${item},${fieldCode('m', n)});`);
       value = `H.decodeNested(${item},${value})`;
     }
     w.bound.push(`+H.${room}(${w.where(n)},l,${given})`);
@@ -195,7 +196,7 @@ const withViews = (code: string): string => {
 
 const plan = (kind: string, fields: Fields, items: unknown[], tag: string, ask: string): Plan => {
   const names = Object.keys(fields);
-  const wrong = names.find((n) => !NAME.test(n) || RESERVED.has(n));
+  const wrong = names.find((n) => !NAME.test(n) || RESERVED.has(n) || n === '__proto__');
   if (wrong !== undefined) throw new TypeError(`message ${kind}: a field cannot be named ${wrong}`);
   const w = new Writer(kind, items);
   const large = names.filter((n) => LARGE.has(fields[n]!.code));

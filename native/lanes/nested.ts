@@ -113,18 +113,28 @@ const misfitting = (value: unknown): never => {
   throw new RangeError(`${String(value)} does not fit`);
 };
 
+/** Returns the code that reads a field of `object`. A field that is left out must not be taken from `Object.prototype`. */
+export const fieldCode = (object: string, name: string): string => {
+  const key = JSON.stringify(name);
+  const value = `${object}[${key}]`;
+  return name in Object.prototype ? `(Object.hasOwn(${object},${key})?${value}:undefined)` : value;
+};
+
 /** Generates code, as layout.ts does for messages, because a loop over the field names takes three times as long. */
 const structOf = (parts: readonly (readonly [string, Codec])[]): Codec => {
+  if (parts.some(([name]) => name === '__proto__'))
+    throw new TypeError('a field of a struct cannot be named __proto__');
+  const valueAt = (k: number): string => fieldCode('v', parts[k]![0]);
   const each = (code: (name: string, k: number, number: Codec['number']) => string): string =>
     parts.map(([name, codec], k) => code(JSON.stringify(name), k, codec.number)).join('');
   const sizes = each((name, k, number) => {
-    if (number === undefined) return `+p[${k}].size(v[${name}])`;
+    if (number === undefined) return `+p[${k}].size(${valueAt(k)})`;
     if (number.type === 'Float64') return `+${number.size}`;
     return `+(v[${name}]>>>0===v[${name}]?${number.size}:no(v[${name}]))`;
   });
   const writes = each((name, k, number) =>
     number === undefined
-      ? `a=p[${k}].write(v[${name}],w,b,a);`
+      ? `a=p[${k}].write(${valueAt(k)},w,b,a);`
       : `w.set${number.type}(a,v[${name}],true);a+=${number.size};`,
   );
   const reads = each((_, k, number) =>

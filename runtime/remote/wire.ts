@@ -201,9 +201,13 @@ const fieldMisfit = (where: string, a: Field<unknown>, b: Field<unknown>): strin
   return JSON.stringify(a) === JSON.stringify(b) ? undefined : `${where} differs`;
 };
 
+/** A kind or a field may have a name that every object inherits, such as `constructor`. */
+const ownIn = <T>(all: { readonly [name: string]: T }, name: string): T | undefined =>
+  Object.hasOwn(all, name) ? all[name] : undefined;
+
 const misfitOf = (where: string, ours: Fields, theirs: Fields): string | undefined => {
   for (const name of new Set([...Object.keys(ours), ...Object.keys(theirs)])) {
-    const [a, b] = [ours[name], theirs[name]];
+    const [a, b] = [ownIn(ours, name), ownIn(theirs, name)];
     if (a !== undefined && b !== undefined) {
       const found = fieldMisfit(`${where}.${name}`, a, b);
       if (found !== undefined) return found;
@@ -225,7 +229,7 @@ const printed = oncePer((declaration: Declaration) => ({
 /** Describes the first incompatible message between two releases of an actor. Returns undefined if they are compatible. */
 export const misfit = (ours: Declaration, theirs: Declaration): string | undefined => {
   for (const [kind, declared] of Object.entries(ours)) {
-    const other = theirs[kind];
+    const other = ownIn(theirs, kind);
     if (other === undefined) continue; // A message that the peer does not know is rejected when it is sent.
     if (wayOf(declared) !== wayOf(other))
       return `${kind} is ${wayOf(declared)} and ${wayOf(other)}`;

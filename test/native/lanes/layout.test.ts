@@ -189,6 +189,26 @@ test.each(['code', 'size', 'ask', 'answer', 'deliver', 'fields', 'constructor', 
   },
 );
 
+test('an optional field that is left out stays so, although every object inherits its name', () => {
+  const fields = { constructor: optional(str), valueOf: optional(bool) };
+  const declaration = { m: { ...fields, inner: struct(fields) } };
+  const sent = (body: Body): string =>
+    JSON.stringify(pass(declaration, { kind: 'm', ...body, inner: body }));
+  expect(sent({})).toBe('{"kind":"m","inner":{}}');
+  const body = Object.fromEntries<unknown>([
+    ['constructor', 'x'],
+    ['valueOf', false],
+  ]);
+  expect(sent(body)).toBe(JSON.stringify({ kind: 'm', ...body, inner: body }));
+});
+
+test('a field named __proto__ is refused, because it would set the prototype of its message', () => {
+  const fields = Object.fromEntries([['__proto__', u32]]);
+  expect(() => compile({ m: fields })).toThrow('cannot be named __proto__');
+  const message = { kind: 'm', s: JSON.parse('{"__proto__":1}') };
+  expect(() => pass({ m: { s: struct(fields) } }, message)).toThrow('cannot be named __proto__');
+});
+
 test('blobs from inline to many slabs', () => {
   const given = pair(1 << 16);
   for (const size of [32_768, 32_769, 65_536, 65_537, 8 * 65_536]) {

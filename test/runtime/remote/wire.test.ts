@@ -32,6 +32,19 @@ test('releases may differ in optional fields and in whole messages, and what doe
   for (const [theirs, fault] of cases) expect(misfit(ours, of(theirs))).toContain(fault);
 });
 
+test.each(['toString', 'constructor'])(
+  'a message or an optional field named %s may be new in a release',
+  (name) => {
+    const ours = of({ score: fields });
+    for (const more of [
+      of({ score: fields, [name]: fields }),
+      of({ score: { ...fields, [name]: optional(str) } }),
+    ]) {
+      expect([misfit(ours, more), misfit(more, ours)]).toEqual([undefined, undefined]);
+    }
+  },
+);
+
 test('a body that no lane could take is refused', () => {
   const [layout] = layoutsOf(of({ note: { text: str, way: oneOf('in', 'out') } }));
   const body = (length: number, way: number): Uint8Array => {
