@@ -3,7 +3,7 @@
  * slabs.
  */
 import type { Lane } from './lane.ts';
-import { decodeNested, encodeNested } from './nested.ts';
+import { decodeNested, encodeNested, tooLate, WORDS_MAX } from './nested.ts';
 import { HANDLE_INDEX, HANDLE_MARK } from './slab.ts';
 
 /** The largest blob that is written into the lane itself. */
@@ -210,7 +210,9 @@ const checkU32 = (where: string, value: number): number =>
   value >>> 0 === value ? value : fail(where, `${value} is not an unsigned 32-bit integer`);
 
 const checkOne = (where: string, value: number, given: unknown): number =>
-  value === 255 ? fail(where, `${String(given)} is not one of its words`) : value;
+  value >>> 0 < WORDS_MAX
+    ? value
+    : fail(where, value < 0 ? `${String(given)} is not one of its words` : tooLate(given));
 
 const tooLarge = (where: string, words: number, lane: Lane): never =>
   fail(where, `${words * 4} bytes, limit ${lane.quarter * 4} (a quarter of its lane)`);

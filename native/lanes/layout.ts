@@ -122,7 +122,7 @@ const byteFields = (w: Writer, fields: Fields, names: readonly string[]): void =
   for (const n of of('oneOf')) {
     const words = (fields[n]!.values ?? []).map((v) => JSON.stringify(v));
     const choice = words.map((v, k) => `m.${n}===${v}?${k}:`).join('');
-    w.write.push(`u[b+${w.at}]=H.checkOne(${w.where(n)},${choice}255,m.${n});`);
+    w.write.push(`u[b+${w.at}]=H.checkOne(${w.where(n)},${choice}-1,m.${n});`);
     w.read.set(n, `[${words.join(',')}][u[b+${w.at}]]`);
     w.choices.push({ at: w.at, count: words.length });
     w.at += 1;

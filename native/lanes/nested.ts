@@ -6,6 +6,11 @@ import { oncePer } from '#proto/once-per.ts';
 import type { Field } from './fields.ts';
 
 export const LIST_ITEMS_MAX = 4096;
+/** A `oneOf` travels as its word's place in one byte. */
+export const WORDS_MAX = 256;
+
+export const tooLate = (word: unknown): string =>
+  `${String(word)} is not among the first ${WORDS_MAX} words of its oneOf: use atom`;
 
 type Codec = {
   /** Returns the bytes that a value takes. Throws a RangeError for a value that does not fit. */
@@ -213,7 +218,11 @@ const codecOf = (field: Field<unknown>): Codec => {
     case 'oneOf':
       return fixed(
         1,
-        (v, at, x: string) => v.setUint8(at, values.indexOf(x)),
+        (v, at, x: string) => {
+          const place = values.indexOf(x);
+          if (place >= WORDS_MAX) throw new RangeError(tooLate(x));
+          v.setUint8(at, place);
+        },
         (v, at) => {
           const value = values[v.getUint8(at)];
           if (value === undefined) throw new RangeError('it is none of its words');

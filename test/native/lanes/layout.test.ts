@@ -209,6 +209,15 @@ test('a field named __proto__ is refused, because it would set the prototype of 
   expect(() => pass({ m: { s: struct(fields) } }, message)).toThrow('cannot be named __proto__');
 });
 
+test('a word whose place does not fit into a byte is refused, and never arrives as another', () => {
+  const word = oneOf(...Array.from({ length: 300 }, (_, k) => `w${k}`));
+  for (const w of [word, optional(word)]) {
+    const send = (value: string) => pass({ m: { w } }, { kind: 'm', w: value });
+    expect(() => send('w256')).toThrow('m.w: w256 is not among the first 256 words of its oneOf');
+    expect(send('w255')).toEqual({ kind: 'm', w: 'w255' });
+  }
+});
+
 test('blobs from inline to many slabs', () => {
   const given = pair(1 << 16);
   for (const size of [32_768, 32_769, 65_536, 65_537, 8 * 65_536]) {
