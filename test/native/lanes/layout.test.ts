@@ -218,6 +218,11 @@ test('a word whose place does not fit into a byte is refused, and never arrives 
   }
 });
 
+test('a lone surrogate arrives as the replacement character', () => {
+  const got = pass({ m: { t: str, l: list(str) } }, { kind: 'm', t: 'a\ud83d', l: ['\ude00'] });
+  expect(got).toEqual({ kind: 'm', t: 'a\ufffd', l: ['\ufffd'] });
+});
+
 test('blobs from inline to many slabs', () => {
   const given = pair(1 << 16);
   for (const size of [32_768, 32_769, 65_536, 65_537, 8 * 65_536]) {
