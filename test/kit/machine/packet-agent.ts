@@ -34,7 +34,7 @@ export type PacketCommand =
       readonly port: number;
       readonly sureMs: number;
       readonly lastMs: number;
-      /** Between two connections of one of the sixteen; default 0, as fast as it goes. */
+      /** Each of the sixteen lanes begins a connection this often; default 0, as fast as it goes. */
       readonly restMs?: number;
     }
   /** Datagrams received from an address at a port since the last question. */
@@ -119,13 +119,15 @@ const flood = async (command: Extract<PacketCommand, { op: 'flood' }>): Promise<
   let opened = 0;
   let droppedMs = -1;
   const lane = async (): Promise<void> => {
-    while (droppedMs < 0 && performance.now() - beganMs < lastMs) {
+    for (let round = 1; droppedMs < 0 && performance.now() - beganMs < lastMs; round++) {
       const triedMs = performance.now() - beganMs;
       const outcome = await connect({ op: 'tcp', from, to, port, timeoutMs: sureMs });
       if (outcome === 'open') opened++;
       else if (outcome !== 'timeout') throw new Error(`a connection of the flood: ${outcome}`);
       else if (droppedMs < 0 || triedMs < droppedMs) droppedMs = triedMs;
-      if (restMs > 0) await pause(restMs);
+      // A lane that is late does not rest, or on a busy machine the flood would be too weak to be dropped.
+      const earlyMs = round * restMs - (performance.now() - beganMs);
+      if (earlyMs > 0) await pause(earlyMs);
     }
   };
   await Promise.all(Array.from({ length: FLOOD_LANES }, lane));
