@@ -69,9 +69,11 @@ for (const { name, has, needs } of KINDS) {
       onTestFinished(folder.remove);
       const keyFile = path.join(folder.path, 'agent.pem');
       writeKeyPair(keyFile);
+      // The clock has to run, because the agent compares its expiry times with those that the kernel counts down.
+      const behindMs = Date.now() - limit.state.committedMs;
       const agent = await agentIn({
         ...{ dataDir: folder.path, genesis, keyFile, netns: host.name },
-        now: () => limit.state.committedMs,
+        now: () => Date.now() - behindMs,
         settings: { backend: name as 'nftables' | 'iptables' },
       });
       onTestFinished(agent.close);
