@@ -15,6 +15,7 @@ import {
   type Changes,
   EARLY_MAX,
   FINISHED_MAX,
+  HEIGHTS_MAX,
   type HeightWords,
   type PolicyTrack,
 } from './ledger.ts';
@@ -36,7 +37,6 @@ import { CHECKED_TABLES, MIGRATIONS, POLICY_HEIGHT, STORE_FILE } from './store.t
 const ACKS_KEPT_MS = 14 * 86_400_000;
 const ACKS_MAX = 1000;
 const LIST_MAX = 1000;
-const HEIGHTS_KEPT = 4096;
 /** The final states that count for the acceptance rate. */
 const OUTCOMES: readonly LifecycleState[] = ['COMMITTED', 'REJECTED', 'TIMEOUT'];
 const encoder = new TextEncoder();
@@ -129,7 +129,7 @@ const reader = (
      ORDER BY ${POLICY_HEIGHT} DESC LIMIT ?`,
   );
   return () => {
-    const recent = parsed<HeightWords>(heights.all(HEIGHTS_KEPT));
+    const recent = parsed<HeightWords>(heights.all(HEIGHTS_MAX));
     const kept = new Set(recent.map((entry) => entry.height));
     const anomalies = parsed<Anomaly>(open.all());
     const oldest = recent.at(-1)?.height ?? 0;

@@ -72,7 +72,7 @@ export type Ledger = {
 
 /** The limit on reports and acknowledgements whose subject is not known yet or already forgotten. Older ones are only in the store. */
 export const EARLY_MAX = 10_000;
-const HEIGHTS_MAX = 4096;
+export const HEIGHTS_MAX = 4096;
 export const FINISHED_MAX = 100_000;
 
 const noChanges = (): Changes => ({

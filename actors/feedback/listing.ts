@@ -25,7 +25,7 @@ export type Selection = Pick<ListQuestion, 'severityMin' | 'before' | 'limit'> &
 };
 
 type Tally = { readonly state: string; readonly severity: number; readonly n: number };
-type Place = { readonly row: number; readonly atMs: number };
+type IndexEntry = { readonly row: number; readonly atMs: number };
 type Found = { readonly state: string; readonly body: string };
 
 export type Listing = {
@@ -36,7 +36,7 @@ export type Listing = {
 
 export const openListing = (store: Pick<Store, 'statement'>): Listing => {
   const tallies = store.statement<[], Tally>('SELECT state, severity, n FROM tallies WHERE n > 0');
-  const older = store.statement<[string, number, number, number], Place>(
+  const older = store.statement<[string, number, number, number], IndexEntry>(
     `SELECT rowid AS row, at_ms AS atMs FROM anomalies WHERE state = ? AND severity = ? AND at_ms < ?
      ORDER BY at_ms DESC, rowid DESC LIMIT ?`,
   );
@@ -49,15 +49,15 @@ export const openListing = (store: Pick<Store, 'statement'>): Listing => {
   return {
     newest: ({ states, severityMin, before, limit }) => {
       const beforeMs = before === 0 ? Number.MAX_SAFE_INTEGER : before;
-      const places: Place[] = [];
+      const entries: IndexEntry[] = [];
       let total = 0;
       for (const { state, severity, n } of tallies.all()) {
         if (severity < severityMin || (states.length > 0 && !states.includes(state))) continue;
-        for (const place of older.each(state, severity, beforeMs, limit)) places.push(place);
+        for (const entry of older.each(state, severity, beforeMs, limit)) entries.push(entry);
         total += n - newer.get(state, severity, beforeMs)!.n;
       }
-      places.sort((a, b) => b.atMs - a.atMs || b.row - a.row);
-      return { found: places.slice(0, limit).map(({ row }) => read.get(row)!), total };
+      entries.sort((a, b) => b.atMs - a.atMs || b.row - a.row);
+      return { found: entries.slice(0, limit).map(({ row }) => read.get(row)!), total };
     },
     counts: () => {
       const counts: { [state: string]: number } = {};

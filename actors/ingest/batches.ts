@@ -8,6 +8,7 @@ import { EMPTY, hex } from '#proto/bytes.ts';
 import { decodeEvidence, verifyEvidence } from '#proto/consensus/evidence.ts';
 import { decodeTransactions, type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
 import { roleOf } from '#proto/roles.ts';
+import { minuteOf } from '#proto/state.ts';
 import { AI_TOPICS } from '#proto/wire/topics.ts';
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
 import { follow, onFetched, openCount, poll } from '#runtime/bus/subscription.ts';
@@ -16,7 +17,6 @@ import { offerForward, takeForward } from './forward-queue.ts';
 import { type Item, itemOf } from './intake.ts';
 import { isOverdue, oldestOf } from './lateness.ts';
 import { admit } from './mempool.ts';
-import { quotaMinute } from './pace.ts';
 import { reportRejected } from './reports.ts';
 import type { Batch, Chain, Fx, Lane, NonceClaim, Self, State } from './state.ts';
 
@@ -188,7 +188,7 @@ const admitBatch = (
  */
 const enterHeld = (state: State, chain: Chain, lane: Lane, fx: Fx, atMs: number): void => {
   const oldestMs = oldestOf(state, chain);
-  const minute = quotaMinute(atMs);
+  const minute = minuteOf(atMs);
   // An overdue message may find room where others find none.
   const isFull = { overdue: false, onTime: false };
   lane.held = lane.held.filter((held) => {
@@ -199,7 +199,7 @@ const enterHeld = (state: State, chain: Chain, lane: Lane, fx: Fx, atMs: number)
       reportRejected(state, item, error.code, atMs);
       return false;
     }
-    if (held.lacks === 'quota' && quotaMinute(held.triedMs) === minute) return true;
+    if (held.lacks === 'quota' && minuteOf(held.triedMs) === minute) return true;
     const kind = isOverdue(state, chain, item.tsMs, atMs) ? 'overdue' : 'onTime';
     if (isFull[kind]) return true;
     const outcome = enter(state, chain, held, fx, atMs);

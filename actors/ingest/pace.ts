@@ -2,6 +2,8 @@
  * Rate limits for admission: a token bucket for all messages together, and a quota a minute for
  * each producer.
  */
+import { minuteOf } from '#proto/state.ts';
+
 export type Pace = {
   readonly perSecond: number;
   tokens: number;
@@ -12,7 +14,6 @@ export type Pace = {
 };
 
 const SECOND_MS = 1000;
-const MINUTE_MS = 60_000;
 
 export const pace = (perSecond: number): Pace => ({
   perSecond,
@@ -21,9 +22,6 @@ export const pace = (perSecond: number): Pace => ({
   minute: 0,
   counts: new Map(),
 });
-
-/** Quotas begin anew with each of these minutes. */
-export const quotaMinute = (atMs: number): number => Math.floor(atMs / MINUTE_MS);
 
 /** Charges one admission to both limits. If either is exhausted, returns its name and charges neither. */
 export const mayEnter = (
@@ -35,7 +33,7 @@ export const mayEnter = (
   const elapsedMs = Math.max(0, atMs - one.refilledMs);
   one.tokens = Math.min(one.perSecond, one.tokens + (elapsedMs * one.perSecond) / SECOND_MS);
   one.refilledMs = atMs;
-  const minute = quotaMinute(atMs);
+  const minute = minuteOf(atMs);
   if (minute !== one.minute) {
     one.minute = minute;
     one.counts.clear();

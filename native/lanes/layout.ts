@@ -69,7 +69,15 @@ type Plan = {
 };
 
 const NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
-const RESERVED = new Set(['kind', 'replyTo', 'delivery', 'result', 'listing', 'terminated']);
+const RESERVED = new Set([
+  'kind',
+  'replyTo',
+  'delivery',
+  'result',
+  'listing',
+  'terminated',
+  '__proto__',
+]);
 
 class Writer {
   readonly kind: string;
@@ -196,7 +204,7 @@ const withViews = (code: string): string => {
 
 const plan = (kind: string, fields: Fields, items: unknown[], tag: string, ask: string): Plan => {
   const names = Object.keys(fields);
-  const wrong = names.find((n) => !NAME.test(n) || RESERVED.has(n) || n === '__proto__');
+  const wrong = names.find((n) => !NAME.test(n) || RESERVED.has(n));
   if (wrong !== undefined) throw new TypeError(`message ${kind}: a field cannot be named ${wrong}`);
   const w = new Writer(kind, items);
   const large = names.filter((n) => LARGE.has(fields[n]!.code));

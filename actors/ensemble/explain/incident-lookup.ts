@@ -61,7 +61,7 @@ type Options = { readonly data?: string; readonly node?: string; readonly set?: 
 /** Only `replay` needs the topology of a node that `--data` names, so its problems are left to the caller. */
 type Loaded = Result<TopologyView | undefined, readonly Problem[]>;
 
-type Place = {
+type NodeFolder = {
   readonly dataDir: string;
   /** The settings with which other commands reach the same node. */
   readonly sets: readonly string[];
@@ -69,7 +69,11 @@ type Place = {
 };
 
 /** Combines the topology with the folder that `--data` has led to. */
-const placeAt = async (dataDir: string, file: string, set: readonly string[]): Promise<Place> => {
+const placeAt = async (
+  dataDir: string,
+  file: string,
+  set: readonly string[],
+): Promise<NodeFolder> => {
   const { loadTopology } = await import('#runtime/topology/load.ts');
   const loaded = await loadTopology(file, { set, env: process.env, everyNode: true });
   const topology = loaded.ok ? ok(loaded.value.view) : loaded;
@@ -86,7 +90,7 @@ const placeOf = async (
   { data, node, set = [] }: Options,
   file: string | undefined,
   io: CliIo,
-): Promise<Result<Place, number>> => {
+): Promise<Result<NodeFolder, number>> => {
   const sets = [...set, ...nodeSettings(node)];
   if (file === undefined || data !== undefined) {
     const dataDir = await dataDirOf(data, undefined, io, node);
