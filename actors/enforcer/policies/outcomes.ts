@@ -10,7 +10,15 @@ import type { HostNetwork } from '../guardrails/protected-addresses.ts';
 import { type Allowance, prohibitionOf } from '../guardrails/verdict.ts';
 import type { Refusal } from '../proof/verification.ts';
 import type { Batch, Fx, Self, State } from '../state.ts';
-import { allDesired, allowances, desired, type Entry, isLeaving, viewOf } from './registry.ts';
+import {
+  allDesired,
+  allHeld,
+  allowances,
+  desired,
+  type Entry,
+  isLeaving,
+  viewOf,
+} from './registry.ts';
 import { reviewEffects } from './review.ts';
 
 const MS_PER_S = 1000;
@@ -262,10 +270,12 @@ export const endProhibited = (
 ): Batch | undefined => {
   const remove: Entry[] = [];
   const refused: Refusal[] = [];
-  for (const entry of allDesired(state.registry, atMs)) {
+  for (const entry of [...allDesired(state.registry, atMs), ...allHeld(state.registry, atMs)]) {
     const why = prohibitionOf(entry, state.agentRules!, state.host, allowed);
     // A failed survey removes nothing, because the policies in force passed this check after the last successful survey.
     if (why === undefined || why.code === HOST_UNSEEN) continue;
+    // A held policy is checked again when it is approved, but an allowance may be over by then.
+    if (entry.status === 'held' && why.code !== 'allowed') continue;
     entry.status = 'removed';
     entry.endedAtMs = atMs;
     remove.push(entry);

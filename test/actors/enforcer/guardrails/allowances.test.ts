@@ -73,22 +73,28 @@ test('it ends with its time', async () => {
   expect(agent.acks()).toEqual(['applied', 'applied']);
 });
 
-test('a block that was approved while its address was let through does not come into force afterwards', async () => {
-  const { order, allow } = ordering();
-  const guardrails = { ttl_seconds: 600, approval_required: true };
-  const asking = order({ policy_id: 'asking', target: host, guardrails });
-  const agent = await home.begin();
-  await agent.receive(updateOf(asking), updateOf(allow('free', host, 2)));
-  const approved = { id: 'asking', untilMs: asking.state.expiresMs, held: '' };
-  approve(home.path, [approved], 'somebody', '', home.nowMs);
-  await agent.tell({ kind: 'tick' });
-  expect(agent.acks().at(-1)).toBe('failed allowed');
-  home.nowMs += 3000;
-  await home.end();
-  const again = await home.begin();
-  await again.tell({ kind: 'tick' });
-  expect(await statusOf(again)).toEqual({ asking: 'removed', free: 'expired' });
-});
+test.each(['in time', 'after its end'])(
+  'an allowance that is read %s ends a held block, which no approval brings back',
+  async (when) => {
+    const { order, allow } = ordering();
+    const guardrails = { ttl_seconds: 600, approval_required: true };
+    const asking = order({ policy_id: 'asking', target: host, guardrails });
+    const free = allow('free', host, 2);
+    const agent = await home.begin();
+    await agent.receive(updateOf(asking));
+    if (when === 'after its end') home.nowMs = free.state.committedMs + 3000;
+    await agent.receive(updateOf(free));
+    expect(agent.acks().at(-1)).toBe('failed allowed');
+    expect(await statusOf(agent)).toMatchObject({ asking: 'removed' });
+    home.nowMs += 3000;
+    await home.end();
+    const approved = { id: 'asking', untilMs: asking.state.expiresMs, held: '' };
+    approve(home.path, [approved], 'somebody', '', home.nowMs);
+    const again = await home.begin();
+    await again.tell({ kind: 'tick' });
+    expect(await statusOf(again)).toMatchObject({ asking: 'removed' });
+  },
+);
 
 test('a block that it took out does not return with the proof of a validator that lagged behind', async () => {
   const { allow } = ordering();
