@@ -80,13 +80,13 @@ export const checkProtectedAddresses = (
   if (host.unseen !== undefined) return err({ code: HOST_UNSEEN, reason: host.unseen });
   const slows = rule.action === 'rate_limit' && rule.target.direction === 'ingress';
   // What the host sends to itself meets no limit, and to a service of the host its peers are clients like any other.
-  const remote = (servers: readonly Cidr[]): readonly Cidr[] =>
-    slows ? servers.filter((one) => !host.own.some((own) => overlaps(own, one))) : servers;
+  const remote = (hosts: readonly Cidr[]): readonly Cidr[] =>
+    slows ? hosts.filter((one) => !host.own.some((own) => overlaps(own, one))) : hosts;
   const sacred: readonly (readonly [LocalCode, readonly Cidr[]])[] = [
     ['own-address', slows ? [] : host.own],
     ['default-gateway', host.gateways],
     ['dns-server', remote(host.resolvers)],
-    ['admin-session', host.admins],
+    ['admin-session', remote(host.admins)],
     ['node-service', remote(host.services)],
   ];
   for (const network of targetNetworks(rule.target)) {

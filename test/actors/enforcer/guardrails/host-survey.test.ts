@@ -65,12 +65,13 @@ test('a host may slow what comes to its own address, and dry runs harm nobody', 
   expect(code(rule({ ips: ['192.0.2.1'] }, 'drop', true))).toBe('allowed');
 });
 
-test('a host that is its own name server and broker may slow what comes to it, and no more', () => {
+test('a host that is its own name server, broker and ssh client may slow what comes to it, and no more', () => {
   const self = at('192.0.2.10');
   const host = {
     ...around,
     resolvers: [self, ...around.resolvers],
     services: [self, ...around.services],
+    admins: [self, ...around.admins],
   };
   const limit = (cidr: string) =>
     code(rule({ cidrs: [cidr], direction: 'ingress' }, 'rate_limit'), host);
