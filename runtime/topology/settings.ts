@@ -79,9 +79,11 @@ const written = (raw: string, textual: boolean): unknown => {
   const document = parseDocument(raw, { logLevel: 'error' });
   if (document.errors.length > 0 || document.warnings.length > 0) return raw;
   try {
-    return document.toJS();
+    const value: unknown = document.toJS();
+    JSON.stringify(value); // This throws if the value contains itself.
+    return value;
   } catch {
-    // The value has an alias without a matching anchor.
+    // The value has an alias without a matching anchor, or inside its own anchor.
     return raw;
   }
 };

@@ -86,7 +86,7 @@ test('text that looks like a number stays text where text is expected', async ()
   expect(all['v1.main']).toMatchObject({ name: '007', timeoutMs: 700 });
 });
 
-test.each(['!5', '*5', '[5'])(
+test.each(['!5', '*5', '[5', '&a [*a]'])(
   'the flag %s is no YAML, and is quoted as it was written',
   async (raw) => {
     const set = [`a.config.timeoutMs=${raw}`];
