@@ -1,5 +1,4 @@
 /** Decompresses files. The format is recognised by the first bytes, and not by the name. */
-import { Readable } from 'node:stream';
 import { constants, createGunzip, gunzipSync, zstdDecompressSync } from 'node:zlib';
 import { type Chunks, through } from './through.ts';
 
@@ -24,17 +23,6 @@ export const packingOf = (head: Uint8Array): Packing | undefined =>
     ? 'zstd'
     : MAGICS.find(([, magic]) => magic.every((byte, index) => head[index] === byte))?.[0];
 
-async function* unpackXz(chunks: Chunks): AsyncGenerator<Uint8Array, void, void> {
-  const { default: xz } = await import('xz-decompress');
-  const packed = Readable.toWeb(Readable.from(chunks, { objectMode: false }));
-  const reader = new xz.XzReadableStream(packed as ReadableStream<Uint8Array>).getReader();
-  for (;;) {
-    const { done, value } = await reader.read();
-    if (done) return;
-    yield value;
-  }
-}
-
 /** Throws the decompressor's error after yielding everything that came before it. */
 export const unpack = async function* (
   chunks: Chunks,
@@ -47,8 +35,10 @@ export const unpack = async function* (
       const { unpackZstd } = await import('./zstd.ts');
       return yield* unpackZstd(chunks);
     }
-    case 'xz':
+    case 'xz': {
+      const { unpackXz } = await import('./xz.ts');
       return yield* unpackXz(chunks);
+    }
     default:
       return yield* chunks;
   }

@@ -1,4 +1,5 @@
 /** What hosts ask name servers for, as logs tell it, reaches the engine that judges names. */
+import { execFileSync } from 'node:child_process';
 import { appendFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
@@ -11,7 +12,8 @@ import { zeekFormat } from '#actors/telemetry/logs/zeek.ts';
 import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import { formatIp } from '#proto/ip.ts';
 import { anyCharacter } from '#test/kit/any-character.ts';
-import { judgedLog, logFolder } from '#test/kit/traffic/judged-log.ts';
+import { hasPrograms } from '#test/kit/machine/programs.ts';
+import { judgedLog, logFolder, writeLogs } from '#test/kit/traffic/judged-log.ts';
 import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
 import { jsonLines } from '#test/lab/zeek.ts';
 
@@ -193,6 +195,29 @@ test('dns.log is read beside conn.log, each line once over rotations and a resta
   const times = seen.map(([, at]) => at);
   expect(times).toEqual(times.toSorted((one, other) => one - other));
 });
+
+test.skipIf(!hasPrograms('xz'))(
+  'conn.log.xz and dns.log.xz of a real size are read side by side (needs xz)',
+  async () => {
+    const folder = logFolder();
+    const seconds = Array.from({ length: 5_000 }, (_, at) => at);
+    const name = (at: number) => zeek({ at, name: `n${at}.example.org` });
+    const logs = {
+      'conn.log': table('conn', CONNECTIONS, seconds.map(connection)),
+      'dns.log': table('dns', NAMES, seconds.map(name)),
+    };
+    const source = { kind: 'zeek', path: `${writeLogs(folder, logs)}.xz` };
+    execFileSync('xz', Object.keys(logs), { cwd: folder });
+    const reader = await telemetryReader(folder, source);
+    let rows = 0;
+    await reader.read(({ batch }) => {
+      rows += batch.count;
+      return 'on';
+    });
+    await reader.adapter.close?.();
+    expect(rows).toBe(2 * seconds.length);
+  },
+);
 
 test('whatever stands in a question, the formats answer', () => {
   const value = fc.oneof(

@@ -221,6 +221,18 @@ test.skipIf(!hasPrograms('xz'))('a capture packed with xz is read (needs xz)', a
   expect((await flowsIn(`${file}.xz`)).flows).toEqual((await whole()).flows);
 });
 
+test.skipIf(!hasPrograms('xz'))(
+  'one packed with xz is read after another that was damaged, and so left in its middle (needs xz)',
+  async () => {
+    const place = folder();
+    const damaged = Buffer.concat([pcap([]), Buffer.alloc(1 << 20, 0xff)]);
+    writeFileSync(path.join(place, 'damaged.pcap'), damaged);
+    writeFileSync(path.join(place, 'sound.pcap'), pcap(PACKETS));
+    spawnSync('xz', ['-0', 'damaged.pcap', 'sound.pcap'], { cwd: place });
+    expect((await flowsIn(place)).flows).toEqual((await whole()).flows);
+  },
+);
+
 test.each(['zstd', 'gzip'])(
   'one packed with %s that was cut off keeps what came before',
   async (name) => {
