@@ -65,10 +65,11 @@ export type News =
 
 async function* whole(log: Log, piece: Piece, head: Uint8Array): AsyncGenerator<News, void, void> {
   const [file, lines] = [ended(piece), logLines(piece.offset)];
-  log.placeAt = (offset) => placeOf(head, offset);
+  const { modifiedMs } = piece.file;
+  log.placeAt = (offset) => placeOf(head, offset, false, modifiedMs);
   for await (const chunk of file.chunks()) yield { kind: 'lines', lines: lines.push(chunk) };
   yield { kind: 'lines', lines: lines.rest() };
-  log.placeAt = (offset) => placeOf(head, offset, true);
+  log.placeAt = (offset) => placeOf(head, offset, true, modifiedMs);
   yield { kind: 'fileEnd', fault: file.fault() };
 }
 

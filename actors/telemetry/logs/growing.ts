@@ -30,14 +30,17 @@ export const growing = (piece: Piece, everyMs: number, signal: AbortSignal): Gro
   const { file, offset } = piece;
   let head: Uint8Array = new Uint8Array(0);
   let isEmptied = false;
+  let { modifiedMs } = file;
   async function* follow(descriptor: number): AsyncGenerator<Uint8Array | 'quiet', void, void> {
     let at = offset;
     while (!signal.aborted) {
       const isLast = isReplaced(descriptor, file.path);
       const beginning = readAt(descriptor, 0, HEAD_BYTES);
-      isEmptied = fstatSync(descriptor).size < at || !isPlaceIn(placeOf(head, 0), beginning);
+      const stat = fstatSync(descriptor);
+      isEmptied = stat.size < at || !isPlaceIn(placeOf(head, 0), beginning);
       if (isEmptied) return;
       head = beginning;
+      modifiedMs = stat.mtimeMs;
       const chunk = readAt(descriptor, at, CHUNK_BYTES);
       at += chunk.length;
       if (chunk.length > 0) {
@@ -58,7 +61,8 @@ export const growing = (piece: Piece, everyMs: number, signal: AbortSignal): Gro
         closeSync(descriptor);
       }
     },
-    place: (end, isDone) => (head.length === 0 ? undefined : placeOf(head, end, isDone)),
+    place: (end, isDone) =>
+      head.length === 0 ? undefined : placeOf(head, end, isDone, modifiedMs),
     isEmptied: () => isEmptied,
   };
 };

@@ -17,6 +17,8 @@ const place = z.strictObject({
   offset: z.int().min(0),
   /** The file is finished, and reading continues in the next file. */
   isDone: z.boolean(),
+  /** When the file had last been changed. Once it is gone, this tells which of the others came after it. */
+  modifiedMs: z.number().optional(),
 });
 export type LogPlace = z.output<typeof place>;
 
@@ -28,9 +30,13 @@ const position = place.extend({
 });
 export type LogPosition = z.output<typeof position>;
 
-export const placeIn = ({ headBytes, head, offset, isDone }: LogPosition): LogPlace => ({
-  ...{ headBytes, head, offset, isDone },
-});
+export const placeIn = ({
+  headBytes,
+  head,
+  offset,
+  isDone,
+  modifiedMs,
+}: LogPosition): LogPlace => ({ headBytes, head, offset, isDone, modifiedMs });
 
 /** The position in a log, together with the positions in its companion logs. */
 const schema = position.extend({
@@ -43,10 +49,15 @@ export type LogPositions = z.output<typeof schema>;
 /** Long enough to cover the header of a Zeek log, which includes the time at which it was opened. */
 const HEAD_BYTES_MAX = 1_024;
 
-export const placeOf = (head: Uint8Array, offset: number, isDone = false): LogPlace => {
+export const placeOf = (
+  head: Uint8Array,
+  offset: number,
+  isDone = false,
+  modifiedMs?: number,
+): LogPlace => {
   const bytes = head.subarray(0, HEAD_BYTES_MAX);
   const hash = createHash('sha256').update(bytes).digest('hex');
-  return { headBytes: bytes.length, head: hash, offset, isDone };
+  return { headBytes: bytes.length, head: hash, offset, isDone, modifiedMs };
 };
 
 export const parsePositions = (text: string | undefined): LogPositions | undefined =>
@@ -129,7 +140,7 @@ const isAhead = ({ modifiedMs }: SourceFile, log: SourceFile | undefined): boole
 
 /**
  * Finds the piece to read after `place`; undefined if the log does not exist. `isLost` means that the file of `place` is gone,
- * together with its unread lines.
+ * together with its unread lines. Reading then goes on in the oldest file that was changed later.
  */
 export const pieceAfter = async (
   log: string,
@@ -144,6 +155,7 @@ export const pieceAfter = async (
   let next: Piece | undefined = current;
   /** The same without files from before the clock was set back, which only look newer than those that were written since. */
   let nextSince = next;
+  let firstLater = next;
   // If there are several copies, use the newest. After an older copy, the next file would repeat the same content.
   for (const one of rotatedOf(log)) {
     const piece = { file: one, offset: 0, isCurrent: false };
@@ -155,9 +167,11 @@ export const pieceAfter = async (
       return { piece: place.isDone ? after : { ...piece, offset: place.offset }, isLost: false };
     }
     next = piece;
-    if (!isAhead(one, file)) nextSince = piece;
+    if (isAhead(one, file)) continue;
+    nextSince = piece;
+    if (one.modifiedMs > (place.modifiedMs ?? Number.POSITIVE_INFINITY)) firstLater = piece;
   }
-  return { piece: current, isLost: !place.isDone };
+  return { piece: firstLater, isLost: !place.isDone };
 };
 
 /** Explains why this path cannot be read as a log. A missing file is no error, because it may appear later. */

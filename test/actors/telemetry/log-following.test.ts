@@ -1,6 +1,6 @@
 /** What logrotate leaves in a folder, also while it is still at work: each line of the log is read once. */
 import { execFileSync } from 'node:child_process';
-import { utimesSync, writeFileSync } from 'node:fs';
+import { rmSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
@@ -70,6 +70,18 @@ test('a log that was empty when a run stopped is read, though it has been rotate
   const folder = path.dirname(log);
   written({ 'eve.json.2': 'a\n', 'eve.json.1': 'b\n', 'eve.json': 'c\n' }, folder);
   expect(await readOn(log, place)).toMatchObject({ lines: ['b', 'c'] });
+});
+
+test('after an outage that has outlasted the file in which reading stopped, the newer files are read, and no older one', async () => {
+  const log = written({ 'eve.json.9': 'old\n', 'eve.json': 'a\n' });
+  const { place } = await readOn(log, undefined);
+  const later = { 'eve.json.3': 'a\nb\n', 'eve.json.2.gz': gzipSync('c\n'), 'eve.json.1': 'd\n' };
+  written({ 'eve.json.9': 'old\n', ...later, 'eve.json': 'e\n' }, path.dirname(log));
+  rmSync(`${log}.3`);
+  expect(await readOn(log, place)).toMatchObject({
+    lines: ['c', 'd', 'e'],
+    warnings: [expect.stringContaining('no longer beside it')],
+  });
 });
 
 test.skipIf(!hasPrograms('xz'))('files that were rotated with xz are read (needs xz)', async () => {

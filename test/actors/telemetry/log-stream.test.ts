@@ -177,7 +177,8 @@ test('a handshake from before the clock was set back does not keep the position 
   writeFileSync(log, text);
   const run = runOf(log, { rows: 0 }, [], 'eve');
   await run.judge(1);
-  expect(JSON.parse(run.stop().after!)).toEqual(placeOf(Buffer.from(text), text.length));
+  const place = placeOf(Buffer.from(text), text.length, false, expect.any(Number));
+  expect(JSON.parse(run.stop().after!)).toEqual(place);
 });
 
 test('a slow scan is found although the log is rotated in its middle', async () => {
