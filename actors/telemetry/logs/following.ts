@@ -110,6 +110,8 @@ const enter = (
 
 const GONE =
   'the log was rotated, and the file in which reading had stopped is no longer beside it: the rest of that file is not read';
+const SHORTER =
+  'the log is shorter than what had been read of it, as after a power cut: reading goes on at its end';
 
 /** The caller must advance `log.end` after each line, and consume all lines before it asks for more. */
 export async function* follow(log: Log, how: Following): AsyncGenerator<News, void, void> {
@@ -119,7 +121,8 @@ export async function* follow(log: Log, how: Following): AsyncGenerator<News, vo
     const place = log.placeAt(log.end);
     const { piece, isLost } = await pieceAfter(log.path, place);
     if (isLost) log.backlog.earlier = NOTHING_EARLIER;
-    if (isLost && !isToldLost) report.log('warn', GONE, { log: log.path });
+    if (isLost && !isToldLost)
+      report.log('warn', piece?.offset ? SHORTER : GONE, { log: log.path });
     isToldLost = isLost && piece === undefined;
     if (piece === undefined) {
       yield { kind: 'missing' };

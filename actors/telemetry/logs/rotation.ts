@@ -138,9 +138,14 @@ const AHEAD_MS = 60_000;
 const isAhead = ({ modifiedMs }: SourceFile, log: SourceFile | undefined): boolean =>
   modifiedMs > Math.max(Date.now(), log?.modifiedMs ?? 0) + AHEAD_MS;
 
+/** Whether the log is the file of `place`. Logs that begin with zeros all look alike, so a shorter one of those is another file. */
+const isSameLog = (place: LogPlace, file: SourceFile, head: Uint8Array): boolean =>
+  isPlaceIn(place, head) && (file.bytes >= place.offset || head[0] !== 0);
+
 /**
  * Finds the piece to read after `place`; undefined if the log does not exist. `isLost` means that the file of `place` is gone,
- * together with its unread lines. Reading then goes on in the oldest file that was changed later.
+ * together with its unread lines. Reading then goes on in the oldest file that was changed later. If only the end of the log is
+ * gone, reading goes on at its new end.
  */
 export const pieceAfter = async (
   log: string,
@@ -149,7 +154,8 @@ export const pieceAfter = async (
   const file = fileAt(log);
   const current = file && { file, offset: 0, isCurrent: true };
   if (place === undefined) return { piece: current, isLost: false };
-  if (file !== undefined && file.bytes >= place.offset && isPlaceIn(place, await headOf(file))) {
+  const isSame = file !== undefined && isSameLog(place, file, await headOf(file));
+  if (isSame && file.bytes >= place.offset) {
     return { piece: { file, offset: place.offset, isCurrent: true }, isLost: false };
   }
   let next: Piece | undefined = current;
@@ -171,6 +177,7 @@ export const pieceAfter = async (
     nextSince = piece;
     if (one.modifiedMs > (place.modifiedMs ?? Number.POSITIVE_INFINITY)) firstLater = piece;
   }
+  if (isSame) return { piece: { file, offset: file.bytes, isCurrent: true }, isLost: true };
   return { piece: firstLater, isLost: !place.isDone };
 };
 

@@ -1,6 +1,6 @@
 /** What logrotate leaves in a folder, also while it is still at work: each line of the log is read once. */
 import { execFileSync } from 'node:child_process';
-import { rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
@@ -82,6 +82,24 @@ test('after an outage that has outlasted the file in which reading stopped, the 
     lines: ['c', 'd', 'e'],
     warnings: [expect.stringContaining('no longer beside it')],
   });
+});
+
+test('a log that has lost its end in a power cut is not read again from its beginning', async () => {
+  const kept = 'analysed\n'.repeat(200);
+  const log = written({ 'eve.json': `${kept}analysed, but not on the disk yet\n` });
+  const { place } = await readOn(log, undefined);
+  truncateSync(log, kept.length);
+  const after = await readOn(log, place);
+  expect([after.lines.length, after.warnings]).toEqual([0, [expect.stringContaining('shorter')]]);
+  written({ 'eve.json': `${kept}new\n` }, path.dirname(log));
+  expect(await readOn(log, after.place)).toMatchObject({ lines: ['new'], warnings: [] });
+});
+
+test('a shorter log that begins with the same zeros is another one', async () => {
+  const log = written({ 'eve.json': `${'\0'.repeat(4_000)}a\n` });
+  const { place } = await readOn(log, undefined);
+  written({ 'eve.json': `${'\0'.repeat(2_000)}b\n` }, path.dirname(log));
+  expect((await readOn(log, place)).lines).toEqual(['b']);
 });
 
 test.skipIf(!hasPrograms('xz'))('files that were rotated with xz are read (needs xz)', async () => {
