@@ -69,11 +69,16 @@ export const unpackHead = (head: Uint8Array): Uint8Array | undefined => {
 
 /** The xz library's error for truncated input (XZ_BUF_ERROR). */
 const XZ_ENDS = /error code 8$/;
+/** Errors for sound files: a window or dictionary that is too large (XZ_MEMLIMIT_ERROR), or a rare filter or check (XZ_OPTIONS_ERROR). */
+const UNSUPPORTED = /error code [46]$|_windowTooLarge$/;
 
 /** Describes a decompression error. Returns undefined for other errors. */
 export const unpackingFault = (packing: Packing | undefined, code: string): string | undefined => {
   if (packing === undefined) return undefined;
   if (code === 'Z_BUF_ERROR' || XZ_ENDS.test(code)) return `the ${packing} stream ends early`;
+  if (UNSUPPORTED.test(code)) {
+    return `the ${packing} stream was compressed with options that are not supported: decompress it with ${packing} first`;
+  }
   return packing === 'xz' || /^(Z_DATA|ZSTD_|ERR_)/.test(code)
     ? `the ${packing} stream is damaged`
     : undefined;

@@ -233,6 +233,24 @@ test.skipIf(!hasPrograms('xz'))(
   },
 );
 
+const UNSUPPORTED = 'stream was compressed with options that are not supported: decompress';
+
+test.skipIf(!hasPrograms('xz')).each(['--check=sha256', '--lzma2=preset=0,dict=96MiB'])(
+  'one packed with xz %s is not called damaged (needs xz)',
+  async (option) => {
+    const file = path.join(folder(), 'x.pcap.xz');
+    writeFileSync(file, spawnSync('xz', ['-0', option], { input: pcap(PACKETS) }).stdout);
+    expect((await flowsIn(file)).log.join('\n')).toContain(`the xz ${UNSUPPORTED}`);
+  },
+);
+
+test('nor is one packed with zstd --long=30', async () => {
+  const file = path.join(folder(), 'x.pcap.zst');
+  // A frame with a window of 1 GiB and one empty block (RFC 8878, 3.1.1).
+  writeFileSync(file, Buffer.from('28b52ffd00a0010000', 'hex'));
+  expect((await flowsIn(file)).log.join('\n')).toContain(`the zstd ${UNSUPPORTED}`);
+});
+
 test.each(['zstd', 'gzip'])(
   'one packed with %s that was cut off keeps what came before',
   async (name) => {
