@@ -1,7 +1,9 @@
 /** What one real broker cannot show: leaders that move, nodes that go and come, late answers. */
+import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openKafka } from '#runtime/bus/kafka/driver.ts';
+import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { type KafkaMock, mockNeeds, startMock } from '#test/kit/kafka/mock.ts';
 
@@ -18,11 +20,11 @@ describe.skipIf(mockNeeds() !== '')(
   () => {
     let mock: KafkaMock;
     beforeAll(async () => {
-      mock = await startMock(NODES, [`t:${PARTITIONS}`]);
+      mock = await startMock(NODES, [`t:${PARTITIONS}`, `lame:${NODES}`]);
     });
     afterAll(() => mock.close());
 
-    const open = () =>
+    const open = (given: Partial<KafkaSettings> = {}) =>
       openKafka({
         brokers: mock.brokers,
         clientId: 'test',
@@ -38,6 +40,7 @@ describe.skipIf(mockNeeds() !== '')(
         say: () => undefined,
         appended: () => undefined,
         ends: () => undefined,
+        ...given,
       });
 
     /**
@@ -137,5 +140,38 @@ describe.skipIf(mockNeeds() !== '')(
         await again.close();
       },
     );
+
+    /** A bus whose topic has a partition on each node. The last node stays a leader, but cannot be reached. */
+    const openLame = async () => {
+      for (let part = 0; part < NODES; part++) await mock.tell(`leader lame ${part} ${part + 1}`);
+      await mock.tell(`down ${NODES}`);
+      const said: string[] = [];
+      const bus = await open({
+        ...{ topics: ['lame'], deliveryMs: 200 },
+        say: (_, text) => void said.push(text),
+      });
+      onTestFinished(async () => {
+        await mock.tell(`up ${NODES}`);
+        await bus.close();
+      });
+      const publishToAll = () =>
+        bus.publish(
+          Array.from({ length: KEYS }, (_, k) => {
+            return { topic: 'lame', key: `k${k}`, value: randomBytes(8), headers: {} };
+          }),
+        );
+      return { bus, said, publishToAll };
+    };
+
+    test('a publisher that cannot reach one broker says so once, although the others answer', async () => {
+      const { said, publishToAll } = await openLame();
+      await until(async () => (await publishToAll()) && said.length > 0);
+      await mock.tell(`up ${NODES}`);
+      await until(async () => (await publishToAll()) && said.length > 1);
+      expect(said).toEqual([
+        expect.stringMatching(/^the bus waits for publishing to partition 2 of lame: /),
+        'publishing to partition 2 of lame works again',
+      ]);
+    });
   },
 );

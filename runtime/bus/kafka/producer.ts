@@ -67,9 +67,14 @@ const publishingTo = (topic: string): string => `publishing to ${topic}`;
 const publishingToPart = ({ topic, partition }: Lane): string =>
   `publishing to partition ${partition} of ${topic}`;
 
-const scopeOf = (lane: Lane, error: unknown): string => {
+/**
+ * `isLed` is true if the leader was known. A connection that fails then is the partition's trouble, because each answer of another
+ * broker would clear it from the scope of the whole connection before it is logged.
+ */
+const scopeOf = (lane: Lane, error: unknown, isLed: boolean): string => {
   if (error instanceof LeaderMissing) return publishingToPart(lane);
-  return kafkaTypeOf(error) === '' ? CONNECTION : publishingTo(lane.topic);
+  if (kafkaTypeOf(error) !== '') return publishingTo(lane.topic);
+  return isLed ? publishingToPart(lane) : CONNECTION;
 };
 
 type Desk = {
@@ -100,10 +105,8 @@ const buffer = (bytes: Uint8Array): Buffer =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
 /** Resolves to the offset of the batch's first record. */
-const send = async (desk: Desk, lane: Lane, batch: Batch): Promise<number> => {
+const send = async (desk: Desk, lane: Lane, batch: Batch, nodeId: number): Promise<number> => {
   const { topic, partition } = lane;
-  const leaders = await desk.link.place(topic);
-  const nodeId = leaders[partition] ?? NO_LEADER;
   if (nodeId === NO_LEADER) throw new LeaderMissing(topic);
   const leader = await desk.link.node(nodeId, 0);
   const messages = batch.entries.map(({ message: { key, value, headers } }) => ({
@@ -126,7 +129,13 @@ const split = (lane: Lane, batch: Batch): void => {
   takeBack(lane, batch);
 };
 
-const failed = async (desk: Desk, lane: Lane, batch: Batch, error: unknown): Promise<void> => {
+const failed = async (
+  desk: Desk,
+  lane: Lane,
+  batch: Batch,
+  error: unknown,
+  scope: string,
+): Promise<void> => {
   const { topic } = lane;
   const verdict = verdictOf(error);
   switch (verdict) {
@@ -145,7 +154,7 @@ const failed = async (desk: Desk, lane: Lane, batch: Batch, error: unknown): Pro
     }
     case 'again':
       desk.link.blame(topic, error);
-      desk.health.failed(scopeOf(lane, error), error);
+      desk.health.failed(scope, error);
       if (!batch.sent) takeBack(lane, batch);
       return;
     default:
@@ -167,8 +176,10 @@ const attempt = async (desk: Desk, lane: Lane): Promise<boolean> => {
   }
   const batch = lane.flight;
   if (batch === undefined) return true;
+  let nodeId: number | undefined;
   try {
-    const offset = await send(desk, lane, batch);
+    nodeId = (await desk.link.place(lane.topic))[lane.partition] ?? NO_LEADER;
+    const offset = await send(desk, lane, batch, nodeId);
     settleBatch(lane, batch, offset, { outcome: 'unavailable' });
     desk.health.worked(CONNECTION);
     desk.health.worked(publishingTo(lane.topic));
@@ -176,7 +187,7 @@ const attempt = async (desk: Desk, lane: Lane): Promise<boolean> => {
     return true;
   } catch (error) {
     try {
-      await failed(desk, lane, batch, error);
+      await failed(desk, lane, batch, error, scopeOf(lane, error, nodeId !== undefined));
     } catch (second) {
       desk.health.failed(CONNECTION, second);
     }
