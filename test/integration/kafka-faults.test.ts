@@ -173,5 +173,25 @@ describe.skipIf(mockNeeds() !== '')(
         'publishing to partition 2 of lame works again',
       ]);
     });
+
+    test('a consumer without positions reads the partitions of the other brokers, and the rest when their broker is back', async () => {
+      const { publishToAll } = await openLame();
+      await mock.tell(`up ${NODES}`);
+      await until(async () => (await publishToAll()).every(({ outcome }) => outcome === 'ok'));
+      const late = await openLame();
+      const seen = new Set<number>();
+      let positions: readonly number[] = [];
+      const read = async (): Promise<void> => {
+        const page = await late.bus.fetch('lame', 'late', positions, 10_000);
+        if (page.outcome !== 'ok') return;
+        for (const { partition } of page.records) seen.add(partition);
+        positions = page.positions;
+      };
+      await until(() => read().then(() => late.said.length > 0));
+      expect(late.said).toEqual([expect.stringMatching(/waits for some partitions of lame: /)]);
+      expect([...seen].toSorted()).toEqual([0, 1]);
+      await mock.tell(`up ${NODES}`);
+      await until(() => read().then(() => seen.has(2)));
+    });
   },
 );

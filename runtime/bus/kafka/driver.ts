@@ -14,7 +14,7 @@ import { faultOf, KafkaRefusal, kafkaTypeOf } from './faults.ts';
 import { CONNECTION, type Health, openHealth } from './health.ts';
 import { type Link, openLink } from './link.ts';
 import { type Marks, openMarks } from './marks.ts';
-import { EARLIEST, LATEST, offsetsOf } from './offsets.ts';
+import { EARLIEST, LATEST, offsetsOf, reachableOffsetsOf } from './offsets.ts';
 import { openProducer } from './producer.ts';
 import { openReader } from './reader.ts';
 import { type RecordAt, recordAt } from './record-at.ts';
@@ -94,7 +94,7 @@ const answered = async <T>(
 
 /**
  * Returns the positions to read from: the consumer's own, or its group's committed marks if it has none. A partition without a
- * leader stays at BEGINNING, because its first offset cannot be looked up.
+ * reachable leader stays at BEGINNING, because its first offset cannot be looked up.
  */
 const beginAt = async (
   { link, marks }: Desk,
@@ -105,7 +105,7 @@ const beginAt = async (
   if (positions.length === 0) return marks.begin(topic, group);
   const starts = startsOf(positions, (await link.place(topic)).length);
   if (!starts.includes(BEGINNING)) return starts;
-  const first = await offsetsOf(link, topic, EARLIEST);
+  const first = await reachableOffsetsOf(link, topic, EARLIEST);
   return starts.map((from, part) => (from === BEGINNING ? (first[part] ?? BEGINNING) : from));
 };
 

@@ -8,7 +8,7 @@ import { BEGINNING } from '../protocol.ts';
 import { GROUP_DENIED, KafkaRefusal, kafkaTypeOf, lacking } from './faults.ts';
 import { CONNECTION, type Health } from './health.ts';
 import type { Link } from './link.ts';
-import { EARLIEST, offsetsOf } from './offsets.ts';
+import { EARLIEST, reachableOffsetsOf } from './offsets.ts';
 import { noteCommit, noteRead, type Rewinds, rewind, rewound } from './rewinds.ts';
 import type { KafkaSettings } from './settings.ts';
 import { within } from './waiting.ts';
@@ -19,7 +19,7 @@ type Span = { readonly [name in 'asked' | 'first' | 'after']: readonly number[] 
 export type Marks = {
   /**
    * Returns the offsets at which the group starts reading: its marks, or the first offset of a partition without a mark. The value
-   * is BEGINNING if that offset cannot be looked up because the partition has no leader.
+   * is BEGINNING if that offset cannot be looked up because the partition has no reachable leader.
    */
   readonly begin: (topic: string, group: string) => Promise<readonly number[]>;
   /** Like `begin`, for measuring lag. A mark that Kafka has deleted still counts, because its consumer may only be idle. */
@@ -128,7 +128,7 @@ const begin = async (
   expected: readonly number[] = [],
 ): Promise<readonly number[]> => {
   const found = await load(book, topic, group);
-  const first = found.includes(-1) ? await offsetsOf(book.link, topic, EARLIEST) : [];
+  const first = found.includes(-1) ? await reachableOffsetsOf(book.link, topic, EARLIEST) : [];
   const read = found.map((mark, partition) => (mark < 0 ? (first[partition] ?? BEGINNING) : mark));
   const rewinds = rewindsOf(book, topic, group);
   for (const [partition, mark] of expected.entries()) {

@@ -1,5 +1,6 @@
 /** Asks the brokers where the partitions of a topic begin and end. */
 import type { Broker } from 'kafkajs/src/broker/index.js';
+import { kafkaTypeOf } from './faults.ts';
 import type { Link } from './link.ts';
 
 export const EARLIEST = -2;
@@ -27,22 +28,44 @@ const ask = async (broker: Broker, topic: string, partitions: number[], timestam
   return responses.flatMap((one) => one.partitions);
 };
 
-/**
- * The first (EARLIEST) or next (LATEST) offset of each partition. It is undefined for a partition without a leader, because only the
- * leader can report it.
- */
-export const offsetsOf = async (
+type Offsets = readonly (number | undefined)[];
+
+/** Asks each leader. `isBorne` decides whether the others' answers are enough when one fails. Rejects if all fail. */
+const gather = async (
   link: Link,
   topic: string,
   timestamp: number,
-): Promise<readonly (number | undefined)[]> => {
+  isBorne: (error: unknown) => boolean,
+): Promise<Offsets> => {
   const leaders = await link.place(topic);
   const offsets = new Array<number | undefined>(leaders.length).fill(undefined);
-  const parts = [...byLeader(leaders)].map(async ([nodeId, partitions]) =>
-    ask(await link.node(nodeId, 0), topic, partitions, timestamp),
-  );
+  const nodes = byLeader(leaders);
+  let failures = 0;
+  const parts = [...nodes].map(async ([nodeId, partitions]) => {
+    try {
+      return await ask(await link.node(nodeId, 0), topic, partitions, timestamp);
+    } catch (error) {
+      if (!isBorne(error) || ++failures === nodes.size) throw error;
+      link.blame(topic, error);
+      return [];
+    }
+  });
   for (const { partition, offset } of (await Promise.all(parts)).flat()) {
     offsets[partition] = Number(offset);
   }
   return offsets;
 };
+
+/**
+ * The first (EARLIEST) or next (LATEST) offset of each partition. It is undefined for a partition without a leader, because only the
+ * leader can report it.
+ */
+export const offsetsOf = (link: Link, topic: string, timestamp: number): Promise<Offsets> =>
+  gather(link, topic, timestamp, () => false);
+
+/** Like `offsetsOf`, but also undefined where the leader cannot be reached, so that one broker does not hold up the others' records. */
+export const reachableOffsetsOf = (
+  link: Link,
+  topic: string,
+  timestamp: number,
+): Promise<Offsets> => gather(link, topic, timestamp, (error) => kafkaTypeOf(error) === '');

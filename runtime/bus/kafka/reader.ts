@@ -12,7 +12,7 @@ import type { BusRecord } from '../record.ts';
 import { kafkaTypeOf, LeaderMissing, NO_LEADER } from './faults.ts';
 import type { Health } from './health.ts';
 import type { Link } from './link.ts';
-import { byLeader, EARLIEST, LATEST, offsetsOf, READ_COMMITTED } from './offsets.ts';
+import { byLeader, EARLIEST, LATEST, READ_COMMITTED, reachableOffsetsOf } from './offsets.ts';
 import type { KafkaSettings } from './settings.ts';
 import { within } from './waiting.ts';
 
@@ -159,8 +159,9 @@ const request = async (asked: Asked, turns: Turns): Promise<Answers> => {
   const bytesMax = Math.ceil(FETCH_BYTES / Math.max(1, leaders.length));
   const parts = [...byLeader(leaders)].map(([nodeId, all]) => {
     const partitions = all.filter((one) => (positions[one] ?? BEGINNING) !== BEGINNING);
+    // With no position there is nothing to fetch, but the log must still name a broker that cannot be reached.
     return partitions.length === 0
-      ? Promise.resolve([])
+      ? link.node(nodeId, 1).then(() => [])
       : fetchAll(asked, nodeId, partitions, bytesMax, turns);
   });
   const answers = await Promise.allSettled(parts);
@@ -208,8 +209,8 @@ const mended = async (
   settings: KafkaSettings,
   group: string,
 ): Promise<readonly number[]> => {
-  const first = await offsetsOf(link, topic, EARLIEST);
-  const end = await offsetsOf(link, topic, LATEST);
+  const first = await reachableOffsetsOf(link, topic, EARLIEST);
+  const end = await reachableOffsetsOf(link, topic, LATEST);
   return positions.map((position, partition) => {
     const [begin, last] = [first[partition], end[partition]];
     if (begin === undefined || last === undefined) return position;
