@@ -10,7 +10,7 @@ import { pause } from '#native/pause.ts';
 import { kafkaTypeOf, NO_LEADER } from './faults.ts';
 import { CONNECTION, type Health } from './health.ts';
 import type { Link } from './link.ts';
-import { LATEST, offsetsOf } from './offsets.ts';
+import { LATEST, reachableOffsetsOf } from './offsets.ts';
 import type { KafkaSettings } from './settings.ts';
 
 export type Watch = {
@@ -92,13 +92,6 @@ const note = (
 const backOff = ({ closing }: Post, failures: number): Promise<void> =>
   pause(Math.min(RETRY_FIRST_MS * 2 ** failures, RETRY_LAST_MS), closing);
 
-/**
- * Reports connection failures only. Topic failures are left to consumers, because here a success on any other topic would mask them.
- */
-const tell = ({ health, closing }: Post, error: unknown): void => {
-  if (!closing.aborted && kafkaTypeOf(error) === '') health.failed(CONNECTION, error);
-};
-
 const loop = async (post: Post, nodeId: number): Promise<void> => {
   const { link, health, ends } = post;
   let failures = 0;
@@ -107,15 +100,17 @@ const loop = async (post: Post, nodeId: number): Promise<void> => {
     if (topics.length === 0) break;
     try {
       note(post, await look(link, nodeId, topics, ends));
+      // Consumers may have been unable to read what was there before the failure.
+      if (failures > 0) for (const { topic } of topics) post.settings.appended(topic);
       failures = 0;
       health.worked(CONNECTION);
     } catch (error) {
       if (post.closing.aborted) break;
       for (const { topic } of topics) {
-        ends.delete(topic);
+        // The ends still hold if only the connection has failed, and the other brokers' loops need them.
+        if (kafkaTypeOf(error) !== '') ends.delete(topic);
         link.blame(topic, error);
       }
-      tell(post, error);
       await backOff(post, failures++);
     }
   }
@@ -124,35 +119,34 @@ const loop = async (post: Post, nodeId: number): Promise<void> => {
 
 /**
  * Starts watching a topic at its end. Consumers are notified once, in case the topic has grown since their last fetch. A partition
- * without a leader is watched from its first record as soon as it has a leader.
+ * without a reachable leader is watched from its first record as soon as it has one.
  */
 const begin = async ({ link, settings, ends }: Post, topic: string): Promise<void> => {
-  const found = (await offsetsOf(link, topic, LATEST)).map((end) => end ?? 0);
+  const found = (await reachableOffsetsOf(link, topic, LATEST)).map((end) => end ?? 0);
   ends.set(topic, found);
   settings.ends(topic, found);
   settings.appended(topic);
 };
 
-/** Polls the metadata of topics with leaderless partitions, because no error signals that a leader is back. */
-const findLeaders = async (post: Post): Promise<void> => {
-  for (const topic of post.ends.keys()) {
-    if (!post.link.known(topic)?.includes(NO_LEADER)) continue;
-    await post.link.place(topic).catch((error: unknown) => tell(post, error));
-  }
-};
-
-/** Begins to watch the topics that are not watched yet. Returns false if some of them cannot be. */
+/**
+ * Keeps the leaders fresh, because no error signals that a leader is back or that a partition was added. Begins to watch the topics
+ * that are not watched in full. Returns false if some of them cannot be.
+ */
 const beginAll = async (post: Post): Promise<boolean> => {
   let all = true;
   for (const topic of post.wanted) {
-    if (post.closing.aborted || post.ends.has(topic)) continue;
+    if (post.closing.aborted) break;
+    let leaders: readonly number[] | undefined;
     try {
-      await begin(post, topic);
+      leaders = await post.link.place(topic);
+      if (post.ends.get(topic)?.length !== leaders.length) await begin(post, topic);
     } catch (error) {
-      tell(post, error);
       post.link.doubt(topic);
       all = false;
-      if (kafkaTypeOf(error) === '') break; // no broker answers, so the other topics would fail as well
+      // Other failures are left to consumers, because here a success on any other topic or broker would mask them.
+      if (leaders !== undefined || kafkaTypeOf(error) !== '') continue;
+      if (!post.closing.aborted) post.health.failed(CONNECTION, error);
+      break; // no broker answers, so the other topics would fail as well
     }
   }
   return all;
@@ -164,7 +158,6 @@ const keep = async (post: Post): Promise<void> => {
   while (!post.closing.aborted) {
     failures = (await beginAll(post)) ? 0 : failures + 1;
     if (failures > 0) await backOff(post, failures - 1);
-    await findLeaders(post);
     const nodes = [...ends.keys()].flatMap((topic) => link.known(topic) ?? []);
     for (const nodeId of new Set(nodes)) {
       if (nodeId !== NO_LEADER && !loops.has(nodeId)) loops.set(nodeId, loop(post, nodeId));
