@@ -20,7 +20,7 @@ describe.skipIf(mockNeeds() !== '')(
   () => {
     let mock: KafkaMock;
     beforeAll(async () => {
-      mock = await startMock(NODES, [`t:${PARTITIONS}`, `lame:${NODES}`]);
+      mock = await startMock(NODES, [`t:${PARTITIONS}`, `lame:${NODES}`, 'solo:1']);
     });
     afterAll(() => mock.close());
 
@@ -147,7 +147,7 @@ describe.skipIf(mockNeeds() !== '')(
       await mock.tell(`down ${NODES}`);
       const said: string[] = [];
       const bus = await open({
-        ...{ topics: ['lame'], deliveryMs: 200 },
+        ...{ topics: ['lame', 'solo'], deliveryMs: 200 },
         say: (_, text) => void said.push(text),
       });
       onTestFinished(async () => {
@@ -192,6 +192,15 @@ describe.skipIf(mockNeeds() !== '')(
       expect([...seen].toSorted()).toEqual([0, 1]);
       await mock.tell(`up ${NODES}`);
       await until(() => read().then(() => seen.has(2)));
+    });
+
+    test('a consumer whose whole topic is on the broker that cannot be reached says so', async () => {
+      await mock.tell(`leader solo 0 ${NODES}`);
+      const { bus, said } = await openLame();
+      await until(async () => {
+        for (const topic of ['solo', 'lame']) await bus.fetch(topic, 'g', [0], 1);
+        return said.some((text) => text.startsWith('the bus waits for solo: '));
+      });
     });
   },
 );

@@ -67,6 +67,12 @@ type Desk = {
   closed: boolean;
 };
 
+/** If the cluster still answers, the failure is the topic's. Otherwise each answer of another broker would clear it before it is logged. */
+const blameLeaders = async (desk: Desk, topic: string, error: unknown): Promise<void> => {
+  const leaders = await desk.link.place(topic).catch(() => undefined); // the connection's failure is noted already
+  if (leaders !== undefined && !desk.closed) desk.health.failed(topic, error);
+};
+
 /** Retries the request for up to ANSWER_MS, because a leader or coordinator may just have changed. */
 const answered = async <T>(
   desk: Desk,
@@ -86,6 +92,7 @@ const answered = async <T>(
       link.blame(topic, error);
       const isConnection = kafkaTypeOf(error) === '';
       if (!desk.closed) health.failed(isConnection ? CONNECTION : topic, error);
+      if (!desk.closed && isConnection) void blameLeaders(desk, topic, error);
       if (desk.closed || isConnection || settings.now() + AGAIN_MS > untilMs) throw error;
       await pause(AGAIN_MS);
     }
