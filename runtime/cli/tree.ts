@@ -7,9 +7,11 @@ import { SUMMARIES } from './summaries.ts';
 const detail = (node: TreeNode): string => {
   const place = node.at === undefined ? [] : [`at ${node.at}`];
   if (node.kind === 'supervisor') return [node.strategy ?? '', ...place].join(', ');
-  // This node has only a stand-in for a remote actor, so it knows only whether the actor is reachable.
-  if (node.at !== undefined)
-    return [node.state === 'running' ? 'reached' : 'unreachable', ...place].join(', ');
+  // This node has only a stand-in for a remote actor, so it knows only whether the actor is reachable or has ended.
+  if (node.at !== undefined) {
+    const reach = node.state === 'running' ? 'reached' : 'unreachable';
+    return [node.state === 'stopped' ? 'stopped' : reach, ...place].join(', ');
+  }
   const parts = [
     node.suspended ? `${node.state} (suspended)` : node.state,
     ...(node.thread === undefined ? [] : [`thread ${node.thread}`]),

@@ -56,6 +56,12 @@ const without = <T>(record: { readonly [name: string]: T }): { [name: string]: T
     Object.entries(record).filter(([name]) => !OWN.has(name) && !name.startsWith(DEAD)),
   );
 
+/** The stand-in of a remote actor runs all the time, so its state says nothing about that actor. */
+const shownState = (population: Population, member: Member): Member['state'] => {
+  if (population.isAway(member)) return 'starting';
+  return member.place.at !== undefined && population.isGone(member) ? 'stopped' : member.state;
+};
+
 /** The figures that the tree shows for an actor. They need no distributions. */
 const standingOf = (population: Population, member: Member, { counters, gauges }: Counts) => {
   const depth = population.depth(member);
@@ -63,7 +69,7 @@ const standingOf = (population: Population, member: Member, { counters, gauges }
     path: member.place.path,
     actor: member.place.actor,
     thread: member.place.thread,
-    state: member.state,
+    state: shownState(population, member),
     restarts: member.restarts,
     messages: counters.messages ?? 0,
     depth,
@@ -162,7 +168,7 @@ export const treeOf = (
       actor: child.actor,
       thread,
       ...(child.at === undefined ? {} : { at: child.at }),
-      state: population.isAway(member) ? 'starting' : state,
+      state,
       restarts,
       messages,
       mailboxDepth: n.depth,
