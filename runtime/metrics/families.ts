@@ -51,8 +51,7 @@ const waiting = ({ actors, threads }: MetricsSnapshot): Family => {
     name: ['cybermesh', 'actor', 'waiting_for_room_seconds'],
     kind: 'gauge',
     help: 'How long the actor has waited for room in a mailbox or slab; 0: it does not.',
-    // Actors are in the order of their indices.
-    points: actors.map((a, k) => ({ labels: ofPath(a), value: (waits.get(k) ?? 0) / 1000 })),
+    points: actors.map((a) => ({ labels: ofPath(a), value: (waits.get(a.index) ?? 0) / 1000 })),
   };
 };
 

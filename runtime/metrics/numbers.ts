@@ -23,6 +23,8 @@ export type ActorNumbers = {
   readonly messages: number;
   readonly depth: number;
   readonly depthMax: number;
+  /** Its place, by which the heartbeats of threads refer to it. */
+  readonly index: number;
   /** An operator has suspended it. */
   readonly suspended: boolean;
   /** Distribution of the seconds that a message takes. */
@@ -85,6 +87,7 @@ export const numbersOf = (population: Population, member: Member): ActorNumbers 
   const dead = Object.entries(counters).filter(([name]) => name.startsWith(DEAD));
   return {
     ...standingOf(population, member, read),
+    index: member.place.index,
     handling: distributions.handling_seconds,
     counters: without(counters),
     distributions: without(distributions),

@@ -305,3 +305,20 @@ test('the last answer to the program leaves before the thread of its actor is en
   await makeOneShot(system, 'loner');
   expect(await who(system, 'loner')).toBe('loner');
 });
+
+test('the time for which an actor waits for room is exported under its own name, whatever its place', async () => {
+  await start('gap');
+  await start('deaf', { mailbox: { depth: 16 } });
+  await start('sender');
+  await system.stop(to('gap'));
+  await system.inside.suspend('deaf');
+  await run(system, 'sender', ({ fx, to }) => {
+    for (let n = 0; n < 20; n++) fx.tell(to('deaf'), { kind: 'note', key: '', n, text: '' });
+  });
+  await until(() => system.metrics().threads.some(({ suspended }) => suspended.length > 0));
+  const waiting = /^cybermesh_actor_waiting_for_room_seconds\{actor="(.*)"\} (?!0$)/gm;
+  const named = [...system.metricsText().matchAll(waiting)].map(([, path]) => path);
+  await system.stop(to('deaf'));
+  await system.stop(to('sender'));
+  expect(named).toEqual(['sender']);
+});
