@@ -184,6 +184,7 @@ export class Population {
       const firstLife = this.register.incarnation(place.index);
       this.census.places[place.index] = { ...place, firstLife };
     }
+    this.sightings.seated(members.map((m) => m.place));
     await this.announce(members);
   }
 

@@ -13,6 +13,7 @@ import { spanIdOf, traceIdOf } from './context.ts';
 import { type Cause, type RawSpan, readSpans, ringBytes, unshownIn, writtenIn } from './ring.ts';
 import { controlBytes, RECORDING, type SightMemory, SWITCHES, TAPPED, THRESHOLD } from './sight.ts';
 import { RATE_MAX, type TapLine, type TapSpec } from './tap.ts';
+import { Tenants } from './tenants.ts';
 
 const LINES_MAX = 1000;
 const TAPS_MAX = 8;
@@ -75,7 +76,8 @@ export type TapReading = {
 };
 
 type Tap = {
-  readonly spec: TapSpec;
+  readonly wish: TapWish;
+  spec: TapSpec;
   lines: Shown[];
   leftOut: number;
   /** What the threads' own counters showed when the live trace began. */
@@ -97,6 +99,7 @@ export class Sightings {
   private readonly rings: SharedArrayBuffer[] = [];
   private readonly install: (specs: readonly TapSpec[]) => void;
   private readonly taps = new Map<number, Tap>();
+  private readonly tenants = new Tenants();
   private nextTap = 1;
   private unshownInAll = 0;
   private ratio: number;
@@ -118,6 +121,14 @@ export class Sightings {
   memoryOf(thread: number): SightMemory {
     while (this.rings.length <= thread) this.rings.push(new SharedArrayBuffer(ringBytes()));
     return { control: this.control, ring: this.rings[thread]!, carried: this.settings.carried };
+  }
+
+  /** Must be called when actors get their places at run time, before their first steps. */
+  seated(places: readonly ActorPlace[]): void {
+    for (const place of places) this.tenants.add(place, monotonicMs());
+    if (this.taps.size === 0) return;
+    for (const tap of this.taps.values()) tap.spec = { ...tap.spec, ...this.placesOf(tap.wish) };
+    this.renew();
   }
 
   /** Records this share of all traces for `forMs`, and then returns to the configured share. */
@@ -195,17 +206,21 @@ export class Sightings {
   openTap(wish: TapWish): number {
     if (this.taps.size >= TAPS_MAX)
       throw new RangeError(`${TAPS_MAX} live traces are open already`);
+    for (const name of [wish.actor, wish.from, wish.to]) {
+      if (name === undefined || this.indicesOf(name)!.length > 0) continue;
+      const paths = this.places.map(({ path }) => path);
+      throw noActor(name, paths, 'branches');
+    }
     const id = this.nextTap++;
     const spec: TapSpec = {
       id,
-      actors: this.indicesOf(wish.actor),
-      from: this.indicesOf(wish.from),
-      to: this.indicesOf(wish.to),
+      ...this.placesOf(wish),
       kinds: wish.kinds,
       trace: wish.trace,
       perSecondMax: Math.max(1, Math.min(RATE_MAX, Math.floor(wish.perSecondMax))),
     };
     this.taps.set(id, {
+      wish,
       spec,
       lines: [],
       leftOut: 0,
@@ -268,7 +283,7 @@ export class Sightings {
       elapsedMs: endMs - first.startMs,
       spans: spans.length,
       actors,
-      actor: this.pathOf(first.actor),
+      actor: this.pathOf(first.actor, first.endMs),
       kind: first.kind,
     };
   }
@@ -295,21 +310,21 @@ export class Sightings {
     Atomics.store(this.words, SWITCHES, recorded | (this.taps.size > 0 ? TAPPED : 0));
   }
 
+  private placesOf({ actor, from, to }: TapWish): Pick<TapSpec, 'actors' | 'from' | 'to'> {
+    return { actors: this.indicesOf(actor), from: this.indicesOf(from), to: this.indicesOf(to) };
+  }
+
   private indicesOf(name: string | undefined): readonly number[] | undefined {
     if (name === undefined) return undefined;
     const found = this.places.filter(
       ({ path, actor }) =>
         path === name || actor === name || path.startsWith(`${name}.`) || path.endsWith(`.${name}`),
     );
-    if (found.length === 0) {
-      const paths = this.places.map(({ path }) => path);
-      throw noActor(name, paths, 'branches');
-    }
     return found.map((place) => place.index);
   }
 
-  private pathOf(index: number): string {
-    return this.places[index]?.path ?? '';
+  private pathOf(index: number, atMs = Number.POSITIVE_INFINITY): string {
+    return this.tenants.pathAt(index, atMs) ?? this.places[index]?.path ?? '';
   }
 
   private named(spans: readonly RawSpan[]): readonly Span[] {
@@ -320,8 +335,8 @@ export class Sightings {
           trace: traceIdOf(raw.trace),
           span: spanIdOf(...raw.span),
           parent: hexParent(raw.parent),
-          actor: this.pathOf(raw.actor),
-          from: this.pathOf(raw.from),
+          actor: this.pathOf(raw.actor, raw.endMs),
+          from: this.pathOf(raw.from, raw.endMs),
           kind: raw.kind,
           cause: raw.cause,
           startMs: raw.startMs + offsetMs,

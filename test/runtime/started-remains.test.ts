@@ -4,6 +4,7 @@ import { type System, startSystem } from '#runtime/library.ts';
 import { Links } from '#runtime/system/links.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { fixture } from './driver.ts';
 import { scripted } from './fixtures/scripted.ts';
 import {
@@ -321,4 +322,31 @@ test('the time for which an actor waits for room is exported under its own name,
   await system.stop(to('deaf'));
   await system.stop(to('sender'));
   expect(named).toEqual(['sender']);
+});
+
+test('recorded steps and live traces keep to their actor when its place goes to another', async () => {
+  await system.inside.record(1, PATIENCE_MS);
+  onTestFinished(() => system.inside.record(0, 0));
+  await start('job');
+  const tap = await system.inside.openTap({ actor: 'job', perSecondMax: 1000 });
+  onTestFinished(() => system.inside.closeTap(tap));
+  const placeOf = async (path: string): Promise<number> => {
+    await run(system, path, ({ fx }) => fx.gauge('place', fx.mailbox.index));
+    return until(() => numbersOf(system, path)!.gauges.place);
+  };
+  const place = await placeOf('job');
+  await system.tell(to('job'), note(1));
+  await counted(system, 'job', 'note', 1);
+  await system.stop(to('job'));
+  const shown: string[] = [];
+  await until(async () => {
+    await start('next');
+    const isHeir = (await placeOf('next')) === place;
+    await system.stop(to('next'));
+    shown.push(...(await system.inside.readTap(tap)).lines.map((line) => line.to));
+    return isHeir;
+  });
+  const notes = (await system.inside.spansOf('')).filter(({ kind }) => kind === 'note');
+  expect.soft(notes.map(({ actor }) => actor)).toEqual(['job']);
+  expect(shown).not.toContain('next');
 });
