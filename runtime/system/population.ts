@@ -247,8 +247,11 @@ export class Population {
     return [...new Set(this.members.map((m) => m.spec.module))];
   }
 
-  private connect(thread: Thread): Promise<void> {
-    return thread.control.connect(this.links.all, this.links.services);
+  /** Tells a new thread of the lanes and of the live traces. */
+  private connect({ control }: Thread): Promise<unknown> {
+    const taps = this.sightings.specs();
+    const told = taps.length > 0 ? [control.tap(taps)] : [];
+    return Promise.all([control.connect(this.links.all, this.links.services), ...told]);
   }
 
   /**
@@ -278,9 +281,7 @@ export class Population {
 
   /** Makes the initial calls to a new thread. */
   private brief(thread: Thread): Promise<unknown>[] {
-    const taps = this.sightings.specs();
-    const told = taps.length > 0 ? [thread.control.tap(taps)] : [];
-    return [thread.control.load(), this.connect(thread), ...told, ...this.reach(thread)];
+    return [thread.control.load(), this.connect(thread), ...this.reach(thread)];
   }
 
   /** If this thread hosts the stand-ins, connects it to the other nodes. */

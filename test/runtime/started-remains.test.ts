@@ -350,3 +350,12 @@ test('recorded steps and live traces keep to their actor when its place goes to 
   expect.soft(notes.map(({ actor }) => actor)).toEqual(['job']);
   expect(shown).not.toContain('next');
 });
+
+test('a live trace shows an actor that is started later on a new thread', async () => {
+  const tap = await system.inside.openTap({ kinds: ['note'], perSecondMax: 1000 });
+  onTestFinished(() => system.inside.closeTap(tap));
+  await start('newcomer', { thread: 'own' });
+  await system.tell(to('newcomer'), note(1));
+  await until(async () => (await system.inside.readTap(tap)).lines[0]?.to === 'newcomer');
+  await system.stop(to('newcomer'));
+});
