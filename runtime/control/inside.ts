@@ -5,6 +5,7 @@
  */
 import { monotonicMs, unixMs } from '#native/clock.ts';
 import { type Numbers, readNumbers } from '../live/top-numbers.ts';
+import { programPath } from '../remote/spread.ts';
 import type { Setting } from '../spec.ts';
 import type { Member } from '../system/member.ts';
 import type { Population } from '../system/population.ts';
@@ -69,6 +70,17 @@ const memberOf = ({ members }: Population, name: string): Member => {
   return member;
 };
 
+/**
+ * Finds an actor to intervene in. For a remote actor that would only affect its stand-in here, while the actor itself keeps running.
+ * The stand-in of another node's program is the exception, because it stands for the connection.
+ */
+const localMemberOf = (population: Population, name: string): Member => {
+  const member = memberOf(population, name);
+  const { path, at } = member.place;
+  if (at === undefined || path === programPath(at)) return member;
+  throw new RangeError(`${path} runs on the node ${at}: give the command there`);
+};
+
 const threadOf = (population: Population, member: Member): Thread => {
   const thread = population.thread(member);
   const { path } = member.place;
@@ -87,7 +99,7 @@ export const insideOf = (outer: Outer): Inside => {
   const { population } = outer;
   const { sightings } = population;
   const suspend = async (path: string, suspended: boolean): Promise<void> => {
-    const member = memberOf(population, path);
+    const member = localMemberOf(population, path);
     const thread = threadOf(population, member);
     await sys(thread.control.suspend(member.place.index, suspended), member);
     outer.told(member, suspended ? 'suspended by an operator' : 'resumed by an operator');
@@ -109,13 +121,13 @@ export const insideOf = (outer: Outer): Inside => {
     suspend: (path) => suspend(path, true),
     resume: (path) => suspend(path, false),
     restart: async (path) => {
-      const member = memberOf(population, path);
+      const member = localMemberOf(population, path);
       threadOf(population, member);
       outer.told(member, 'restarted by an operator');
       await outer.restart(member);
     },
     kill: async (path) => {
-      const member = memberOf(population, path);
+      const member = localMemberOf(population, path);
       const thread = threadOf(population, member);
       outer.told(member, 'killed by an operator');
       await outer.terminate(thread);

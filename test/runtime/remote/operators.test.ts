@@ -49,3 +49,12 @@ test('an actor on another node is not shown as up once it has ended or its node 
   const { actors } = await home.inside.numbers();
   expect(actors.find(({ path }) => path === 'far')!.state).toBe('starting');
 });
+
+test('an intervention in an actor on another node is refused with the name of that node', async () => {
+  const { home } = await openPair();
+  for (const call of ['suspend', 'resume', 'restart', 'kill'] as const) {
+    await expect.soft(home.inside[call]('far')).rejects.toThrow('far runs on the node away');
+  }
+  expect(home.notices()).toEqual([]);
+  expect(await who(home, 'far')).toBe('far');
+});
