@@ -90,8 +90,8 @@ const threadOf = (population: Population, member: Member): Thread => {
   return thread;
 };
 
-const sys = <T>(work: Promise<T>, member: Member): Promise<T> => {
-  const what = `${member.place.path}: thread ${member.place.thread} is in a long step or in native code`;
+const sys = <T>(work: Promise<T>, member: Member, more = ''): Promise<T> => {
+  const what = `${member.place.path}: thread ${member.place.thread} is in a long step or in native code${more}`;
   return withDeadline(work, SYS_DEADLINE_MS, what);
 };
 
@@ -101,8 +101,12 @@ export const insideOf = (outer: Outer): Inside => {
   const suspend = async (path: string, suspended: boolean): Promise<void> => {
     const member = localMemberOf(population, path);
     const thread = threadOf(population, member);
-    await sys(thread.control.suspend(member.place.index, suspended), member);
-    outer.told(member, suspended ? 'suspended by an operator' : 'resumed by an operator');
+    const done = suspended ? 'suspended' : 'resumed';
+    // The call cannot be taken back, so it is logged when it takes effect, even after the deadline.
+    const work = thread.control
+      .suspend(member.place.index, suspended)
+      .then(() => outer.told(member, `${done} by an operator`));
+    await sys(work, member, ` (it is ${done} when its thread answers)`);
   };
   return {
     spansOf: async (prefix) => sightings.spansOf(prefix),

@@ -142,9 +142,13 @@ test('a thread in a long step is named instead of waited for; afterwards it answ
       return false;
     }),
   ).rejects.toThrow('echo: thread 0 is in a long step or in native code');
+  const late = await node.suspend('echo').catch((error: Error) => error.message);
   // What was asked meanwhile comes late, and to nobody.
   const found = await until(() => node.inspect('echo').catch(() => undefined));
-  expect(found).toMatchObject({ path: 'echo' });
+  expect(found).toMatchObject({ path: 'echo', suspended: true });
+  expect.soft(await node.notices()).toMatchObject([{ text: 'echo suspended by an operator' }]);
+  // On a busy machine the step may have been over in time.
+  if (late !== undefined) expect(late).toMatch(/it is suspended when its thread answers/);
 });
 
 test('a name that several actors could have is refused, and none of them touched', async () => {
