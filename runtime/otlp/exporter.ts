@@ -122,8 +122,8 @@ class OtlpExporter implements Exporter {
   private exported = 0;
   private dropped = 0;
   private failures = 0;
-  /** URLs whose last request failed. */
-  private readonly failing = new Set<string>();
+  /** Why the last request failed, by URL. URLs with the same reason are in the same outage, which is logged once. */
+  private readonly failing = new Map<string, string>();
   private readonly over = new AbortController();
   private timer: NodeJS.Timeout | undefined;
   private turn: Promise<void> = Promise.resolve();
@@ -214,17 +214,19 @@ class OtlpExporter implements Exporter {
   }
 
   private succeeded(url: string): void {
-    if (this.failing.delete(url) && this.failing.size === 0) {
-      this.from.log('info', `the collector at ${url} takes telemetry again`);
-    }
+    const why = this.failing.get(url);
+    if (why === undefined) return;
+    // The outage is over for the other URL too. There may be no spans for weeks that would show it.
+    for (const [other, reason] of this.failing) if (reason === why) this.failing.delete(other);
+    this.from.log('info', `the collector at ${url} takes telemetry again`);
   }
 
   private failed(url: string, why: string): void {
     this.failures++;
-    if (this.failing.size === 0) {
+    if (!this.failing.has(url) && ![...this.failing.values()].includes(why)) {
       this.from.log('warn', `no telemetry to the collector at ${url}: ${why}`);
     }
-    this.failing.add(url);
+    this.failing.set(url, why);
   }
 }
 

@@ -260,3 +260,26 @@ test('a value that no header can have is refused by its line, and never quoted',
     expect(() => readHeaders(file)).toThrow(new Error(`${file}:1: expected name: value`));
   }
 });
+
+test('spans that were refused long ago do not keep later outages out of the log', async () => {
+  const { said } = await open([span(1)]);
+  const rounds = async (): Promise<void> => {
+    const before = collector.received.length;
+    await until(() => collector.received.length > before + 3);
+  };
+  for (const status of [401, 200, 401, 200]) {
+    collector.answer(status);
+    await rounds();
+  }
+  expect(said.map((line) => line.split(' ')[0])).toEqual(['warn', 'info', 'warn', 'info']);
+});
+
+test('an outage is logged although the collector never takes spans', async () => {
+  const spans = [span(1)];
+  const { said } = await open(spans);
+  collector.answer(404, '', '/v1/traces');
+  await until(() => exporter!.counts().dropped === 1);
+  collector.answer(503, '', '/v1/metrics');
+  await until(() => exporter!.counts().failures > 2);
+  expect(said.at(-1)).toMatch(/^warn .*\/v1\/metrics: it answered 503$/);
+});
