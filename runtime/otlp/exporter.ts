@@ -115,6 +115,12 @@ const partialSuccess = (
   }
 };
 
+/** `fetch` keeps the reason in `cause`. For a host with several addresses that is a list of errors without a message of its own. */
+const reasonOf = (fault: Error): string => {
+  if (fault instanceof AggregateError) return fault.errors.map(reasonOf).join(', ');
+  return fault.cause instanceof Error ? reasonOf(fault.cause) : fault.message;
+};
+
 class OtlpExporter implements Exporter {
   private readonly settings: OtlpSettings;
   private readonly from: OtlpSources;
@@ -207,8 +213,7 @@ class OtlpExporter implements Exporter {
     } catch (fault) {
       const later = { outcome: 'later', rejected: 0 } as const;
       if (over.aborted) return later;
-      const { cause, message } = fault as Error & { readonly cause?: Error };
-      this.failed(url, cause?.message ?? message);
+      this.failed(url, reasonOf(fault as Error));
       return later;
     }
   }

@@ -1,7 +1,8 @@
+import dns from 'node:dns';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { MetricsSnapshot } from '#runtime/metrics/numbers.ts';
 import { type Exporter, openExporter, readHeaders } from '#runtime/otlp/exporter.ts';
 import type { OtlpSettings } from '#runtime/spec.ts';
@@ -282,4 +283,16 @@ test('an outage is logged although the collector never takes spans', async () =>
   collector.answer(503, '', '/v1/metrics');
   await until(() => exporter!.counts().failures > 2);
   expect(said.at(-1)).toMatch(/^warn .*\/v1\/metrics: it answered 503$/);
+});
+
+test('the reason is logged when every address of the collector refuses, as both of localhost do', async () => {
+  const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
+  const lookup = vi.spyOn(dns, 'lookup').mockImplementation(((...given: unknown[]) => {
+    const done = given.at(-1) as (fault: null, found: typeof addresses) => void;
+    process.nextTick(done, null, addresses);
+  }) as never);
+  onTestFinished(() => lookup.mockRestore());
+  const { said } = await open([], { url: `http://localhost:${await freePort()}` });
+  await until(() => said.length > 0);
+  expect(said[0]).toMatch(/v1\/metrics: connect ECONNREFUSED 127\.0\.0\.1/);
 });
