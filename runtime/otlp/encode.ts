@@ -70,16 +70,19 @@ const CUMULATIVE = 2;
 
 type Times = { readonly startMs: number; readonly atMs: number };
 
+/** JSON would write NaN and the infinities as null. The JSON form of Protobuf has their names as text. */
+const double = (value: number): number | string => (Number.isFinite(value) ? value : String(value));
+
 const pointOf = (name: string, { labels, value }: Point): object => {
   const attributes = Object.entries(labels).map(([key, label]) => text(key, label));
-  if (typeof value === 'number') return { attributes, asDouble: value };
+  if (typeof value === 'number') return { attributes, asDouble: double(value) };
   const bounds = boundsOf(name);
   const atMost = bounds.map((bound) => value.atMost(bound));
   const counts = [...atMost, value.count].map((n, k) => String(n - (k === 0 ? 0 : atMost[k - 1]!)));
   return {
     attributes,
     count: String(value.count),
-    sum: value.sum,
+    sum: double(value.sum),
     bucketCounts: counts,
     explicitBounds: bounds,
   };

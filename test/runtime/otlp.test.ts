@@ -3,7 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { single } from '#runtime/metrics/family.ts';
 import type { MetricsSnapshot } from '#runtime/metrics/numbers.ts';
+import { metricsBody } from '#runtime/otlp/encode.ts';
 import { type Exporter, openExporter, readHeaders } from '#runtime/otlp/exporter.ts';
 import type { OtlpSettings } from '#runtime/spec.ts';
 import type { Span } from '#runtime/trace/sightings.ts';
@@ -295,4 +297,14 @@ test('the reason is logged when every address of the collector refuses, as both 
   const { said } = await open([], { url: `http://localhost:${await freePort()}` });
   await until(() => said.length > 0);
   expect(said[0]).toMatch(/v1\/metrics: connect ECONNREFUSED 127\.0\.0\.1/);
+});
+
+test('a value that JSON has no number for is sent as the text that OTLP has for it', async () => {
+  collector = await openCollector();
+  const runtime = [Number.NaN, Number.POSITIVE_INFINITY].map((value, k) =>
+    single('gauge', `odd${k}`, '', value),
+  );
+  const resource = { service: 'cybermesh', node: 'n', version: '1', pid: 2 };
+  const body = metricsBody(resource, { ...NOTHING, runtime }, { startMs: 0, atMs: 0 });
+  expect(JSON.stringify(body)).toMatch(/"asDouble":"NaN".*"asDouble":"Infinity"/);
 });
