@@ -110,6 +110,12 @@ type Link = {
   meet: (connection: Connection) => void;
   /** Ticks of the silence timer since data last arrived from the peer. */
   silentTurns: number;
+  /**
+   * The connection of the outbound stream, and the one on which the peer was first heard after that stream had opened. Only data on
+   * these ends a silence. A peer that moves to another connection has given them up, so it no longer reads what this node writes.
+   */
+  outboundOn?: Connection | undefined;
+  heardOn?: Connection | undefined;
   /** Wakes the writer, which waits for a frame or for room in its stream. */
   wake: () => void;
 };
@@ -220,6 +226,7 @@ const converse = async (
   try {
     const protocols = [tracedProtocol(settings.protocol), settings.protocol];
     stream = await connection.newStream(protocols, { signal: AbortSignal.timeout(dialMs) });
+    [link.outboundOn, link.heardOn] = [connection, undefined];
     link.connected = true;
     settings.onPeer(link.peer.id, true, connection.direction === 'outbound');
     await pump(link, stream, settings, closing);
@@ -281,6 +288,7 @@ const keepNewest = <T extends Connection | Stream>(oldestFirst: readonly T[]): r
 const receive = async (
   link: Link,
   stream: Stream,
+  connection: Connection,
   settings: NetworkSettings,
   closing: AbortSignal,
 ): Promise<void> => {
@@ -288,7 +296,8 @@ const receive = async (
   const extraBytes = isTraced ? CONTEXT_BYTES + 1 : 0;
   const frames = frameReader(stream, settings.frameBytesMax + extraBytes);
   const hear = (): void => {
-    link.silentTurns = 0;
+    link.heardOn ??= connection;
+    if (connection === link.heardOn || connection === link.outboundOn) link.silentTurns = 0;
   };
   // A large frame may take longer than `silenceMs` to arrive, so every chunk resets the silence count.
   stream.addEventListener('message', hear);
@@ -338,7 +347,7 @@ export const openNetwork = async (settings: NetworkSettings): Promise<Network> =
     async (stream: Stream, connection: Connection) => {
       const link = linkOf(connection.remotePeer);
       if (link === undefined) stream.abort(new Error('unknown peer'));
-      else await receive(link, stream, settings, closing.signal);
+      else await receive(link, stream, connection, settings, closing.signal);
     },
     { maxInboundStreams: 4 },
   );

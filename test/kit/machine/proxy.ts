@@ -8,6 +8,8 @@ export type TcpProxy = {
   /** Ends every connection and refuses new ones until `heal`. */
   cut(): void;
   heal(): void;
+  /** Carries nothing more on the open connections, not even their end, like a firewall that has lost its table. New ones pass. */
+  forget(): void;
   close(): Promise<void>;
 };
 
@@ -43,6 +45,9 @@ export const openProxy = async (to: number): Promise<TcpProxy> => {
     cut,
     heal: () => {
       open = true;
+    },
+    forget: () => {
+      for (const socket of sockets) socket.unpipe().removeAllListeners('close');
     },
     close: async () => {
       cut();

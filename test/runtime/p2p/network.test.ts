@@ -8,7 +8,7 @@ import { lpStream } from '@libp2p/utils';
 import { yamux } from '@libp2p/yamux';
 import { multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import {
   type Network,
   type NetworkSettings,
@@ -16,6 +16,7 @@ import {
   type Peer,
 } from '#runtime/p2p/network.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
+import { openProxy } from '#test/kit/machine/proxy.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const PKCS8 = Buffer.from('302e020100300506032b657004220420', 'hex');
@@ -333,4 +334,31 @@ test('a connection may be idle for as long as its peer may be silent', async () 
   const sockets = (limits.mock.contexts as Socket[]).filter((socket) => socket.bytesRead > 0);
   expect(sockets.length).toBeGreaterThan(1);
   for (const { timeout } of sockets) expect(timeout).toBeGreaterThanOrEqual(patient.silenceMs);
+});
+
+test('a connection that carries nothing is given up, although the peer speaks again on a new one', async () => {
+  const nodes = [await identity('a'), await identity('b')];
+  const portOf = ({ peer }: Node): number => Number(peer.address.split('/').at(-1));
+  const proxies = await Promise.all(nodes.map((node) => openProxy(portOf(node))));
+  const [toA, toB] = nodes.map(({ peer }, at) => {
+    return { ...peer, address: `/ip4/127.0.0.1/tcp/${proxies[at]!.port}` };
+  });
+  const heardByA: string[] = [];
+  const heardByB: string[] = [];
+  // One of two peers always notices the silence first. Here it is b.
+  const a = await open(nodes[0]!, [toB!], [], heardByA, { silenceMs: 1500 });
+  const b = await open(nodes[1]!, [toA!], [], heardByB, { silenceMs: 500 });
+  let beat = 1;
+  const beats = setInterval(() => {
+    for (const one of [a, b]) one.broadcast(Uint8Array.of(beat));
+  }, 50);
+  onTestFinished(async () => {
+    clearInterval(beats);
+    await Promise.all(proxies.map((proxy) => proxy.close()));
+  });
+  await until(() => heardByA.length > 0 && heardByB.length > 0);
+  for (const proxy of proxies) proxy.forget();
+  beat = 2;
+  await until(() => heardByA.includes('b:1:2'));
+  await until(() => heardByB.includes('a:1:2'));
 });
