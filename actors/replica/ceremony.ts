@@ -200,15 +200,23 @@ export const step = (ceremony: Ceremony, event: CeremonyEvent, emit: Emit): void
   }
 };
 
+type Signer = { readonly id: HashHex; readonly sign: Sign };
+
+export const attestationOf = (claim: GenesisClaim, { id, sign }: Signer): GenesisReady => ({
+  ...claim,
+  signer: id,
+  signature: sign(readyBytes(claim)),
+});
+
 /** `kept` is the verified certificate of an earlier start. If there is one, the ceremony is done at once. */
 export const open = (
   claim: GenesisClaim,
-  self: { readonly id: HashHex; readonly sign: Sign },
+  self: Signer,
   trust: Trust,
   kept: GenesisCertificate | null,
   emit: Emit,
 ): Ceremony => {
-  const own = { ...claim, signer: self.id, signature: self.sign(readyBytes(claim)) };
+  const own = attestationOf(claim, self);
   const ceremony: Ceremony = {
     trust,
     own,

@@ -241,6 +241,8 @@ const heard = (state: State, { from, message }: Heard, fx: Fx, atMs: number): vo
   if (message.kind === 'genesis-ready' || message.kind === 'genesis-certificate') {
     return ceremony(state, { kind: 'heard', from, message }, fx);
   }
+  // A peer on an earlier chain with the same name and keys has certificates that verify here, and that would end this membership.
+  if (state.ceremony?.refused.has(from)) return;
   tell(state, { kind: 'message', from, message }, fx, atMs);
 };
 

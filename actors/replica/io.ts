@@ -13,7 +13,13 @@ import { decodeMessage, encodeMessage, MESSAGE_BYTES_MAX } from '#proto/consensu
 import { configHash, genesisCommittee } from '#proto/genesis.ts';
 import { headerOfGenesis } from '#proto/genesis-state.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
-import { type Network, openNetwork, type Peer } from '#runtime/p2p/network.ts';
+import {
+  type Network,
+  type NetworkSettings,
+  openNetwork,
+  type Peer,
+} from '#runtime/p2p/network.ts';
+import { attestationOf } from './ceremony.ts';
 import type { ReplicaConfig } from './config.ts';
 import type { Commands, Self } from './messages.ts';
 import { peerShares, type Shares } from './shares.ts';
@@ -85,15 +91,14 @@ const hear = (
 const peerNetwork = (
   config: ReplicaConfig,
   port: IoPort<Self>,
-  self: { readonly seed: Uint8Array; readonly peers: readonly Peer[] },
+  self: Pick<NetworkSettings, 'seed' | 'peers' | 'greeting'>,
   deliver: Deliver,
   shares: Shares,
 ): Promise<Network> =>
   openNetwork({
-    seed: self.seed,
+    ...self,
     listen: config.listen,
     protocol: config.protocol,
-    peers: self.peers,
     frameBytesMax: MESSAGE_BYTES_MAX,
     queueFramesMax: config.queueFramesMax,
     queueBytesMax: config.queueBytesMax,
@@ -158,7 +163,10 @@ export const io: Io<ReplicaConfig, Self, Commands> = async (config, port) => {
   };
   const peers = peersOf(config, committee, self.id);
   const shares = peerShares((message) => port.deliver(message));
-  const network = await peerNetwork(config, port, { seed: self.seed, peers }, deliver, shares);
+  // A peer must be able to refuse this genesis before it reads anything else.
+  const greeting = encodeMessage({ kind: 'genesis-ready', ready: attestationOf(claim, self) });
+  const own = { seed: self.seed, peers, greeting };
+  const network = await peerNetwork(config, port, own, deliver, shares);
   return {
     commands: {
       load: () =>

@@ -44,6 +44,8 @@ export type NetworkSettings = HostSettings & {
    * together would each open a connection, which doubles the cost.
    */
   readonly headStartMs?: number;
+  /** The first frame of each stream. It goes before the frames that have waited for the peer. */
+  readonly greeting?: Uint8Array;
   /** Returns false if the receiver has no room. The stream is then paused, and the frame is offered again until it is accepted. */
   readonly onFrame: (from: string, bytes: Uint8Array, traceparent: string) => boolean;
   /** `isCaller` is true if this node dialled the peer, and false if the peer dialled this node. */
@@ -180,11 +182,13 @@ const pump = async (
     link.sending ??= dequeue(link);
     return link.sending !== undefined;
   };
+  // The write is not awaited, because `until(isFree)` waits for the stream to drain. A failed write means the stream has ended.
+  const write = (frame: Frame): void =>
+    void lp.write(isTraced ? withContext(frame) : frame.bytes).catch(() => link.wake());
   try {
+    if (settings.greeting !== undefined) write({ bytes: settings.greeting, traceparent: '' });
     while ((await until(isFree)) && (await until(hasFrame))) {
-      const frame = link.sending as Frame;
-      // The write is not awaited, because `until(isFree)` waits for the stream to drain. A failed write means the stream has ended.
-      lp.write(isTraced ? withContext(frame) : frame.bytes).catch(() => link.wake());
+      write(link.sending as Frame);
       if (await until(isFree)) link.sending = undefined;
     }
   } finally {

@@ -15,7 +15,7 @@ import { encodeBlock } from '#proto/consensus/block.ts';
 import { encodeCommitted, encodeCommittedList } from '#proto/consensus/committed.ts';
 import type { GenesisCertificate } from '#proto/consensus/genesis-ready.ts';
 import { encodeHeader } from '#proto/consensus/header.ts';
-import { decodeMessage } from '#proto/consensus/messages.ts';
+import { decodeMessage, type Message } from '#proto/consensus/messages.ts';
 import type { Actor } from '#runtime/actor.ts';
 import { decodeValue, encodeValue } from '#runtime/flight/encode.ts';
 import { functionAt, functionNames } from '#runtime/flight/functions.ts';
@@ -293,4 +293,21 @@ test('a validator whose clock is behind the chain says so once, and again when i
   expect(factsAt(genesis.timeMs - 120_000)).toEqual([expect.stringContaining('120 s behind')]);
   expect(factsAt(genesis.timeMs - 119_500)).toEqual([]);
   expect(factsAt(genesis.timeMs)).toEqual(['']);
+});
+
+test('what a validator with another genesis says counts for nothing, until it has the right one', () => {
+  const { state, tell } = replica();
+  tell(opened(genesisCertificateBy([a, b, c])));
+  const none = new Uint8Array();
+  const value = { height: 0, hash: none, stateRoot: none, proof: none };
+  tell({ kind: 'headKnown', result: { ok: true, value } });
+  const hear = (message: Message) => tell({ kind: 'heard', from: idOfKey(b), message });
+  // It still runs an earlier chain of the same name, so the signatures of that chain verify.
+  const earlier = blockOn({ ...genesis, parentHash: 'ee'.repeat(32) }, []).header;
+  hear({ kind: 'genesis-ready', ready: readyBy(b, { configHash: 'ee'.repeat(32) }) });
+  hear({ kind: 'incarnations', known: [], highQc: qcBy([a, b, c], earlier) });
+  expect([state.machine?.standing, state.machine?.highQc.view]).toEqual(['newcomer', 0]);
+  hear({ kind: 'genesis-ready', ready: readyBy(b) });
+  hear(confirmationBy(b, NONCE).message);
+  expect(state.machine?.witnesses).toEqual(new Set([idOfKey(b)]));
 });

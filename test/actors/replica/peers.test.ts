@@ -4,8 +4,8 @@ import { createCore } from '#actors/replica/core.ts';
 import { io } from '#actors/replica/io.ts';
 import type { Self } from '#actors/replica/messages.ts';
 import { crypto } from '#native/crypto.ts';
-import { encodeMessage } from '#proto/consensus/messages.ts';
-import { openNetwork } from '#runtime/p2p/network.ts';
+import { decodeMessage, encodeMessage } from '#proto/consensus/messages.ts';
+import { type NetworkSettings, openNetwork } from '#runtime/p2p/network.ts';
 import { coreDriver } from '#test/kit/actors/core-driver.ts';
 import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
@@ -15,24 +15,35 @@ import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const FRAMES = 1000;
 
-test('a peer that says more than the replica handles waits, instead of filling its mailbox', async () => {
-  const place = async (): Promise<string> => `/ip4/127.0.0.1/tcp/${await freePort()}`;
+const place = async (): Promise<string> => `/ip4/127.0.0.1/tcp/${await freePort()}`;
+
+/** The io of v1, and a way to open a bare network at the address of v2. */
+const validator = async () => {
   const peers = { v1: await place(), v2: await place(), v3: await place(), v4: await place() };
   const folder = freshFolder();
   const key = writeKeyFile(folder, 'key', 1);
   const settings = config.parse({ name: 'v1', key, listen: peers.v1, peers });
   const mailbox: Self[] = [];
   const adapter = await io(settings, portOf(folder, testGenesis(), mailbox));
-  const peer = await openNetwork({
-    ...{ seed: new Uint8Array(32).fill(2), listen: peers.v2, protocol: settings.protocol },
-    ...{ frameBytesMax: 1024, queueFramesMax: FRAMES, queueBytesMax: 1 << 20 },
-    ...{ silenceMs: 600_000, headStartMs: 0 },
-    ...{ onFrame: () => true, onPeer: () => {}, onDropped: () => {} },
-    peers: [{ id: 'v1', publicKey: keys.v1.publicKey, address: peers.v1 }],
-  });
-  onTestFinished(async () => {
-    await Promise.all([peer.close(), adapter.close?.()]);
-  });
+  onTestFinished(async () => await adapter.close?.());
+  const openPeer = async (over: Partial<NetworkSettings> = {}) => {
+    const peer = await openNetwork({
+      ...{ seed: new Uint8Array(32).fill(2), listen: peers.v2, protocol: settings.protocol },
+      ...{ frameBytesMax: 1024, queueFramesMax: FRAMES, queueBytesMax: 1 << 20 },
+      ...{ silenceMs: 600_000, headStartMs: 0 },
+      ...{ onFrame: () => true, onPeer: () => {}, onDropped: () => {} },
+      peers: [{ id: 'v1', publicKey: keys.v1.publicKey, address: peers.v1 }],
+      ...over,
+    });
+    onTestFinished(() => peer.close());
+    return peer;
+  };
+  return { settings, mailbox, adapter, openPeer };
+};
+
+test('a peer that says more than the replica handles waits, instead of filling its mailbox', async () => {
+  const { settings, mailbox, adapter, openPeer } = await validator();
+  const peer = await openPeer();
   const core = createCore(crypto);
   const run = (name: string, argument: unknown) =>
     Reflect.apply(Reflect.get(adapter.commands, name), undefined, [argument]);
@@ -51,4 +62,19 @@ test('a peer that says more than the replica handles waits, instead of filling i
   };
   await vi.waitUntil(isAllHeard, { interval: 100, timeout: PATIENCE_MS });
   expect(Math.max(...batches)).toBeLessThanOrEqual(256);
+});
+
+test('a peer hears which genesis a validator has before the frames that have waited for it', async () => {
+  const { adapter, openPeer } = await validator();
+  const frame = encodeMessage({ kind: 'sync-request', fromHeight: 1, blocksMax: 1 });
+  adapter.commands.send({ to: null, frame });
+  const kinds: string[] = [];
+  await openPeer({
+    onFrame: (_from, bytes) => {
+      const message = decodeMessage(bytes);
+      return kinds.push(message.ok ? message.value.kind : message.error) > 0;
+    },
+  });
+  await expect.poll(() => kinds).toContain('sync-request');
+  expect(kinds[0]).toBe('genesis-ready');
 });
