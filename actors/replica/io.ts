@@ -13,12 +13,8 @@ import { decodeMessage, encodeMessage, MESSAGE_BYTES_MAX } from '#proto/consensu
 import { configHash, genesisCommittee } from '#proto/genesis.ts';
 import { headerOfGenesis } from '#proto/genesis-state.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
-import {
-  type Network,
-  type NetworkSettings,
-  openNetwork,
-  type Peer,
-} from '#runtime/p2p/network.ts';
+import { type Network, openNetwork } from '#runtime/p2p/network.ts';
+import { absencesOf, type NamedPeer } from './absences.ts';
 import { attestationOf } from './ceremony.ts';
 import type { ReplicaConfig } from './config.ts';
 import type { Commands, Self } from './messages.ts';
@@ -27,7 +23,7 @@ import { openReplicaStore, type ReplicaStore } from './store.ts';
 
 const SILENCE_FACTOR = 3;
 
-const peersOf = (config: ReplicaConfig, committee: Committee, self: string): readonly Peer[] =>
+const peersOf = (config: ReplicaConfig, committee: Committee, self: string): readonly NamedPeer[] =>
   committee.validators
     .filter(({ id }) => id !== self)
     .map(({ id, name, publicKey }) => {
@@ -35,7 +31,7 @@ const peersOf = (config: ReplicaConfig, committee: Committee, self: string): rea
       if (address === undefined) {
         throw new Error(`config.peers names no address for validator ${name} of the genesis file`);
       }
-      return { id, publicKey, address };
+      return { id, name, publicKey, address };
     });
 
 const keyFile = (config: ReplicaConfig, port: IoPort<Self>): string =>
@@ -87,31 +83,44 @@ const hear = (
   return true;
 };
 
+type Own = {
+  readonly seed: Uint8Array;
+  readonly peers: readonly NamedPeer[];
+  readonly greeting: Uint8Array;
+};
+
 /** Opens the streams to the other validators. Their frames are decoded before they enter the mailbox. */
 const peerNetwork = (
   config: ReplicaConfig,
   port: IoPort<Self>,
-  self: Pick<NetworkSettings, 'seed' | 'peers' | 'greeting'>,
+  self: Own,
   deliver: Deliver,
   shares: Shares,
-): Promise<Network> =>
-  openNetwork({
+): Promise<Network> => {
+  // A suspected peer may just be busy, and reconnecting would add load on both sides.
+  const silenceMs = SILENCE_FACTOR * config.heartbeatMs * config.heartbeatsMissedMax;
+  const absences = absencesOf(self.peers, silenceMs, (text) => port.log('warn', text));
+  return openNetwork({
     ...self,
     listen: config.listen,
     protocol: config.protocol,
     frameBytesMax: MESSAGE_BYTES_MAX,
     queueFramesMax: config.queueFramesMax,
     queueBytesMax: config.queueBytesMax,
-    // A suspected peer may just be busy, and reconnecting would add load on both sides.
-    silenceMs: SILENCE_FACTOR * config.heartbeatMs * config.heartbeatsMissedMax,
+    silenceMs,
     onFrame: (from, bytes, traceparent) =>
       shares.within(from, bytes.length, () => hear(port, from, bytes, traceparent)),
-    onPeer: (id, connected) => deliver({ kind: 'peer', id, connected }),
+    onPeer: (id, connected) => {
+      absences.onPeer(id, connected);
+      deliver({ kind: 'peer', id, connected });
+    },
+    onFailed: absences.onFailed,
     onDropped: (id, reason) => {
       port.emit(`frames_dropped_${reason.replaceAll('-', '_')}`, 1);
       if (reason === 'refused-peer') port.log('warn', 'a stranger was refused', { peer: id });
     },
   });
+};
 
 type Write = Commands['persist'];
 

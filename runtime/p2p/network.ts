@@ -244,7 +244,7 @@ const converse = async (
 };
 
 /** This Noise error is matched by its text, because libp2p passes on nothing else of it. */
-const isOtherKey = (error: unknown): boolean =>
+export const isOtherKey = (error: unknown): boolean =>
   String(error).includes('does not match expected remote identity key');
 
 /** Keeps one outbound stream to a peer for as long as the network is open. */
@@ -258,6 +258,7 @@ const keepConnected = async (
   let dialMs = DIAL_FIRST_MS;
   let isSaid = false;
   const failed = (error: unknown): void => {
+    if (closing.aborted) return; // Closing has ended the attempt, which says nothing about the peer.
     settings.onFailed?.(link.peer.id, error);
     if (isSaid || !isOtherKey(error)) return;
     isSaid = true;

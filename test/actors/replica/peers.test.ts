@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { config } from '#actors/replica/config.ts';
+import { config, type ReplicaConfig } from '#actors/replica/config.ts';
 import { createCore } from '#actors/replica/core.ts';
 import { io } from '#actors/replica/io.ts';
 import type { Self } from '#actors/replica/messages.ts';
@@ -18,13 +18,16 @@ const FRAMES = 1000;
 const place = async (): Promise<string> => `/ip4/127.0.0.1/tcp/${await freePort()}`;
 
 /** The io of v1, and a way to open a bare network at the address of v2. */
-const validator = async () => {
+const validator = async (more: Partial<ReplicaConfig> = {}) => {
   const peers = { v1: await place(), v2: await place(), v3: await place(), v4: await place() };
+  Object.assign(peers, more.peers);
   const folder = freshFolder();
   const key = writeKeyFile(folder, 'key', 1);
-  const settings = config.parse({ name: 'v1', key, listen: peers.v1, peers });
+  const settings = config.parse({ ...more, name: 'v1', key, listen: peers.v1, peers });
   const mailbox: Self[] = [];
-  const adapter = await io(settings, portOf(folder, testGenesis(), mailbox));
+  const logged: string[] = [];
+  const log = (level: string, text: string): void => void logged.push(`${level}: ${text}`);
+  const adapter = await io(settings, { ...portOf(folder, testGenesis(), mailbox), log });
   onTestFinished(async () => await adapter.close?.());
   const openPeer = async (over: Partial<NetworkSettings> = {}) => {
     const peer = await openNetwork({
@@ -38,7 +41,7 @@ const validator = async () => {
     onTestFinished(() => peer.close());
     return peer;
   };
-  return { settings, mailbox, adapter, openPeer };
+  return { settings, mailbox, logged, adapter, openPeer };
 };
 
 test('a peer that says more than the replica handles waits, instead of filling its mailbox', async () => {
@@ -77,4 +80,18 @@ test('a peer hears which genesis a validator has before the frames that have wai
   });
   await expect.poll(() => kinds).toContain('sync-request');
   expect(kinds[0]).toBe('genesis-ready');
+});
+
+test('a validator says once why it does not reach a peer', async () => {
+  const more = { heartbeatMs: 50, heartbeatsMissedMax: 2, peers: { v3: '127.0.0.1:7003' } };
+  const { settings, logged, openPeer } = await validator(more);
+  const { v2, v4 } = settings.peers;
+  // The addresses of two validators were swapped.
+  await openPeer({ seed: new Uint8Array(32).fill(4), peers: [] });
+  const reasons = [
+    `warn: v2 is not reached: the node at ${v2} has another key than the genesis file has for v2; correct peers.v2`,
+    'warn: v3 is not reached: peers.v3 is 127.0.0.1:7003, which is not a multiaddr such as /ip4/10.0.0.2/tcp/7001 or /dns4/host/tcp/7001',
+    `warn: v4 has not been reached yet at ${v4} (ECONNREFUSED): nothing listens there, or a firewall refuses the connection`,
+  ];
+  await expect.poll(() => logged.filter((line) => reasons.includes(line)).sort()).toEqual(reasons);
 });

@@ -1,0 +1,50 @@
+/** Tells the operator why another validator is not reached. */
+import { hex } from '#proto/bytes.ts';
+import { isOtherKey, type Peer } from '#runtime/p2p/network.ts';
+import { isOfAddress, notReachedText } from '#runtime/remote/troubles.ts';
+
+export type NamedPeer = Peer & { readonly name: string };
+
+export type Absences = {
+  readonly onPeer: (id: string, connected: boolean) => void;
+  readonly onFailed: (id: string, fault: unknown) => void;
+};
+
+type Absence = { readonly sinceMs: number; readonly said: Set<string> };
+
+const isNoAddress = (fault: unknown): boolean =>
+  fault instanceof Error && (isOfAddress(fault) || fault.name === 'NoValidAddressesError');
+
+const reasonOf = ({ name, address, publicKey }: NamedPeer, fault: unknown): string => {
+  const start = `${name} is not reached`;
+  if (isOtherKey(fault)) {
+    return `${start}: the node at ${address} has another key than the genesis file has for ${name}; correct peers.${name}`;
+  }
+  if (isNoAddress(fault)) {
+    return `${start}: peers.${name} is ${address}, which is not a multiaddr such as /ip4/10.0.0.2/tcp/7001 or /dns4/host/tcp/7001`;
+  }
+  return notReachedText({ name, address, key: hex(publicKey) }, fault);
+};
+
+/** Gives each reason once for an absence, and only after `patienceMs`, so that a peer that just restarts causes no warning. */
+export const absencesOf = (
+  peers: readonly NamedPeer[],
+  patienceMs: number,
+  warn: (text: string) => void,
+): Absences => {
+  const begun = (): Absence => ({ sinceMs: performance.now(), said: new Set() });
+  const absent = new Map(peers.map(({ id }) => [id, begun()]));
+  return {
+    onPeer: (id, connected) => {
+      if (connected) absent.delete(id);
+      else absent.set(id, begun());
+    },
+    onFailed: (id, fault) => {
+      const absence = absent.get(id);
+      if (absence === undefined || performance.now() - absence.sinceMs < patienceMs) return;
+      const reason = reasonOf(peers.find((peer) => peer.id === id)!, fault);
+      if (!absence.said.has(reason)) warn(reason);
+      absence.said.add(reason);
+    },
+  };
+};
