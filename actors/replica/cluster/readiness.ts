@@ -50,7 +50,10 @@ const untilTrue = async (look: () => Promise<boolean>, withinMs: number): Promis
   return false;
 };
 
-/** Calls `told` for each process that becomes ready. Resolves with the names that are not ready after `withinMs`. */
+/**
+ * Calls `told` for each process that becomes ready before `isOver`, however late. Resolves with the names that are not ready after
+ * `withinMs`.
+ */
 export const awaitReady = async (
   places: readonly RunningMember[],
   told: (name: string) => void,
@@ -63,11 +66,13 @@ export const awaitReady = async (
       let ready = false;
       const look = async () => {
         ready = await isReady(place);
+        if (ready) told(place.name);
         return ready || isOver();
       };
       await untilTrue(look, withinMs);
-      if (ready) told(place.name);
-      else late.push(place.name);
+      if (ready) return;
+      late.push(place.name);
+      void untilTrue(look, Number.POSITIVE_INFINITY);
     }),
   );
   return late;

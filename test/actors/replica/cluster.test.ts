@@ -1,9 +1,13 @@
+import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { prepareChain } from '#actors/replica/cluster/chain.ts';
 import { memberNames, memberSetting, planOf } from '#actors/replica/cluster/plan.ts';
 import { readable } from '#actors/replica/cluster/processes.ts';
+import { awaitReady } from '#actors/replica/cluster/readiness.ts';
 import { loadTopology } from '#runtime/topology/load.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
 import { actorsOf } from '#runtime/topology/view.ts';
@@ -97,4 +101,22 @@ test('a log line is shown as a person reads it, anything else as it is', () => {
     'info api: ready',
   );
   expect(readable('error: no such file')).toBe('error: no such file');
+});
+
+test('a process that gets ready after it was reported as late still counts as ready', async () => {
+  let status = 503;
+  const api = createServer((_request, response) => response.writeHead(status).end('{}'));
+  await once(api.listen(0, '127.0.0.1'), 'listening');
+  let isOver = false;
+  onTestFinished(() => {
+    isOver = true;
+    api.close();
+  });
+  const { port: apiPort } = api.address() as AddressInfo;
+  const place = { name: 'v1', topology: 'validator', dataDir: '/nowhere', apiPort } as const;
+  const ready: string[] = [];
+  const told = (name: string): void => void ready.push(name);
+  expect(await awaitReady([place], told, () => isOver, 1)).toEqual(['v1']);
+  status = 200;
+  await expect.poll(() => ready).toEqual(['v1']);
 });
