@@ -14,6 +14,7 @@ import { configHash, genesisCommittee } from '#proto/genesis.ts';
 import { headerOfGenesis } from '#proto/genesis-state.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
 import { type Network, openNetwork } from '#runtime/p2p/network.ts';
+import { isOfAddress } from '#runtime/remote/troubles.ts';
 import { absencesOf, type NamedPeer } from './absences.ts';
 import { attestationOf } from './ceremony.ts';
 import type { ReplicaConfig } from './config.ts';
@@ -83,6 +84,13 @@ const hear = (
   return true;
 };
 
+/** libp2p's words for a malformed address name no setting of ours. An error of the system, such as a port in use, stays as it is. */
+const listenFault = ({ listen }: ReplicaConfig, fault: Error): Error => {
+  if (!isOfAddress(fault) || /\bE[A-Z_]{4,}\b/.test(fault.message)) return fault;
+  const text = `config.listen is ${listen}, which is not a multiaddr such as /ip4/0.0.0.0/tcp/7001`;
+  return new Error(text, { cause: fault });
+};
+
 type Own = {
   readonly seed: Uint8Array;
   readonly peers: readonly NamedPeer[];
@@ -119,6 +127,8 @@ const peerNetwork = (
       port.emit(`frames_dropped_${reason.replaceAll('-', '_')}`, 1);
       if (reason === 'refused-peer') port.log('warn', 'a stranger was refused', { peer: id });
     },
+  }).catch((fault: Error) => {
+    throw listenFault(config, fault);
   });
 };
 

@@ -23,7 +23,7 @@ const validator = async (more: Partial<ReplicaConfig> = {}) => {
   Object.assign(peers, more.peers);
   const folder = freshFolder();
   const key = writeKeyFile(folder, 'key', 1);
-  const settings = config.parse({ ...more, name: 'v1', key, listen: peers.v1, peers });
+  const settings = config.parse({ name: 'v1', key, listen: peers.v1, ...more, peers });
   const mailbox: Self[] = [];
   const logged: string[] = [];
   const log = (level: string, text: string): void => void logged.push(`${level}: ${text}`);
@@ -95,3 +95,12 @@ test('a validator says once why it does not reach a peer', async () => {
   ];
   await expect.poll(() => logged.filter((line) => reasons.includes(line)).sort()).toEqual(reasons);
 });
+
+test.for(['127.0.0.1:7001', '/ip4/127.0.0.1', '/ip4/localhost/tcp/7001'])(
+  'a validator that is to listen on %s names the setting and its form',
+  async (listen) => {
+    await expect(validator({ listen })).rejects.toThrow(
+      `config.listen is ${listen}, which is not a multiaddr such as /ip4/0.0.0.0/tcp/7001`,
+    );
+  },
+);
