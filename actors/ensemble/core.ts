@@ -32,7 +32,6 @@ import {
   clearOutbox,
   due,
   enqueue,
-  enqueueApart,
   isEmpty,
   newOutbox,
   type Outbox,
@@ -189,8 +188,7 @@ const decideReady = (state: State, fx: Fx): void => {
     const batch = state.pending.shift()!;
     fx.cancel(deadlineKey(batch.seq));
     const tellings = [...decide(state.deciding, batch), ...growthDue(state.deciding, batch)];
-    if (batch.isRecorded) enqueueApart(state.outbox, batch.seq, tellings);
-    else enqueue(state.outbox, batch.seq, tellings);
+    enqueue(state.outbox, batch.seq, tellings);
     report(batch, tellings.length, fx);
     state.decidedSeq = batch.seq;
     state.isAmid = batch.isRecorded && !batch.isFileEnd;

@@ -1,7 +1,7 @@
 /**
- * Detections that wait for the signer's answer. Only one per batch is in flight, so an answer with a new id is unambiguous. One that
- * is resent after a crash of the signer may be answered twice, with the same id. An update of an incident waits until the id of its
- * first report is known.
+ * Detections that wait for the signer's answer. Each has its own sequence number, so that those of one batch are in flight together,
+ * and an answer that is repeated after a crash of the signer changes nothing. An update of an incident waits until the id of its first
+ * report is known.
  */
 
 import type { signer } from '#actors/signer/protocol.ts';
@@ -9,21 +9,17 @@ import { clear, type Lru, newLru, peek, put } from '#proto/lru.ts';
 import type { MessagesTo } from '#runtime/actor.ts';
 import { payloadBytes, type Telling } from './evidence.ts';
 
-type Batch = {
-  /** The batch that these detections came from. It is processed when all of them are answered. */
+type Waiting = {
+  /** The batch that the detection came from. It is processed when all of its detections are answered. */
   readonly ofSeq: number;
-  readonly waiting: Telling[];
-  readonly answeredIds: Set<string>;
+  readonly report: Telling;
 };
 
 export type Outbox = {
-  /**
-   * By batch, in decision order. Only the first detection of an entry may be in flight. Each detection from a recording gets its own
-   * sequence number, so that all of them can be in flight at once.
-   */
-  readonly bySeq: Map<number, Batch>;
-  ownSeq: number;
-  /** Batches whose first detection is in flight. */
+  /** By the detection's sequence number, in decision order. */
+  readonly bySeq: Map<number, Waiting>;
+  newestSeq: number;
+  /** The detections that are in flight. */
   readonly sent: Set<number>;
   /** By incident, the id of its first report; '' if that report was dropped. */
   readonly ids: Lru<number, string>;
@@ -32,12 +28,12 @@ export type Outbox = {
   readonly idsMax: number;
 };
 
-/** The outbox's own sequence numbers start here, above those of any batch. */
-const OWN_FROM = 2 ** 31;
+/** This many keep the signer busy. Thousands would fill its mailbox, which also takes the results of its own I/O. */
+const SENT_MAX = 64;
 
 export const newOutbox = (idsMax: number): Outbox => ({
   bySeq: new Map(),
-  ownSeq: OWN_FROM,
+  newestSeq: 0,
   sent: new Set(),
   ids: newLru(),
   awaited: new Set(),
@@ -57,22 +53,11 @@ export type Detection = Omit<
   'kind' | 'epoch'
 >;
 
-export const enqueue = (
-  outbox: Outbox,
-  seq: number,
-  tellings: readonly Telling[],
-  ofSeq = seq,
-): void => {
-  if (tellings.length === 0) return;
-  for (const { telling, incident } of tellings) if (telling === 1) outbox.awaited.add(incident);
-  outbox.bySeq.set(seq, { ofSeq, waiting: [...tellings], answeredIds: new Set() });
-};
-
-/** Enqueues each detection from a recording under its own sequence number. */
-export const enqueueApart = (outbox: Outbox, ofSeq: number, tellings: readonly Telling[]): void => {
-  for (const telling of tellings) {
-    enqueue(outbox, outbox.ownSeq, [telling], ofSeq);
-    outbox.ownSeq += 1;
+export const enqueue = (outbox: Outbox, ofSeq: number, reports: readonly Telling[]): void => {
+  for (const report of reports) {
+    if (report.telling === 1) outbox.awaited.add(report.incident);
+    outbox.newestSeq += 1;
+    outbox.bySeq.set(outbox.newestSeq, { ofSeq, report });
   }
 };
 
@@ -90,14 +75,14 @@ const detectionOf = (seq: number, telling: Telling, previous: string): Detection
 /** Returns the detections that can be sent now, and marks them as sent. */
 export const due = (outbox: Outbox): Detection[] => {
   const detections: Detection[] = [];
-  for (const [seq, { waiting }] of outbox.bySeq) {
-    const first = waiting[0];
-    if (first === undefined || outbox.sent.has(seq)) continue;
-    const { telling, incident } = first;
+  for (const [seq, { report }] of outbox.bySeq) {
+    if (outbox.sent.size >= SENT_MAX) break;
+    if (outbox.sent.has(seq)) continue;
+    const { telling, incident } = report;
     if (telling > 1 && outbox.awaited.has(incident)) continue;
     const previous = telling > 1 ? (peek(outbox.ids, incident) ?? '') : '';
     outbox.sent.add(seq);
-    detections.push(detectionOf(seq, first, previous));
+    detections.push(detectionOf(seq, report, previous));
   }
   return detections;
 };
@@ -106,20 +91,17 @@ export const due = (outbox: Outbox): Detection[] => {
 export const unsend = (outbox: Outbox): void => outbox.sent.clear();
 
 /**
- * Records the signer's answer that the in-flight detection of batch `seq` has the id `id`. If `kept`, later reports cite that id.
- * Returns false if nothing was in flight, or the answer is a duplicate.
+ * Records the signer's answer that detection `seq` has the id `id`. If `kept`, later reports cite that id. Returns false if the
+ * detection was not in flight, as with a repeated answer.
  */
 export const answered = (outbox: Outbox, seq: number, id: string, kept: boolean): boolean => {
-  const batch = outbox.bySeq.get(seq);
-  if (batch === undefined || batch.answeredIds.has(id) || !outbox.sent.delete(seq)) return false;
-  batch.answeredIds.add(id);
-  const { waiting } = batch;
-  const first = waiting.shift();
-  if (first !== undefined && first.telling === 1) {
-    put(outbox.ids, first.incident, kept ? id : '', outbox.idsMax);
-    outbox.awaited.delete(first.incident);
+  const report = outbox.bySeq.get(seq)?.report;
+  if (report === undefined || !outbox.sent.delete(seq)) return false;
+  outbox.bySeq.delete(seq);
+  if (report.telling === 1) {
+    put(outbox.ids, report.incident, kept ? id : '', outbox.idsMax);
+    outbox.awaited.delete(report.incident);
   }
-  if (waiting.length === 0) outbox.bySeq.delete(seq);
   return true;
 };
 

@@ -3,14 +3,16 @@ import { config } from '#actors/ensemble/config.ts';
 import { ensembleCore, type Self } from '#actors/ensemble/core.ts';
 import type { Engine } from '#actors/ensemble/protocol.ts';
 import { feedback } from '#actors/feedback/protocol.ts';
+import type { Self as SignerSelf } from '#actors/signer/messages.ts';
 import { crypto } from '#native/crypto.ts';
 import { hex, utf8 } from '#proto/bytes.ts';
 import { sourceIn } from '#proto/evidence-blob.ts';
-import { bytesOf } from '#proto/flow-batch.ts';
+import { bytesOf, recordsOf, WINDOW } from '#proto/flow-batch.ts';
 import { sizeOf } from '#proto/lru.ts';
 import { newScores, setScore } from '#proto/threats.ts';
-import { recorder } from '#runtime/recorder.ts';
-import { A, alarm, B, host, NONE, payloadOf, told, windowOf } from './core-host.ts';
+import { type Recorded, recorder } from '#runtime/recorder.ts';
+import { storeFile, world } from '#test/actors/signer/world.ts';
+import { A, alarm, B, type Host, host, NONE, payloadOf, told, windowOf } from './core-host.ts';
 
 const published = (seq: number, id: string): Self => ({
   kind: 'published',
@@ -108,22 +110,49 @@ test('a growing incident cites the id of its first telling, once that is known',
   expect(payloadOf(second!)).toMatchObject({ previous: 'id-1' });
 });
 
-test('an answer that comes twice counts once', () => {
-  const h = host();
-  h.batch(1, new Uint8Array([...windowOf(A), ...windowOf('192.0.2.77')]));
-  const scores = newScores(2);
-  for (const row of [0, 1]) setScore(scores, row, 'port_scan', 0.95);
+/** One batch with the scans of so many hosts; returns what it led to. */
+const scansAtOnce = (h: Host, hosts: number): Recorded[] => {
+  const one = windowOf(A);
+  const windows = new Uint8Array(hosts * WINDOW.size);
+  const scores = newScores(hosts);
+  for (let row = 0; row < hosts; row += 1) {
+    windows.set(one, row * WINDOW.size);
+    WINDOW.address.address(recordsOf(windows), row).set([row >> 8, row & 0xff], 14);
+    setScore(scores, row, 'port_scan', 0.95);
+  }
   const said = { scores: bytesOf(scores), confidences: bytesOf(scores), reasons: utf8('[]') };
+  h.batch(1, windows);
   h.abstains('math', 1);
   h.abstains('ml', 1);
-  const first = told(
-    h.step({ kind: 'verdict', engine: 'rules', epoch: 1, seq: 1, abstained: false, ...said }),
-    'signer',
-  );
-  expect(first).toHaveLength(1);
+  return h.step({ kind: 'verdict', engine: 'rules', epoch: 1, seq: 1, abstained: false, ...said });
+};
+
+test('the attackers of one second are published together, and do not hold up the sensor', () => {
+  const [h, signer] = [host(), world({ file: storeFile() })];
+  const beganMs = signer.atMs;
+  let effects = scansAtOnce(h, 100);
+  while (told(effects, 'telemetry').length === 0 && signer.atMs - beganMs < 60_000) {
+    for (const detection of told(effects, 'signer')) signer.tell(detection as SignerSelf);
+    signer.run(signer.atMs + 5);
+    effects = told(signer.told.splice(0), 'ensemble').flatMap((answer) => h.step(answer as Self));
+  }
+  signer.store.close();
+  expect(signer.state.published).toBe(100);
+  expect(signer.atMs - beganMs).toBeLessThan(1_000);
+});
+
+test('thousands of detections are not sent at once, because they would fill the mailbox of the signer', () => {
+  const h = host();
+  expect(told(scansAtOnce(h, 2_000), 'signer')).toHaveLength(64);
   expect(told(h.step(published(1, 'id-a')), 'signer')).toHaveLength(1);
+});
+
+test('an answer that comes twice counts once', () => {
+  const h = host();
+  expect(told(scansAtOnce(h, 2), 'signer')).toHaveLength(2);
   expect(h.step(published(1, 'id-a'))).toEqual([]);
-  expect(told(h.step(published(1, 'id-b')), 'telemetry')).toEqual([
+  expect(h.step(published(1, 'id-a'))).toEqual([]);
+  expect(told(h.step(published(2, 'id-b')), 'telemetry')).toEqual([
     { kind: 'processed', epoch: 1, seq: 1 },
   ]);
 });
