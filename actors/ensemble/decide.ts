@@ -317,7 +317,8 @@ const decideSubject = (
     const vectors = isDenial(decided.threat) ? vectorsOf(batch, row, subject, ruled) : [];
     const about = subjectOf(decided.threat, subject, isOfSource(batch, row, decided.threat));
     const ofOthers = recalledOfOthers(recall, keys, suspect, opinions.slice(heard.length));
-    const sighting = { subject: about, vote: decided, severity, ofOthers, vectors };
+    const { isRecorded } = batch;
+    const sighting = { subject: about, vote: decided, severity, ofOthers, vectors, isRecorded };
     const incident = sight(config, deciding.incidents, sighting);
     if (incident === undefined) continue;
     const told = withReasons(decided, recall, keys, row, heard);
@@ -329,7 +330,7 @@ const decideSubject = (
     const unreached = unreachedBy(batch, row, told);
     const { limit } = incident;
     const decision = { incident, limit, subject: about, vote: told, models, facts, unreached };
-    if (batch.isRecorded && incident.tellings > 1) postpone(deciding.growth, decision, batch.seq);
+    if (isRecorded && incident.tellings > 1) postpone(deciding.growth, decision, batch.seq);
     else tellings.push(tellingOf(config, deciding.networks, decision, deciding.crypto));
   }
 };

@@ -17,6 +17,8 @@ export type Sighting = {
   readonly ofOthers?: readonly Engine[];
   /** The vectors of a flood, as far as the sighting shows them. */
   readonly vectors?: readonly AttackVector[];
+  /** It comes from a recording, whose times may be out of order. */
+  readonly isRecorded?: boolean;
 };
 
 export type Incident = {

@@ -121,20 +121,34 @@ const isKnownAttack = (
   });
 };
 
+/** Windows arrive in the order of their ends, give or take their span of at most a minute. */
+const WINDOW_LATE_MAX_MS = 120_000;
+
+/**
+ * Whether the sighting continues the incident. After the clock was set back it does not, because the incident would not be reported
+ * again until the clock has caught up. Flows may arrive much later than they end, so only windows show such a step.
+ */
+const continues = (config: EnsembleConfig, incident: Incident, sighting: Sighting): boolean => {
+  const { subject, vote, isRecorded } = sighting;
+  if (gapMs(incident, subject) > coolDownMs(config, vote.threat)) return false;
+  if (isRecorded === true || subject.kind === 'flow') return true;
+  return (incident.counted.stretch?.endsMs ?? 0) - subject.lastMs <= WINDOW_LATE_MAX_MS;
+};
+
 /** The key of the open incident that the sighting belongs to. */
 const find = (
   config: EnsembleConfig,
   { open }: Incidents,
   { own, others }: Keys,
-  { subject, vote }: Sighting,
+  sighting: Sighting,
 ): string | undefined => {
-  const gapMaxMs = coolDownMs(config, vote.threat);
+  const { subject, vote } = sighting;
   const known = peek(open, own);
-  if (known !== undefined && gapMs(known, subject) <= gapMaxMs) return own;
+  if (known !== undefined && continues(config, known, sighting)) return own;
   const source = vote.threat === 'ddos' ? '' : subject.source;
   for (const key of others) {
     const other = peek(open, key);
-    if (other === undefined || gapMs(other, subject) > gapMaxMs) continue;
+    if (other === undefined || !continues(config, other, sighting)) continue;
     if (subject.kind === 'flow' || soleName(other.sources) === source) return key;
   }
   return undefined;

@@ -1,0 +1,58 @@
+/** Incidents on a node that has run for long: earlier attacks on the same target, and a clock that is set meanwhile. */
+import { expect, test } from 'vitest';
+import { config } from '#actors/ensemble/config.ts';
+import { type Incidents, newIncidents, sight } from '#actors/ensemble/incidents.ts';
+import type { Subject } from '#actors/ensemble/subjects.ts';
+import type { Threat } from '#proto/threats.ts';
+
+const settings = config.parse({});
+const [HOUR_S, DAY_S] = [3_600, 86_400];
+const [ONE, TARGET] = ['198.51.100.1', '192.0.2.9'];
+
+/** A window of ten seconds that ends at `atS`. */
+const subject = (atS: number, over: Partial<Subject> = {}): Subject => ({
+  ...{ kind: 'window', source: ONE, target: TARGET, ports: [80], protocol: 'tcp' },
+  ...{ firstMs: (atS - 9) * 1000, lastMs: atS * 1000, flows: 1, packets: 100, bytes: 4_000 },
+  proof: { handshakeShare: 0, probes: 0, authSessions: 0 },
+  ...over,
+});
+
+const sightingOf = (threat: Threat, atS: number, over: Partial<Subject> = {}) => {
+  const voice = { score: 0.9, confidence: 0.9, weight: 0.5, reasons: [] };
+  const voices = (['rules', 'math'] as const).map((engine) => ({ ...voice, engine }));
+  const vote = { threat, confidence: 0.9, threshold: 0.7, publish: true, voices };
+  return { subject: subject(atS, over), severity: 4, vote };
+};
+
+const see = (incidents: Incidents, threat: Threat, atS: number, over: Partial<Subject> = {}) =>
+  sight(settings, incidents, sightingOf(threat, atS, over));
+
+/** Every tenth second of a stretch of time. */
+const during = (fromS: number, lastsS: number): number[] =>
+  Array.from({ length: lastsS / 10 }, (_, k) => fromS + 10 * k);
+
+test('an attack is still reported again after the clock was set back to a time at which it was under way', () => {
+  const incidents = newIncidents();
+  for (const atS of during(DAY_S, 5 * HOUR_S)) see(incidents, 'port_scan', atS);
+  const backS = DAY_S + 2 * HOUR_S;
+  const told = during(backS, 1_300).flatMap((atS) => {
+    const incident = see(incidents, 'port_scan', atS);
+    return incident === undefined ? [] : [incident.lastMs / 1000 - backS];
+  });
+  expect(told).toEqual(expect.arrayContaining([0, 620, 1_240]));
+});
+
+test('the rows of a table that are out of order stay one incident', () => {
+  const incidents = newIncidents();
+  for (const atS of during(DAY_S, HOUR_S)) see(incidents, 'port_scan', atS);
+  const sighting = sightingOf('port_scan', DAY_S + 60);
+  sight(settings, incidents, { ...sighting, isRecorded: true });
+  expect(incidents.begun).toBe(1);
+});
+
+test('a flow that comes late is no sign of a clock that was set back', () => {
+  const incidents = newIncidents();
+  for (const atS of during(DAY_S, HOUR_S)) see(incidents, 'port_scan', atS);
+  see(incidents, 'port_scan', DAY_S + 60, { kind: 'flow' });
+  expect(incidents.begun).toBe(1);
+});
