@@ -101,9 +101,11 @@ const isPartOfFlood = (
   { subject, vote }: Sighting,
 ): boolean => {
   if (vote.threat !== 'port_scan' || subject.target === '') return false;
-  const flood = peek(open, `ddos|*>${subject.target}`) ?? peek(open, `dos|*>${subject.target}`);
-  if (flood === undefined || isProven(vote.threat, subject)) return false;
-  return gapMs(flood, subject) <= config.coolDownS * 1000;
+  if (isProven(vote.threat, subject)) return false;
+  return [`ddos|*>${subject.target}`, `dos|*>${subject.target}`].some((key) => {
+    const flood = peek(open, key);
+    return flood !== undefined && gapMs(flood, subject) <= config.coolDownS * 1000;
+  });
 };
 
 /** Password guessing, scans and floods also look like beaconing, but their target is not a C2 server. */
@@ -166,7 +168,7 @@ const keysLike = (newest: Incidents['newest'], threat: Threat, subject: Subject)
   return newest.keys;
 };
 
-/** A `dos` window without a clear source joins the single-source flood on the same target. */
+/** A `dos` window without a clear source joins the single-source flood on the same target, unless that has ended. */
 const keysOf = (
   config: EnsembleConfig,
   incidents: Incidents,
@@ -183,7 +185,8 @@ const keysOf = (
   const known = lone === undefined ? undefined : peek(incidents.open, lone);
   // The drop of one source does not end a flood that others take part in.
   const hasOthers = known?.toldDroppable === true && soleName(known.sources) === '';
-  return lone === undefined || hasOthers ? keys : { own: lone, others: keys.others };
+  const hasEnded = known !== undefined && gapMs(known, subject) > config.coolDownS * 1000;
+  return lone === undefined || hasOthers || hasEnded ? keys : { own: lone, others: keys.others };
 };
 
 /** Records that both addresses are part of an incident with a specific threat. */

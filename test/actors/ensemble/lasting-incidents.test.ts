@@ -7,7 +7,7 @@ import type { Threat } from '#proto/threats.ts';
 
 const settings = config.parse({});
 const [HOUR_S, DAY_S] = [3_600, 86_400];
-const [ONE, TARGET] = ['198.51.100.1', '192.0.2.9'];
+const [ONE, OTHER, TARGET] = ['198.51.100.1', '198.51.100.2', '192.0.2.9'];
 
 /** A window of ten seconds that ends at `atS`. */
 const subject = (atS: number, over: Partial<Subject> = {}): Subject => ({
@@ -56,3 +56,16 @@ test('a flow that comes late is no sign of a clock that was set back', () => {
   see(incidents, 'port_scan', DAY_S + 60, { kind: 'flow' });
   expect(incidents.begun).toBe(1);
 });
+
+test.each([
+  ['a distributed flood', 'ddos', ''],
+  ['a flood from one source', 'dos', OTHER],
+] as const)(
+  '%s of last week does not make scanners of the hosts in a flood',
+  (_, threat, source) => {
+    const incidents = newIncidents();
+    see(incidents, threat, DAY_S, { source });
+    see(incidents, 'dos', 8 * DAY_S, { source: '' });
+    expect(see(incidents, 'port_scan', 8 * DAY_S)).toBeUndefined();
+  },
+);
