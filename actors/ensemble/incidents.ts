@@ -64,6 +64,19 @@ export const incidentKeys = (threat: Threat, subject: Subject): Keys => {
   }
 };
 
+/** The keys of all floods that a window may continue, whether it is taken for `dos` or for `ddos`. */
+export const floodKeysOf = ({ lone }: Incidents, subject: Subject): readonly string[] => {
+  const { own, others } = incidentKeys('dos', subject);
+  const ofFew = `dos|*>${subject.target}`;
+  return [
+    own,
+    ...others,
+    ofFew,
+    peek(lone, subject.target) ?? ofFew,
+    incidentKeys('ddos', subject).own,
+  ];
+};
+
 const coolDownMs = (config: EnsembleConfig, threat: Threat): number => {
   const isSlow = threat === 'malware_c2' || threat === 'data_exfil';
   return 1000 * (isSlow ? Math.max(config.slowCoolDownS, config.coolDownS) : config.coolDownS);

@@ -2,12 +2,14 @@
 import { expect, test } from 'vitest';
 import { config } from '#actors/ensemble/config.ts';
 import { type Incidents, newIncidents, sight } from '#actors/ensemble/incidents.ts';
+import { continuesFlood } from '#actors/ensemble/lasting-floods.ts';
 import type { Subject } from '#actors/ensemble/subjects.ts';
 import type { Threat } from '#proto/threats.ts';
 
 const settings = config.parse({});
 const [HOUR_S, DAY_S] = [3_600, 86_400];
 const [ONE, OTHER, TARGET] = ['198.51.100.1', '198.51.100.2', '192.0.2.9'];
+const PROVEN = { handshakeShare: 1, probes: 0, authSessions: 0 };
 
 /** A window of ten seconds that ends at `atS`. */
 const subject = (atS: number, over: Partial<Subject> = {}): Subject => ({
@@ -69,3 +71,35 @@ test.each([
     expect(see(incidents, 'port_scan', 8 * DAY_S)).toBeUndefined();
   },
 );
+
+test.each<[string, (incidents: Incidents, atS: number) => void, string]>([
+  [
+    'a second source has just joined it',
+    (incidents, atS) => {
+      see(incidents, 'dos', atS);
+      if (atS === DAY_S + 890) see(incidents, 'dos', atS, { source: OTHER });
+    },
+    ONE,
+  ],
+  [
+    'one of its sources was dropped',
+    (incidents, atS) =>
+      void see(incidents, 'dos', atS, atS === DAY_S ? { proof: PROVEN } : { source: '' }),
+    '',
+  ],
+  [
+    'a flow was its first sign',
+    (incidents, atS) => void see(incidents, 'dos', atS, atS === DAY_S ? { kind: 'flow' } : {}),
+    ONE,
+  ],
+])('a flood that math has learned goes on, although %s', (_, flood, source) => {
+  const incidents = newIncidents();
+  for (const atS of during(DAY_S, 900)) flood(incidents, atS);
+  expect(continuesFlood(incidents, subject(DAY_S + 900, { source }))).toBe(true);
+});
+
+test('flows that were too sparse to be reported are no lasting flood', () => {
+  const incidents = newIncidents();
+  for (const atS of [0, 200, 400]) see(incidents, 'dos', DAY_S + atS, { kind: 'flow' });
+  expect(continuesFlood(incidents, subject(DAY_S + 410))).toBe(false);
+});
