@@ -24,22 +24,27 @@ export type State = {
   memory: Memory;
 };
 
+/** Without any rules the engine abstains. It keeps running, so that it loads the file as soon as that is mended. */
+const refuse = (state: State, why: string, fields: Record<string, string>, fx: Fx): void => {
+  fx.emit('tables_refused', 1);
+  if (state.table !== undefined) {
+    return fx.log('error', `${why}; the last valid rules stay in force`, fields);
+  }
+  fx.log('error', `${why}; no rules are in force until it is mended`, fields);
+  fx.signal({ kind: 'fact', name: 'limitations', value: `no rules are in force: ${why}` });
+};
+
 const onFile = (state: State, text: string, sha256: string, fx: Fx): void => {
   if (state.table?.sha256 === sha256) return;
   const parsed = parseRules(text, sha256);
   if (!parsed.ok) {
-    fx.emit('tables_refused', 1);
     const kept = state.table?.sha256 ?? 'none';
-    fx.log('error', 'the rule file is invalid; the last valid rules stay in force', {
-      kept,
-      problems: parsed.error,
-    });
-    if (state.table === undefined) fx.stop('halt', `there are no valid rules: ${parsed.error}`);
-    return;
+    return refuse(state, 'the rule file is invalid', { kept, problems: parsed.error }, fx);
   }
   state.table = parsed.value;
   fx.emit('tables_loaded', 1);
   fx.signal({ kind: 'fact', name: 'rules', value: sha256.slice(0, 12) });
+  fx.signal({ kind: 'fact', name: 'limitations', value: '' });
   fx.signal({ kind: 'ready' });
   const { windows, flows } = parsed.value;
   fx.log('info', 'rules loaded', { sha256, rules: windows.length + flows.length });
@@ -106,10 +111,7 @@ export const core: Core<RulesConfig, State, Self> = {
       case 'file':
         return onFile(state, message.text, message.sha256, fx);
       case 'unreadable':
-        fx.emit('tables_refused', 1);
-        fx.log('error', 'the rule file cannot be read', { reason: message.reason });
-        if (state.table === undefined) fx.stop('halt', message.reason);
-        return;
+        return refuse(state, 'the rule file cannot be read', { reason: message.reason }, fx);
       default:
         return unreachable(message);
     }

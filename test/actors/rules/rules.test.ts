@@ -298,11 +298,22 @@ test.each(['a: &same 1\nb: *same', 'a: *unknown'])(
   },
 );
 
-test('without any table the engine stops instead of calling everything harmless', () => {
+test.each<Self>([
+  { kind: 'file', text: 'version: 7', sha256: 'x' },
+  { kind: 'unreadable', reason: 'no such file' },
+])('without any table the engine abstains and says so, until the file is mended: $kind', (bad) => {
   const state = core.init(config.parse({}));
-  const fx = recorder<Self>();
-  core.step(state, { kind: 'file', text: 'version: 7', sha256: 'x' }, fx, 0);
-  expect(fx.take()).toContainEqual(expect.objectContaining({ effect: 'stop', reason: 'halt' }));
+  const fx = recorder<Self>(true);
+  const saidOn = (file: Self): string => {
+    core.step(state, file, fx, 0);
+    core.step(state, batch(windowsOf(scan(A, B, 200, 20))), fx, 0);
+    return JSON.stringify(fx.take());
+  };
+  const without = saidOn(bad);
+  expect(without).not.toMatch(/"effect":"stop"|stay in force/);
+  expect(without).toMatch(/"limitations","value":"no rules.*"abstained":true/);
+  const mended = saidOn({ kind: 'file', text, sha256: 'y' });
+  expect(mended).toMatch(/"limitations","value":"".*"abstained":false/);
 });
 
 test('a new table counts from the next batch on', () => {
