@@ -167,8 +167,10 @@ const judgeWindow = (
   subject: number,
 ): void => {
   const { findings } = judgement;
-  const isOfFew = WINDOW.get.distinctPeers(view, row) < set.ddosSourcesMin;
   const side = windowSide(view, row);
+  // The peers of a source are its targets.
+  const sources = side === 'source' ? 1 : WINDOW.get.distinctPeers(view, row);
+  const isOfFew = sources < set.ddosSourcesMin;
   const window = { view, row, side, spanMs: WINDOW.get.spanMs(view, row), isOfFew };
   // Logins count too, because a capture of one direction may show only the responses to a host.
   const packets = WINDOW.get.packets(view, row) + WINDOW.get.authSessions(view, row);

@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { config } from '#actors/rules/config.ts';
 import { core, type Self } from '#actors/rules/core.ts';
-import type { Finding } from '#actors/rules/evaluate.ts';
+import { evaluate, type Finding, newMemory } from '#actors/rules/evaluate.ts';
 import { pathOf } from '#actors/rules/io.ts';
-import { floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch.ts';
+import { floatsOf, recordsOf, WINDOW, WINDOW_SIDES, windowSide } from '#proto/flow-batch.ts';
 import { scoreAt } from '#proto/threats.ts';
 import { type EncodedVerdict, FINDINGS_MAX } from '#proto/verdict.ts';
 import { recorder } from '#runtime/recorder.ts';
@@ -69,4 +69,19 @@ test('a flow rule whose limit no count can reach is loaded with a warning', () =
   const logOf = (limit: number): string => JSON.stringify(engineOf([{ ...ANY_FLOW, limit }]).lines);
   expect(logOf(256)).not.toContain('never reach');
   expect(logOf(257)).toContain('never reach');
+});
+
+test.each([
+  ['source', 'dos'],
+  ['destination', 'ddos'],
+] as const)('a ddos rule on a %s with twenty peers reports %s', (side, threat) => {
+  const aggregates = new Uint8Array(WINDOW.size);
+  const facts = { side: WINDOW_SIDES.indexOf(side), spanMs: 1_000, packets: 99, distinctPeers: 20 };
+  for (const [name, value] of Object.entries(facts)) {
+    WINDOW.set[name as keyof typeof facts](recordsOf(aggregates), 0, value);
+  }
+  const rule = { ...RULE, name: 'own', threat: 'ddos', side, spanMs: 1_000, value: 'packets' };
+  const batch = { ...batchOf([]), windows: 1, aggregates };
+  const { findings } = evaluate(engineOf([], [rule]).state.table!, newMemory(), batch);
+  expect(findings.map((one) => one.threat)).toEqual([threat]);
 });
