@@ -66,7 +66,7 @@ const rules = async (): Promise<string> => {
     `\`${rule.name}\``,
     `\`${rule.threat}\``,
     `${rule.limit} ${rule.unit} in ${(rule.spanMs ?? rule.windowMs ?? 0) / 1000} s`,
-    rule.side === 'destination' ? 'target' : 'source',
+    rule.side === 'destination' ? 'target' : (rule.side ?? 'source'),
     rule.technique,
   ]);
   return table(['rule', 'threat', 'limit', 'counted by', 'ATT&CK'], rows);
