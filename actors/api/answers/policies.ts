@@ -26,6 +26,11 @@ import {
 import { provenIn } from './proven-state.ts';
 
 const MS_PER_S = 1000;
+/**
+ * How many policies of a page are asked for at a time. Queries wait in line for the executor (pace.ts), so those of a whole page would
+ * keep other requests waiting, and the last ones would miss their deadline.
+ */
+const READS_MAX = 16;
 
 const fieldsOf = (rule: string): Pick<PolicyView, 'type' | 'direction' | 'ports' | 'protocols'> => {
   const { rule_type: type = '', target } = JSON.parse(rule) as Partial<PolicyRule>;
@@ -83,16 +88,19 @@ export const composePolicies = (
   }
   if (!committed.ok) return silent(executorOf(c), committed.error, c);
   const { ids, height } = committed.value;
-  const unseen = [TOTALS_KEY, ...ids.map(policyKey)].filter((key) => !states.has(key));
-  if (unseen.length > 0) {
-    const agent = { part: 'policies', limit: ids.length, ids } as const;
-    return want(agent, ...unseen.map((key) => ({ part: 'state', key, height }) as const));
-  }
   for (const answer of states.values()) {
     if (!answer.ok) return silent(executorOf(c), answer.error, c);
     if (outOfReach(answer.value.root)) {
       return refuse('unavailable', `the state after block ${height} is not kept any more`);
     }
+  }
+  const unseen = [TOTALS_KEY, ...ids.map(policyKey)].filter((key) => !states.has(key));
+  if (unseen.length > 0) {
+    const agent = { part: 'policies', limit: ids.length, ids } as const;
+    const reads = unseen
+      .slice(0, READS_MAX)
+      .map((key) => ({ part: 'state', key, height }) as const);
+    return have.policies === undefined ? want(agent, ...reads) : want(...reads);
   }
   const standing = <T>(key: StateKey<T>): T => {
     const answer = states.get(key);

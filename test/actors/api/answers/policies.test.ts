@@ -1,13 +1,27 @@
 /** Policies as the API shows them: those of the chain, with an agent and without. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { config } from '#actors/api/config.ts';
+import { type Commands, createCore, type Self } from '#actors/api/core.ts';
+import { POLICIES_MAX } from '#actors/api/requests/parameters.ts';
 import type { BlockView, PolicyDetail, PolicyList } from '#actors/api/views.ts';
 import { crypto } from '#native/crypto.ts';
 import { verifyCommitProof } from '#proto/commit-proof.ts';
 import { genesisCommittee } from '#proto/genesis.ts';
+import { ok } from '#proto/result.ts';
+import { policyKey, TOTALS_KEY } from '#proto/state.ts';
+import { recorder } from '#runtime/recorder.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { type CommittedChain, committedChain } from '#test/kit/chain/committed-chain.ts';
 import { anomalyTx, policyTx } from '#test/kit/chain/messages.ts';
-import { type Answering, agentOf, agents, executorAnswers, hostOf, json } from '../core-host.ts';
+import {
+  type Answering,
+  type Asked,
+  agentOf,
+  agents,
+  executorAnswers,
+  hostOf,
+  json,
+} from '../core-host.ts';
 
 const genesis = testGenesis();
 const trust = { committee: genesisCommittee(genesis, crypto), crypto };
@@ -133,4 +147,48 @@ test('the agent is asked for the policies by id, so that newer ones do not hide 
 test('a policy does not get the status of an earlier one with the same id', () => {
   const host = withChain(agents(agentOf(policyId, { status: 'expired', expiresMs: 1 })));
   expect(host.view({ kind: 'policy', id: policyId })).toMatchObject({ enforcement: null });
+});
+
+/** A full page and, just after it, the root of the state, from an executor whose every answer takes `delayMs`. */
+const pageAndRoot = (delayMs: number) => {
+  const ids = Array.from({ length: POLICIES_MAX }, (_, k) => `policy-${k}`);
+  const answerTo = ({ message }: Asked): object => {
+    if (message.kind === 'policies') return { ids, height: 3 };
+    const isPolicy = message.kind === 'state' && message.key !== TOTALS_KEY;
+    return chain.host.ask(isPolicy ? { ...message, key: policyKey(policyId) } : message)!;
+  };
+  const core = createCore(crypto);
+  const state = core.init(config.parse({ shows: ['chain'] }));
+  const fx = recorder<Self, Commands>();
+  const due: { readonly atMs: number; readonly message: Self }[] = [
+    {
+      atMs: 0,
+      message: { kind: 'request', id: 0, request: { ...allPolicies, limit: ids.length } },
+    },
+    { atMs: 2 * delayMs, message: { kind: 'request', id: 1, request: { kind: 'stateRoot' } } },
+  ];
+  const answered: { readonly kind: string; readonly atMs: number }[] = [];
+  while (due.length > 0) {
+    const { atMs, message } = due.sort((a, b) => a.atMs - b.atMs).shift()!;
+    core.step(state, message, fx, atMs);
+    for (const one of fx.take()) {
+      if (one.effect === 'after')
+        due.push({ atMs: atMs + Number(one.delayMs), message: one.message as Self });
+      if (one.effect === 'ask') {
+        const result = ok(answerTo(one as unknown as Asked));
+        due.push({ atMs: atMs + delayMs, message: { ...(one.resume as object), result } as Self });
+      }
+      if (one.effect === 'io') {
+        const { id, answer } = one.argument as Commands['respond'];
+        answered[id] = { kind: answer.kind, atMs };
+      }
+    }
+  }
+  return { page: answered[0]!, root: answered[1]! };
+};
+
+test('a full page comes from an executor that is busy but answers, and keeps no other request waiting', () => {
+  const { page, root } = pageAndRoot(15);
+  expect([page.kind, root.kind]).toEqual(['view', 'view']);
+  expect(root.atMs).toBeLessThan(page.atMs / 4);
 });
