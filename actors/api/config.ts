@@ -175,7 +175,7 @@ export const config = z.strictObject({
     .max(10_000)
     .default(64)
     .describe(
-      'Concurrent requests; further reads get 503 with Retry-After. Changes have 8 more slots, of which logins can take 4',
+      'Concurrent requests; further reads get 503 with Retry-After. Changes have 8 more slots. Logins and `/health` are counted separately',
     ),
   processorPercentMax: z
     .int()

@@ -5,7 +5,7 @@ import { READING } from './methods.ts';
 
 /** Places beyond `requestsMax` that readers cannot take: the emergency brake is needed most when everybody is looking. */
 const ORDERS_RESERVED = 8;
-/** An operator may have to log in before giving an order. Anybody can begin a login, so logins get only some of those places. */
+/** An operator may have to log in before giving an order, so logins have places that requests for no route cannot take. */
 const LOGINS_RESERVED = 4;
 
 const reservedFor = ({ method, routeOptions }: FastifyRequest): number => {
@@ -14,19 +14,35 @@ const reservedFor = ({ method, routeOptions }: FastifyRequest): number => {
   return access === 'open' ? LOGINS_RESERVED : ORDERS_RESERVED;
 };
 
+/**
+ * Each pool has `requestsMax` places. Anybody can begin a login or a request for no route, and never finish its body. A supervisor that
+ * gets no answer from `/health` kills the process. Neither makes other actors compose an answer, so neither competes with readers.
+ */
+type Pool = 'work' | 'strangers' | 'health';
+
+const poolOf = ({ method, routeOptions: { url, config } }: FastifyRequest): Pool => {
+  if (READING.has(method)) return url?.endsWith('/health') ? 'health' : 'work';
+  const { access = 'impossible' } = config;
+  return access === 'open' || access === 'impossible' ? 'strangers' : 'work';
+};
+
 /** Returns a function that takes a place for a request, or returns false if none is free. */
 export const limitPlaces = (
   app: FastifyInstance,
   { requestsMax, requestMs }: ApiConfig,
   report: (taken: number) => void,
 ): ((request: FastifyRequest, reply: FastifyReply) => boolean) => {
-  let taken = 0;
+  const taken = { work: 0, strangers: 0, health: 0 };
+  const count = (request: FastifyRequest, change: number): void => {
+    taken[poolOf(request)] += change;
+    report(taken.work + taken.strangers + taken.health);
+  };
   /** Requests whose client has hung up while other actors still work on them. */
   const abandoned = new Map<FastifyRequest, NodeJS.Timeout>();
   const release = (request: FastifyRequest): void => {
     clearTimeout(abandoned.get(request));
     abandoned.delete(request);
-    report(--taken);
+    count(request, -1);
   };
   app.addHook('onSend', async (request, reply) => {
     if (abandoned.has(request)) return release(request);
@@ -34,8 +50,8 @@ export const limitPlaces = (
     reply.raw.setTimeout(requestMs, () => reply.raw.destroy());
   });
   return (request, reply) => {
-    if (taken >= requestsMax + reservedFor(request)) return false;
-    report(++taken);
+    if (taken[poolOf(request)] >= requestsMax + reservedFor(request)) return false;
+    count(request, 1);
     reply.raw.once('close', () => {
       if (reply.sent) release(request);
       else abandoned.set(request, setTimeout(release, requestMs, request).unref());

@@ -231,7 +231,7 @@ test('requests beyond the bound are 503 while those in hand are answered', async
   expect(extra[0]?.headers.get('retry-after')).toBe('1');
   for (const { id } of one.requests) one.answer(id, viewOf({ ready: true }));
   expect((await Promise.all(first)).map((response) => response.status)).toEqual([200, 200]);
-  expect((await one.get('/health')).status).toBe(200);
+  expect((await one.get('/metrics')).status).toBe(200);
 });
 
 test('a thousand clients at once, slow ones among them, ask other actors no more than the bound allows', async () => {
@@ -264,7 +264,7 @@ test('a thousand clients at once, slow ones among them, ask other actors no more
   await Promise.all(quick);
   expect(statuses.get(200)).toBe(16);
   for (const socket of slow) socket.destroy();
-  await expect.poll(async () => (await one.get('/health')).status).toBe(200);
+  await expect.poll(async () => (await one.get('/metrics')).status).toBe(200);
 });
 
 test('the request id of the client is echoed and stands in the log line', async () => {

@@ -111,7 +111,7 @@ test('a live client takes no place of a request', async () => {
   const one = await host({ settings: { requestsMax: 1, liveMs: 10 } });
   const client = await follower(one);
   await client.next();
-  expect((await one.get('/health')).status).toBe(200);
+  expect((await one.get('/metrics')).status).toBe(200);
 });
 
 test('an overview that fails is left out, and the stream goes on', async () => {

@@ -18,18 +18,22 @@ test('the emergency brake is reached while readers have taken all their places',
   const readers = [one.send('/ready', { cookie }), one.send('/ready', { cookie })];
   await one.arrived(2);
   expect((await one.send('/ready', { cookie })).status).toBe(503);
-  expect((await one.send('/health', { cookie, method: 'HEAD' })).status).toBe(503);
+  expect((await one.send('/metrics', { cookie, method: 'HEAD' })).status).toBe(503);
   const order = { method: 'PUT', cookie, body: { forS: 60, reason: 'a mistake' } };
   expect((await one.send('/control/kill-switch', order)).status).toBe(200);
   for (const { id } of one.requests.slice(0, 2)) one.answer(id, DONE);
   await Promise.all(readers);
 });
 
-/** Resolves when the server has the head of a login, whose body never comes. */
-const beginLogin = async ({ base, port }: AccountsHost, from: number): Promise<Socket> => {
+/** Resolves when the server has the head of a request, whose body never comes. */
+const beginPost = async (
+  { base, port }: AccountsHost,
+  route: string,
+  from: number,
+): Promise<Socket> => {
   const socket = connect(port, '127.0.0.1');
   const head = [
-    `POST ${new URL(base).pathname}/login HTTP/1.1`,
+    `POST ${new URL(base).pathname}${route} HTTP/1.1`,
     ...['Host: localhost', `X-Forwarded-For: 198.51.100.${from}`, 'Expect: 100-continue'],
     ...['Content-Type: application/json', 'Content-Length: 50'],
   ];
@@ -43,7 +47,7 @@ test('the emergency brake is reached while strangers begin logins and never fini
   host = one;
   const cookie = await one.as('admin');
   const logins: Socket[] = [];
-  for (let from = 1; from <= 12; from += 1) logins.push(await beginLogin(one, from));
+  for (let from = 1; from <= 12; from += 1) logins.push(await beginPost(one, '/login', from));
   const order = { method: 'PUT', cookie, body: { forS: 60, reason: 'a mistake' } };
   const statuses = [
     (await one.logIn('viewer')).status,
@@ -51,4 +55,29 @@ test('the emergency brake is reached while strangers begin logins and never fini
   ];
   for (const socket of logins) socket.destroy();
   expect(statuses).toEqual([503, 200]);
+});
+
+test.for(['/login', '/health', '/nowhere'])(
+  'readers are served while strangers never finish a POST to %s',
+  async (route) => {
+    const one = await openAccounts({ respond: () => DONE, settings: { requestsMax: 2 } });
+    host = one;
+    const cookie = await one.as('viewer');
+    const posts = [await beginPost(one, route, 1), await beginPost(one, route, 2)];
+    const { status } = await one.send('/ready', { cookie });
+    for (const socket of posts) socket.destroy();
+    expect(status).toBe(200);
+  },
+);
+
+test('a probe finds the process healthy while readers have taken all their places', async () => {
+  const one = await openAccounts({ respond: () => undefined, settings: { requestsMax: 1 } });
+  host = one;
+  const cookie = await one.as('viewer');
+  const reader = one.send('/ready', { cookie });
+  await one.arrived(1);
+  const { status } = await one.send('/health', { cookie });
+  one.answer(one.requests[0]!.id, DONE);
+  await reader;
+  expect(status).toBe(200);
 });

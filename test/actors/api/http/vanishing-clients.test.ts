@@ -75,9 +75,9 @@ test('a request keeps its place for as long as an actor works on it, even withou
   const socket = write(one, head('GET', '/ready', `Cookie: ${cookie}`));
   await one.arrived(1);
   await hangUp(one, socket);
-  expect((await one.send('/health', { cookie })).status).toBe(503);
+  expect((await one.send('/runtime/tree', { cookie })).status).toBe(503);
   one.answer(one.requests[0]!.id, DONE);
-  expect((await one.send('/health', { cookie })).status).toBe(200);
+  expect((await one.send('/runtime/tree', { cookie })).status).toBe(200);
 });
 
 test('a client that does not read its answer loses its place', async () => {
@@ -87,7 +87,7 @@ test('a client that does not read its answer loses its place', async () => {
   const cookie = await one.as('viewer');
   const socket = write(one, head('GET', '/metrics', `Cookie: ${cookie}`));
   await once(socket, 'readable');
-  const status = async (): Promise<number> => (await one.send('/health', { cookie })).status;
+  const status = async (): Promise<number> => (await one.send('/runtime/tree', { cookie })).status;
   await expect.poll(status, { timeout: 15_000 }).toBe(200);
   socket.destroy();
 });
