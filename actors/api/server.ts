@@ -27,6 +27,7 @@ import {
 import { csvOf } from './http/csv.ts';
 import { openEventStream } from './http/event-stream.ts';
 import { refuseForgeries } from './http/forgery.ts';
+import { dropForwardedPorts } from './http/forwarded.ts';
 import { rememberChanges } from './http/idempotency.ts';
 import { follow, liveFrames } from './http/live.ts';
 import { allowOrigins } from './http/origins.ts';
@@ -117,6 +118,7 @@ const newApp = (config: ApiConfig, port: IoPort<Self>): FastifyInstance => {
       port.log('error', 'the new certificate is not used', { fault }),
     );
   }
+  if (trustedProxies.length > 0) dropForwardedPorts(app);
   boundConnections(app.server, config.connectionsMax);
   app.setErrorHandler(onError);
   app.setNotFoundHandler((request, reply) => {

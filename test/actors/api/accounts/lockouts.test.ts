@@ -4,6 +4,7 @@ import path from 'node:path';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { changeAccounts } from '#actors/api/accounts/file.ts';
 import { FAILURES_MAX } from '#actors/api/accounts/operator-token.ts';
+import { WRONG_MAX } from '#actors/api/accounts/password-check.ts';
 import { hashOf } from '#actors/api/accounts/tokens.ts';
 import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -36,6 +37,24 @@ test('wrong tokens of others lock out neither a session nor a login that carries
 test('the machine itself passes allowFrom when a socket for IPv6 reports it as a mapped address', async () => {
   host = await openAccounts({ settings: { allowFrom: ['198.51.100.0/24'] } });
   expect((await host.send('/session', { from: '::ffff:127.0.0.1' })).status).toBe(200);
+});
+
+test.for(['198.51.100.7:50123', '[2001:db8::7]:50123', '198.51.100.7:50123, 127.0.0.1:40000'])(
+  'a client that its proxy reports as %s passes allowFrom',
+  async (from) => {
+    host = await openAccounts({ settings: { allowFrom: ['198.51.100.0/24', '2001:db8::7'] } });
+    expect((await host.send('/session', { from })).status).toBe(200);
+    expect((await host.send('/session', { from: '2001:db8::7:80' })).status).toBe(403);
+  },
+);
+
+test('wrong passwords count against the address, whichever port its proxy reports', async () => {
+  const one = await openAccounts();
+  host = one;
+  const guess = (port: number) => one.logIn('admin', 'a guess', { from: `198.51.100.7:${port}` });
+  for (let k = 0; k < WRONG_MAX; k++) await guess(50_000 + k);
+  expect((await guess(60_000)).status).toBe(429);
+  expect(one.calls.at(-1)?.address).toBe('198.51.100.7');
 });
 
 test.skipIf(!isRoot)(
