@@ -68,8 +68,8 @@ export const openOidc = (
 ): Oidc => {
   const { issuer, clientId, clientSecretFile, clientAuth, scope } = settings;
   let found: Promise<openid.Configuration> | undefined;
-  const discover = async (): Promise<openid.Configuration> => {
-    const secret = clientSecretFile === undefined ? undefined : passwordIn(clientSecretFile);
+  let secret: string | undefined;
+  const discover = (): Promise<openid.Configuration> => {
     // The configuration allows http only for a provider on this machine.
     const execute = issuer.startsWith('http:') ? [openid.allowInsecureRequests] : [];
     const options = { timeout: TIMEOUT_S, execute };
@@ -77,10 +77,12 @@ export const openOidc = (
     const authentication = isBasic ? openid.ClientSecretBasic(secret) : undefined;
     return openid.discovery(new URL(issuer), clientId, secret, authentication, options);
   };
-  /** Runs discovery on first use, and again on each use until it succeeds. */
+  /** Runs discovery on first use, on each use until it succeeds, and when the secret has been replaced. */
   const provider = async (): Promise<openid.Configuration> => {
-    found ??= discover();
     try {
+      const current = clientSecretFile === undefined ? undefined : passwordIn(clientSecretFile);
+      if (current !== secret) [secret, found] = [current, undefined];
+      found ??= discover();
       return await found;
     } catch (fault) {
       found = undefined;

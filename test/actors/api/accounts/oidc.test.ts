@@ -179,6 +179,20 @@ test('the secret is sent as the settings say, and the log has the reason of a pr
   expect(JSON.stringify(other.log)).toContain('the provider says invalid_client wrong secret');
 });
 
+test('a secret that is replaced in its file is used for the next login', async () => {
+  const folder = temporaryFolder();
+  onTestFinished(folder.remove);
+  const clientSecretFile = `${folder.path}/secret`;
+  const other = await apiWith({ clientSecretFile });
+  const sent: unknown[] = [];
+  for (const secret of ['of last year', 'of this year']) {
+    writeFileSync(clientSecretFile, `${secret}\n`, { mode: 0o600 });
+    provider.service.once(Events.BeforeResponse, (_, { body }) => sent.push(body.client_secret));
+    await logIn(undefined, undefined, other);
+  }
+  expect(sent).toEqual(['of last year', 'of this year']);
+});
+
 test('the log says what is wrong with the address of a provider', async () => {
   const url = provider.issuer.url!;
   for (const [issuer, reason] of [
