@@ -4,7 +4,7 @@ import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts'
 import { summaries } from '../summaries.ts';
 import { changeAccounts, NAME, NAME_RULE, readAccounts, type Token } from './file.ts';
 import { ROLES } from './identity.ts';
-import { hashOf, newToken } from './tokens.ts';
+import { hashOf, isWithin, newToken } from './tokens.ts';
 import { fail, SET, TOPOLOGY, withAccounts } from './topology-accounts.ts';
 import { isRole } from './users-command.ts';
 
@@ -52,6 +52,16 @@ const revoke = (io: CliIo, file: string, name: string): number => {
   return EXIT.ok;
 };
 
+/** Returns the first path that no route is at or below. A token would be refused there for all its life. */
+const withoutRoute = async (paths: readonly string[]): Promise<string | undefined> => {
+  if (paths.length === 0) return undefined;
+  const { OPERATIONS } = await import('../requests/operations.ts');
+  const routes = Object.keys(OPERATIONS).map((name) => name.slice(name.indexOf('/')));
+  return paths.find(
+    (path) => path === '' || !routes.some((route) => isWithin({ only: [path] }, route)),
+  );
+};
+
 const KINDS = {
   ...SET,
   role: { type: 'string' },
@@ -80,9 +90,11 @@ A running node applies changes at once.
     const lasts = readDuration(options.for ?? '90d');
     if (!isRole(role)) return refuse(io, tokens, `--role takes ${ROLES.join(', ')}, not ${role}`);
     if (!lasts.ok) return refuse(io, tokens, `--for: ${lasts.error}`);
-    const wrong = only.find((path) => !/^(?:\/[\w*:-]+)+$/.test(path));
-    if (wrong !== undefined)
-      return refuse(io, tokens, `--only takes a path as /metrics, not ${wrong}`);
+    const wrong = await withoutRoute(only);
+    if (wrong !== undefined) {
+      const remedy = 'name a route of docs/api.md or its beginning, without /api/v1';
+      return refuse(io, tokens, `--only takes a path as /metrics, not ${wrong}: ${remedy}`);
+    }
     const [word = '', ...rest] = positionals;
     const name = word === 'list' ? '' : rest.shift()!;
     const madeAtMs = Date.now();

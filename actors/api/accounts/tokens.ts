@@ -17,5 +17,5 @@ export const tokenOf = ({ tokens }: Accounts, shown: string, nowMs: number): Tok
 };
 
 /** Whether the token may call `route`, which is a route pattern below /api/v1. */
-export const isWithin = ({ only }: Token, route: string): boolean =>
+export const isWithin = ({ only }: Pick<Token, 'only'>, route: string): boolean =>
   only.length === 0 || only.some((path) => route === path || route.startsWith(`${path}/`));

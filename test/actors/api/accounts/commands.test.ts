@@ -47,6 +47,12 @@ test('a token is printed once and kept as a hash, with its end and its scope', a
   expect(readAccounts(file).tokens).toEqual([]);
 });
 
+test('a token can be restricted to any route, and to the routes below a path', async () => {
+  const scope = ['/openapi.json', '/runtime', '/blocks/:height'].flatMap((one) => ['--only', one]);
+  expect((await commandLine('tokens', 'add', 'tool', ...TOPOLOGY, ...scope)).code).toBe(0);
+  await commandLine('tokens', 'revoke', 'tool', ...TOPOLOGY);
+});
+
 test('what cannot be meant is refused with the remedy, and nothing is written', async () => {
   const refusals: readonly (readonly [readonly string[], RegExp])[] = [
     [['users'], /an action \(add, list, remove, password\) is missing/],
@@ -57,6 +63,9 @@ test('what cannot be meant is refused with the remedy, and nothing is written', 
     [['users', 'remove', 'x', '--role', 'admin'], /--role goes with add/],
     [['tokens', 'add', 'x', '--for', 'ever'], /--for/],
     [['tokens', 'add', 'x', '--only', 'metrics'], /--only takes a path as \/metrics/],
+    [['tokens', 'add', 'x', '--only', '/api/v1/metrics', ...TOPOLOGY], /without \/api\/v1/],
+    [['tokens', 'add', 'x', '--only', '/metric', ...TOPOLOGY], /not \/metric\b/],
+    [['tokens', 'add', 'x', '--only', '/blocks/7', ...TOPOLOGY], /not \/blocks\/7/],
   ];
   for (const [args, why] of refusals) {
     const { code, err } = await commandLine(...args);
