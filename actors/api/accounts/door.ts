@@ -20,6 +20,7 @@ import { type Accounts, accountsFile, readAccounts, standingAccounts, type Token
 import { hasRole, type Identity, type Role } from './identity.ts';
 import { limitRequests } from './limits.ts';
 import type { Authority } from './operator-token.ts';
+import { isOfOwner } from './owner-socket.ts';
 import { checkPasswords } from './password-check.ts';
 import { openSessions, type Session, type Sessions } from './sessions.ts';
 import { isWithin, tokenOf } from './tokens.ts';
@@ -167,7 +168,7 @@ export const openDoor = async (
   const isLocal = (request: FastifyRequest): boolean =>
     config.trustedProxies.length === 0 && isFromHere(request);
   await app.register(cookie);
-  await limitRequests(app, requestsMax, isLocal);
+  await limitRequests(app, requestsMax, (request) => isOfOwner(request) || isLocal(request));
   const isProxy = anyOf(config.trustedProxies);
   limitConnections(
     app.server,

@@ -4,17 +4,19 @@
  */
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { listenForOwner, type OwnerSocket } from '#runtime/control/owner-socket.ts';
 import { type Admission, LOCAL } from './admission.ts';
 
 const ofOwner = new WeakSet<Socket>();
 
+export const isOfOwner = ({ socket }: FastifyRequest): boolean => ofOwner.has(socket);
+
 /** Lets the owner read. Anything else needs the same login as over the network. */
 export const withOwner =
   (admission: Admission): Admission =>
   (request, needed, isUse) =>
-    needed === 'viewer' && ofOwner.has(request.socket)
+    needed === 'viewer' && isOfOwner(request)
       ? { kind: 'identity', identity: LOCAL }
       : admission(request, needed, isUse);
 

@@ -20,6 +20,14 @@ test('the owner of the data folder reads through the socket what a viewer may, a
   expect([await status('/runtime/tree'), await status('/audit')]).toEqual([200, 401]);
 });
 
+test('commands and probes are not held to the rate of an address', async () => {
+  const other = await openAccounts({ settings: { accounts: { requestsMax: 1 } } });
+  onTestFinished(other.close);
+  const status = async () =>
+    (await readApi(apiSocket(other.dataDir), `${other.base}/health`, PATIENCE_MS)).status;
+  expect([await status(), await status()]).toEqual([200, 200]);
+});
+
 test('the probe of a container finds that socket', async () => {
   const probe = (env: NodeJS.ProcessEnv) =>
     promisify(execFile)(NODE, [`${ROOT}/config/deploy/probe.js`, `${host.base}/health`], { env });
