@@ -17,7 +17,10 @@ export class Refusal extends Error {
 
 const refusalOf = async (response: Response): Promise<Refusal> => {
   const said = (await response.json().catch(() => ({}))) as { code?: string; detail?: string };
-  return new Refusal(response.status, said.code ?? '', said.detail ?? response.statusText);
+  // A proxy sends no problem document, and HTTP/2 has no status text.
+  const { status, statusText } = response;
+  const answer = `${status} ${statusText}`.trim();
+  return new Refusal(status, said.code ?? '', said.detail ?? `The server answers ${answer}.`);
 };
 
 const TOKEN = 'cybermesh.token';

@@ -10,9 +10,9 @@ const RETRIES = 2;
 export const AGAIN_MS = 5000;
 const OLD_MS = 10_000;
 
-/** Whether the failure is transient: the node is unreachable or temporarily unavailable. Other errors are final. */
+/** Whether the failure is transient: the browser or a proxy cannot reach the node, or it is busy. Other errors are final. */
 export const isPassing = (fault: Error | null): boolean =>
-  fault instanceof Refusal && [0, 503].includes(fault.status);
+  fault instanceof Refusal && [0, 429, 502, 503, 504].includes(fault.status);
 
 export const client = new QueryClient({
   defaultOptions: {

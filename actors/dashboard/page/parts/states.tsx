@@ -15,7 +15,7 @@ export const Blank = ({ title, children }: { title: string; children?: ReactNode
 
 const wordsFor = (fault: Error): { readonly title: string; readonly text: string } => {
   const status = fault instanceof Refusal ? fault.status : -1;
-  if (status === 0)
+  if ([0, 502, 504].includes(status))
     return { title: 'The node does not answer.', text: 'This page asks again by itself.' };
   if (status === 401) return { title: 'You are not logged in.', text: fault.message };
   if (status === 403) return { title: 'You may not see this.', text: fault.message };

@@ -1,0 +1,70 @@
+/** What the page says when single requests fail, at the node or at a proxy in front of it. */
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
+import { openPageHost, type PageHost } from '#test/kit/api/page-host.ts';
+
+const PATIENCE_MS = 20_000;
+const WITH_BROWSER = { skip: !hasBrowser, timeout: PATIENCE_MS };
+let host: PageHost;
+let browser: Browser;
+
+const newPage = async (): Promise<Page> => {
+  const page = await browser.newPage();
+  onTestFinished(() => page.close());
+  page.setDefaultTimeout(PATIENCE_MS);
+  await page.clock.install();
+  return page;
+};
+
+/** Lets the page's time pass, while the node's stream goes on, until the page has that text or has lost it. */
+const passUntil = (page: Page, text: string | RegExp, isShown = true): Promise<void> => {
+  const look = async (): Promise<boolean> => {
+    host.tell({});
+    await page.clock.runFor(1000);
+    return (await page.getByText(text).count()) > 0;
+  };
+  return expect.poll(look, { timeout: PATIENCE_MS - 5000 }).toBe(isShown);
+};
+
+beforeAll(async () => {
+  if (!hasBrowser) return;
+  host = await openPageHost(3);
+  browser = await openBrowser();
+}, 120_000);
+afterAll(async () => {
+  await browser?.close();
+  await host?.close();
+});
+
+test.for([429, 502, 504])(
+  'a request that was answered with %i is asked for again (needs chromium)',
+  WITH_BROWSER,
+  async (status) => {
+    const page = await newPage();
+    const path = '**/api/v1/runtime/settings';
+    await page.route(path, (route) => route.fulfill({ status, body: '<html>' }));
+    await page.goto(`${host.url}/settings`);
+    await passUntil(page, /could not be shown|does not answer\./);
+    const settings = [{ path: 'node.name', value: 'back-again', source: '--set' }];
+    await page.route(path, (route) => route.fulfill({ json: { settings } }));
+    await passUntil(page, 'back-again');
+  },
+);
+
+test(
+  'a refusal without words, as from a proxy over HTTP/2, is shown with its status (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    await page.goto(`${host.url}/settings`);
+    await page.getByRole('button', { name: 'Log in' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByLabel('Name').fill('ann');
+    await dialog.getByLabel('Password').fill('correct horse battery');
+    // A routed response would get the usual words of its status.
+    await page.evaluate("void (fetch = async () => new Response('<html>', { status: 504 }))");
+    await dialog.getByRole('button', { name: 'Log in', exact: true }).click();
+    expect(await dialog.getByRole('alert').textContent()).toContain('504');
+  },
+);
