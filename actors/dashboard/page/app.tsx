@@ -1,7 +1,8 @@
-/** The frame of every page: the navigation, the age of the data, and a banner for when the node is unreachable. */
+/** The frame of every page: the navigation, the age of the data, and banners for when it is out of date. */
 import { type ComponentType, lazy, Suspense, useEffect, useRef } from 'react';
 import { Link, Route, Switch, useLocation } from 'wouter';
 import { startLive, useLive } from './node/live.ts';
+import { useOutdated } from './node/outdated.ts';
 import { askWhoIsHere, useMayRead, useSession } from './node/session.ts';
 import { Now } from './pages/now.tsx';
 import { Guarded } from './parts/guarded.tsx';
@@ -62,6 +63,18 @@ const Away = () => {
   );
 };
 
+const Outdated = () => {
+  const { aheadMs, isConnected } = useLive();
+  const old = useOutdated();
+  if (!isConnected || old === undefined) return null;
+  return (
+    <div className="banner" role="status">
+      Part of this page is from <Moment ms={old.dataUpdatedAt + aheadMs} seconds />.{' '}
+      <small>It could not be renewed: {old.error?.message}</small>
+    </div>
+  );
+};
+
 const Navigation = ({ at }: { at: string }) => {
   const { overview } = useLive();
   const waiting = overview === undefined ? 0 : thingsIn(waitingOf(overview));
@@ -102,6 +115,7 @@ const Views = ({ at }: { at: string }) => (
   <>
     <Freshness />
     <Away />
+    <Outdated />
     <Guarded key={at}>
       <Suspense fallback={<p className="soft">One moment …</p>}>
         <Switch>

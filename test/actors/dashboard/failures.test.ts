@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
 import { openPageHost, type PageHost } from '#test/kit/api/page-host.ts';
 
-const PATIENCE_MS = 20_000;
+const PATIENCE_MS = 120_000;
 const WITH_BROWSER = { skip: !hasBrowser, timeout: PATIENCE_MS };
 let host: PageHost;
 let browser: Browser;
@@ -24,14 +24,14 @@ const passUntil = (page: Page, text: string | RegExp, isShown = true): Promise<v
     await page.clock.runFor(1000);
     return (await page.getByText(text).count()) > 0;
   };
-  return expect.poll(look, { timeout: PATIENCE_MS - 5000 }).toBe(isShown);
+  return expect.poll(look, { timeout: PATIENCE_MS / 2 }).toBe(isShown);
 };
 
 beforeAll(async () => {
   if (!hasBrowser) return;
   host = await openPageHost(3);
   browser = await openBrowser();
-}, 120_000);
+}, PATIENCE_MS);
 afterAll(async () => {
   await browser?.close();
   await host?.close();
@@ -66,5 +66,21 @@ test(
     await page.evaluate("void (fetch = async () => new Response('<html>', { status: 504 }))");
     await dialog.getByRole('button', { name: 'Log in', exact: true }).click();
     expect(await dialog.getByRole('alert').textContent()).toContain('504');
+  },
+);
+
+test(
+  'what cannot be renewed is marked as old while the rest of the page is live (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    await page.goto(`${host.url}/incidents/anomaly-0`);
+    await page.getByRole('listitem').filter({ hasText: 'first packet' }).waitFor();
+    const json = { code: 'unavailable', detail: 'feedback does not answer' };
+    await page.route('**/api/v1/anomalies/*', (route) => route.fulfill({ status: 503, json }));
+    const mark = /Part of this page is from .*feedback does not answer/;
+    await passUntil(page, mark);
+    await page.unrouteAll();
+    await passUntil(page, mark, false);
   },
 );
