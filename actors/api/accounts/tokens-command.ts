@@ -52,14 +52,12 @@ const revoke = (io: CliIo, file: string, name: string): number => {
   return EXIT.ok;
 };
 
-/** Returns the first path that no route is at or below. A token would be refused there for all its life. */
-const withoutRoute = async (paths: readonly string[]): Promise<string | undefined> => {
-  if (paths.length === 0) return undefined;
+/** Returns the paths that no route is at or below. A token would be refused there for all its life. */
+const withoutRoute = async (paths: readonly string[]): Promise<readonly string[]> => {
+  if (paths.length === 0) return [];
   const { OPERATIONS } = await import('../requests/operations.ts');
   const routes = Object.keys(OPERATIONS).map((name) => name.slice(name.indexOf('/')));
-  return paths.find(
-    (path) => path === '' || !routes.some((route) => isWithin({ only: [path] }, route)),
-  );
+  return paths.filter((path) => !routes.some((route) => isWithin({ only: [path] }, route)));
 };
 
 const KINDS = {
@@ -90,10 +88,14 @@ A running node applies changes at once.
     const lasts = readDuration(options.for ?? '90d');
     if (!isRole(role)) return refuse(io, tokens, `--role takes ${ROLES.join(', ')}, not ${role}`);
     if (!lasts.ok) return refuse(io, tokens, `--for: ${lasts.error}`);
-    const wrong = await withoutRoute(only);
-    if (wrong !== undefined) {
-      const remedy = 'name a route of docs/api.md or its beginning, without /api/v1';
-      return refuse(io, tokens, `--only takes a path as /metrics, not ${wrong}: ${remedy}`);
+    const wrong = only.find((path) => !/^(?:\/[\w*:.-]+)+$/.test(path));
+    if (wrong !== undefined)
+      return refuse(io, tokens, `--only takes a path as /metrics, not ${wrong}`);
+    const unknown = await withoutRoute(only);
+    if (unknown.length > 0) {
+      const text = `--only: no route is at or below ${unknown.join(', ')}; name one of docs/api.md, without /api/v1`;
+      if (unknown.length === only.length) return refuse(io, tokens, text);
+      io.err(`warning: ${text}`);
     }
     const [word = '', ...rest] = positionals;
     const name = word === 'list' ? '' : rest.shift()!;

@@ -53,6 +53,13 @@ test('a token can be restricted to any route, and to the routes below a path', a
   await commandLine('tokens', 'revoke', 'tool', ...TOPOLOGY);
 });
 
+test('a token that can call some of its paths is made, with a warning about the others', async () => {
+  const scope = ['--only', '/metrics', '--only', '/api/v1/metrics'];
+  const { code, err } = await commandLine('tokens', 'add', 'tool', ...TOPOLOGY, ...scope);
+  expect([code, err]).toEqual([0, expect.stringMatching(/warning: .* below \/api\/v1\/metrics;/)]);
+  await commandLine('tokens', 'revoke', 'tool', ...TOPOLOGY);
+});
+
 test('what cannot be meant is refused with the remedy, and nothing is written', async () => {
   const refusals: readonly (readonly [readonly string[], RegExp])[] = [
     [['users'], /an action \(add, list, remove, password\) is missing/],
@@ -64,8 +71,8 @@ test('what cannot be meant is refused with the remedy, and nothing is written', 
     [['tokens', 'add', 'x', '--for', 'ever'], /--for/],
     [['tokens', 'add', 'x', '--only', 'metrics'], /--only takes a path as \/metrics/],
     [['tokens', 'add', 'x', '--only', '/api/v1/metrics', ...TOPOLOGY], /without \/api\/v1/],
-    [['tokens', 'add', 'x', '--only', '/metric', ...TOPOLOGY], /not \/metric\b/],
-    [['tokens', 'add', 'x', '--only', '/blocks/7', ...TOPOLOGY], /not \/blocks\/7/],
+    [['tokens', 'add', 'x', '--only', '/metric', ...TOPOLOGY], /below \/metric;/],
+    [['tokens', 'add', 'x', '--only', '/blocks/7', ...TOPOLOGY], /below \/blocks\/7/],
   ];
   for (const [args, why] of refusals) {
     const { code, err } = await commandLine(...args);
