@@ -375,3 +375,15 @@ test('a policy that had too many exceptions does not lift a later one at a resta
   expect(codes(await tight.restore([wide, later], now()))).toEqual(['not-enforceable', 'applied']);
   expect(world.reaches(ATTACKER)).toBe(false);
 });
+
+test('a policy with too many exceptions does not take with it those that come behind it and fit', async () => {
+  const tight = world.backend({ exceptionsMax: 3 });
+  const of = (direction: 'ingress' | 'egress', ...hosts: number[]) =>
+    entryOf({ target: { ips: hosts.map((k) => `192.0.2.${k * 2}`), direction } });
+  const [first, wide, small] = [of('ingress', 1), of('ingress', 2, 3, 4), of('ingress', 5, 6)];
+  const batch = [first, wide, small, of('ingress', 7), of('egress', 8)];
+  const outcomes = await tight.change(batch, [], now());
+  expect(outcomes.map((one) => one.ok)).toEqual([true, false, true, false, true]);
+  const reached = [1, 2, 5, 7].map((k) => world.reaches(`192.0.2.${k * 2}`));
+  expect(reached).toEqual([false, true, false, true]);
+});

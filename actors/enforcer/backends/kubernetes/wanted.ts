@@ -64,27 +64,44 @@ const claimsIn = (wishes: readonly Wish[], group: Group) =>
     .filter((wish) => isAbout(wish, group))
     .flatMap(({ claims }) => claims.filter(({ direction }) => direction === group.direction));
 
-/** Finds the newest policies that exceed the limit. Dry runs do not count, because they write nothing. */
-export const beyond = (
-  wishes: Wishes,
-  namespaces: readonly string[],
-  exceptionsMax: number,
-): Refused => {
-  const all = [...wishes].filter(([, wish]) => !isDry(wish));
-  const fits = (count: number): boolean => {
-    const some = all.slice(0, count).map(([, wish]) => wish);
-    return groupsFor(namespaces).every((group) => weightIn(some, group) <= exceptionsMax);
-  };
-  if (fits(all.length)) return new Map();
+/** Returns how many policies, counted from the first, stay within the limit together. */
+const fitting = (wishes: readonly Wish[], groups: readonly Group[], max: number): number => {
+  const fits = (count: number): boolean =>
+    groups.every((group) => weightIn(wishes.slice(0, count), group) <= max);
+  if (fits(wishes.length)) return wishes.length;
   let low = 0;
-  let high = all.length;
+  let high = wishes.length;
   while (high - low > 1) {
     const middle = (low + high) >> 1;
     if (fits(middle)) low = middle;
     else high = middle;
   }
+  return low;
+};
+
+/** Finds the policies for which the earlier ones leave no room. Dry runs do not count, because they write nothing. */
+export const beyond = (
+  wishes: Wishes,
+  namespaces: readonly string[],
+  exceptionsMax: number,
+): Refused => {
+  const all = [...wishes.values()].filter((wish) => !isDry(wish));
+  const groups = groupsFor(namespaces);
+  const count = fitting(all, groups, exceptionsMax);
+  if (count === all.length) return new Map();
+  const kept = all.slice(0, count);
+  let room = groups.map((group) => exceptionsMax - weightIn(kept, group));
+  // Each later policy is weighed by itself, because weighing all of them anew for each of thousands would take minutes.
+  for (const wish of all.slice(count + 1)) {
+    const left = groups.map((group, k) => room[k]! - weightIn([wish], group));
+    if (left.some((one) => one < 0)) continue;
+    kept.push(wish);
+    room = left;
+  }
+  // Policies that cut into each other's networks weigh more together than apart.
+  const taken = new Set(kept.slice(0, fitting(kept, groups, exceptionsMax)));
   const reason = `more than ${exceptionsMax} exceptions for the same pods (kubernetes.exceptionsMax)`;
-  return new Map(all.slice(low).map(([id]) => [id, fault(reason)]));
+  return new Map(all.flatMap((wish) => (taken.has(wish) ? [] : [[wish.entry.id, fault(reason)]])));
 };
 
 /** A dry run is checked like every other policy, but nothing is written. */
