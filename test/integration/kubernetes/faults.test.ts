@@ -106,6 +106,16 @@ test('a token that is not known any more is told as such, and a new one in the f
   expect(codes(await world.backend().restore([blocked()], now()))).toEqual(['applied']);
 });
 
+test('the brake clears the other namespaces when one of them may no longer be read', async () => {
+  world.api.cluster.namespaces.push('shop');
+  const both = world.backend({ namespaces: ['shop', 'web'] });
+  await bring(both, blocked());
+  // The RoleBinding of a namespace is deleted with the namespace.
+  world.api.may = ({ namespace }) => namespace !== 'shop';
+  expect(await both.clear()).toMatchObject({ ok: false, error: { code: 'no-permission' } });
+  expect(world.reaches(ATTACKER)).toBe(true);
+});
+
 test('a namespace that is not there is named', async () => {
   const other = world.backend({ namespaces: ['web', 'nowhere'] });
   const probed = await other.probe();

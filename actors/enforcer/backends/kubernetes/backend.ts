@@ -216,6 +216,23 @@ const probe = async (held: Held): Promise<Result<void, Fault>> => {
   return objection === undefined ? ok(undefined) : err(objected(objection));
 };
 
+/** Removes all our objects. A namespace that refuses does not keep the policies of the others in force. */
+const clear = async (held: Held): Promise<Result<void, Fault>> => {
+  held.wishes.clear();
+  const link = await linked(held);
+  if (!link.ok) return link;
+  const { options } = held;
+  let first: Fault | undefined;
+  for (const namespace of options.namespaces) {
+    const cleared = await settle(link.value.api, options, [namespace], () => () => []);
+    if (cleared.ok) continue;
+    first ??= cleared.error;
+    // A server that does not answer would take as long again for each namespace.
+    if (cleared.error.code === 'timed-out') break;
+  }
+  return first === undefined ? ok(undefined) : err(first);
+};
+
 export const kubernetesBackend = (options: KubernetesOptions): Backend => {
   const held: Held = {
     options,
@@ -235,12 +252,7 @@ export const kubernetesBackend = (options: KubernetesOptions): Backend => {
     change: (entries, gone, atMs) => bring(held, entries, gone, atMs),
     inspect: (atMs) => census(held, atMs),
     limitations: () => [],
-    clear: async () => {
-      held.wishes.clear();
-      const link = await linked(held);
-      if (!link.ok) return link;
-      return settle(link.value.api, options, options.namespaces, () => () => []);
-    },
+    clear: () => clear(held),
     // Policies stay in force when the agent stops. A NetworkPolicy does not expire by itself, so the next start of the agent
     // removes the expired policies.
     close: async () => {
