@@ -295,6 +295,9 @@ test('a probe says by its exit code whether the answer was good', async () => {
   const script = path.join(FOLDER, 'probe.js');
   try {
     await probed(NODE, [script, `http://127.0.0.1:${port}/ok`]);
+    // A proxy that the pod has for its notifications cannot reach the pod's own loopback interface.
+    const env = { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: 'http://127.0.0.1:1' };
+    await probed(NODE, [script, `http://127.0.0.1:${port}/ok`], { env });
     await expect(probed(NODE, [script, `http://127.0.0.1:${port}/no`])).rejects.toMatchObject({
       code: 1,
     });
