@@ -103,7 +103,16 @@ test('a token that is not known any more is told as such, and a new one in the f
   expect(outcome).toMatchObject({ ok: false, code: 'not-authenticated' });
   expect(reasonOf(outcome)).toMatch(/401.*renew the token/);
   api.kubeconfig(folder);
-  expect(codes(await world.backend().restore([blocked()], now()))).toEqual(['applied']);
+  expect(codes(await backend.restore([blocked()], now()))).toEqual(['applied']);
+});
+
+test('a running agent does not take the token of another cluster that the file names meanwhile', async () => {
+  const { api, folder } = world;
+  await bring(backend, blocked());
+  api.token = 'renewed';
+  expect(await tried()).toMatchObject({ code: 'not-authenticated' });
+  api.kubeconfig(folder, { server: 'http://127.0.0.1:1' });
+  expect(await tried()).toMatchObject({ code: 'not-authenticated' });
 });
 
 test('the brake clears the other namespaces when one of them may no longer be read', async () => {

@@ -82,6 +82,30 @@ const loaded = (
   return ok(config);
 };
 
+/** Adds the user's credentials to each request. */
+const credentials = (client: Client, options: ConnectionOptions, first: KubeConfig) => {
+  // Somebody may switch the file to another cluster while the agent runs. The agent stays with its own.
+  const pinned = { ...options, context: first.getCurrentContext() };
+  const { server } = first.getCurrentCluster()!;
+  let config = first;
+  let isStale = false;
+  return {
+    getName: () => first.getName(),
+    applySecurityAuthentication: async (context: RequestContext): Promise<void> => {
+      if (isStale) {
+        const again = loaded(client, pinned);
+        if (again.ok && again.value.getCurrentCluster()!.server === server) config = again.value;
+        isStale = false;
+      }
+      await config.applySecurityAuthentication(context);
+    },
+    /** Makes the next request read the kubeconfig again, which usually contains the token and the certificates. */
+    forget: (): void => {
+      isStale = true;
+    },
+  };
+};
+
 /** Changes each request: a patch becomes an apply, and all requests have a deadline and share a connection. */
 const requests = (timeoutMs: number) => {
   let dispatcher: Dispatcher | undefined;
@@ -118,9 +142,14 @@ export const connect = async (options: ConnectionOptions): Promise<Result<Connec
   const { server } = config.getCurrentCluster()!;
   const { timeoutMs } = options;
   const middleware = requests(timeoutMs);
+  const user = credentials(client, options, config);
+  const forget = (): Promise<void> => {
+    user.forget();
+    return middleware.forget();
+  };
   const settings = client.createConfiguration({
     baseServer: new client.ServerConfiguration(server, {}),
-    authMethods: { default: config },
+    authMethods: { default: user },
     promiseMiddleware: [middleware],
   });
   const clients: Clients = {
@@ -135,12 +164,12 @@ export const connect = async (options: ConnectionOptions): Promise<Result<Connec
       return ok(await work(clients));
     } catch (error) {
       if (!isAnswer(error)) {
-        await middleware.forget();
+        await forget();
         return err(connectionFault(what, server, error));
       }
       const { code: status, body, headers } = error;
       // The certificate or the token may have expired, so both are read again.
-      if (status === 401) await middleware.forget();
+      if (status === 401) await forget();
       return err(answerFault(what, { status, body, headers }));
     }
   };
