@@ -1,16 +1,17 @@
 /** An API server that says no, is slow, is not there, or is somebody else: named, retried within bounds, mended. */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
 import { OTHER_KINDS } from '#actors/enforcer/backends/kubernetes/plugins.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
+import { isRunning } from '#native/processes.ts';
 import type { Asked, Fault } from '#test/kit/kubernetes/server.ts';
 import { makeCertificates } from '#test/kit/servers/certificates.ts';
 import { rolesIn } from '../../config/manifests.ts';
 import { bring, entryOf, inForce } from '../firewall/backends.ts';
-import { codes, reasonOf, type Setting, setting } from './setting.ts';
+import { codes, OPTIONS, reasonOf, type Setting, setting } from './setting.ts';
 
 const ATTACKER = '203.0.113.7';
 const now = (): number => Date.now();
@@ -113,6 +114,27 @@ test('a running agent does not take the token of another cluster that the file n
   expect(await tried()).toMatchObject({ code: 'not-authenticated' });
   api.kubeconfig(folder, { server: 'http://127.0.0.1:1' });
   expect(await tried()).toMatchObject({ code: 'not-authenticated' });
+});
+
+const withUser = (user: object, timeoutMs = OPTIONS.timeoutMs): Backend =>
+  world.backend({ kubeconfig: world.api.kubeconfig(world.folder, { user }), timeoutMs });
+
+const helper = (script: string) => ({ exec: { command: 'sh', args: ['-c', script] } });
+
+test('a program that gives the token is run, and its failure is not blamed on the server', async () => {
+  const answer = JSON.stringify({ status: { token: world.api.token } });
+  expect(await tried(withUser(helper(`echo '${answer}'`)))).toMatchObject({ ok: true });
+  const outcome = await tried(withUser(helper('echo the session has expired >&2; exit 1')));
+  expect(outcome).toMatchObject({ code: 'bad-kubeconfig' });
+  expect(reasonOf(outcome)).toMatch(/credentials of user agent.*the session has expired/);
+});
+
+test('a program that waits for a login instead of giving the token is ended in time', async () => {
+  const file = path.join(world.folder, 'pid');
+  const outcome = await tried(withUser(helper(`echo $$ > ${file}; read password`), 1000));
+  expect(outcome).toMatchObject({ code: 'bad-kubeconfig' });
+  expect(reasonOf(outcome)).toMatch(/credentials of user agent.*longer than 1000 ms/);
+  await expect.poll(() => isRunning(Number(readFileSync(file, 'utf8')))).toBe(false);
 });
 
 test('the brake clears the other namespaces when one of them may no longer be read', async () => {

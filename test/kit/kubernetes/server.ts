@@ -89,6 +89,8 @@ export type FakeApi = {
 
 type KubeconfigOver = {
   readonly token?: string;
+  /** The user's entry, instead of a token. */
+  readonly user?: object;
   readonly ca?: string;
   readonly server?: string;
   readonly context?: string;
@@ -324,7 +326,7 @@ export const kubeconfigWriter =
       kind: 'Config',
       'current-context': over.context ?? 'fake',
       clusters: [{ name: 'fake', cluster: { server: over.server ?? api.url, ...trust } }],
-      users: [{ name: 'agent', user: { token: over.token ?? api.token } }],
+      users: [{ name: 'agent', user: over.user ?? { token: over.token ?? api.token } }],
       contexts: [{ name: 'fake', context: { cluster: 'fake', user: 'agent' } }],
     });
     writeFileSync(file, text, { mode: 0o600 });

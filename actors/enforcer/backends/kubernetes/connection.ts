@@ -2,6 +2,7 @@
  * Configures the official Kubernetes client with deadlines, a shared connection and retries, which it does not have by
  * default.
  */
+import { type SpawnOptions, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import type {
   ApiException,
@@ -15,7 +16,7 @@ import type {
 } from '@kubernetes/client-node';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backend.ts';
-import { type ApiFault, answerFault, connectionFault } from './faults.ts';
+import { type ApiFault, answerFault, connectionFault, credentialsFault } from './faults.ts';
 
 export type ConnectionOptions = {
   /** Path of the kubeconfig file. If it is '', the service account of this process's pod is used. */
@@ -82,6 +83,33 @@ const loaded = (
   return ok(config);
 };
 
+/** The client could not prepare a request from the kubeconfig, so the server has not been asked. */
+class NoCredentials extends Error {}
+
+/**
+ * A kubeconfig may name a program that prints the token. The client waits for it without a limit, and has no option for one, so its
+ * function that starts the program is replaced.
+ */
+const authenticate = (config: KubeConfig, context: RequestContext, timeoutMs: number) =>
+  new Promise<void>((resolve, reject) => {
+    const late = new AbortController();
+    const fail = (reason: string): void => reject(new NoCredentials(reason));
+    const timer = setTimeout(() => {
+      late.abort();
+      // The program's own children may keep its output open after it has been killed.
+      fail(`it took longer than ${timeoutMs} ms`);
+    }, timeoutMs);
+    const { authenticators } = config as unknown as { readonly authenticators: readonly object[] };
+    Object.assign(authenticators.find((one) => 'execFn' in one)!, {
+      execFn: (command: string, args: readonly string[], given: SpawnOptions) =>
+        spawn(command, args, { ...given, signal: late.signal, killSignal: 'SIGKILL' }),
+    });
+    config
+      .applySecurityAuthentication(context)
+      .then(resolve, (why: Error) => fail(why.message))
+      .finally(() => clearTimeout(timer));
+  });
+
 /** Adds the user's credentials to each request. */
 const credentials = (client: Client, options: ConnectionOptions, first: KubeConfig) => {
   // Somebody may switch the file to another cluster while the agent runs. The agent stays with its own.
@@ -97,7 +125,7 @@ const credentials = (client: Client, options: ConnectionOptions, first: KubeConf
         if (again.ok && again.value.getCurrentCluster()!.server === server) config = again.value;
         isStale = false;
       }
-      await config.applySecurityAuthentication(context);
+      await authenticate(config, context, options.timeoutMs);
     },
     /** Makes the next request read the kubeconfig again, which usually contains the token and the certificates. */
     forget: (): void => {
@@ -165,7 +193,11 @@ export const connect = async (options: ConnectionOptions): Promise<Result<Connec
     } catch (error) {
       if (!isAnswer(error)) {
         await forget();
-        return err(connectionFault(what, server, error));
+        return err(
+          error instanceof NoCredentials
+            ? credentialsFault(config.getCurrentUser()!.name, error.message)
+            : connectionFault(what, server, error),
+        );
       }
       const { code: status, body, headers } = error;
       // The certificate or the token may have expired, so both are read again.

@@ -118,3 +118,9 @@ export const connectionFault = (what: string, server: string, error: unknown): A
   const retryMs = codes.some((code) => stale.has(code)) ? BACKOFF_MS : undefined;
   return { ...advised('unreachable', `${server}: ${last} (${what})`), ...broken, retryMs };
 };
+
+/** Explains why a request was not sent: a file or a program that the kubeconfig names gave no credentials. */
+export const credentialsFault = (user: string, reason: string): ApiFault => ({
+  ...advised('bad-kubeconfig', `the credentials of user ${user} cannot be obtained: ${reason}`),
+  ...{ status: 0, isOwned: false, isBroken: false, retryMs: undefined },
+});
