@@ -119,6 +119,11 @@ test('a running agent does not take the token of another cluster that the file n
 const withUser = (user: object, timeoutMs = OPTIONS.timeoutMs): Backend =>
   world.backend({ kubeconfig: world.api.kubeconfig(world.folder, { user }), timeoutMs });
 
+test('the token may be in a file that the kubeconfig names as kubectl reads it', async () => {
+  writeFileSync(path.join(world.folder, 'token'), `${world.api.token}\n`);
+  expect(await withUser({ tokenFile: 'token' }).probe()).toEqual({ ok: true, value: undefined });
+});
+
 const helper = (script: string) => ({ exec: { command: 'sh', args: ['-c', script] } });
 
 test('a program that gives the token is run, and its failure is not blamed on the server', async () => {

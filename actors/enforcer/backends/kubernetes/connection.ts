@@ -3,7 +3,8 @@
  * default.
  */
 import { type SpawnOptions, spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import path from 'node:path';
 import type {
   ApiException,
   ApisApi,
@@ -53,12 +54,30 @@ const APPLY = 'application/apply-patch+yaml';
 
 const bad = (reason: string): Result<never, Fault> => err({ code: 'bad-kubeconfig', reason });
 
+type Users = {
+  readonly users?: readonly {
+    readonly name: string;
+    readonly user?: { readonly tokenFile?: string };
+  }[];
+};
+
+/** The client ignores a user's `tokenFile`, which kubectl prefers to `token`. It gets the file in the form that it uses in a pod. */
+const addTokenFiles = ({ loadYaml }: Client, config: KubeConfig, file: string): void => {
+  const { users } = loadYaml<Users>(readFileSync(file, 'utf8'));
+  config.users = config.users.map((one) => {
+    const named = users?.find(({ name }) => name === one.name)?.user?.tokenFile;
+    if (!named) return one;
+    const tokenFile = path.resolve(path.dirname(file), named);
+    return { ...one, token: '', authProvider: { name: 'tokenFile', config: { tokenFile } } };
+  });
+};
+
 /** Loads the configured context, and reports what is wrong with it before the first call is made. */
 const loaded = (
-  { KubeConfig: Config }: Client,
+  client: Client,
   { kubeconfig, context }: ConnectionOptions,
 ): Result<KubeConfig, Fault> => {
-  const config = new Config();
+  const config = new client.KubeConfig();
   if (kubeconfig === '') {
     if (!existsSync(ACCOUNT_TOKEN) || process.env.KUBERNETES_SERVICE_HOST === undefined) {
       return bad(
@@ -70,6 +89,7 @@ const loaded = (
   }
   try {
     config.loadFromFile(kubeconfig);
+    addTokenFiles(client, config, kubeconfig);
   } catch (fault) {
     return bad(`${kubeconfig} cannot be read: ${(fault as Error).message.split('\n')[0]}`);
   }
