@@ -124,6 +124,11 @@ test('the token may be in a file that the kubeconfig names as kubectl reads it',
   expect(await withUser({ tokenFile: 'token' }).probe()).toEqual({ ok: true, value: undefined });
 });
 
+test('a token in the kubeconfig is used if the file beside it is missing', async () => {
+  const backend = withUser({ token: world.api.token, tokenFile: 'missing' });
+  expect(await backend.probe()).toEqual({ ok: true, value: undefined });
+});
+
 const helper = (script: string) => ({ exec: { command: 'sh', args: ['-c', script] } });
 
 test('a program that gives the token is run, and its failure is not blamed on the server', async () => {

@@ -68,6 +68,7 @@ const addTokenFiles = ({ loadYaml }: Client, config: KubeConfig, file: string): 
     const named = users?.find(({ name }) => name === one.name)?.user?.tokenFile;
     if (!named) return one;
     const tokenFile = path.resolve(path.dirname(file), named);
+    if (one.token && !existsSync(tokenFile)) return one;
     return { ...one, token: '', authProvider: { name: 'tokenFile', config: { tokenFile } } };
   });
 };
