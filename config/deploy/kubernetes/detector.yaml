@@ -1,4 +1,4 @@
-# The detector: one. A second would find the same and sign it with the same key. It reads what is mounted at /captures;
+# The detector: one. A second would find the same and sign it with the same key. It reads nothing until you name its source below;
 # a detector on a mirror port is better run by systemd on that host (../systemd).
 apiVersion: v1
 kind: ConfigMap
