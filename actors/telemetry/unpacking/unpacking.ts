@@ -1,12 +1,11 @@
 /** Decompresses files. The format is recognised by the first bytes, and not by the name. */
-import { constants, createGunzip, gunzipSync, zstdDecompressSync } from 'node:zlib';
-import { type Chunks, through } from './through.ts';
+import { constants, gunzipSync, zstdDecompressSync } from 'node:zlib';
+import type { Chunks } from './through.ts';
 
 export type Packing = 'gzip' | 'zstd' | 'xz';
 
 /** Enough bytes to recognise every compression format. */
 export const PACKING_BYTES = 6;
-const CHUNK_BYTES = 1 << 18;
 
 const MAGICS: readonly (readonly [Packing, readonly number[]])[] = [
   ['gzip', [0x1f, 0x8b]],
@@ -29,8 +28,10 @@ export const unpack = async function* (
   packing: Packing | undefined,
 ): AsyncGenerator<Uint8Array, void, void> {
   switch (packing) {
-    case 'gzip':
-      return yield* through(chunks, createGunzip({ chunkSize: CHUNK_BYTES }));
+    case 'gzip': {
+      const { unpackGzip } = await import('./gzip.ts');
+      return yield* unpackGzip(chunks);
+    }
     case 'zstd': {
       const { unpackZstd } = await import('./zstd.ts');
       return yield* unpackZstd(chunks);

@@ -3,6 +3,7 @@
  * after the first, so each frame gets its own.
  */
 import { createZstdDecompress } from 'node:zlib';
+import { type Cursor, cursorOf, run } from './cursor.ts';
 import { type Chunks, through } from './through.ts';
 
 const FRAME = 0xfd2fb528;
@@ -10,49 +11,6 @@ const SKIPPED = 0x184d2a50;
 const RLE_BLOCK = 1;
 const DICTIONARY_BYTES = [0, 1, 2, 4];
 const SIZE_BYTES = [0, 2, 4, 8];
-
-/** Reads pieces of a requested size from a stream of chunks. */
-const cursorOf = (chunks: Chunks) => {
-  const source = chunks[Symbol.asyncIterator]();
-  let held: Uint8Array = new Uint8Array(0);
-  const fill = async (): Promise<boolean> => {
-    while (held.length === 0) {
-      const { done, value } = await source.next();
-      if (done === true) return false;
-      held = value;
-    }
-    return true;
-  };
-  /** The next bytes, at most `most` of them; none at the end. */
-  const some = async (most: number): Promise<Uint8Array> => {
-    if (!(await fill())) return held;
-    const taken = held.subarray(0, most);
-    held = held.subarray(taken.length);
-    return taken;
-  };
-  /** Reads `count` bytes, or fewer at the end of the input. */
-  const exactly = async (count: number): Promise<Buffer> => {
-    const parts: Uint8Array[] = [];
-    for (let left = count; left > 0; ) {
-      const part = await some(left);
-      if (part.length === 0) break;
-      parts.push(part);
-      left -= part.length;
-    }
-    return Buffer.concat(parts);
-  };
-  return { some, exactly };
-};
-type Cursor = ReturnType<typeof cursorOf>;
-
-async function* run(cursor: Cursor, bytes: number): AsyncGenerator<Uint8Array, void, void> {
-  for (let left = bytes; left > 0; ) {
-    const part = await cursor.some(left);
-    if (part.length === 0) return;
-    left -= part.length;
-    yield part;
-  }
-}
 
 /** The bytes of one frame whose magic number has been read. */
 async function* frameOf(cursor: Cursor, magic: Buffer): AsyncGenerator<Uint8Array, void, void> {
