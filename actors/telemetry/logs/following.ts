@@ -117,9 +117,14 @@ const SHORTER =
 export async function* follow(log: Log, how: Following): AsyncGenerator<News, void, void> {
   const { source, report, signal, everyMs } = how;
   let isToldLost = false;
+  let toldDenied: readonly string[] = [];
   while (!signal.aborted && !log.isLast) {
     const place = log.placeAt(log.end);
-    const { piece, isLost } = await pieceAfter(log.path, place);
+    const { piece, isLost, denied = [] } = await pieceAfter(log.path, place);
+    for (const file of denied.filter((one) => !toldDenied.includes(one))) {
+      report.log('warn', `${file} is skipped: give this user the right to read rotated logs`);
+    }
+    toldDenied = denied;
     if (isLost) log.backlog.earlier = NOTHING_EARLIER;
     if (isLost && !isToldLost)
       report.log('warn', piece?.offset ? SHORTER : GONE, { log: log.path });

@@ -92,6 +92,13 @@ export const headOf = async (file: SourceFile): Promise<Uint8Array> => {
   return head;
 };
 
+/** Undefined if this user may not read the file, as happens with those from before the log's rights were changed. */
+const headIfAllowed = (file: SourceFile): Promise<Uint8Array | undefined> =>
+  headOf(file).catch((error: unknown) => {
+    if (codeOf(error) === 'EACCES') return undefined;
+    throw error;
+  });
+
 const fileAt = (file: string): SourceFile | undefined => {
   const stat = statSync(file, { throwIfNoEntry: false });
   return stat?.isFile() === true ? describeFile(file, stat) : undefined;
@@ -142,15 +149,25 @@ const isAhead = ({ modifiedMs }: SourceFile, log: SourceFile | undefined): boole
 const isSameLog = (place: LogPlace, file: SourceFile, head: Uint8Array): boolean =>
   isPlaceIn(place, head) && (file.bytes >= place.offset || head[0] !== 0);
 
+type Found = {
+  readonly piece: Piece | undefined;
+  readonly isLost: boolean;
+  /** Paths of the rotated files that may have unread lines, but that this user may not read. */
+  readonly denied?: readonly string[];
+};
+
+/** Whether a file may hold lines that come after `place`. */
+const mayFollow = ({ modifiedMs }: SourceFile, place: LogPlace): boolean =>
+  place.isDone
+    ? modifiedMs > (place.modifiedMs ?? 0)
+    : modifiedMs >= Math.floor(place.modifiedMs ?? 0);
+
 /**
  * Finds the piece to read after `place`; undefined if the log does not exist. `isLost` means that the file of `place` is gone,
  * together with its unread lines. Reading then goes on in the oldest file that was changed later. If only the end of the log is
  * gone, reading goes on at its new end.
  */
-export const pieceAfter = async (
-  log: string,
-  place: LogPlace | undefined,
-): Promise<{ readonly piece: Piece | undefined; readonly isLost: boolean }> => {
+export const pieceAfter = async (log: string, place: LogPlace | undefined): Promise<Found> => {
   const file = fileAt(log);
   const current = file && { file, offset: 0, isCurrent: true };
   if (place === undefined) return { piece: current, isLost: false };
@@ -162,15 +179,21 @@ export const pieceAfter = async (
   /** The same without files from before the clock was set back, which only look newer than those that were written since. */
   let nextSince = next;
   let firstLater = next;
+  const denied: string[] = [];
   // If there are several copies, use the newest. After an older copy, the next file would repeat the same content.
   for (const one of rotatedOf(log)) {
     const piece = { file: one, offset: 0, isCurrent: false };
-    const head = await headOf(one);
+    const head = await headIfAllowed(one);
+    if (head === undefined && mayFollow(one, place)) denied.push(one.path);
     // An empty file has no first bytes that could identify it.
-    if (head.length === 0) continue;
+    if (head === undefined || head.length === 0) continue;
     if (isPlaceIn(place, head)) {
       const after = isAhead(one, file) ? next : nextSince;
-      return { piece: place.isDone ? after : { ...piece, offset: place.offset }, isLost: false };
+      return {
+        piece: place.isDone ? after : { ...piece, offset: place.offset },
+        isLost: false,
+        denied,
+      };
     }
     next = piece;
     if (isAhead(one, file)) continue;
@@ -178,7 +201,7 @@ export const pieceAfter = async (
     if (one.modifiedMs > (place.modifiedMs ?? Number.POSITIVE_INFINITY)) firstLater = piece;
   }
   if (isSame) return { piece: { file, offset: file.bytes, isCurrent: true }, isLost: true };
-  return { piece: firstLater, isLost: !place.isDone };
+  return { piece: firstLater, isLost: !place.isDone, denied };
 };
 
 /** Explains why this path cannot be read as a log. A missing file is no error, because it may appear later. */

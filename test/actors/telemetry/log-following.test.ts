@@ -1,12 +1,13 @@
 /** What logrotate leaves in a folder, also while it is still at work: each line of the log is read once. */
 import { execFileSync } from 'node:child_process';
-import { rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
+import { chmodSync, rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { config, type LogConfig } from '#actors/telemetry/config.ts';
 import { follow, logOf } from '#actors/telemetry/logs/following.ts';
 import { type LogPlace, placeOf } from '#actors/telemetry/logs/rotation.ts';
+import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { logFolder } from '#test/kit/traffic/judged-log.ts';
 
@@ -149,3 +150,31 @@ test.each([2, 2 << 20])(
     expect([lines, place?.offset]).toEqual([['b', 'c'], bytes + 4]);
   },
 );
+
+/** Root may read every file, so it takes the rights of another user meanwhile. */
+const withoutRightTo = async <T>(file: string, act: () => Promise<T>): Promise<T> => {
+  chmodSync(path.dirname(file), 0o755);
+  chmodSync(file, 0);
+  if (isRoot) process.seteuid?.(65_534);
+  try {
+    return await act();
+  } finally {
+    if (isRoot) process.seteuid?.(0);
+  }
+};
+
+test('an old rotated file that this user may not read does not stop the log', async () => {
+  const log = written({ 'eve.json.9.gz': gzipSync('old\n'), 'eve.json': 'b\n' });
+  const done = placeOf(Buffer.from('a\n'), 2, true, 30_000);
+  const run = await withoutRightTo(`${log}.9.gz`, () => readOn(log, done));
+  expect(run).toMatchObject({ lines: ['b'], warnings: [] });
+});
+
+test('a newer one is named, and the others are read', async () => {
+  const files = { 'eve.json.3': 'a\n', 'eve.json.2': 'b\n', 'eve.json.1': 'c\n' };
+  const log = written({ ...files, 'eve.json': 'd\n' });
+  expect(await withoutRightTo(`${log}.2`, () => readOn(log, BEHIND_A))).toMatchObject({
+    lines: ['c', 'd'],
+    warnings: [expect.stringMatching(/eve.json.2 is skipped: give this user the right/)],
+  });
+});
