@@ -68,8 +68,8 @@ export const eveFormat = (): LogFormat => {
       if (event.event_type === undefined) {
         return { fault: 'it has no event_type: give the log eve.json of Suricata' };
       }
-      // Only packets from a capture file have a `pcap_cnt`.
-      isOfCapture ||= event.pcap_cnt !== undefined;
+      // Only packets from a capture file have a `pcap_cnt`, and only live ones an `in_iface`. Suricata appends both to the same log.
+      isOfCapture = event.in_iface === undefined && (isOfCapture || event.pcap_cnt !== undefined);
       return eveEventOf(event);
     },
     remedy: 'it has no events of type flow: add flow to the types of eve-log in suricata.yaml',

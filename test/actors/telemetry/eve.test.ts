@@ -123,3 +123,14 @@ test('of a connection that Suricata has not followed, flags and client are presu
   const probe = flowIn({ ...fromServer, flow: counted([1, 60], [1, 60]) });
   expect(probe).toMatchObject({ sourcePort: 443, backward: { flags: 0x04 } });
 });
+
+test('a log to which Suricata once added the events of a capture is in order again when it listens', () => {
+  const format = eveFormat();
+  const { in_iface: _, ...ofCapture } = FLOW;
+  const events = [FLOW, { ...ofCapture, event_type: 'alert', pcap_cnt: 7 }, ofCapture, FLOW];
+  const states = events.map((event) => {
+    format.line(JSON.stringify(event));
+    return format.isUnordered?.();
+  });
+  expect(states).toEqual([false, true, true, false]);
+});
