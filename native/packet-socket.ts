@@ -65,7 +65,7 @@ export type PacketSocket = {
   timeUs(): number;
   /** Frames that the kernel dropped because nobody read them in time, since the last call. */
   dropped(): number;
-  /** Reopens the socket if the interface was recreated, and returns any event since the last call. Call about once a second. */
+  /** Reopens the socket if another interface has taken the name, and returns any event since the last call. Call about once a second. */
   watch(): InterfaceEvent | undefined;
   close(): void;
 };
@@ -109,6 +109,13 @@ const indexOf = (libc: Bindings, fd: number, name: string): number => {
   request.set(new TextEncoder().encode(name).subarray(0, NAME_BYTES - 1));
   if ((libc.ioctl(fd, SIOCGIFINDEX, request) as number) !== 0) return 0;
   return new DataView(request.buffer).getInt32(NAME_BYTES, true);
+};
+
+/** The index of the socket's interface. It is -1 for good once that was removed, even if an interface gets the same index later. */
+const boundIndexOf = (libc: Bindings, fd: number): number => {
+  const address = new Uint8Array(SOCKADDR_LL_BYTES);
+  libc.getsockname(fd, address, [SOCKADDR_LL_BYTES]);
+  return new DataView(address.buffer).getInt32(4, true);
 };
 
 type Opened = { readonly fd: number; readonly index: number; readonly hardware: number };
@@ -184,25 +191,21 @@ const listen = (libc: Bindings, name: string, { bufferBytes, promiscuous }: List
 export const openPacketSocket = (name: string, listening: Listening): PacketSocket => {
   if (process.platform !== 'linux') throw new Error('live capture needs Linux');
   const libc = bindings();
-  let { fd, index, hardware } = listen(libc, name, listening);
+  let { fd, hardware } = listen(libc, name, listening);
   const link = LINK_OF.get(hardware) ?? RAW_IP;
   const stamp = new Uint8Array(16);
   const stampView = new DataView(stamp.buffer);
   let isDown = false;
   /** The kernel reports that an interface is down ahead of the frames that still wait. These do not show that it is back. */
   let hasOldFrames = false;
-  /** The interface was removed. The socket receives nothing more, even from a new interface of the same name. */
-  let isGone = false;
   let event: InterfaceEvent | undefined;
 
   const lookAfter = (): void => {
     const now = indexOf(libc, fd, name);
-    if (now !== index) isGone = true;
-    if (now === 0 || !isGone) return;
+    if (now === 0 || now === boundIndexOf(libc, fd)) return;
     const anew = listen(libc, name, listening);
     closeSync(fd);
-    ({ fd, index, hardware } = anew);
-    isGone = false;
+    ({ fd, hardware } = anew);
     hasOldFrames = false;
     if ((LINK_OF.get(hardware) ?? RAW_IP) !== link) {
       throw new Error(`the network interface ${name} has become one of another kind`);
@@ -239,7 +242,7 @@ export const openPacketSocket = (name: string, listening: Listening): PacketSock
       return new DataView(counts.buffer).getUint32(4, true);
     },
     watch: () => {
-      if (isDown) lookAfter();
+      lookAfter();
       const happened = event;
       event = undefined;
       return happened;

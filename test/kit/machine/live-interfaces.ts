@@ -93,8 +93,8 @@ const openTunnel = (name: string): number => {
   return fd;
 };
 
-const addWire = (): void => {
-  ip('link add wire0 type veth peer name wire1');
+const addWire = (options = ''): void => {
+  ip(`link add wire0 ${options}type veth peer name wire1`);
   ip('addr add 10.8.0.1/24 dev wire0');
   ip('link set wire0 up');
   ip('link set wire1 up');
@@ -147,6 +147,45 @@ await send(PORT, '10.8.0.2');
 events.push(eventAfterReading());
 behind.close();
 
+/** Whether a socket on wire0 hears the interface of that name after `change`, which comes between two of its looks. */
+const hearsAfter = async (change: (read: () => void) => void): Promise<boolean> => {
+  const listening = openPacketSocket('wire0', { bufferBytes: 1 << 20, promiscuous: false });
+  const frame = Buffer.alloc(FRAME_BYTES_MAX);
+  const hasDatagram = (): boolean =>
+    Array.from({ length: 100 }).some(
+      () => listening.read(frame) > 0 && frame[12] === 8 && frame.readUInt16BE(36) === PORT,
+    );
+  change(hasDatagram);
+  hasDatagram();
+  listening.watch();
+  await send(PORT, '10.8.0.2');
+  const isHeard = hasDatagram();
+  listening.close();
+  return isHeard;
+};
+const heardAfter = {
+  // An interface also keeps its index when it comes back from another namespace, such as a container's.
+  sameIndex: await hearsAfter(() => {
+    const index = Number.parseInt(ip('-o link show wire0'), 10);
+    ip('link del wire0');
+    addWire(`index ${index} `);
+  }),
+  renamed: await hearsAfter((read) => {
+    ip('link set wire0 down');
+    read();
+    ip('addr flush dev wire0');
+    ip('link set wire0 name old0');
+    ip('link set wire1 down');
+    ip('link set wire1 name old1');
+    ip('addr add 10.7.0.1/24 dev old0');
+    ip('link set old1 up');
+    ip('link set old0 up');
+    // Traffic of the renamed interface, which must not pass for that of wire0.
+    ip('neigh replace 10.7.0.2 dev old0 use');
+    addWire();
+  }),
+};
+
 // Like a network card, a bridge passes frames for other hosts up only in promiscuous mode.
 ip('link add bridge0 type bridge');
 ip('link set wire1 master bridge0');
@@ -158,5 +197,5 @@ for (const [name, more] of Object.entries({ unasked: { promiscuous: false }, mir
   results[name] = await count(bridge, '10.8.0.2', '10.8.0.3');
   bridge.close();
 }
-console.log(JSON.stringify({ results, log, events }));
+console.log(JSON.stringify({ results, log, events, heardAfter }));
 process.exit(0);
