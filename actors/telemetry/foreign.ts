@@ -15,6 +15,7 @@ const FOREIGN: readonly (readonly [string, string, string])[] = [
   ['7z\xbc\xaf', 'a 7z archive', UNPACK],
   ['Rar!', 'a RAR archive', UNPACK],
   ['\xd0\xcf\x11\xe0', 'a workbook', 'save the sheet as CSV'],
+  ['PAR1', 'a Parquet file', 'convert it to CSV'],
   ['snoop\0', 'a capture of snoop', CAPTURE],
   ['GMBU', 'a capture of Network Monitor', CAPTURE],
   ['XCP\0', 'a capture of NetXray', CAPTURE],
