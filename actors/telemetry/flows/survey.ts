@@ -37,6 +37,8 @@ export type Survey = {
   see(cells: readonly string[]): void;
   /** More rows would change nothing, or are unlikely to if `isDue`. */
   isDone(isDue?: boolean): boolean;
+  /** Whether a row with a duration was seen. No other row shows the unit of times. */
+  hasDuration(): boolean;
   notation(): Result<Notation, string>;
 };
 
@@ -71,15 +73,20 @@ export const surveyOf = (columns: Columns, given?: DateOrder): Survey => {
       }
       if (hasTimes) seeDate(dates, cells[columns.timestamp] ?? '');
       if (units.rows + early.length < ROWS_ENOUGH) {
-        early.push(NEEDED.map((index) => cells[columns.features[index]!] ?? ''));
+        const needed = NEEDED.map((index) => cells[columns.features[index]!] ?? '');
+        // Only a duration that is not zero, in either number format, can show the unit.
+        if (/[1-9]/.test(needed[0]!)) early.push(needed);
       }
     },
     isDone: (isDue = false) => {
       if (hasTimes && given === undefined && !isOrderKnown(dates, isDue)) return false;
       if (rows < UNIT_ROWS) return false;
       settle();
+      // The flows of a scan or a flood have no duration, so any number of them says nothing about the unit.
+      if (!isDue && units.rows + early.length < UNIT_ROWS) return false;
       return rows >= ROWS_ENOUGH || (isDecided(numbers) && units.rows >= UNIT_ROWS);
     },
+    hasDuration: () => units.rows + early.length > 0,
     notation: () => {
       const decimal = decimalOf(numbers, rows * DAMAGED_SHARE);
       if (!decimal.ok) return decimal;

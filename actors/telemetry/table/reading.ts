@@ -23,8 +23,9 @@ type Segment = {
   /** Rows of this segment so far. */
   taken: number;
   malformed: number;
-  /** The notation that was detected in the first page. */
+  /** The notation that was detected in the first page with a duration. Until then, that of the latest page. */
   notation: Notation | undefined;
+  isNotationKnown: boolean;
 };
 
 const EMPTY: readonly (string | null)[] = [];
@@ -52,14 +53,17 @@ const putRow = (segment: Segment, page: Page, row: number): void => {
   });
 };
 
-/** Throws if the rows use inconsistent notations. */
-const notationOf = ({ rows, columns }: Page, { table }: PostgresConfig): Notation | undefined => {
-  if (rows.length === 0) return undefined;
-  const survey = surveyOf(columns, 'day-first');
-  for (const row of rows) survey.see(row.map((cell) => cell ?? ''));
-  const notation = survey.notation();
-  if (!notation.ok) throw new Error(`${table} cannot be read: ${notation.error}`);
-  return notation.value;
+/**
+ * Detects the notation. The first page of a growing table may be a single row, and one without a duration does not show the unit of
+ * times. Throws if the rows use inconsistent notations.
+ */
+const survey = (segment: Segment, { rows, columns }: Page): void => {
+  const seen = surveyOf(columns, segment.notation?.dates ?? 'day-first');
+  for (const row of rows) seen.see(row.map((cell) => cell ?? ''));
+  const notation = seen.notation();
+  if (!notation.ok) throw new Error(`${segment.source.table} cannot be read: ${notation.error}`);
+  segment.notation = notation.value;
+  segment.isNotationKnown = seen.hasDuration();
 };
 
 const stepOf = ({ writer, mark }: Segment, fileEnd: boolean, end: boolean): Step => {
@@ -86,7 +90,7 @@ async function* steps(segment: Segment): AsyncGenerator<Step, void, void> {
     const page = await asked.page;
     if (page === undefined) return;
     report.emit('rows_read', page.rows.length);
-    segment.notation ??= notationOf(page, source);
+    if (!segment.isNotationKnown) survey(segment, page);
     const isFull = page.rows.length === asked.rows;
     const left = rowsMax - segment.taken - page.rows.length;
     const last = page.rows.at(-1)?.[page.keyAt] ?? undefined;
@@ -122,7 +126,7 @@ export const tableReading = (
   const writer = rowWriter(0, batchMax, labels);
   const segment: Segment = {
     ...{ source, pages, writer, report, closed, mark },
-    ...{ taken: 0, malformed: 0, notation: undefined },
+    ...{ taken: 0, malformed: 0, notation: undefined, isNotationKnown: false },
   };
   const reading = steps(segment);
   /** The position after each batch that has not been analysed yet, oldest first. */

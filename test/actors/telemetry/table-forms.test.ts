@@ -117,6 +117,19 @@ test.each([
   for (const [i, value] of vectors.entries()) expect(value).toBeCloseTo(CLEAN.vectors[i]!, -1);
 });
 
+test('the unit of times is also known behind a scan, whose flows have no duration', () => {
+  const scan: readonly Row[] = Array(1_500).fill({ ...BASE, ...lasting(0) });
+  const { vectors } = read(table([...scan, scaled(ROWS[0]!, 1e6)]));
+  expect(vectors.at(F.flow_duration - FEATURE_NAMES.length)).toBe(2_500_000);
+});
+
+test('rows without a duration do not wait in a pipe for one that has it', () => {
+  const reader = flowReader(0, 2_000, []);
+  const scan: readonly Row[] = Array(1_500).fill({ ...BASE, ...lasting(0) });
+  const batches = [...reader.push(Buffer.from(`${table(scan)}\n`)), ...reader.begun()];
+  expect(batches.map(({ count }) => count)).toEqual([1_500]);
+});
+
 test('a table whose times are in two units is refused, and a late row in another one is left out', () => {
   const mixed = ROWS.map((row, i) => (i % 2 === 0 ? row : scaled(row, 1e6)));
   expect(read(table(mixed)).fault).toMatch(

@@ -1,0 +1,39 @@
+/** A table that grows may have only a row or two when the node first asks for it. */
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { F, FEATURE_COUNT } from '#proto/flow-batch.ts';
+import {
+  hasPostgres,
+  NEEDS_POSTGRES,
+  type PostgresServer,
+  postgresServer,
+} from '#test/kit/servers/postgres.ts';
+import { fillFlowTable } from '#test/kit/traffic/flow-table.ts';
+import { logFolder } from '#test/kit/traffic/judged-log.ts';
+import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
+
+describe.skipIf(!hasPostgres)(`the notation of a table of flows ${NEEDS_POSTGRES}`, () => {
+  let server: PostgresServer;
+  beforeAll(async () => {
+    server = await postgresServer();
+  });
+  afterAll(() => server.close());
+
+  test('times in seconds are known although the first page has no flow with a duration', async () => {
+    await fillFlowTable(server, 'flows', 3);
+    await server.execute(`UPDATE flows SET flow_duration = 2 * (id - 1),
+      flow_pkts_s = COALESCE((tot_fwd_pkts + tot_bwd_pkts) / NULLIF(2.0 * (id - 1), 0), 0)`);
+    const source = { kind: 'postgres', url: server.url, table: 'flows', batch: 1 };
+    const reader = await telemetryReader(logFolder(), source);
+    const durations: number[] = [];
+    await reader.read(({ batch }) => {
+      if (batch.shape !== 'rows') throw new Error('packets in a table');
+      const floats = new Float32Array(batch.vectors.buffer, batch.vectors.byteOffset);
+      for (let row = 0; row < batch.count; row++) {
+        durations.push(floats[row * FEATURE_COUNT + F.flow_duration]!);
+      }
+      return durations.length < 3 ? 'on' : 'stop';
+    });
+    await reader.adapter.close?.();
+    expect(durations).toEqual([0, 2e6, 4e6]);
+  });
+});
