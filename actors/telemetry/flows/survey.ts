@@ -56,8 +56,10 @@ export const surveyOf = (columns: Columns, given?: DateOrder): Survey => {
     seeUnit(units, vector);
   };
   let rows = 0;
+  /** The rows whose numbers were looked at. Many more may follow while the dates or the unit are open. */
+  let numberRows = 0;
   const settle = (): Decimal | undefined => {
-    const decimal = decimalOf(numbers, rows * DAMAGED_SHARE);
+    const decimal = decimalOf(numbers, numberRows * DAMAGED_SHARE);
     if (!decimal.ok) return undefined;
     for (const cells of early.splice(0)) weigh(cells, decimal.value);
     return decimal.value;
@@ -68,6 +70,7 @@ export const surveyOf = (columns: Columns, given?: DateOrder): Survey => {
       if (!hasAll(cells, columns.count)) return;
       rows += 1;
       if (!isDecided(numbers) || rows <= UNIT_ROWS) {
+        numberRows += 1;
         for (const column of columns.features)
           if (column !== -1) seeNumber(numbers, cells[column] ?? '');
       }
@@ -88,7 +91,7 @@ export const surveyOf = (columns: Columns, given?: DateOrder): Survey => {
     },
     hasDuration: () => units.rows + early.length > 0,
     notation: () => {
-      const decimal = decimalOf(numbers, rows * DAMAGED_SHARE);
+      const decimal = decimalOf(numbers, numberRows * DAMAGED_SHARE);
       if (!decimal.ok) return decimal;
       settle();
       const order = dateOrderOf(dates, given);

@@ -354,3 +354,9 @@ test('a row that claims to have lasted for centuries is left out', () => {
   const { why } = read(withRow(ROWS, { ...BASE, flow_duration: 2 ** 63 }));
   expect(why).toEqual([expect.stringContaining('flow_duration cannot be')]);
 });
+
+test('a decimal comma in one cell also costs only its row if thousands of rows wait for a day beyond 12', () => {
+  const row = { ...ROWS[0], timestamp: '05/07/2017 03:05:00 PM' };
+  const { counts, fault } = read(withRow(Array(2_500).fill(row), { ...row, idle_max: '1,5' }));
+  expect([fault, counts]).toEqual([undefined, { rows: 2_501, malformed: 1 }]);
+});
