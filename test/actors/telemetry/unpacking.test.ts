@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { constants, crc32, createInflateRaw, deflateRawSync, gzipSync } from 'node:zlib';
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { codeOf } from '#actors/telemetry/files.ts';
 import { through } from '#actors/telemetry/unpacking/through.ts';
@@ -56,6 +57,21 @@ test('wherever a gzip file is cut off, it is said to end early', async () => {
     const { text, fault } = await gunzipped(bytes.subarray(0, length), 50);
     expect([TEXT.startsWith(text), fault]).toEqual([true, 'the gzip stream ends early']);
   }
+});
+
+test('a gzip file with a changed byte gives its text or names a fault', async () => {
+  const whole = Buffer.concat([fullHeader(), PACKED.subarray(10), PACKED]);
+  const changes = [
+    fc.nat(whole.length - 1),
+    fc.nat(255),
+    fc.integer({ min: 5, max: 300 }),
+  ] as const;
+  const property = fc.asyncProperty(...changes, async (at, byte, chunkBytes) => {
+    const { text, fault } = await gunzipped(Buffer.from(whole.with(at, byte)), chunkBytes);
+    if (fault === undefined) expect(text).toBe(TEXT.repeat(2));
+    else expect(fault).toMatch(/^the gzip stream (is damaged|ends early)$/);
+  });
+  await fc.assert(property, { seed: 1952, numRuns: 300 });
 });
 
 test('what was decompressed while the reader was busy is not lost with an error', async () => {
