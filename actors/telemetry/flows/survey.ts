@@ -2,7 +2,6 @@
  * Determines the properties of a whole table: its number format, date order and time unit. Rows wait until enough have been seen.
  * Anything that is still ambiguous then causes an error that names it, and is never guessed row by row.
  */
-import { F } from '#proto/flow-batch.ts';
 import { ok, type Result } from '#proto/result.ts';
 import { hasAll } from './cells.ts';
 import type { Columns } from './columns.ts';
@@ -15,7 +14,7 @@ import {
   seeNumber,
 } from './numbers.ts';
 import { type DateOrder, dateOrderOf, isOrderKnown, noDateEvidence, seeDate } from './times.ts';
-import { MICROSECONDS, noUnitEvidence, seeUnit, type Unit, unitOf } from './units.ts';
+import { MICROSECONDS, NEEDED, noUnitEvidence, seeUnit, type Unit, unitOf } from './units.ts';
 
 export type Notation = {
   readonly decimal: Decimal;
@@ -41,9 +40,6 @@ export type Survey = {
   hasDuration(): boolean;
   notation(): Result<Notation, string>;
 };
-
-/** The features that are needed to determine the time unit. */
-const NEEDED = [F.flow_duration, F.tot_fwd_pkts, F.tot_bwd_pkts, F.flow_pkts_s];
 
 export const surveyOf = (columns: Columns, given?: DateOrder): Survey => {
   const [numbers, dates, units] = [noNumberEvidence(), noDateEvidence(), noUnitEvidence()];

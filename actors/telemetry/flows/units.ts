@@ -30,6 +30,9 @@ const UNITS = [
 /** Rates and durations are rounded where they are written. */
 const TOLERANCE = 0.02;
 
+/** The features that are needed to determine the time unit. */
+export const NEEDED = [F.flow_duration, F.tot_fwd_pkts, F.tot_bwd_pkts, F.flow_pkts_s];
+
 /** The index in UNITS of the unit that makes this row consistent, or -1 if none does. */
 const unitIn = (vector: ArrayLike<number>): number => {
   const duration = vector[F.flow_duration] ?? 0;
@@ -64,6 +67,14 @@ export const unitOf = ({ votes, rows }: UnitEvidence): Result<Unit, string> => {
     return err(`its times are ${one!.name} in some rows and ${other!.name} in others: split it`);
   }
   return ok(told[0] === undefined ? MICROSECONDS : { us: told[0].us, isTold: true });
+};
+
+/** The unit of a row that belongs to no table. */
+export const unitOfRow = (featureOf: (index: number) => number): Unit => {
+  const vector: number[] = [];
+  for (const index of NEEDED) vector[index] = featureOf(index);
+  const unit = UNITS[unitIn(vector)];
+  return unit === undefined ? MICROSECONDS : { us: unit.us, isTold: true };
 };
 
 /** Whether a row, after conversion to microseconds, is consistent only with a different unit from its table's. */

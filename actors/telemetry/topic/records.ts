@@ -9,9 +9,11 @@ import { textOfValue } from '#proto/text.ts';
 import { rowsOf } from '../exporters/rows.ts';
 import { LINE_BYTES_MAX } from '../flows/cells.ts';
 import { type Columns, columnsOf, knownIn } from '../flows/columns.ts';
+import { numberOf } from '../flows/numbers.ts';
 import { type RowBatch, rowWriter } from '../flows/rows.ts';
 import { ITS_OWN_NOTATION } from '../flows/survey.ts';
 import type { DateOrder } from '../flows/times.ts';
+import { unitOfRow } from '../flows/units.ts';
 import { eveEventOf } from '../logs/eve.ts';
 import {
   type Fields,
@@ -74,7 +76,10 @@ const tableReader = (dates: DateOrder | undefined) => {
     if (columns === 'none') return undefined;
     if (!columns.ok) return { fault: columns.error };
     const cells = keys.map((key) => textOfValue(fields[key] ?? ''));
-    const fault = writer.put(cells, columns.value, 1, notation);
+    // Each producer may have its own unit of time.
+    const { features } = columns.value;
+    const unit = unitOfRow((index) => numberOf(cells[features[index]!] ?? '', notation.decimal));
+    const fault = writer.put(cells, columns.value, 1, { ...notation, unit });
     return fault === undefined ? writer.take() : { fault };
   };
 };

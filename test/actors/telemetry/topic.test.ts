@@ -62,6 +62,17 @@ describe('a record of a topic', () => {
     expect(read({ '@timestamp': timestamp, ...untimed })).toEqual(read(flowRecord(1)));
   });
 
+  test.each([
+    ['seconds', 1e6],
+    ['milliseconds', 1e3],
+  ])('is the same flow with its times in %s, as ports of CICFlowMeter write them', (_, us) => {
+    const counts = { tot_fwd_pkts: 6, tot_bwd_pkts: 4, flow_pkts_s: 4 };
+    const written = (unitUs: number) =>
+      flowRecord(1, { ...counts, flow_duration: 2.5e6 / unitUs, flow_iat_max: 5e5 / unitUs });
+    expect(read(written(us))).toEqual(read(written(1)));
+    expect(read(written(us))).toMatchObject({ lastUs: (T + 3.5) * 1e6 });
+  });
+
   test('belongs to the log of Zeek that its tag names', () => {
     expect(read({ conn: zeekRecord(2), sensor: 'gw' })).toEqual(read(zeekRecord(2)));
     expect(read({ weird: zeekRecord(2) })).toBe('other');
