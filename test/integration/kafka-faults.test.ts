@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openKafka } from '#runtime/bus/kafka/driver.ts';
 import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
+import { BEGINNING } from '#runtime/bus/protocol.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { type KafkaMock, mockNeeds, startMock } from '#test/kit/kafka/mock.ts';
 
@@ -14,13 +15,19 @@ const EACH = 250;
 const OFFSET_COMMIT = 8;
 const COORDINATOR_LOAD_IN_PROGRESS = 14;
 const NOT_COORDINATOR = 16;
+const NEVER_MS = 1_000_000;
 
 describe.skipIf(mockNeeds() !== '')(
   'Kafka, three mock nodes (needs gcc and librdkafka-dev)',
   () => {
     let mock: KafkaMock;
     beforeAll(async () => {
-      mock = await startMock(NODES, [`t:${PARTITIONS}`, `lame:${NODES}`, 'solo:1']);
+      mock = await startMock(NODES, [
+        `t:${PARTITIONS}`,
+        `lame:${NODES}`,
+        `mute:${NODES}`,
+        'solo:1',
+      ]);
     });
     afterAll(() => mock.close());
 
@@ -201,6 +208,44 @@ describe.skipIf(mockNeeds() !== '')(
         for (const topic of ['solo', 'lame']) await bus.fetch(topic, 'g', [0], 1);
         return said.some((text) => text.startsWith('the bus waits for solo: '));
       });
+    });
+
+    /** The last node still accepts connections, but answers nothing. */
+    const mute = async (): Promise<void> => {
+      await mock.tell(`rtt ${NODES} ${NEVER_MS}`);
+      onTestFinished(() => mock.tell(`rtt ${NODES} 0`));
+    };
+
+    test('a broker that answers nothing holds up only its own partitions, and is read again when it answers', async () => {
+      for (let part = 0; part < NODES; part++) await mock.tell(`leader mute ${part} ${part + 1}`);
+      const bus = await open({ topics: ['mute'] });
+      onTestFinished(() => bus.close());
+      const records = Array.from({ length: KEYS }, (_, k) => {
+        return { topic: 'mute', key: `k${k}`, value: randomBytes(8), headers: {} };
+      });
+      await until(async () =>
+        (await bus.publish(records)).every(({ outcome }) => outcome === 'ok'),
+      );
+      await mute();
+      let positions: readonly number[] = [BEGINNING];
+      const read = async (): Promise<boolean> => {
+        const page = await bus.fetch('mute', 'g', positions, 10_000);
+        if (page.outcome === 'ok') positions = page.positions;
+        return page.outcome === 'ok';
+      };
+      await until(async () => (await read()) && (await read()) && (await read()));
+      expect(positions.map((next) => next > 0)).toEqual([true, true, false]);
+      await mock.tell(`rtt ${NODES} 0`);
+      await until(async () => (await read()) && positions[2]! > 0);
+    });
+
+    test('a first address that answers nothing is passed over', async () => {
+      await mock.tell('leader solo 0 1');
+      await mute();
+      const bus = await open({ topics: ['solo'], brokers: mock.brokers.toReversed() });
+      onTestFinished(() => bus.close());
+      const record = { topic: 'solo', key: 'k', value: randomBytes(8), headers: {} };
+      await until(async () => (await bus.publish([record]))[0]!.outcome === 'ok');
     });
   },
 );

@@ -182,6 +182,10 @@ declare module 'kafkajs/src/cluster/connectionPoolBuilder.js' {
     readonly maxInFlightRequests: number | null;
     readonly logger: unknown;
     readonly reauthenticationThreshold: number;
+    /** Gets the events of all connections. `broker` is `host:port`. */
+    readonly instrumentationEmitter: {
+      readonly emit: (event: string, about: { readonly broker: string }) => void;
+    };
   }) => Builder;
   export default build;
 }

@@ -4,15 +4,14 @@
  */
 import './codecs.ts';
 import './mends.ts';
-import net from 'node:net';
-import tls from 'node:tls';
 import type { Broker } from 'kafkajs/src/broker/index.js';
 import BrokerPool from 'kafkajs/src/cluster/brokerPool.js';
-import buildConnections, { type SocketRequest } from 'kafkajs/src/cluster/connectionPoolBuilder.js';
+import buildConnections from 'kafkajs/src/cluster/connectionPoolBuilder.js';
 import { createLogger } from 'kafkajs/src/loggers/index.js';
 import { kafkaTypeOf, NO_LEADER } from './faults.ts';
 import { withIpv6Seeds } from './seeds.ts';
 import type { KafkaSettings, Sasl } from './settings.ts';
+import { CONNECT_MS, openSockets, type Sockets } from './sockets.ts';
 
 export type Link = {
   /**
@@ -24,7 +23,7 @@ export type Link = {
   readonly place: (topic: string) => Promise<readonly number[]>;
   /** Invalidates the cached leaders of this topic, so that the next call to `place` fetches them. */
   readonly doubt: (topic: string) => void;
-  /** Must be called for failed requests. Invalidates leaders that may have moved, and closes all connections after a timeout. */
+  /** Must be called for failed requests. Invalidates leaders that may have moved. */
   readonly blame: (topic: string, error: unknown) => void;
   /** Resolves to a connected broker. `channel` is 0 for short requests and 1 for fetches. */
   readonly node: (nodeId: number, channel: 0 | 1) => Promise<Broker>;
@@ -35,50 +34,13 @@ export type Link = {
   readonly close: () => Promise<void>;
 };
 
-const CONNECT_MS = 3000;
 const AUTHENTICATE_MS = 5000;
 const PLACE_AGE_MS = 60_000;
 /** While a partition has no leader, the cluster is asked this often whether it has one again. */
 const LEADERLESS_AGE_MS = 1000;
-const KEEP_ALIVE_MS = 30_000;
 const RETRY_MS = 50;
-
-/** Opens sockets without Nagle's delay, and lists them, so that those of a silent broker can be closed. */
-const socketsOf = ({ tls: given }: KafkaSettings) => {
-  const open = new Set<net.Socket>();
-  let closed = false;
-  return {
-    open,
-    /** Prevents new sockets from being opened. */
-    close: () => {
-      closed = true;
-    },
-    make: ({ host, port, onConnect }: SocketRequest): net.Socket => {
-      if (closed) throw new Error('the bus is closed');
-      const name = given?.servername ?? (net.isIP(host) === 0 ? host : undefined);
-      const { ca, cert, key } = given ?? {};
-      const socket =
-        given === undefined
-          ? net.connect({ host, port }, onConnect)
-          : tls.connect(
-              {
-                host,
-                port,
-                ...(name === undefined ? {} : { servername: name }),
-                ...(ca === undefined ? {} : { ca }),
-                ...(cert === undefined ? {} : { cert }),
-                ...(key === undefined ? {} : { key }),
-              },
-              onConnect,
-            );
-      socket.setNoDelay(true);
-      socket.setKeepAlive(true, KEEP_ALIVE_MS);
-      open.add(socket);
-      socket.once('close', () => open.delete(socket));
-      return socket;
-    },
-  };
-};
+/** The event of kafkajs for a request that got no answer. It keeps such a connection open. */
+const TIMED_OUT = 'network.request_timeout';
 
 /** Returns a copy, because kafkajs mutates the object. The password is read again for each connection. */
 const credentialsOf = (sasl: Sasl): Sasl => ({
@@ -89,7 +51,7 @@ const credentialsOf = (sasl: Sasl): Sasl => ({
   },
 });
 
-const poolOf = (settings: KafkaSettings, make: (request: SocketRequest) => net.Socket) => {
+const poolOf = (settings: KafkaSettings, { make, silence }: Sockets) => {
   const { brokers, clientId, tls: ssl, sasl, requestMs } = settings;
   // kafkajs logs errors that it also throws, and details of passwords. The driver logs what matters itself.
   const logger = createLogger({ level: 0, logCreator: () => () => undefined });
@@ -99,12 +61,18 @@ const poolOf = (settings: KafkaSettings, make: (request: SocketRequest) => net.S
     ssl: ssl !== undefined,
     sasl: sasl && credentialsOf(sasl),
     clientId,
-    connectionTimeout: CONNECT_MS,
+    // The sockets have their own time limit for connecting, which must come first.
+    connectionTimeout: 2 * CONNECT_MS,
     requestTimeout: requestMs,
     enforceRequestTimeout: true,
     maxInFlightRequests: null,
     logger,
     reauthenticationThreshold: 10_000,
+    instrumentationEmitter: {
+      emit: (event, { broker }) => {
+        if (event === TIMED_OUT) silence(broker);
+      },
+    },
   });
   return new BrokerPool({
     connectionPoolBuilder: withIpv6Seeds(builder, brokers),
@@ -135,10 +103,6 @@ const leadersOf = (pool: BrokerPool, topic: string): readonly number[] => {
 
 const MOVED =
   /^(?:UNKNOWN_TOPIC_OR_PARTITION|LEADER_NOT_AVAILABLE|NOT_LEADER_FOR_PARTITION|REPLICA_NOT_AVAILABLE|KAFKA_STORAGE_ERROR|FENCED_LEADER_EPOCH|UNKNOWN_LEADER_EPOCH|OFFSET_NOT_AVAILABLE)$/;
-
-/** True when a request got no answer. kafkajs keeps such a connection open. */
-const isSilence = (error: unknown): boolean =>
-  error instanceof Error && error.name === 'KafkaJSRequestTimeoutError';
 
 /** True when another broker may lead the partition now, or when the known leader cannot be reached. */
 const hasMoved = (error: unknown): boolean => {
@@ -180,8 +144,8 @@ const placesOf = (pool: BrokerPool, turn: ReturnType<typeof inTurn>, now: () => 
 };
 
 export const openLink = (settings: KafkaSettings): Link => {
-  const sockets = socketsOf(settings);
-  const pool = poolOf(settings, sockets.make);
+  const sockets = openSockets(settings);
+  const pool = poolOf(settings, sockets);
   const turn = inTurn();
   const { known, place, doubt } = placesOf(pool, turn, settings.now);
   const coordinators = new Map<string, number>();
@@ -191,15 +155,10 @@ export const openLink = (settings: KafkaSettings): Link => {
     await broker.connectionPool.getConnection(channel);
     return broker;
   };
-  /** Closes every connection. Open requests reject, and the next request connects again. */
-  const reset = (reason: string): void => {
-    for (const socket of sockets.open) socket.destroy(new Error(reason));
-  };
   return {
     ...{ known, place, doubt, node, any },
     blame: (topic, error) => {
       if (hasMoved(error)) doubt(topic);
-      if (isSilence(error)) reset('the broker does not answer');
     },
     controller: async () => {
       await turn(() => pool.refreshMetadata([]));
@@ -217,9 +176,8 @@ export const openLink = (settings: KafkaSettings): Link => {
     },
     doubtCoordinator: (group) => coordinators.delete(group),
     close: async () => {
+      const ended = pool.disconnect().catch(() => undefined); // the sockets are closed in any case
       sockets.close();
-      const ended = pool.disconnect().catch(() => undefined); // `reset` closes the sockets in any case
-      reset('closing');
       await ended;
     },
   };

@@ -38,7 +38,7 @@ export type KafkaSettings = {
   readonly recordBytesMax: number;
   /** A publisher gets an answer within this time, if need be `unavailable`. */
   readonly deliveryMs: number;
-  /** The connections are reopened when a broker does not answer a request within this time. */
+  /** The connections to a broker are reopened when it does not answer a request within this time. */
   readonly requestMs: number;
   /** How long closing waits for records that no broker has acknowledged yet. The default is 2,000. */
   readonly closeMs?: number;
