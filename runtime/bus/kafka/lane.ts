@@ -105,6 +105,19 @@ export const takeBack = (lane: Lane, batch: Batch): void => {
   lane.queue = [...batch.entries.filter((one) => one.settle !== undefined), ...lane.queue];
 };
 
+/**
+ * Empties the lane of a partition that no longer exists, and returns the records whose publishers still wait. The sequence numbers of
+ * a sent batch stay used: a broker with outdated metadata may only have missed the partition, and its leader would then take the next
+ * batch for a repeat.
+ */
+export const vacate = (lane: Lane, batch: Batch): readonly Entry[] => {
+  const { sequence } = lane;
+  takeBack(lane, batch);
+  if (batch.sent) lane.sequence = sequence;
+  lane.doubted.clear();
+  return lane.queue.splice(0);
+};
+
 /** Gives the batch a new producer id, because the broker does not know the old one any more. */
 export const renew = (lane: Lane, batch: Batch, producer: ProducerId): void => {
   batch.producer = producer;

@@ -26,6 +26,7 @@ import {
   settleBatch,
   sizeOf,
   takeBack,
+  vacate,
 } from './lane.ts';
 import type { Link } from './link.ts';
 import type { KafkaSettings } from './settings.ts';
@@ -178,7 +179,14 @@ const attempt = async (desk: Desk, lane: Lane): Promise<boolean> => {
   if (batch === undefined) return true;
   let nodeId: number | undefined;
   try {
-    nodeId = (await desk.link.place(lane.topic))[lane.partition] ?? NO_LEADER;
+    const leaders = await desk.link.place(lane.topic);
+    if (leaders.length > 0 && lane.partition >= leaders.length) {
+      // The topic was recreated with fewer partitions, so no broker will ever answer for this batch.
+      for (const entry of vacate(lane, batch)) place(desk, entry, leaders.length);
+      desk.health.worked(publishingToPart(lane));
+      return true;
+    }
+    nodeId = leaders[lane.partition] ?? NO_LEADER;
     const offset = await send(desk, lane, batch, nodeId);
     settleBatch(lane, batch, offset, { outcome: 'unavailable' });
     desk.health.worked(CONNECTION);

@@ -1,4 +1,6 @@
 import { expect, test, vi } from 'vitest';
+import { partitionOf } from '#runtime/bus/driver.ts';
+import { UNKNOWN_TOPIC } from '#runtime/bus/kafka/faults.ts';
 import type { Link } from '#runtime/bus/kafka/link.ts';
 import { openProducer } from '#runtime/bus/kafka/producer.ts';
 import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
@@ -7,7 +9,8 @@ import { launch, NODE } from '#test/kit/node/processes.ts';
 const record = { topic: 't', key: 'k', value: new Uint8Array(1), headers: {} };
 
 /** A producer whose broker refuses the first batch with an error of this type. */
-const refusedOnce = (type: string) => {
+const refusedOnce = (type: string, leaders = () => [1]) => {
+  const said: string[] = [];
   const produce = vi
     .fn()
     .mockRejectedValueOnce(Object.assign(new Error(type), { type }))
@@ -16,18 +19,22 @@ const refusedOnce = (type: string) => {
   const link = {
     any: async () => broker,
     node: async () => broker,
-    place: async () => [1],
-    known: () => [1],
+    place: async () => leaders(),
+    known: leaders,
     blame: () => {},
   };
   const settings: Partial<KafkaSettings> = {
     topics: ['t'],
     recordBytesMax: 1000,
     deliveryMs: 600_000,
-    say: () => {},
+    say: (_, text) => void said.push(text),
   };
   const health = { failed: () => {}, worked: () => {} };
-  return { produce, ...openProducer(link as unknown as Link, settings as KafkaSettings, health) };
+  return {
+    produce,
+    said,
+    ...openProducer(link as unknown as Link, settings as KafkaSettings, health),
+  };
 };
 
 test('a record that is too large for the broker leaves no gap in the sequence numbers', async () => {
@@ -40,6 +47,38 @@ test('a record that is too large for the broker leaves no gap in the sequence nu
 test('no offsets are made up for a batch that the broker had appended before', async () => {
   const { publish } = refusedOnce('DUPLICATE_SEQUENCE_NUMBER');
   expect(await publish([record, record])).toMatchObject([{ offset: -1 }, { offset: -1 }]);
+});
+
+/** A topic has two partitions when a batch is sent to the second, and only one when the broker refuses that batch. */
+const shrinking = async () => {
+  let leaders = [1, 1];
+  const { produce, publish, close, said } = refusedOnce('', () => leaders);
+  produce.mockReset();
+  produce.mockResolvedValue({ topics: [{ partitions: [{ baseOffset: '0' }] }] });
+  produce.mockImplementationOnce(async () => {
+    leaders = [1];
+    throw Object.assign(new Error('gone'), { type: UNKNOWN_TOPIC });
+  });
+  const key = ['a', 'b'].find((one) => partitionOf(one, 2) === 1)!;
+  const again = () => publish([{ ...record, key }]);
+  const outcomes = await again();
+  leaders = [1, 1];
+  return { outcomes, again, produce, close, said };
+};
+
+test('a batch for a partition that a recreated topic lacks goes to one that it has', async () => {
+  const { outcomes, close, said } = await shrinking();
+  expect.soft(outcomes).toEqual([{ outcome: 'ok', partition: 0, offset: 0 }]);
+  await close();
+  expect(said).toEqual([]);
+});
+
+test('a partition that only seemed gone does not take its next batch for a repeat', async () => {
+  const { again, produce, close } = await shrinking();
+  await again();
+  const [sent] = produce.mock.lastCall![0].topicData[0].partitions;
+  expect(sent).toMatchObject({ partition: 1, firstSequence: 1 });
+  await close();
 });
 
 test('a program ends when its producer has closed without an answer of the broker', async () => {
