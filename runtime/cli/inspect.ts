@@ -14,7 +14,9 @@ const inspectionText = (of: Inspection): string => {
   const messages = of.messages.map(
     ({ atMs, kind, text }) => `  ${new Date(atMs).toISOString().slice(11, 23)} ${kind}  ${text}`,
   );
+  const standIn = `${of.path} runs on the node ${of.at}: inspect it there. This is its stand-in here.`;
   return [
+    ...(of.at === undefined ? [] : [standIn]),
     `${of.path}  actor ${of.actor}, thread ${of.thread}, incarnation ${of.incarnation}${of.suspended ? ', suspended' : ''}${of.asleep ? ', asleep' : ''}`,
     `waiting     ${waits(of)}`,
     `held        ${of.held}`,

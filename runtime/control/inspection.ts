@@ -15,10 +15,12 @@ const MESSAGES_SHOWN = 16;
 export const inspectionOf = (mailbox: Mailbox, places: readonly ActorPlace[]): Inspection => {
   const { index, path, out, local, held, asking, inputs, flight, suspended, state } = mailbox;
   const kept = flight.kept().slice(-MESSAGES_SHOWN);
+  const { actor, at, thread } = places[index]!;
   return {
     path,
-    actor: places[index]!.actor,
-    thread: places[index]!.thread,
+    actor,
+    ...(at === undefined ? {} : { at }),
+    thread,
     incarnation: out.incarnation,
     suspended,
     asleep: mailbox.rest === 'asleep',

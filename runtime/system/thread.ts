@@ -127,6 +127,8 @@ export type Beat = {
 export type Inspection = {
   readonly path: string;
   readonly actor: string;
+  /** The other node on which the actor runs. Everything else then describes its stand-in on this node. */
+  readonly at?: string;
   readonly thread: number;
   readonly incarnation: number;
   /** True if an operator has suspended the actor, so that it takes no step. */

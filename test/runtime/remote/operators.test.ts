@@ -3,6 +3,8 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { writeKeyPair } from '#native/crypto.ts';
+import { inspect } from '#runtime/cli/inspect.ts';
+import type { Asking } from '#runtime/cli/verb.ts';
 import { startSystem } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
@@ -57,4 +59,17 @@ test('an intervention in an actor on another node is refused with the name of th
   }
   expect(home.notices()).toEqual([]);
   expect(await who(home, 'far')).toBe('far');
+});
+
+test('an inspection of an actor on another node says that it shows the stand-in', async () => {
+  const { home, away } = await openPair();
+  const shown = async ({ inside }: typeof home): Promise<string> => {
+    const lines: string[] = [];
+    const asking = { node: inside, io: { json: false, out: (text: string) => lines.push(text) } };
+    await inspect.run(asking as unknown as Asking, { options: {}, positionals: ['far'] });
+    return lines.join('\n');
+  };
+  expect.soft(await home.inside.inspect('far')).toMatchObject({ at: 'away' });
+  expect(await shown(home)).toContain('far runs on the node away');
+  expect(await shown(away)).not.toContain('stand-in');
 });
