@@ -84,7 +84,7 @@ export const liveDisplay = (
       screen.above(escaped(`${level} ${actor}: ${redact(text)}`));
     },
     stopping: (text) => {
-      footer = ['', `stopping: ${text} (Ctrl-C again stops at once)`];
+      footer = ['', `stopping: ${text}`, 'Ctrl-C again stops at once'];
     },
     close: async () => {
       if (!isOpen) return;

@@ -21,6 +21,8 @@ const ESCAPE = '\u001b[';
 const HIDE = `${ESCAPE}?25l`;
 const SHOW = `${ESCAPE}?25h`;
 const CLEAR_BELOW = `${ESCAPE}J`;
+const NO_WRAP = `${ESCAPE}?7l`;
+const WRAP = `${ESCAPE}?7h`;
 
 export const openScreen = (out: Terminal): Screen => {
   let drawn: readonly string[] = [];
@@ -29,8 +31,10 @@ export const openScreen = (out: Terminal): Screen => {
   const fitting = (lines: readonly string[]): readonly string[] =>
     lines.slice(0, Math.max(1, (out.rows || 24) - 1));
   const put = (before: string, lines: readonly string[]): void => {
+    // A line that wraps, such as one with double-width characters, would take a row that `back` does not count.
+    const block = `${NO_WRAP}${lines.map((line) => `${line}\n`).join('')}${WRAP}`;
     // Each frame is a single write, so that the terminal never shows half a frame.
-    out.write(`${HIDE}${back()}${before}${lines.map((line) => `${line}\n`).join('')}`);
+    out.write(`${HIDE}${back()}${before}${block}`);
     drawn = lines;
   };
   return {

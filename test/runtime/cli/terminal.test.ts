@@ -1,7 +1,8 @@
 import path from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
 import { inWords } from '#runtime/cli/launch.ts';
-import { liveDisplay } from '#runtime/cli/session.ts';
+import { liveDisplay, SOURCE_ENDED } from '#runtime/cli/session.ts';
 import { statusText } from '#runtime/cli/status.ts';
 import { terminal } from '#runtime/cli/terminal.ts';
 import { viewHeader } from '#runtime/cli/view-header.ts';
@@ -38,6 +39,21 @@ test('a warning above the live view steers no terminal and shows no password', a
   display.say({ level: 'warn', actor: 'x', text: `${HOSTILE} pg://me:hunter2@db`, fields: {} });
   await display.close();
   expect(out.written[0]).toContain('warn x: a\\u001b[2Jb\\u009b2Jc\\u000dd\\u202ee pg://me:***@db');
+});
+
+test('while a node stops at the end of its source, the live view fits 80 columns', async () => {
+  const out = recorder();
+  const header = { node: 'n', topology: 't', startedAtMs: 0, api: '', source: '' };
+  const display = liveDisplay(
+    out,
+    () => header,
+    async () => sampleSnapshot(),
+  );
+  display.stopping(SOURCE_ENDED);
+  await expect.poll(() => out.written[0]).toContain('Ctrl-C again');
+  await display.close();
+  const lines = stripVTControlCharacters(out.written[0]!).split('\n');
+  expect(lines.filter(({ length }) => length >= 80)).toEqual([]);
 });
 
 test('a notice or a fact adds no line of its own to the status', () => {

@@ -78,15 +78,18 @@ test('no line is wider than the terminal, and text from traffic cannot steer it'
   expect(lines.join('')).not.toContain('\u001b');
 });
 
+/** A line of the block must take one row however wide it is, while the text above it may wrap. */
+const unwrapped = (text: string): string => `\u001b[?7l${text}\u001b[?7h`;
+
 test('the screen draws in place, keeps what is written above and gives the cursor back', () => {
   const written: string[] = [];
   const screen = openScreen({ write: (text) => written.push(text), columns: 81, rows: 3 });
   screen.draw(['a', 'b', 'c']);
-  expect(written.at(-1)).toBe('\u001b[?25la\nb\n');
+  expect(written.at(-1)).toBe(`\u001b[?25l${unwrapped('a\nb\n')}`);
   screen.draw(['d']);
-  expect(written.at(-1)).toBe('\u001b[?25l\r\u001b[2A\u001b[Jd\n');
+  expect(written.at(-1)).toBe(`\u001b[?25l\r\u001b[2A\u001b[J${unwrapped('d\n')}`);
   screen.above('note');
-  expect(written.at(-1)).toBe('\u001b[?25l\r\u001b[1A\u001b[Jnote\nd\n');
+  expect(written.at(-1)).toBe(`\u001b[?25l\r\u001b[1A\u001b[Jnote\n${unwrapped('d\n')}`);
   screen.showCursor();
   expect(written.at(-1)).toBe('\u001b[?25h');
   expect(screen.width()).toBe(80);
