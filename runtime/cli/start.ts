@@ -4,6 +4,7 @@ import { filter, ReplaySubject, Subject } from 'rxjs';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { LogFields } from '#runtime/actor.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';
+import { canRedraw } from '#runtime/live/screen.ts';
 import { openLog } from '#runtime/log.ts';
 import { type Report, reportOf, reportTable } from '#runtime/metrics/report.ts';
 import { actorNodes, type Snapshot } from '#runtime/metrics/snapshot.ts';
@@ -85,7 +86,7 @@ const failureIn = (events: Subject<RuntimeEvent>): Promise<string> =>
     });
   });
 
-const isLive = (io: CliIo): boolean => !io.json && process.stdout.isTTY === true;
+const isLive = (io: CliIo): boolean => !io.json && process.stdout.isTTY === true && canRedraw();
 
 const displayFor = (wanted: Wanted, io: CliIo, launched: () => Launched | undefined): Display => {
   const { topology, file } = wanted;

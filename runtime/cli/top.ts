@@ -1,6 +1,6 @@
 /** `top`: shows a live table of actors, or prints it once if the output is not a terminal. */
 import { pause } from '#native/pause.ts';
-import { openScreen } from '#runtime/live/screen.ts';
+import { canRedraw, openScreen } from '#runtime/live/screen.ts';
 import type { Numbers } from '#runtime/live/top-numbers.ts';
 import { SORT_KEYS, type SortKey, topLines, topRows } from '#runtime/live/top-view.ts';
 import { closest } from '#runtime/topology/nearest.ts';
@@ -140,7 +140,7 @@ if no message was handled. Memory and lag belong to the thread, so actors that s
     if (every?.ok === false) return wrong(asking, 'top', `--every: ${every.error}`);
     const everyMs = every?.value ?? EVERY_MS;
     const { keyboard } = asking;
-    if (keyboard === undefined || options.once) return once(asking, sort, everyMs);
+    if (keyboard === undefined || options.once || !canRedraw()) return once(asking, sort, everyMs);
     return interactive(asking, keyboard, sort, everyMs);
   },
 });

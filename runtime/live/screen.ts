@@ -24,6 +24,9 @@ const CLEAR_BELOW = `${ESCAPE}J`;
 const NO_WRAP = `${ESCAPE}?7l`;
 const WRAP = `${ESCAPE}?7h`;
 
+/** A dumb terminal, such as the shell of an editor, cannot move its cursor. */
+export const canRedraw = (): boolean => process.env.TERM !== 'dumb';
+
 export const openScreen = (out: Terminal): Screen => {
   let drawn: readonly string[] = [];
   const back = (): string =>

@@ -38,7 +38,7 @@ test.skipIf(!hasScript)(
   'on a terminal every stage is seen, and Ctrl-C ends it with 0 (needs script)',
   async () => {
     const line = [anyNode, 'runtime', ...(await startLine())].join(' ');
-    const terminal = ['-qefc', `stty rows 40 cols 120; exec ${line}`, '/dev/null'];
+    const terminal = ['-qefc', `stty rows 40 cols 120; TERM=xterm exec ${line}`, '/dev/null'];
     const run = launch('script', terminal, { input: true });
     onTerminal = run;
     await run.saw(EVERY_STAGE);

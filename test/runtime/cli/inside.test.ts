@@ -162,7 +162,7 @@ test('the console carries out lines of a pipe, and its exit code says whether on
 test.skipIf(!hasScript)(
   'on a terminal the console completes, remembers, draws top and stops a trace at Ctrl-C (needs script)',
   async () => {
-    const line = `stty rows 30 cols 110; exec ${NODE} ${LAUNCHER} console --data ${dataDir}`;
+    const line = `stty rows 30 cols 110; TERM=xterm exec ${NODE} ${LAUNCHER} console --data ${dataDir}`;
     const console = launch('script', ['-qefc', line, '/dev/null'], { input: true });
     await console.saw(/process \d+, running.*\n[^\n]*cybermesh> /s);
     console.type('insp\t');
@@ -195,6 +195,14 @@ test.skipIf(!hasScript)(
     expect((await again.done).code).toBe(0);
   },
 );
+
+test.skipIf(!hasScript)('on a dumb terminal top is printed once (needs script)', async () => {
+  const line = `TERM=dumb exec ${NODE} ${LAUNCHER} top --every 100ms --data ${dataDir}`;
+  const run = launch('script', ['-qefc', line, '/dev/null'], { input: true });
+  await run.saw(/by rate/);
+  run.type('q');
+  expect((await run.done).stdout).not.toContain('\u001b');
+});
 
 test('the socket and what the console leaves are for the user of the node alone', () => {
   expect(statSync(path.join(dataDir, 'control.sock')).mode & 0o777).toBe(0o600);

@@ -202,7 +202,7 @@ test.skipIf(!hasScript)(
   'on a terminal a live status is redrawn in place (needs script)',
   async () => {
     // Without exec a shell may stay in between, and Ctrl-C ends it with a code of its own.
-    const line = ['exec node runtime', ...start('tick.yaml').args].join(' ');
+    const line = ['TERM=xterm exec node runtime', ...start('tick.yaml').args].join(' ');
     const run = launch('script', ['-qec', line, '/dev/null'], { input: true });
     await run.saw(/CyberMesh tick[\s\S]*CyberMesh tick/);
     run.type('\u0003');
@@ -215,12 +215,23 @@ test.skipIf(!hasScript)(
   },
 );
 
+test.skipIf(!hasScript)('a dumb terminal gets the log instead (needs script)', async () => {
+  const line = ['TERM=dumb exec node runtime', ...start('tick.yaml', '--for=100ms').args].join(' ');
+  const { stdout } = await launch('script', ['-qec', line, '/dev/null'], { input: true }).done;
+  expect(stdout).not.toContain('\u001b');
+  expect(stdout).toContain('{"level"');
+});
+
 test.skipIf(!hasScript)('a node whose terminal hangs up still drains (needs script)', async () => {
   // It drains for longer than the live view waits between two frames.
   const { args, dataDir } = start('tick.yaml', '--set=ticker.config.drainMs=1000');
-  const run = launch('script', ['-qec', `exec node runtime ${args.join(' ')}`, '/dev/null'], {
-    input: true,
-  });
+  const run = launch(
+    'script',
+    ['-qec', `TERM=xterm exec node runtime ${args.join(' ')}`, '/dev/null'],
+    {
+      input: true,
+    },
+  );
   await run.saw(/CyberMesh tick[^\n]*\n\s*flows/);
   const { pid } = JSON.parse(readFileSync(path.join(dataDir, 'node.lock'), 'utf8'));
   // The launcher has limited the young generation of the thread that draws.
