@@ -256,7 +256,9 @@ const noteJoined = (state: State): void => {
   const { opened, ceremony: held, connected } = state;
   if (state.joined || opened === undefined || held?.isKept !== true) return;
   const { id, committee } = opened;
-  const here = committee.validators.filter((one) => one.id === id || connected.has(one.id));
+  // A peer connects whatever its genesis is, so it counts only once it has attested this one.
+  const isHere = (peer: string): boolean => connected.has(peer) && held.readies.has(peer);
+  const here = committee.validators.filter((one) => one.id === id || isHere(one.id));
   const weight = here.reduce((sum, one) => sum + one.weight, 0);
   state.joined = weight >= quorum(totalWeight(committee));
 };

@@ -91,18 +91,19 @@ const replica = () => {
   return { core, state, tell };
 };
 
+const attestation = (key: typeof b, claim: Parameters<typeof readyBy>[1] = {}): Self => ({
+  kind: 'heard',
+  from: idOfKey(key),
+  message: { kind: 'genesis-ready', ready: readyBy(key, claim) },
+});
+
 test('nothing is asked of the executor, and no machine exists, before the committee has agreed on its genesis', () => {
   const { state, tell } = replica();
   expect(tell(opened(null))).toEqual(['waiting: 1 of 3 have attested']);
   expect(tell({ kind: 'peer', id: idOfKey(b), connected: true })).toEqual(['send genesis-ready']);
   expect(tell({ kind: 'pending', count: 3, latestMs: 0 })).toEqual([]);
-  const heard = (key: typeof b): Self => ({
-    kind: 'heard',
-    from: idOfKey(key),
-    message: { kind: 'genesis-ready', ready: readyBy(key) },
-  });
-  expect(tell(heard(b))).toEqual(['waiting: 2 of 3 have attested']);
-  const enough = tell(heard(c));
+  expect(tell(attestation(b))).toEqual(['waiting: 2 of 3 have attested']);
+  const enough = tell(attestation(c));
   expect(enough).toEqual(['io keepCertificate', 'waiting: 3 of 3 have attested']);
   expect(state.machine).toBeUndefined();
   expect(tell({ kind: 'certificateKept' })).toEqual([
@@ -123,6 +124,7 @@ test('a replica has joined once it agreed on the genesis and was connected to a 
   tell(opened(genesisCertificateBy([a, b, c])));
   const turn = (key: typeof b, connected: boolean): boolean => {
     tell({ kind: 'peer', id: idOfKey(key), connected });
+    if (connected) tell(attestation(key));
     return state.joined;
   };
   expect(turn(b, true)).toBe(false);
@@ -135,6 +137,16 @@ test('a replica has joined once it agreed on the genesis and was connected to a 
   first.tell(opened(null));
   for (const key of [b, c]) first.tell({ kind: 'peer', id: idOfKey(key), connected: true });
   expect(first.state.joined).toBe(false);
+});
+
+test('a replica has not joined peers that have moved on to another genesis', () => {
+  const { state, tell } = replica();
+  tell(opened(genesisCertificateBy([a, b, c])));
+  for (const key of [b, c]) tell({ kind: 'peer', id: idOfKey(key), connected: true });
+  for (const key of [b, c]) tell(attestation(key, { configHash: 'ee'.repeat(32) }));
+  expect(state.joined).toBe(false);
+  for (const key of [b, c]) tell(attestation(key));
+  expect(state.joined).toBe(true);
 });
 
 test('the certificate outlives its process, and the first one stays', () => {
