@@ -12,7 +12,9 @@ import {
 import { decodeMessage, encodeMessage, MESSAGE_BYTES_MAX } from '#proto/consensus/messages.ts';
 import { configHash, genesisCommittee } from '#proto/genesis.ts';
 import { headerOfGenesis } from '#proto/genesis-state.ts';
+import { holds, newLru, touch } from '#proto/lru.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
+import type { Stranger } from '#runtime/p2p/host.ts';
 import { type Network, openNetwork } from '#runtime/p2p/network.ts';
 import { isOfAddress } from '#runtime/remote/troubles.ts';
 import { absencesOf, type NamedPeer } from './absences.ts';
@@ -23,6 +25,7 @@ import { peerShares, type Shares } from './shares.ts';
 import { openReplicaStore, type ReplicaStore } from './store.ts';
 
 const SILENCE_FACTOR = 3;
+const STRANGERS_MAX = 256;
 
 const peersOf = (config: ReplicaConfig, committee: Committee, self: string): readonly NamedPeer[] =>
   committee.validators
@@ -91,6 +94,15 @@ const listenFault = ({ listen }: ReplicaConfig, fault: Error): Error => {
   return new Error(text, { cause: fault });
 };
 
+/** Logs each stranger once, because a node with a wrong key dials every second for as long as it runs. */
+const strangerLog = (port: IoPort<Self>): ((peer: string, stranger: Stranger) => void) => {
+  const named = newLru<string, true>();
+  return (peer, stranger) => {
+    if (!holds(named, peer)) port.log('warn', 'a stranger was refused', { peer, ...stranger });
+    touch(named, peer, true, STRANGERS_MAX);
+  };
+};
+
 type Own = {
   readonly seed: Uint8Array;
   readonly peers: readonly NamedPeer[];
@@ -108,6 +120,7 @@ const peerNetwork = (
   // A suspected peer may just be busy, and reconnecting would add load on both sides.
   const silenceMs = SILENCE_FACTOR * config.heartbeatMs * config.heartbeatsMissedMax;
   const absences = absencesOf(self.peers, silenceMs, (text) => port.log('warn', text));
+  const refused = strangerLog(port);
   return openNetwork({
     ...self,
     listen: config.listen,
@@ -123,9 +136,9 @@ const peerNetwork = (
       deliver({ kind: 'peer', id, connected });
     },
     onFailed: absences.onFailed,
-    onDropped: (id, reason) => {
+    onDropped: (id, reason, stranger) => {
       port.emit(`frames_dropped_${reason.replaceAll('-', '_')}`, 1);
-      if (reason === 'refused-peer') port.log('warn', 'a stranger was refused', { peer: id });
+      if (stranger !== undefined) refused(id, stranger);
     },
   }).catch((fault: Error) => {
     throw listenFault(config, fault);

@@ -3,7 +3,8 @@ import { config, type ReplicaConfig } from '#actors/replica/config.ts';
 import { createCore } from '#actors/replica/core.ts';
 import { io } from '#actors/replica/io.ts';
 import type { Self } from '#actors/replica/messages.ts';
-import { crypto } from '#native/crypto.ts';
+import { crypto, keyPairFromSeed } from '#native/crypto.ts';
+import { hex } from '#proto/bytes.ts';
 import { decodeMessage, encodeMessage } from '#proto/consensus/messages.ts';
 import { type NetworkSettings, openNetwork } from '#runtime/p2p/network.ts';
 import { coreDriver } from '#test/kit/actors/core-driver.ts';
@@ -26,8 +27,13 @@ const validator = async (more: Partial<ReplicaConfig> = {}) => {
   const settings = config.parse({ name: 'v1', key, listen: peers.v1, ...more, peers });
   const mailbox: Self[] = [];
   const logged: string[] = [];
-  const log = (level: string, text: string): void => void logged.push(`${level}: ${text}`);
-  const adapter = await io(settings, { ...portOf(folder, testGenesis(), mailbox), log });
+  const log = (level: string, text: string, fields?: object): void =>
+    void logged.push(
+      `${level}: ${text}${fields === undefined ? '' : ` ${JSON.stringify(fields)}`}`,
+    );
+  const counted: string[] = [];
+  const emit = (name: string): void => void counted.push(name);
+  const adapter = await io(settings, { ...portOf(folder, testGenesis(), mailbox), log, emit });
   onTestFinished(async () => await adapter.close?.());
   const openPeer = async (over: Partial<NetworkSettings> = {}) => {
     const peer = await openNetwork({
@@ -41,7 +47,7 @@ const validator = async (more: Partial<ReplicaConfig> = {}) => {
     onTestFinished(() => peer.close());
     return peer;
   };
-  return { settings, mailbox, logged, adapter, openPeer };
+  return { settings, mailbox, logged, counted, adapter, openPeer };
 };
 
 test('a peer that says more than the replica handles waits, instead of filling its mailbox', async () => {
@@ -94,6 +100,17 @@ test('a validator says once why it does not reach a peer', async () => {
     `warn: v4 has not been reached yet at ${v4} (ECONNREFUSED): nothing listens there, or a firewall refuses the connection`,
   ];
   await expect.poll(() => logged.filter((line) => reasons.includes(line)).sort()).toEqual(reasons);
+});
+
+test('a node with a key outside the genesis is counted each time it calls, and named once', async () => {
+  const { logged, counted, openPeer } = await validator();
+  const seed = new Uint8Array(32).fill(77);
+  await openPeer({ seed, listen: await place() });
+  const refusals = (): number => counted.filter((one) => one.endsWith('refused_peer')).length;
+  await expect.poll(refusals).toBeGreaterThan(2);
+  const lines = logged.filter((line) => line.includes('a stranger was refused'));
+  const key = hex(keyPairFromSeed(seed).publicKey);
+  expect(lines).toEqual([expect.stringContaining(`"host":"127.0.0.1","key":"${key}"`)]);
 });
 
 test.for(['127.0.0.1:7001', '/ip4/127.0.0.1', '/ip4/localhost/tcp/7001'])(
