@@ -1,6 +1,7 @@
 /** Tells the operator why another validator is not reached. */
 import { hex } from '#proto/bytes.ts';
 import { isOtherKey, type Peer } from '#runtime/p2p/network.ts';
+import type { Listening } from '#runtime/remote/listening.ts';
 import { isOfAddress, notReachedText } from '#runtime/remote/troubles.ts';
 
 export type NamedPeer = Peer & { readonly name: string };
@@ -26,12 +27,26 @@ const reasonOf = ({ name, address, publicKey }: NamedPeer, fault: unknown): stri
   return notReachedText({ name, address, key: hex(publicKey) }, fault);
 };
 
-/** Gives each reason once for an absence, and only after `patienceMs`, so that a peer that just restarts causes no warning. */
+/** Says why no other machine can call this validator, if that is so. */
+export const hiddenText = (
+  name: string,
+  { given, address, isHidden }: Listening,
+): string | undefined =>
+  isHidden
+    ? `other machines cannot reach ${name}, because ${given} is ${address} on its own machine; set listen to an address such as /ip4/0.0.0.0/tcp/7001`
+    : undefined;
+
+/**
+ * Gives each reason once for an absence, and only after `patienceMs`, so that a peer that just restarts causes no warning.
+ * `ownFault` follows the first reason, because it does no harm while all peers are reached.
+ */
 export const absencesOf = (
   peers: readonly NamedPeer[],
   patienceMs: number,
   warn: (text: string) => void,
+  ownFault?: string,
 ): Absences => {
+  let unsaid = ownFault;
   const begun = (): Absence => ({ sinceMs: performance.now(), said: new Set() });
   const absent = new Map(peers.map(({ id }) => [id, begun()]));
   return {
@@ -45,6 +60,8 @@ export const absencesOf = (
       const reason = reasonOf(peers.find((peer) => peer.id === id)!, fault);
       if (!absence.said.has(reason)) warn(reason);
       absence.said.add(reason);
+      if (unsaid !== undefined) warn(unsaid);
+      unsaid = undefined;
     },
   };
 };

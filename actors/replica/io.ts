@@ -16,8 +16,9 @@ import { holds, newLru, touch } from '#proto/lru.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
 import type { Stranger } from '#runtime/p2p/host.ts';
 import { type Network, openNetwork } from '#runtime/p2p/network.ts';
+import { listeningOf } from '#runtime/remote/listening.ts';
 import { isOfAddress } from '#runtime/remote/troubles.ts';
-import { absencesOf, type NamedPeer } from './absences.ts';
+import { absencesOf, hiddenText, type NamedPeer } from './absences.ts';
 import { attestationOf } from './ceremony.ts';
 import type { ReplicaConfig } from './config.ts';
 import type { Commands, Self } from './messages.ts';
@@ -110,7 +111,7 @@ type Own = {
 };
 
 /** Opens the streams to the other validators. Their frames are decoded before they enter the mailbox. */
-const peerNetwork = (
+const peerNetwork = async (
   config: ReplicaConfig,
   port: IoPort<Self>,
   self: Own,
@@ -119,11 +120,13 @@ const peerNetwork = (
 ): Promise<Network> => {
   // A suspected peer may just be busy, and reconnecting would add load on both sides.
   const silenceMs = SILENCE_FACTOR * config.heartbeatMs * config.heartbeatsMissedMax;
-  const absences = absencesOf(self.peers, silenceMs, (text) => port.log('warn', text));
+  const listening = await listeningOf({ name: config.name, address: config.listen, key: '' });
+  const warn = (text: string): void => port.log('warn', text);
+  const absences = absencesOf(self.peers, silenceMs, warn, hiddenText(config.name, listening));
   const refused = strangerLog(port);
   return openNetwork({
     ...self,
-    listen: config.listen,
+    listen: listening.address,
     protocol: config.protocol,
     frameBytesMax: MESSAGE_BYTES_MAX,
     queueFramesMax: config.queueFramesMax,

@@ -102,6 +102,18 @@ test('a validator says once why it does not reach a peer', async () => {
   await expect.poll(() => logged.filter((line) => reasons.includes(line)).sort()).toEqual(reasons);
 });
 
+test('a validator that misses its peers says once that its host name is loopback', async () => {
+  // This name resolves to loopback on any machine, as the name of a Debian machine does on itself.
+  const port = await freePort();
+  const listen = `/dns4/127.0.0.1/tcp/${port}`;
+  const { logged } = await validator({ heartbeatMs: 50, heartbeatsMissedMax: 2, listen });
+  const lines = (part: string): string[] => logged.filter((line) => line.includes(part));
+  await expect.poll(() => lines('has not been reached').length).toBeGreaterThan(2);
+  expect(lines('other machines')).toEqual([
+    `warn: other machines cannot reach v1, because ${listen} is /ip4/127.0.0.1/tcp/${port} on its own machine; set listen to an address such as /ip4/0.0.0.0/tcp/7001`,
+  ]);
+});
+
 test('a node with a key outside the genesis is counted each time it calls, and named once', async () => {
   const { logged, counted, openPeer } = await validator();
   const seed = new Uint8Array(32).fill(77);
