@@ -213,7 +213,7 @@ const restart = async (args: readonly string[], io: CliIo): Promise<number> => {
     ({ name }) => positionals.length === 0 || positionals.includes(name),
   );
   for (const place of wanted) {
-    const back = await restartOne(place);
+    const back = await restartOne(place, places);
     if (!back.ok) return failure(io, back.error);
     io.out(`${place.name.padEnd(NAME_WIDTH)} | back after ${(back.value / 1000).toFixed(1)} s`);
   }

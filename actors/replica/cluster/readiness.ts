@@ -8,6 +8,8 @@ import type { Member } from './plan.ts';
 const ANSWER_MS = 2000;
 const LOOK_MS = 250;
 export const READY_MS = 120_000;
+/** How long a restart waits for another validator, which may be busy or starting again after a crash. */
+const OTHERS_MS = 30_000;
 
 type RunningMember = Pick<Member, 'name' | 'topology' | 'dataDir' | 'apiPort'>;
 type Api = Pick<Member, 'dataDir' | 'apiPort'>;
@@ -92,12 +94,31 @@ export const pidOf = async (dataDir: string): Promise<number | undefined> => {
   }
 };
 
+/** Returns the validators without which `place` must not stop. One that is not ready itself is not needed for a quorum. */
+const missingBeside = async (
+  place: RunningMember,
+  all: readonly RunningMember[],
+): Promise<readonly string[]> => {
+  if (place.topology !== 'validator' || !(await isReady(place))) return [];
+  const others = all.filter((one) => one.topology === 'validator' && one.name !== place.name);
+  const answers = await Promise.all(others.map((one) => untilTrue(() => isReady(one), OTHERS_MS)));
+  return others.filter((_, at) => !answers[at]).map(({ name }) => name);
+};
+
 /**
  * Stops one process gracefully, and waits until the cluster has restarted it and it is ready. A
  * validator must also have reconnected to its peers. The error is a message for the user.
  */
-export const restartOne = async (place: RunningMember): Promise<Result<number, string>> => {
+export const restartOne = async (
+  place: RunningMember,
+  all: readonly RunningMember[],
+): Promise<Result<number, string>> => {
   const { name, dataDir } = place;
+  const missing = await missingBeside(place, all);
+  if (missing.length > 0) {
+    const who = `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} not ready`;
+    return err(`${who}, so there would be no quorum without ${name}: the rest is left as it is`);
+  }
   const before = await pidOf(dataDir);
   if (before === undefined) return err(`${name} does not run: nothing answers in ${dataDir}`);
   const startedMs = performance.now();
