@@ -157,11 +157,12 @@ test.skipIf(!canRun)(
     await disturb(run);
     expect(run.contents()).toEqual(calm.expected);
 
-    const restart = ['cluster', 'restart', 'v1', 'v2', '--data', run.data];
+    const restart = ['cluster', 'restart', 'v1', 'v2', 'detector', '--data', run.data];
     const restarting = cybermesh(restart);
     const meanwhile = await agreeDuring(run, restarting);
     const { stdout, code } = await restarting;
     expect(stdout).toMatch(/v1 +\| back after .* s\nv2 +\| back after/);
+    expect(stdout).toContain('detector | has ended with its source');
     expect(code).toBe(0);
     expect(meanwhile.length).toBeGreaterThan(1);
     await run.settled();

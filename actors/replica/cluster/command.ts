@@ -1,6 +1,7 @@
 /** `cluster`: a detector, four validators and an enforcer as processes of one machine; `cluster restart`. */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { writeWhole } from '#native/disk.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
@@ -9,7 +10,7 @@ import { onStopSignals } from '#runtime/cli/stop-signals.ts';
 import { summaries } from '../summaries.ts';
 import { prepareChain } from './chain.ts';
 import { type Member, type MemberSetting, memberNames, memberSetting, planOf } from './plan.ts';
-import { startProcesses } from './processes.ts';
+import { FINISHED, startProcesses } from './processes.ts';
 import { awaitReady, restartOne } from './readiness.ts';
 import { type Service, startBroker, startDatabase } from './services.ts';
 
@@ -32,6 +33,19 @@ const failure = (io: CliIo, text: string): number => {
   return EXIT.failure;
 };
 const membersFile = (folder: string): string => path.join(folder, 'cluster.json');
+
+/** What `cluster restart` knows of a process. `hasEnded` means that it has ended with its source, and stays away. */
+type MemberRecord = Omit<Member, 'args'> & { readonly hasEnded?: boolean };
+
+const writeMembers = (folder: string, members: readonly Member[], ended?: string): void => {
+  const records = members.map(
+    ({ args: _, ...place }): MemberRecord => ({ ...place, hasEnded: place.name === ended }),
+  );
+  writeWhole(membersFile(folder), `${JSON.stringify(records, null, 2)}\n`);
+};
+
+const readMembers = (file: string): readonly MemberRecord[] =>
+  JSON.parse(readFileSync(file, 'utf8')) as readonly MemberRecord[];
 
 type Wanted = {
   readonly folder: string;
@@ -134,13 +148,22 @@ const prepare = async (
 
 /** Runs the processes until a signal, or until one of them cannot be started. */
 const runMembers = async (
+  folder: string,
   members: readonly Member[],
   io: CliIo,
   wish: AbortSignal,
 ): Promise<number> => {
   const tell = say(io);
   const ready = new Set<string>();
-  const processes = startProcesses(members, tell, (name) => ready.has(name));
+  const finished = (name: string): void => {
+    try {
+      writeMembers(folder, members, name);
+    } catch (fault) {
+      // A full disk must not end the other processes.
+      tell('cluster', `the end of ${name} is not noted: ${(fault as Error).message}`);
+    }
+  };
+  const processes = startProcesses(members, tell, (name) => ready.has(name), finished);
   process.once('exit', processes.kill);
   let isOver = false;
   const stopWish = new Promise<string>((resolve) => {
@@ -179,10 +202,9 @@ const run = async (wanted: Wanted, io: CliIo): Promise<number> => {
     const prepared = await prepare(wanted, io, wish);
     if (!prepared.ok) return wish.aborted ? EXIT.ok : failure(io, prepared.error);
     const { members, stop } = prepared.value;
-    const places = members.map(({ args: _, ...place }) => place);
     try {
-      writeFileSync(membersFile(wanted.folder), `${JSON.stringify(places, null, 2)}\n`);
-      return wish.aborted ? EXIT.ok : await runMembers(members, io, wish);
+      writeMembers(wanted.folder, members);
+      return wish.aborted ? EXIT.ok : await runMembers(wanted.folder, members, io, wish);
     } finally {
       await stop();
     }
@@ -191,8 +213,6 @@ const run = async (wanted: Wanted, io: CliIo): Promise<number> => {
   }
 };
 
-type MemberRecord = Omit<Member, 'args'>;
-
 const restart = async (args: readonly string[], io: CliIo): Promise<number> => {
   const parsed = readArguments(args, { data: OPTIONS.data }, [], memberNames.length);
   if (!parsed.ok) return refuse(io, command, parsed.error);
@@ -200,7 +220,7 @@ const restart = async (args: readonly string[], io: CliIo): Promise<number> => {
   const file = membersFile(path.resolve(options.data ?? DATA));
   let places: readonly MemberRecord[];
   try {
-    places = JSON.parse(readFileSync(file, 'utf8')) as readonly MemberRecord[];
+    places = readMembers(file);
   } catch {
     return failure(io, `${file} cannot be read: no cluster has been started in that folder`);
   }
@@ -213,9 +233,12 @@ const restart = async (args: readonly string[], io: CliIo): Promise<number> => {
     ({ name }) => positionals.length === 0 || positionals.includes(name),
   );
   for (const place of wanted) {
-    const back = await restartOne(place, places);
-    if (!back.ok) return failure(io, back.error);
-    io.out(`${place.name.padEnd(NAME_WIDTH)} | back after ${(back.value / 1000).toFixed(1)} s`);
+    const hasEnded = (): boolean =>
+      readMembers(file).some((one) => one.name === place.name && one.hasEnded === true);
+    const back = await restartOne(place, places, hasEnded);
+    if (hasEnded()) say(io)(place.name, FINISHED);
+    else if (back.ok) say(io)(place.name, `back after ${(back.value / 1000).toFixed(1)} s`);
+    else return failure(io, back.error);
   }
   return EXIT.ok;
 };

@@ -21,6 +21,8 @@ const STEADY_MS = 60_000;
 const STOP_MS = 30_000;
 const LAST_LINES_MS = 5000;
 
+export const FINISHED = 'has ended with its source';
+
 export type Say = (name: string, text: string) => void;
 
 export type Processes = {
@@ -98,11 +100,15 @@ const end = async (child: ChildProcess): Promise<void> => {
   clearTimeout(timer);
 };
 
-/** `isReady` is called when a process exits. One that never became ready is not restarted, because it would fail again. */
+/**
+ * `isReady` is called when a process exits. One that never became ready is not restarted, because it would fail again. Neither is one
+ * that has ended with its source, which `onFinished` is told.
+ */
 export const startProcesses = (
   members: readonly Member[],
   say: Say,
   isReady: (name: string) => boolean,
+  onFinished: (name: string) => void,
 ): Processes => {
   let isStopping = false;
   const wake = new AbortController();
@@ -126,7 +132,10 @@ export const startProcesses = (
       running.set(name, child);
       await heardOut(child);
       if (isStopping) return;
-      if (isFinished && child.exitCode === 0) return say(name, 'has ended with its source');
+      if (isFinished && child.exitCode === 0) {
+        onFinished(name);
+        return say(name, FINISHED);
+      }
       const how = child.signalCode ?? `code ${child.exitCode}`;
       if (!isReady(name)) return fail(`${name} ended with ${how} before it was ready`);
       if (performance.now() - startedMs > STEADY_MS) pauseMs = AGAIN_FIRST_MS;

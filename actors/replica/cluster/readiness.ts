@@ -107,11 +107,13 @@ const missingBeside = async (
 
 /**
  * Stops one process gracefully, and waits until the cluster has restarted it and it is ready. A
- * validator must also have reconnected to its peers. The error is a message for the user.
+ * validator must also have reconnected to its peers. The wait is also over once the process `hasEnded` with its source.
+ * The error is a message for the user.
  */
 export const restartOne = async (
   place: RunningMember,
   all: readonly RunningMember[],
+  hasEnded: () => boolean,
 ): Promise<Result<number, string>> => {
   const { name, dataDir } = place;
   const missing = await missingBeside(place, all);
@@ -124,6 +126,7 @@ export const restartOne = async (
   const startedMs = performance.now();
   process.kill(before, 'SIGTERM');
   const look = async () => {
+    if (hasEnded()) return true;
     const now = await pidOf(dataDir);
     return now !== undefined && now !== before && (await isBack(place));
   };

@@ -1,5 +1,5 @@
 /** `cluster restart` against stand-ins, which answer on the sockets of a node and come back at once when they are stopped. */
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import path from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -49,10 +49,17 @@ const standIns = async (unready: Set<string> = new Set()) => {
     ];
     for (const one of sockets) onTestFinished(() => one.close());
   }
-  writeFileSync(path.join(folder.path, 'cluster.json'), JSON.stringify(places));
+  const file = path.join(folder.path, 'cluster.json');
+  writeFileSync(file, JSON.stringify(places));
+  /** The detector exits, and the cluster notes whether that was the end of its source. */
+  const endDetector = (hasEnded: boolean): void => {
+    rmSync(controlPath(path.join(folder.path, 'detector')));
+    const noted = places.map((one) => (one.name === 'detector' ? { ...one, hasEnded } : one));
+    writeFileSync(file, JSON.stringify(noted));
+  };
   const restart = (...names: string[]) =>
     commandLine('cluster', 'restart', ...names, '--data', folder.path);
-  return { stopped, restart };
+  return { stopped, restart, endDetector, kill };
 };
 
 test('a validator is not stopped while another one is not ready, and that one is named', async () => {
@@ -68,4 +75,25 @@ test('validators that are not ready can be restarted, and then all the others', 
   expect(await restart('v2', 'v3')).toMatchObject({ code: 0 });
   expect(await restart()).toMatchObject({ code: 0 });
   expect(stopped).toEqual(['v2', 'v3', ...memberNames]);
+});
+
+test('a detector that has ended with its source is passed over, but one that is down is reported', async () => {
+  const finished = await standIns();
+  finished.endDetector(true);
+  const { code, out, err } = await finished.restart();
+  expect({ code, err }).toEqual({ code: 0, err: '' });
+  expect(out).toContain('detector | has ended with its source');
+  const crashed = await standIns();
+  crashed.endDetector(false);
+  expect((await crashed.restart('detector')).err).toContain('detector does not run');
+});
+
+test('a detector that reaches the end of its source during its restart is not waited for', async () => {
+  const { restart, endDetector, kill } = await standIns();
+  kill.mockImplementation(() => {
+    endDetector(true);
+    return true;
+  });
+  const out = 'detector | has ended with its source\n';
+  expect(await restart('detector')).toEqual({ code: 0, out, err: '' });
 });
