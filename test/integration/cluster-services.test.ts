@@ -1,7 +1,7 @@
 /** The broker and the database that `cluster` starts have process groups of their own, which no Ctrl-C reaches. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { startDatabase } from '#actors/replica/cluster/services.ts';
@@ -41,6 +41,33 @@ test.skipIf(!hasPostgres)(
     child.kill('SIGINT');
     const [code] = await ended;
     expect({ code, isRunning: isRunning() }).toEqual({ code: 0, isRunning: false });
+  },
+);
+
+test.skipIf(!hasPostgres)(
+  `a database is opened by the PostgreSQL that made it, although a newer one is installed ${NEEDS_POSTGRES}`,
+  async () => {
+    const { folder } = placeOf('postgres/data/postmaster.pid');
+    const [home, installed] = [path.join(folder, 'postgres'), path.join(folder, 'installed')];
+    const { signal } = new AbortController();
+    const made = await startDatabase(home, signal);
+    if (!made.ok) throw new Error(made.error);
+    await made.value.stop();
+    const version = readFileSync(path.join(home, 'data/PG_VERSION'), 'utf8').trim();
+    // Like a real newer server, this one refuses the folder.
+    mkdirSync(path.join(installed, '99/bin'), { recursive: true });
+    for (const program of ['initdb', 'postgres']) {
+      symlinkSync('/bin/false', path.join(installed, '99/bin', program));
+    }
+    const without = await startDatabase(home, signal, installed);
+    symlinkSync(`/usr/lib/postgresql/${version}`, path.join(installed, version));
+    const beside = await startDatabase(home, signal, installed);
+    if (!beside.ok) throw new Error(beside.error);
+    await beside.value.stop();
+    expect(without).toEqual({
+      ok: false,
+      error: expect.stringContaining(`was made by PostgreSQL ${version}, which is not installed`),
+    });
   },
 );
 

@@ -26,8 +26,11 @@ const HERE = { host: '127.0.0.1', port: 9092 } as const;
 /** The timeout is long because the first run downloads Kafka. */
 const BROKER_MS = 300_000;
 const DATABASE_MS = 60_000;
+/** Debian has a folder here for each major version of PostgreSQL. */
+const POSTGRES_VERSIONS = '/usr/lib/postgresql';
 const STOP_MS = 20_000;
 const INTERRUPTED = 'the start was interrupted';
+const HINT = 'use --database postgres://user@host/database';
 const ADDRESS = /\b(?:127\.0\.0\.1|localhost):\d{2,5}\b/;
 
 const ended = (child: ChildProcess): boolean =>
@@ -131,14 +134,23 @@ export const runBroker = async (
   return started;
 };
 
-/** Where Debian keeps the programs of its newest PostgreSQL; undefined where it is not installed. */
-const postgresBin = (): string | undefined => {
-  const base = '/usr/lib/postgresql';
-  if (!existsSync(base)) return undefined;
-  const versions = readdirSync(base).sort((a, b) => Number(b) - Number(a));
-  return versions
-    .map((one) => path.join(base, one, 'bin'))
-    .find((bin) => existsSync(`${bin}/initdb`));
+const versionFile = (folder: string): string => path.join(folder, 'data', 'PG_VERSION');
+
+/** Finds the programs of the PostgreSQL that made the database, because no other version opens it. A new database gets the newest. */
+const postgresBin = (installed: string, folder: string): Result<string, string> => {
+  const binOf = (version: string): string => path.join(installed, version, 'bin');
+  const versions = (existsSync(installed) ? readdirSync(installed) : [])
+    .filter((one) => existsSync(path.join(binOf(one), 'initdb')))
+    .sort((a, b) => Number(b) - Number(a));
+  const [newest] = versions;
+  if (newest === undefined)
+    return err(`no database is given, and PostgreSQL is not installed: ${HINT}`);
+  if (!existsSync(versionFile(folder))) return ok(binOf(newest));
+  const made = readFileSync(versionFile(folder), 'utf8').trim();
+  if (versions.includes(made)) return ok(binOf(made));
+  const remedy =
+    'install it, or remove that folder, and the database is filled again from the chain';
+  return err(`${folder} was made by PostgreSQL ${made}, which is not installed: ${remedy}`);
 };
 
 type Owner = { readonly uid?: number; readonly gid?: number };
@@ -163,7 +175,7 @@ const answers = async (url: string): Promise<boolean> => {
 };
 
 const cluster = (bin: string, folder: string, as: Owner): void => {
-  if (existsSync(path.join(folder, 'data', 'PG_VERSION'))) return;
+  if (existsSync(versionFile(folder))) return;
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (as.uid !== undefined && as.gid !== undefined) {
     chownSync(folder, as.uid, as.gid);
@@ -179,16 +191,16 @@ const cluster = (bin: string, folder: string, as: Owner): void => {
 export const startDatabase = async (
   folder: string,
   wish: AbortSignal,
+  installed: string = POSTGRES_VERSIONS,
 ): Promise<Result<Service<string>, string>> => {
-  const bin = postgresBin();
-  const hint = 'use --database postgres://user@host/database';
-  if (bin === undefined)
-    return err(`no database is given, and PostgreSQL is not installed: ${hint}`);
+  const found = postgresBin(installed, folder);
+  if (!found.ok) return found;
+  const bin = found.value;
   const as = owner();
   try {
     cluster(bin, folder, as);
   } catch (fault) {
-    return err(`PostgreSQL cannot be set up in ${folder}: ${(fault as Error).message}; ${hint}`);
+    return err(`PostgreSQL cannot be set up in ${folder}: ${(fault as Error).message}; ${HINT}`);
   }
   const logFile = path.join(folder, 'postgres.log');
   const log = openSync(logFile, 'a', 0o600);
@@ -210,5 +222,5 @@ export const startDatabase = async (
   }
   await stop();
   if (wish.aborted) return err(INTERRUPTED);
-  return err(`PostgreSQL does not start, see ${logFile}; or ${hint}`);
+  return err(`PostgreSQL does not start, see ${logFile}; or ${HINT}`);
 };
