@@ -12,9 +12,7 @@ import {
 import { decodeMessage, encodeMessage, MESSAGE_BYTES_MAX } from '#proto/consensus/messages.ts';
 import { configHash, genesisCommittee } from '#proto/genesis.ts';
 import { headerOfGenesis } from '#proto/genesis-state.ts';
-import { holds, newLru, touch } from '#proto/lru.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
-import type { Stranger } from '#runtime/p2p/host.ts';
 import { type Network, openNetwork } from '#runtime/p2p/network.ts';
 import { listeningOf } from '#runtime/remote/listening.ts';
 import { isOfAddress } from '#runtime/remote/troubles.ts';
@@ -26,7 +24,6 @@ import { peerShares, type Shares } from './shares.ts';
 import { openReplicaStore, type ReplicaStore } from './store.ts';
 
 const SILENCE_FACTOR = 3;
-const STRANGERS_MAX = 256;
 
 const peersOf = (config: ReplicaConfig, committee: Committee, self: string): readonly NamedPeer[] =>
   committee.validators
@@ -95,15 +92,6 @@ const listenFault = ({ listen }: ReplicaConfig, fault: Error): Error => {
   return new Error(text, { cause: fault });
 };
 
-/** Logs each stranger once, because a node with a wrong key dials every second for as long as it runs. */
-const strangerLog = (port: IoPort<Self>): ((peer: string, stranger: Stranger) => void) => {
-  const named = newLru<string, true>();
-  return (peer, stranger) => {
-    if (!holds(named, peer)) port.log('warn', 'a stranger was refused', { peer, ...stranger });
-    touch(named, peer, true, STRANGERS_MAX);
-  };
-};
-
 type Own = {
   readonly seed: Uint8Array;
   readonly peers: readonly NamedPeer[];
@@ -123,7 +111,6 @@ const peerNetwork = async (
   const listening = await listeningOf({ name: config.name, address: config.listen, key: '' });
   const warn = (text: string): void => port.log('warn', text);
   const absences = absencesOf(self.peers, silenceMs, warn, hiddenText(config.name, listening));
-  const refused = strangerLog(port);
   return openNetwork({
     ...self,
     listen: listening.address,
@@ -141,7 +128,8 @@ const peerNetwork = async (
     onFailed: absences.onFailed,
     onDropped: (id, reason, stranger) => {
       port.emit(`frames_dropped_${reason.replaceAll('-', '_')}`, 1);
-      if (stranger !== undefined) refused(id, stranger);
+      if (stranger !== undefined)
+        port.log('warn', 'a stranger was refused', { peer: id, ...stranger });
     },
   }).catch((fault: Error) => {
     throw listenFault(config, fault);

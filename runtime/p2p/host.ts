@@ -8,6 +8,7 @@ import { yamux } from '@libp2p/yamux';
 import { createLibp2p } from 'libp2p';
 import { keyPairFromSeed } from '#native/crypto.ts';
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
+import { holds, newLru, touch } from '#proto/lru.ts';
 import { type OnTls, withTls } from './one-port.ts';
 import { endingNegotiation, withShortNegotiation } from './short-negotiation.ts';
 import { withShortStreamNegotiation } from './short-stream-negotiation.ts';
@@ -23,6 +24,7 @@ export type HostSettings = {
   readonly listen: string;
   /** A lower bound on the idle timeout of connections. */
   readonly silenceMs?: number;
+  /** `stranger` is given only at a peer's first refusal, because a node with a wrong key dials every second for as long as it runs. */
   readonly onDropped: (
     id: string,
     reason: 'refused-peer' | 'too-many-strangers',
@@ -38,6 +40,7 @@ export const DIAL_LAST_MS = 16_000;
  * Maximum bytes in flight per stream: 40 MB/s at a 100 ms round trip. yamux starts lower and needs the round-trip time to scale up.
  */
 export const WINDOW_BYTES_MAX = 4 << 20;
+const STRANGERS_MAX = 256;
 /** The default idle timeout of libp2p. The heartbeat interval may be longer than this. */
 const IDLE_MS = 120_000;
 /** Only the first ping is needed, to measure the round-trip time. The next one follows after about 25 days. */
@@ -58,11 +61,14 @@ export const createNode = async (
   settings: HostSettings,
   allowed: (peer: PeerId) => boolean,
 ): Promise<Libp2p> => {
+  const strangers = newLru<string, true>();
   const refuses = (peer: PeerId, { remoteAddr }: MultiaddrConnection): boolean => {
     if (allowed(peer)) return false;
     const host = remoteAddr.toString().split('/')[2] ?? '';
     const key = Buffer.from(peer.publicKey?.raw ?? []).toString('hex');
-    settings.onDropped(peer.toString(), 'refused-peer', { host, key });
+    const id = peer.toString();
+    settings.onDropped(id, 'refused-peer', holds(strangers, id) ? undefined : { host, key });
+    touch(strangers, id, true, STRANGERS_MAX);
     return true;
   };
   const crowded = (address: string): void => settings.onDropped(address, 'too-many-strangers');

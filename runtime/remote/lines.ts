@@ -80,7 +80,8 @@ export const openLines = async (
     onDropped: (who, reason, stranger) => {
       const crowd = `connections from ${who} are refused: too many are not authenticated yet`;
       if (stranger !== undefined) stage.log('warn', strangerText(who, stranger, others));
-      else stage.log('warn', reason === 'too-many-strangers' ? crowd : `${who}: ${reason}`);
+      else if (reason !== 'refused-peer')
+        stage.log('warn', reason === 'too-many-strangers' ? crowd : `${who}: ${reason}`);
     },
     onOtherKey: (peer) => stage.log('warn', otherKeyText(peer)),
     onFailed: (name, fault) => {
