@@ -18,11 +18,13 @@ import {
 } from '../backend.ts';
 import { type PolicyApi, policyApi } from './api.ts';
 import { type Connection, type ConnectionOptions, connect } from './connection.ts';
+import { isRefusal } from './faults.ts';
 import { type Ground, surveyGround } from './ground.ts';
 import { type Body, openBody, type Site } from './objects.ts';
 import { type Wish, wishOf } from './refusals.ts';
 import { beside, beyond, bodiesFor, groupsFor, idsAbout, type Refused } from './wanted.ts';
 import { compareAll, readAll, settle, type View, type Wanted } from './writing.ts';
+import { asWritten, unwritten } from './written.ts';
 
 export type KubernetesOptions = ConnectionOptions &
   Site & {
@@ -41,7 +43,10 @@ type Held = {
   readonly cluster: readonly Cidr[];
   /** The policies that should be in force, in the order in which they were asked for. */
   readonly wishes: Map<string, Wish>;
-  /** Ids of policies that were acknowledged as failed because a write failed. They may be in force all the same. */
+  /**
+   * Ids of policies that were acknowledged as failed because a write failed. They may be in force all the same. What exists of
+   * them is kept, but no more is written until they are requested again, because the server may refuse every write that has them.
+   */
   readonly owed: Set<string>;
   link: { readonly connection: Connection; readonly api: PolicyApi } | undefined;
   /** The cached result of the last check of what the cluster can enforce. */
@@ -84,21 +89,37 @@ const giveUp = (held: Held, refused: Refused, faults: Map<string, Fault>): void 
   }
 };
 
-const judged = (held: Held, view: View, { hidden }: Ground, faults: Map<string, Fault>): Wanted => {
-  const { wishes, options } = held;
-  giveUp(held, beside(wishes, view.others, hidden, options), faults);
-  giveUp(held, beyond(wishes, options.namespaces, options.exceptionsMax), faults);
+/** The objects that should exist. Of the policies in `frozen`, they have only what is written already. */
+const wantedIn = ({ wishes, options }: Held, view: View, frozen: ReadonlySet<string>): Wanted => {
   const made = new Map<string, readonly Body[]>();
   return (group) => {
     const key = `${group.namespace} ${group.direction}`;
-    const bodies = made.get(key) ?? bodiesFor(options, group, wishes);
+    const own = view.own.get(group.namespace) ?? [];
+    const bodies =
+      made.get(key) ?? bodiesFor(options, group, asWritten(wishes, frozen, own, group));
     made.set(key, bodies);
     return bodies;
   };
 };
 
-/** Makes the objects in the cluster match the desired policies. Policies that cannot be enforced are added to `faults`. */
-const write = async (held: Held, faults: Map<string, Fault>): Promise<Result<void, Fault>> => {
+/** What a write has found out about the policies. */
+type Findings = {
+  /** The policies that cannot be enforced. */
+  readonly faults: Map<string, Fault>;
+  /** Whether the cluster could be read far enough to find all of those. */
+  isComplete: boolean;
+};
+
+const judged = (held: Held, view: View, { hidden }: Ground, findings: Findings): Wanted => {
+  const { wishes, options, owed } = held;
+  giveUp(held, beside(wishes, view.others, hidden, options), findings.faults);
+  giveUp(held, beyond(wishes, options.namespaces, options.exceptionsMax), findings.faults);
+  findings.isComplete = true;
+  return wantedIn(held, view, owed);
+};
+
+/** Makes the objects in the cluster match the desired policies. Policies that cannot be enforced are added to `findings`. */
+const write = async (held: Held, findings: Findings): Promise<Result<void, Fault>> => {
   const link = await linked(held);
   if (!link.ok) return link;
   const { connection, api } = link.value;
@@ -107,12 +128,36 @@ const write = async (held: Held, faults: Map<string, Fault>): Promise<Result<voi
   const { objection } = found.value;
   if (objection !== undefined) {
     const fault = objected(objection);
-    giveUp(held, new Map([...held.wishes.keys()].map((id) => [id, fault])), faults);
+    giveUp(held, new Map([...held.wishes.keys()].map((id) => [id, fault])), findings.faults);
   }
   const { options } = held;
   return settle(api, options, options.namespaces, (view) =>
-    judged(held, view, found.value, faults),
+    judged(held, view, found.value, findings),
   );
+};
+
+/**
+ * Takes out what is not wanted any more, and adds nothing. A namespace that refuses does not keep policies in force in the others.
+ * Returns the ids of the policies that are not written in full.
+ */
+const prune = async (held: Held): Promise<Result<ReadonlySet<string>, Fault>> => {
+  const link = await linked(held);
+  if (!link.ok) return link;
+  const { options, wishes } = held;
+  const all = new Set(wishes.keys());
+  const lacking = new Set<string>();
+  let first: Fault | undefined;
+  for (const namespace of options.namespaces) {
+    const pruned = await settle(link.value.api, options, [namespace], (view) => {
+      for (const id of unwritten(wishes, view.own.get(namespace) ?? [], namespace)) lacking.add(id);
+      return wantedIn(held, view, all);
+    });
+    if (pruned.ok) continue;
+    first ??= pruned.error;
+    // A server that does not answer would take as long again for each namespace.
+    if (pruned.error.code === 'timed-out') break;
+  }
+  return first === undefined ? ok(lacking) : err(first);
 };
 
 /** Forgets failed policies that have expired. The backend is not notified when they expire, so it checks the time itself. */
@@ -150,15 +195,22 @@ const bring = async (
     } else if (!wish.ok) faults.set(entry.id, objected(wish.error));
     else wishes.set(entry.id, wish.value);
   }
-  const written = await write(held, faults);
+  const findings: Findings = { faults, isComplete: false };
+  const written = await write(held, findings);
+  // What the server refuses must neither keep ended policies in force, nor make those fail that are in force.
+  const pruned = !written.ok && isRefusal(written.error) ? await prune(held) : undefined;
+  const stands = (id: string): boolean =>
+    findings.isComplete && pruned?.ok === true && !pruned.value.has(id);
   const outcomes = entries.map((entry) => {
     const fault = faults.get(entry.id);
     if (fault !== undefined) return failed(entry, fault);
-    if (written.ok) return applied(entry, wishes.get(entry.id)?.isPartial ? ALONE : '');
+    if (written.ok || stands(entry.id)) {
+      return applied(entry, wishes.get(entry.id)?.isPartial ? ALONE : '');
+    }
     owed.add(entry.id);
     return failed(entry, written.error);
   });
-  return [...outcomes, ...takenOut(ended, written)];
+  return [...outcomes, ...takenOut(ended, pruned?.ok ? ok(undefined) : written)];
 };
 
 const census = async (held: Held, atMs: number): Promise<Result<Inspection, Fault>> => {
@@ -172,7 +224,7 @@ const census = async (held: Held, atMs: number): Promise<Result<Inspection, Faul
   const { objection, hidden } = found.value;
   const view = await readAll(api, options, options.namespaces);
   if (!view.ok) return view;
-  const wanted: Wanted = (group) => bodiesFor(options, group, wishes);
+  const wanted = wantedIn(held, view.value, owed);
   const { sound, foreign } = compareAll(options, view.value, options.namespaces, wanted);
   // If one object of a group differs from what is wanted, it may let through what the others deny.
   const lost = new Set(beside(wishes, view.value.others, hidden, options).keys());
@@ -216,21 +268,11 @@ const probe = async (held: Held): Promise<Result<void, Fault>> => {
   return objection === undefined ? ok(undefined) : err(objected(objection));
 };
 
-/** Removes all our objects. A namespace that refuses does not keep the policies of the others in force. */
+/** Removes all our objects. */
 const clear = async (held: Held): Promise<Result<void, Fault>> => {
   held.wishes.clear();
-  const link = await linked(held);
-  if (!link.ok) return link;
-  const { options } = held;
-  let first: Fault | undefined;
-  for (const namespace of options.namespaces) {
-    const cleared = await settle(link.value.api, options, [namespace], () => () => []);
-    if (cleared.ok) continue;
-    first ??= cleared.error;
-    // A server that does not answer would take as long again for each namespace.
-    if (cleared.error.code === 'timed-out') break;
-  }
-  return first === undefined ? ok(undefined) : err(first);
+  const pruned = await prune(held);
+  return pruned.ok ? ok(undefined) : pruned;
 };
 
 export const kubernetesBackend = (options: KubernetesOptions): Backend => {

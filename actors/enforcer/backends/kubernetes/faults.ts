@@ -66,6 +66,12 @@ const MEANINGS: { readonly [status: number]: FaultCode } = {
   504: 'timed-out',
 };
 
+const REFUSALS: ReadonlySet<FaultCode> = new Set(['rejected', 'no-permission', 'conflict']);
+
+/** Whether the server works, and may accept another write. It answers 500 if it cannot call an admission webhook. */
+export const isRefusal = (fault: Fault | ApiFault): boolean =>
+  REFUSALS.has(fault.code) || ('status' in fault && fault.status === 500);
+
 const ADVICE: { readonly [code in FaultCode]?: string } = {
   'bad-certificate': 'set certificate-authority of its cluster in the kubeconfig',
   'not-authenticated': 'renew the token or the certificate of the user in the kubeconfig',

@@ -1,0 +1,96 @@
+/**
+ * Reads from our objects which parts of a policy have been written. The agent cannot remember that, because a write may succeed
+ * without an answer, and objects outlive the agent. Pure.
+ */
+import { hex } from '#proto/bytes.ts';
+import { type Cidr, familyOf, parseCidr } from '#proto/ip.ts';
+import type { FirewallRule } from '../firewall-rules.ts';
+import type { Group, Peer } from './objects.ts';
+import { everything, sizeOf } from './pieces.ts';
+import type { Seen } from './steps.ts';
+import { groupsFor, idsAbout, type Wishes } from './wanted.ts';
+
+type Span = Pick<FirewallRule, 'family' | 'low' | 'high'>;
+
+const byAddress = (a: Span, b: Span): number => (a.low < b.low ? -1 : Number(a.low > b.low));
+
+const spanOf = (network: Cidr): Span => {
+  const { family, prefix } = familyOf(network);
+  const low = BigInt(`0x${hex(network.address)}`) % sizeOf(everything(family));
+  return { family, low, high: low + sizeOf({ family, prefix }) - 1n };
+};
+
+const spansOf = (networks: readonly string[]): Span[] =>
+  networks.flatMap((text) => parseCidr(text) ?? []).map(spanOf);
+
+/** What is left of a block without its exceptions. */
+const openIn = ({ ipBlock }: Peer): readonly Span[] => {
+  const [block] = spansOf(ipBlock === undefined ? [] : [ipBlock.cidr]);
+  if (block === undefined) return [];
+  const open: Span[] = [];
+  let { low } = block;
+  for (const hole of spansOf(ipBlock?.except ?? []).sort(byAddress)) {
+    if (hole.low > low) open.push({ ...block, low, high: hole.low - 1n });
+    if (hole.high >= low) low = hole.high + 1n;
+  }
+  return low > block.high ? open : [...open, { ...block, low }];
+};
+
+/** `spans` must be sorted and disjoint. */
+const touches = (spans: readonly Span[], { low, high }: Span): boolean => {
+  let [from, to] = [0, spans.length];
+  while (from < to) {
+    const middle = (from + to) >> 1;
+    if (spans[middle]!.high < low) from = middle + 1;
+    else to = middle;
+  }
+  return from < spans.length && spans[from]!.low <= high;
+};
+
+/** Returns a test of whether the objects deny anything to every address of a network. Which ports they deny does not count. */
+const denial = (own: readonly Seen[], { direction }: Group): ((network: Span) => boolean) => {
+  const isIn = direction === 'in';
+  const objects = own.filter(({ spec }) => spec.policyTypes?.includes(isIn ? 'Ingress' : 'Egress'));
+  const allowed = objects
+    .flatMap(({ spec }) => (isIn ? spec.ingress : spec.egress) ?? [])
+    .filter(({ ports }) => ports === undefined)
+    .map(({ from, to }) => from ?? to);
+  if (objects.length === 0 || allowed.includes(undefined)) return () => false;
+  const open = allowed.flatMap((peers = []) => peers.flatMap(openIn)).sort(byAddress);
+  const { 4: v4 = [], 6: v6 = [] } = Object.groupBy(open, ({ family }) => family);
+  return (network) => !touches(network.family === 4 ? v4 : v6, network);
+};
+
+/** Returns a test of whether a claim needs nothing more from the group. */
+const writtenIn = (own: readonly Seen[], group: Group): ((claim: FirewallRule) => boolean) => {
+  const isDenied = denial(own, group);
+  return (claim) => claim.direction !== group.direction || isDenied(claim);
+};
+
+/** Cuts the policies in `ids` down to what the objects `own` of the group's namespace deny already. Other policies stay whole. */
+export const asWritten = (
+  wishes: Wishes,
+  ids: ReadonlySet<string>,
+  own: readonly Seen[],
+  group: Group,
+): Wishes => {
+  if (ids.size === 0) return wishes;
+  const isWritten = writtenIn(own, group);
+  return new Map(
+    [...wishes].map(([id, wish]) => [
+      id,
+      ids.has(id) ? { ...wish, claims: wish.claims.filter(isWritten) } : wish,
+    ]),
+  );
+};
+
+/** The ids of the policies of which the objects `own` of a namespace lack a part. */
+export const unwritten = (
+  wishes: Wishes,
+  own: readonly Seen[],
+  namespace: string,
+): readonly string[] =>
+  groupsFor([namespace]).flatMap((group) => {
+    const isWritten = writtenIn(own, group);
+    return idsAbout(wishes, group, false).filter((id) => !wishes.get(id)!.claims.every(isWritten));
+  });

@@ -1,0 +1,94 @@
+/** An API server that keeps refusing some writes, as a quota, a webhook or a missing permission does. */
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import type { Backend } from '#actors/enforcer/backends/backend.ts';
+import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
+import type { Entry } from '#actors/enforcer/policies/registry.ts';
+import type { Asked } from '#test/kit/kubernetes/server.ts';
+import { bring, entryOf, manyHosts } from '../firewall/backends.ts';
+import { codes, type Setting, setting } from './setting.ts';
+
+const [ENDED, KEPT, REFUSED, LATER] = ['203.0.113.7', '2001:db8::8', '192.0.2.9', '198.51.100.9'];
+const now = (): number => Date.now();
+const blocked = (ip: string): Entry => entryOf({ target: { ips: [ip], direction: 'ingress' } });
+const having = (status: Entry['status'], entry: Entry): Entry => ({ ...entry, status });
+
+let world: Setting;
+let backend: Backend;
+let ended: Entry;
+let kept: Entry;
+const agent = (): Backend => world.backend({ namespaces: ['shop', 'web'] });
+const denied = (): readonly string[] =>
+  [ENDED, KEPT, REFUSED, LATER].filter((ip) => !world.reaches(ip));
+
+beforeEach(async () => {
+  world = await setting();
+  world.api.cluster.namespaces.push('shop');
+  backend = agent();
+  [ended, kept] = [having('applied', blocked(ENDED)), having('applied', blocked(KEPT))];
+  await bring(backend, ended, kept);
+});
+afterEach(() => world.close());
+
+describe.each([
+  ['a quota', 403, 'no-permission', ({ name }: Asked) => !world.names().includes(name)],
+  ['a webhook', 400, 'rejected', ({ body }: Asked) => body.includes(REFUSED)],
+  ['a broken webhook', 500, 'unreachable', ({ body }: Asked) => body.includes(REFUSED)],
+])('while %s refuses one policy', (_, status, code, isRefused) => {
+  const refused = having('failed', entryOf({ target: { ips: [REFUSED] }, ttlMs: 3_600_000 }));
+  beforeEach(async () => {
+    world.api.before = (asked) =>
+      asked.verb === 'patch' && isRefused(asked) ? { status } : undefined;
+    expect(codes(await backend.change([refused], [], now()))).toEqual([code]);
+  });
+
+  test('other policies begin and end', async () => {
+    const outcomes = await backend.change([blocked(LATER)], [ended.id], now());
+    expect(codes(outcomes)).toEqual(['applied', 'applied']);
+    expect(denied()).toEqual([KEPT, LATER]);
+  });
+
+  test('a policy ends in the same batch', async () => {
+    expect(codes(await backend.change([refused], [ended.id], now()))).toEqual([code, 'applied']);
+    expect(denied()).toEqual([KEPT]);
+  });
+
+  test('a comparison finds the others in force, and writes it once the server agrees', async () => {
+    const found = await reconcile(backend, [ended, kept, refused], now);
+    expect(codes(found.outcomes)).toEqual(['applied', 'applied', code]);
+    expect(found).toMatchObject({ foreign: 0, missing: [refused], isEqual: true });
+    world.api.before = () => undefined;
+    await reconcile(backend, [ended, kept, refused], now);
+    expect(denied()).toEqual([ENDED, KEPT, REFUSED]);
+  });
+
+  test('a restart removes what has ended, and keeps what is in force though it counts as failed', async () => {
+    const outcomes = await agent().restore([having('failed', kept), refused], now());
+    expect(codes(outcomes)).toEqual(['applied', code]);
+    expect(denied()).toEqual([KEPT]);
+  });
+});
+
+test('policies that are spread over several objects stay in force when a write is refused', async () => {
+  const spread = { clusterNetworks: ['10.244.0.0/16'] };
+  const [first, ...rest] = manyHosts(1100);
+  await world.backend(spread).restore([first!, ...rest], now());
+  world.api.before = ({ body }) => (body.includes(REFUSED) ? { status: 400 } : undefined);
+  const outcomes = await world.backend(spread).restore([blocked(REFUSED), ...rest], now());
+  expect(codes(outcomes)).toEqual(['rejected', ...rest.map(() => 'applied')]);
+  expect(world.reaches(first!.rule.target.ips![0]!)).toBe(true);
+  expect(
+    rest.filter(({ rule }, k) => k % 100 === 0 && world.reaches(rule.target.ips![0]!)),
+  ).toEqual([]);
+});
+
+test.each([
+  ['written', ({ verb }: Asked) => verb === 'list'],
+  ['read', () => false],
+])('a policy ends in the other namespaces when one may no longer be %s', async (_, may) => {
+  world.api.may = (asked) => asked.namespace !== 'shop' || may(asked);
+  const outcomes = await backend.change([blocked(LATER)], [ended.id], now());
+  expect(codes(outcomes)).toEqual(['no-permission', 'no-permission']);
+  expect(denied()).toEqual([KEPT]);
+  expect(codes(await agent().restore([], now()))).toEqual([]);
+  expect(denied()).toEqual([]);
+});
