@@ -84,5 +84,8 @@ if (isRecent) {
   );
   process.exit(1);
 } else {
+  // The pinned Node gets the same flags, and cannot open the debugger's port while this process holds it.
+  const flags = [...process.execArgv, process.env.NODE_OPTIONS].join(' ');
+  if (flags.includes('--inspect')) (await import('node:inspector')).close();
   delegate();
 }

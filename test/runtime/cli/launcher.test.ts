@@ -1,6 +1,7 @@
 import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { freePort } from '#test/kit/machine/ports.ts';
 import { olderNode } from '#test/kit/machine/programs.ts';
 import { LAUNCHER, launch, NODE, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 
@@ -54,6 +55,15 @@ withOlder(
     expect(done).toMatchObject({ code: 78, stdout: '24 a,-o,json\n', stderr: '' });
   },
 );
+
+withOlder('the port of --inspect goes to the pinned Node (needs an older Node)', async () => {
+  const folder = packageWith('inspect', 'console.log((await import("node:inspector")).url());');
+  const address = `127.0.0.1:${await freePort()}`;
+  const flag = `--inspect=${address}`;
+  const env = { ...process.env, NODE_OPTIONS: flag };
+  expect((await launch(older!, [flag, folder]).done).stdout).toContain(address);
+  expect((await launch(older!, [folder], { env }).done).stdout).toContain(address);
+});
 
 withOlder('a death by signal is passed on (needs an older Node)', async () => {
   const folder = packageWith(
