@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PGlite } from '@electric-sql/pglite';
 import { PGLiteSocketServer } from '@electric-sql/pglite-socket';
+import { faultCode } from '#native/postgres.ts';
 import { compileOnce, START_PARAMETERS } from './embedded-settings.ts';
 import { layNewDatabase } from './new-database.ts';
 
@@ -74,33 +75,61 @@ class Postgres extends PGlite {
   }
 }
 
-/** Starts the server, and first creates the database if there is none. Rejects if `signal` aborts meanwhile. */
-export const startEmbedded = async (folder: string, signal = new AbortController().signal) => {
+/** The error has no code, because the remedies for codes are those of a database server. */
+const socketFault = (cause: unknown): Error => {
+  const why = faultCode(cause);
+  const remedy =
+    why === 'EMFILE'
+      ? 'raise the limit of open files'
+      : 'set TMPDIR to a writable folder with a short path';
+  return new Error(`its socket cannot be made in ${tmpdir()} (${why}); ${remedy}`, { cause });
+};
+
+const socketFolder = (): string => {
+  try {
+    return mkdtempSync(join(tmpdir(), 'cybermesh-sql-'));
+  } catch (error) {
+    throw socketFault(error);
+  }
+};
+
+const serve = async (folder: string, sockets: string, signal: AbortSignal) => {
   if (!existsSync(folder)) await layNewDatabase(folder, signal);
   signal.throwIfAborted();
   compileOnce();
   const db = new Postgres(folder, { startParams: [...START_PARAMETERS] });
   await db.waitReady;
   if (db.isDead) throw new Error(ENDED);
-  const sockets = mkdtempSync(join(tmpdir(), 'cybermesh-sql-'));
   const path = join(sockets, '.s.PGSQL.5432');
   const server = new PGLiteSocketServer({ db, path, maxConnections: 16 });
   // Stopping the server disconnects the clients that wait for an answer.
   db.died = () => void server.stop();
-  const close = async (): Promise<void> => {
+  const stop = async (): Promise<void> => {
     await server.stop();
     if (!db.isDead) await db.close();
-    rmSync(sockets, { recursive: true, force: true });
   };
   try {
     await server.start();
   } catch (error) {
-    await close();
+    await stop();
+    throw socketFault(error);
+  }
+  return { isDead: () => db.isDead, stop };
+};
+
+/** Starts the server, and first creates the database if there is none. Rejects if `signal` aborts meanwhile. */
+export const startEmbedded = async (folder: string, signal = new AbortController().signal) => {
+  const sockets = socketFolder();
+  const tidy = (): void => rmSync(sockets, { recursive: true, force: true });
+  try {
+    const { isDead, stop } = await serve(folder, sockets, signal);
+    return {
+      pool: { host: sockets, port: 5432, user: 'postgres', database: 'postgres', ssl: false },
+      isDead,
+      close: (): Promise<void> => stop().finally(tidy),
+    };
+  } catch (error) {
+    tidy();
     throw error;
   }
-  return {
-    pool: { host: sockets, port: 5432, user: 'postgres', database: 'postgres', ssl: false },
-    isDead: () => db.isDead,
-    close,
-  };
 };

@@ -1,5 +1,5 @@
 /** The projector's SQL commands. An unreachable database results in a message to the core, not in a crash. */
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { DiskFullError, DiskReadOnlyError, hasRoom, isDiskReadOnly } from '#native/disk.ts';
 import { readGenesis } from '#native/genesis-file.ts';
@@ -8,7 +8,13 @@ import type { Genesis } from '#proto/genesis.ts';
 import { type RoleBook, roleBook } from '#proto/roles.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
 import type { PersistenceConfig } from './config.ts';
-import { type Database, EMBEDDED_FOLDER, migrate, openDatabase } from './database.ts';
+import {
+  type Database,
+  type DatabaseSettings,
+  EMBEDDED_FOLDER,
+  migrate,
+  openDatabase,
+} from './database.ts';
 import { holderOf } from './holder.ts';
 import {
   type Continuity,
@@ -40,6 +46,24 @@ const MS_PER_S = 1000;
 const UNDEFINED_TABLE = '42P01';
 /** PostgreSQL allocates this much disk space at once, for one segment of its write-ahead log. */
 const EMBEDDED_ROOM_BYTES = 16 << 20;
+
+/**
+ * Replaces the embedded database with an empty one, but only if that opens. Otherwise the machine is at fault, as when it has no
+ * temporary folder or too few descriptors, and the old database may well be intact.
+ */
+const replaceEmbedded = async (settings: DatabaseSettings): Promise<void> => {
+  const trial = `${settings.folder}.trial`;
+  const remove = (folder: string): void => rmSync(folder, { recursive: true, force: true });
+  remove(trial); // A killed start may have left one.
+  try {
+    await (await openDatabase({ ...settings, folder: trial })).close();
+    remove(settings.folder);
+    renameSync(trial, settings.folder);
+  } finally {
+    remove(trial);
+  }
+};
+
 /** Opens the database. An embedded database that a crash has damaged is recreated and then refilled from the chain. */
 const open = async (
   config: PersistenceConfig,
@@ -62,11 +86,11 @@ const open = async (
     if (!hasRoom(folder, EMBEDDED_ROOM_BYTES)) throw new DiskFullError(folder, error);
     if (isDiskReadOnly(folder)) throw new DiskReadOnlyError(folder, error);
     if (!existsSync(folder)) throw error;
+    await replaceEmbedded(settings);
     const reason = explainFault(error, url);
     port.log('warn', 'the embedded database does not open: it is rebuilt from the chain', {
       reason,
     });
-    rmSync(folder, { recursive: true, force: true });
     return await openDatabase(settings);
   }
 };

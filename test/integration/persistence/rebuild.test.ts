@@ -1,7 +1,7 @@
 import { chownSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { type Database, openDatabase } from '#actors/persistence/database.ts';
 import { claimLease } from '#actors/persistence/lease.ts';
 import {
@@ -203,7 +203,7 @@ test('rebuild-sql refuses a running node, a node without a chain and wrong words
   expect(await run('rebuild-sql', topology, '--sett')).toMatchObject({ code: 2 });
 });
 
-test('an embedded database that is damaged is made anew and filled from the chain', async () => {
+test('an embedded database that is damaged is made anew and filled from the chain, and a sound one is kept when the machine is at fault', async () => {
   const folder = freshFolder();
   const damaged = join(folder, 'pglite');
   mkdirSync(damaged, { recursive: true });
@@ -215,7 +215,12 @@ test('an embedded database that is damaged is made anew and filled from the chai
   expect(mailbox.splice(0)).toMatchObject([{ kind: 'projected', height: 4 }]);
   await close?.();
   const again = await sqlAdapter('embedded', {}, folder);
+  vi.stubEnv('TMPDIR', join(folder, 'missing'));
+  await Promise.resolve(again.commands.open(null)).finally(() => vi.unstubAllEnvs());
+  const refusal = again.mailbox.splice(0);
   await again.commands.open(null);
   expect(again.mailbox).toMatchObject([{ kind: 'opened', height: 4 }]);
+  const reason = expect.stringMatching(/its socket cannot be made in .*missing.* TMPDIR/);
+  expect(refusal).toEqual([{ kind: 'unavailable', reason }]);
   await again.close?.();
 });
