@@ -3,20 +3,22 @@ import type { Subject } from './subjects.ts';
 
 type Counts = { flows: number; packets: number; bytes: number };
 
-/** Windows that overlap. */
-type Stretch = { endsMs: number; flows: number; packets: number; bytes: number };
+/** What the windows have shown up to a time. */
+type Total = Readonly<Counts> & { readonly endsMs: number };
 
 export type Counted = {
   readonly ofFlows: Counts;
-  /** Totals of the finished stretches. Each stretch adds the largest counts among its windows. */
-  readonly finished: Counts;
-  stretch: Stretch | undefined;
+  /** Oldest first, and at most one for each second. */
+  readonly totals: Total[];
 };
+
+/** The totals reach back to before the beginning of the longest window, which lasts a minute. */
+const TOTALS_MAX = 62;
+const NOTHING: Total = { endsMs: Number.NEGATIVE_INFINITY, flows: 0, packets: 0, bytes: 0 };
 
 export const newCounted = (): Counted => ({
   ofFlows: { flows: 0, packets: 0, bytes: 0 },
-  finished: { flows: 0, packets: 0, bytes: 0 },
-  stretch: undefined,
+  totals: [],
 });
 
 export const addFlow = ({ ofFlows }: Counted, { packets, bytes }: Subject): void => {
@@ -25,28 +27,28 @@ export const addFlow = ({ ofFlows }: Counted, { packets, bytes }: Subject): void
   ofFlows.bytes += bytes;
 };
 
-export const addWindow = (
-  counted: Counted,
-  { firstMs, lastMs, flows, packets, bytes }: Subject,
-): void => {
-  const { stretch, finished } = counted;
-  if (stretch !== undefined && firstMs <= stretch.endsMs) {
-    stretch.flows = Math.max(stretch.flows, flows);
-    stretch.packets = Math.max(stretch.packets, packets);
-    stretch.bytes = Math.max(stretch.bytes, bytes);
-    return;
-  }
-  if (stretch !== undefined) {
-    finished.flows += stretch.flows;
-    finished.packets += stretch.packets;
-    finished.bytes += stretch.bytes;
-  }
-  counted.stretch = { endsMs: lastMs, flows, packets, bytes };
+const secondOf = ({ endsMs }: Total): number => Math.floor(endsMs / 1000);
+
+/** Windows of several lengths show the same packets, so a window adds only to the total from before its first packet. */
+export const addWindow = ({ totals }: Counted, window: Subject): void => {
+  const before = totals.findLast(({ endsMs }) => endsMs < window.firstMs) ?? NOTHING;
+  const newest = totals.at(-1) ?? NOTHING;
+  const total = {
+    endsMs: Math.max(newest.endsMs, window.lastMs),
+    flows: Math.max(newest.flows, before.flows + window.flows),
+    packets: Math.max(newest.packets, before.packets + window.packets),
+    bytes: Math.max(newest.bytes, before.bytes + window.bytes),
+  };
+  if (secondOf(total) === secondOf(newest)) totals.pop();
+  if (totals.push(total) > TOTALS_MAX) totals.shift();
 };
 
 /** Each count is the larger of the totals from flows and from windows. */
-export const countsOf = ({ finished, stretch, ofFlows }: Counted): Counts => ({
-  flows: Math.max(ofFlows.flows, finished.flows + (stretch?.flows ?? 0)),
-  packets: Math.max(ofFlows.packets, finished.packets + (stretch?.packets ?? 0)),
-  bytes: Math.max(ofFlows.bytes, finished.bytes + (stretch?.bytes ?? 0)),
-});
+export const countsOf = ({ totals, ofFlows }: Counted): Counts => {
+  const ofWindows = totals.at(-1) ?? NOTHING;
+  return {
+    flows: Math.max(ofFlows.flows, ofWindows.flows),
+    packets: Math.max(ofFlows.packets, ofWindows.packets),
+    bytes: Math.max(ofFlows.bytes, ofWindows.bytes),
+  };
+};

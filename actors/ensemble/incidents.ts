@@ -147,7 +147,7 @@ const continues = (config: EnsembleConfig, incident: Incident, sighting: Sightin
   const { subject, vote, isRecorded } = sighting;
   if (gapMs(incident, subject) > coolDownMs(config, vote.threat)) return false;
   if (isRecorded === true || subject.kind === 'flow') return true;
-  return (incident.counted.stretch?.endsMs ?? 0) - subject.lastMs <= WINDOW_LATE_MAX_MS;
+  return (incident.counted.totals.at(-1)?.endsMs ?? 0) - subject.lastMs <= WINDOW_LATE_MAX_MS;
 };
 
 /** The key of the open incident that the sighting belongs to. */

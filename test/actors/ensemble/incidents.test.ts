@@ -161,6 +161,23 @@ test('windows that overlap are not counted twice, those that follow are added', 
   expect(countsOf(incident.counted).packets).toBe(230);
 });
 
+test('the packets of a steady attack are counted once, though windows of three lengths show them', () => {
+  const incidents = newIncidents();
+  const windowTo = (second: number, spanS: number): Partial<Subject> => {
+    const seconds = Math.min(second, spanS);
+    return {
+      firstMs: (second - seconds) * 1000,
+      lastMs: second * 1000 - 1,
+      packets: 100 * seconds,
+    };
+  };
+  const incident = see(incidents, 'port_scan', windowTo(1, 1))!;
+  for (let second = 2; second <= 300; second += 1) {
+    for (const spanS of [1, 10, 60]) see(incidents, 'port_scan', windowTo(second, spanS));
+    expect(countsOf(incident.counted).packets).toBe(100 * second);
+  }
+});
+
 test('after the cool-down it is another incident', () => {
   const incidents = newIncidents();
   const first = see(incidents, 'port_scan', { firstMs: 0, lastMs: 1_000 });
