@@ -4,7 +4,7 @@ import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 export type Tally = {
   readonly windowMs: number;
   readonly keysMax: number;
-  /** Times of the newest events of a key, oldest first, at most EVENTS_MAX. */
+  /** Times of the last EVENTS_MAX events of a key, in the order in which they were added. */
   readonly events: Lru<string, number[]>;
 };
 
@@ -17,18 +17,15 @@ export const newTally = (windowMs: number, keysMax: number): Tally => ({
   events: newLru(),
 });
 
-/** Adds an event and returns how many the key has within the window that ends with it. */
+/**
+ * Adds an event and returns how many the key has within `windowMs` of it. The others are kept, because a flow counts at its start and
+ * arrives at its end, so long and short flows take turns.
+ */
 export const tally = (counts: Tally, key: string, timeMs: number): number => {
   const events = peek(counts.events, key) ?? [];
-  let recent = 0;
-  for (const at of events) {
-    if (Math.abs(timeMs - at) > counts.windowMs) continue;
-    events[recent] = at;
-    recent += 1;
-  }
-  events.length = recent;
-  events.push(timeMs);
-  if (events.length > EVENTS_MAX) events.shift();
+  if (events.push(timeMs) > EVENTS_MAX) events.shift();
   touch(counts.events, key, events, counts.keysMax);
-  return events.length;
+  let near = 0;
+  for (const at of events) if (Math.abs(timeMs - at) <= counts.windowMs) near += 1;
+  return near;
 };

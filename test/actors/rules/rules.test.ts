@@ -256,6 +256,12 @@ test('slow requests that are never answered add up to a dos, answered ones do no
   expect(scoreAt(answered.scores, 39, 'dos')).toBeNaN();
 });
 
+test('a long flow that ends late does not erase the count of the flows that began after it', () => {
+  const counts = newTally(60_000, 2);
+  const startsS = [100, 101, 102, 0, 103, 1, 104];
+  expect(startsS.map((at) => tally(counts, 'a', at * 1000))).toEqual([1, 2, 3, 1, 4, 2, 5]);
+});
+
 test('a tally counts within its window and remembers no more keys than it may', () => {
   const counts = newTally(1_000, 2);
   expect([0, 500, 999].map((at) => tally(counts, 'a', at))).toEqual([1, 2, 3]);
