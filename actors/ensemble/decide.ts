@@ -328,10 +328,10 @@ const decideSubject = (
         : windowFacts(batch.aggregates, row - batch.flows);
     const models = modelsOf(batch, row, told);
     const unreached = unreachedBy(batch, row, told);
-    const { limit } = incident;
-    const decision = { incident, limit, subject: about, vote: told, models, facts, unreached };
+    const grounds = { subject: about, vote: told, models, facts, unreached };
+    const decision = { config, incident, limit: incident.limit, ...grounds };
     if (isRecorded && incident.tellings > 1) postpone(deciding.growth, decision, batch.seq);
-    else tellings.push(tellingOf(config, deciding.networks, decision, deciding.crypto));
+    else tellings.push(tellingOf(deciding.networks, decision, deciding.crypto));
   }
 };
 
@@ -376,7 +376,7 @@ export const decide = (deciding: Deciding, batch: Pending): Telling[] => {
 /** The postponed incident updates of a recording that are due after this batch. */
 export const growthDue = (deciding: Deciding, { seq, isFileEnd }: Pending): Telling[] =>
   grown(deciding.growth, seq, isFileEnd).map((decision) =>
-    tellingOf(deciding.config, deciding.networks, decision, deciding.crypto),
+    tellingOf(deciding.networks, decision, deciding.crypto),
   );
 
 /** Counts the subjects for which the engine gave no score at all. */

@@ -84,6 +84,8 @@ const portsOf = ({ ports }: Incident, limit: RateLimit | undefined): number[] =>
 };
 
 export type Decision = {
+  /** The settings of the vote. A learned threshold may change before a postponed decision is reported. */
+  readonly config: EnsembleConfig;
   readonly incident: Incident;
   /** The rate limit that is asked for, if the incident is a flood whose source cannot be dropped. */
   readonly limit: RateLimit | undefined;
@@ -98,9 +100,8 @@ export type Decision = {
 
 /** `networks`: parsed `config.protected`, whose addresses are withheld from the payload. */
 export const tellingOf = (
-  config: EnsembleConfig,
   networks: readonly Cidr[],
-  { incident, limit, subject, vote, models, facts, unreached }: Decision,
+  { config, incident, limit, subject, vote, models, facts, unreached }: Decision,
   crypto: Pick<Crypto, 'sha256'>,
 ): Telling => {
   const source = sourceOf(incident);

@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
+import { config } from '#actors/ensemble/config.ts';
 import type { Self } from '#actors/ensemble/core.ts';
+import { ENGINES } from '#actors/ensemble/protocol.ts';
+import { replay } from '#actors/ensemble/replay/replay.ts';
+import { utf8 } from '#proto/bytes.ts';
 import { recordsOf, WINDOW } from '#proto/flow-batch.ts';
+import { err } from '#proto/result.ts';
 import type { Recorded } from '#runtime/recorder.ts';
 import { A, alarm, type Host, host, NONE, payloadOf, told, windowOf } from './core-host.ts';
 
@@ -89,6 +94,25 @@ test('an attack in a recording is told at once, and its growth together at the e
   expect(told(h.step(answer(grown!.seq, 'id-2')), 'telemetry')).toEqual([
     { kind: 'processed', epoch: 1, seq: 3 },
   ]);
+});
+
+test('a postponed update records the thresholds of its vote, though they have changed since', () => {
+  const h = host({}, { isRecorded: true });
+  const [first] = told(alarm(h, 1), 'signer');
+  h.step(answer(first!.seq, 'id-1'));
+  h.batch(2, windowOf(A, 450));
+  for (const engine of ENGINES) h.says(engine, 2, 0.71);
+  const inForce = utf8(JSON.stringify({ ...config.parse({}).thresholds, port_scan: 0.72 }));
+  h.step({ kind: 'learned', result: { ok: true, value: { inForce } } });
+  h.batch(3, NONE, true);
+  const [update] = told(
+    ENGINES.flatMap((engine) => h.abstains(engine, 3)),
+    'signer',
+  );
+  const evidence = JSON.parse(Buffer.from(update!.evidence as Uint8Array).toString());
+  expect(replay(payloadOf(update!), evidence, () => err('not asked'))).toMatchObject({
+    value: { same: true, differences: [] },
+  });
 });
 
 test('growth is told after 64 batches, where a recording is long', () => {
