@@ -77,6 +77,10 @@ const TAKEN: { readonly [engine: string]: string } = {
 };
 
 const RULES_REMEMBER = 'they counted flows that came before, of which the evidence has the last';
+const RULES_RECALLED =
+  'their score rests on earlier flows or windows, which the evidence does not have';
+const RULES_UNNAMED =
+  'they gave no reasons for this window, so the evidence does not name their file';
 
 /** Runs the rules again if the evidence contains their whole input. */
 const rulesAgain = (
@@ -84,8 +88,10 @@ const rulesAgain = (
   judgeAgain: JudgeAgain,
 ): ReturnType<JudgeAgain> => {
   const sha256 = models.rules;
-  const isWhole = subject.kind === 'window' && sha256 !== undefined && sha256 !== 'recalled';
-  return isWhole ? judgeAgain(sha256, subject as JsonObject, threat) : err(RULES_REMEMBER);
+  // The hash comes with a finding on the subject itself, and the rules make none below a score of 0.5.
+  const isNamed = sha256 !== undefined && sha256 !== 'recalled';
+  if (subject.kind !== 'window') return err(isNamed ? RULES_REMEMBER : RULES_RECALLED);
+  return isNamed ? judgeAgain(sha256, subject as JsonObject, threat) : err(RULES_UNNAMED);
 };
 
 /** The error says what is missing. */

@@ -115,6 +115,19 @@ test('with another table of rules their answers stand as they were given, and it
   expect(why).toContain('the rule file was different at that time');
 });
 
+test.each([
+  ['window', 'recalled', [], 'they gave no reasons for this window'],
+  ['flow', 'recalled', [{ feature: 'x.y', value: 9, limit: 3 }], 'earlier flows or windows'],
+  ['flow', 'f'.repeat(64), [{ feature: 'x.flows', value: 9, limit: 3 }], 'they counted flows'],
+])('it says why the rules are not asked again about a %s (%#)', (kind, rules, reasons, why) => {
+  const one = whole();
+  const engines = [{ engine: 'rules', score: 0.6, confidence: 1, reasons }];
+  const evidence = { ...evidenceOf(one), subject: { kind }, models: { rules }, engines };
+  expect(replay(one.payload, evidence, byRules())).toMatchObject({
+    value: { taken: [{ engine: 'rules', why: expect.stringContaining(why) }] },
+  });
+});
+
 test('evidence of an earlier version says what it lacks, and any other JSON is answered', () => {
   const one = whole();
   const { settings: _, ...old } = evidenceOf(one);
