@@ -84,8 +84,10 @@ const withoutOne = (payload: AnomalyPayload, evidence: Json): Alternatives => {
     const decided = voteOn(settings, type, rest);
     if (decided?.publish === true) return [];
     const names = rest.map((one) => one.engine).join(' and ');
-    const reached = figure(decided?.confidence ?? 0);
-    const needed = figure(decided?.threshold ?? settings.loneThreshold);
+    const both = [decided?.confidence ?? 0, decided?.threshold ?? settings.loneThreshold];
+    const rounded = both.map(figure);
+    // Rounding must not make a confidence that falls just short look sufficient.
+    const [reached, needed] = rounded[0] === rounded[1] ? both : rounded;
     const who = rest.length === 1 ? `${names} alone` : `${names} together`;
     return [
       `Without ${engine} it would not have been reported: ${who} would reach ${reached}, and ${needed} is needed.`,

@@ -5,6 +5,7 @@ import { explain } from '#actors/ensemble/explain/explanation.ts';
 import { explanationText } from '#actors/ensemble/explain/text.ts';
 import { reasonWords } from '#actors/ensemble/explain/words.ts';
 import { parseRules } from '#actors/rules/table.ts';
+import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { payloadOf } from '#test/kit/chain/messages.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 import {
@@ -34,6 +35,19 @@ test('beside a drop, a report of one engine says which others accused the source
   const earlier = of({});
   expect(earlier.missing).toEqual([expect.stringContaining('which engines flagged it')]);
   for (const one of [recorded, earlier]) expect(explanationText(one)).not.toContain('Only ml');
+});
+
+const alternativesTo = (over: Partial<AnomalyPayload>): string => {
+  const payload = payloadOf({ dst_ip: TARGET, ...over });
+  const anomaly = anomalyOf(payload.type, { payload });
+  return explain(knownOf({ anomaly }), SITE).alternatives.join(' ');
+};
+
+test('an engine that falls just short of the threshold is not said to reach it', () => {
+  const engines = [voice('rules', 0.897, 0.6), voice('math', 0.8, 0.4)];
+  expect(alternativesTo({ type: 'port_scan', engines })).toContain(
+    'rules alone would reach 0.897, and 0.9 is needed',
+  );
 });
 
 test('an expected callback is allowed at its server', () => {
