@@ -2,7 +2,7 @@
  * Batches that wait for their engines, with the verdicts received so far. Both are copied, because views of shared memory are valid
  * only during a step.
  */
-import { floatsOf } from '#proto/flow-batch.ts';
+import { floatsOf, WINDOW } from '#proto/flow-batch.ts';
 import { THREAT_COUNT } from '#proto/threats.ts';
 import type { MessagesTo } from '#runtime/actor.ts';
 import { type Findings, findingsIn } from './findings.ts';
@@ -52,6 +52,15 @@ export const pendingOf = (message: BatchMessage): Pending => ({
   verdicts: new Map(),
   expired: false,
 });
+
+/** The capture time of the newest packet in the batch's windows. */
+export const newestMsOf = ({ windows, aggregates }: Pending): number => {
+  let newestMs = 0;
+  for (let row = 0; row < windows; row += 1) {
+    newestMs = Math.max(newestMs, WINDOW.get.lastMs(aggregates, row));
+  }
+  return newestMs;
+};
 
 /** Returns undefined if the engine abstained or its matrices have the wrong size. */
 export const verdictOf = (

@@ -11,12 +11,13 @@ import { signer } from '#actors/signer/protocol.ts';
 import { telemetry } from '#actors/telemetry/protocol.ts';
 import type { Crypto } from '#proto/crypto.ts';
 import { parseCidr } from '#proto/ip.ts';
-import { newLru, sizeOf } from '#proto/lru.ts';
+import { newLru } from '#proto/lru.ts';
 import { unreachable } from '#proto/result.ts';
 import { THREATS } from '#proto/threats.ts';
 import type { Address, Answered, Core, Effects, Listing, MessagesTo } from '#runtime/actor.ts';
 import {
   type BatchMessage,
+  newestMsOf,
   type Pending,
   pendingOf,
   type VerdictMessage,
@@ -24,7 +25,7 @@ import {
 } from './batches.ts';
 import type { EnsembleConfig } from './config.ts';
 import { abstentions, type Deciding, decide, growthDue } from './decide.ts';
-import { newIncidents } from './incidents.ts';
+import { countOngoing, newIncidents } from './incidents.ts';
 import { askThresholds, type LearnedSelf, thresholdsIn } from './learned.ts';
 import {
   answered,
@@ -170,7 +171,10 @@ const settle = (state: State, fx: Fx): void => {
   }
 };
 
-const report = (batch: Pending, told: number, fx: Fx): void => {
+const report = ({ config, incidents }: Deciding, batch: Pending, told: number, fx: Fx): void => {
+  if (batch.windows > 0) {
+    fx.gauge('incidents_open', countOngoing(config, incidents, newestMsOf(batch)));
+  }
   if (told > 0) fx.emit('stage_detections', told);
   for (const engine of ENGINES) {
     const silent = abstentions(batch, engine);
@@ -189,13 +193,12 @@ const decideReady = (state: State, fx: Fx): void => {
     fx.cancel(deadlineKey(batch.seq));
     const tellings = [...decide(state.deciding, batch), ...growthDue(state.deciding, batch)];
     enqueue(state.outbox, batch.seq, tellings);
-    report(batch, tellings.length, fx);
+    report(state.deciding, batch, tellings.length, fx);
     state.decidedSeq = batch.seq;
     state.isAmid = batch.isRecorded && !batch.isFileEnd;
     if (batch.end) state.ended = true;
   }
   fx.gauge('batches_pending', state.pending.length);
-  fx.gauge('incidents_open', sizeOf(state.deciding.incidents.open));
   send(state, fx);
   settle(state, fx);
 };

@@ -83,8 +83,18 @@ const coolDownMs = (config: EnsembleConfig, threat: Threat): number => {
 };
 
 /** Time between an incident and a sighting, before it or after; 0 where they overlap. */
-const gapMs = (incident: Incident, subject: Subject): number =>
+const gapMs = (incident: Incident, subject: Pick<Subject, 'firstMs' | 'lastMs'>): number =>
   Math.max(0, subject.firstMs - incident.lastMs, incident.firstMs - subject.lastMs);
+
+/** The reported incidents that have not ended by this capture time. The table keeps the others too, for flows that arrive late. */
+export const countOngoing = (config: EnsembleConfig, { open }: Incidents, atMs: number): number => {
+  const now = { firstMs: atMs, lastMs: atMs };
+  let count = 0;
+  for (const one of open.values) {
+    if (one.tellings > 0 && gapMs(one, now) <= coolDownMs(config, one.threat)) count += 1;
+  }
+  return count;
+};
 
 /** Whether the rules reported this source for flooding this target before this flow began. A mere burst is over by then. */
 export const isFlooding = (

@@ -32,14 +32,15 @@ export type Host = {
   abstains(engine: Engine, seq: number): Recorded[];
 };
 
-/** `source`: what its batches say of their source. */
+/** `source`: what its batches say of their source. `all`: logs, counters and gauges are recorded too. */
 export const host = (
   settings: object = {},
   source: { readonly isRecorded?: boolean } = {},
+  all = false,
 ): Host => {
   const core = ensembleCore(crypto);
   const state = core.init(config.parse(settings));
-  const fx = recorder<Self>();
+  const fx = recorder<Self>(all);
   core.start?.(state, fx, 0);
   fx.take();
   const step = (message: Self): Recorded[] => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { config } from '#actors/ensemble/config.ts';
 import { ensembleCore, type Self } from '#actors/ensemble/core.ts';
-import type { Engine } from '#actors/ensemble/protocol.ts';
+import { ENGINES, type Engine } from '#actors/ensemble/protocol.ts';
 import { feedback } from '#actors/feedback/protocol.ts';
 import type { Self as SignerSelf } from '#actors/signer/messages.ts';
 import { crypto } from '#native/crypto.ts';
@@ -295,6 +295,22 @@ test('what people have made of a threshold decides the next batch, and the next 
   expect(isTold(2, 2)).toBe(false);
   h.step(learned(0.74));
   expect(isTold(3, 2)).toBe(true);
+});
+
+test('an incident that has ended is not counted as open', () => {
+  const h = host({}, {}, true);
+  const openAfter = (effects: readonly Recorded[]): unknown =>
+    effects.findLast(({ name }) => name === 'incidents_open')?.value;
+  expect(openAfter(alarm(h, 1))).toBe(1);
+  const quietAfter = (seq: number, laterMs: number): Recorded[] => {
+    const window = windowOf(B);
+    const view = recordsOf(window);
+    WINDOW.set.lastMs(view, 0, WINDOW.get.lastMs(view, 0) + laterMs);
+    h.batch(seq, window);
+    return ENGINES.flatMap((engine) => h.abstains(engine, seq));
+  };
+  expect(openAfter(quietAfter(2, 299_000))).toBe(1);
+  expect(openAfter(quietAfter(3, 301_000))).toBe(0);
 });
 
 test('it asks for the thresholds as soon as somebody learns them, and every minute', () => {
