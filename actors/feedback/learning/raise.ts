@@ -50,9 +50,11 @@ export const nextRaise = (
   let best = 0;
   for (let at = STEP; at <= RAISE_MAX; at += STEP) if (gain(at) > gain(best)) best = at;
   if (best === raise || gain(best) - gain(raise) < GAIN_MIN) return undefined;
-  const { wrong, right } = silencedBy(judged, configured, best);
+  // A threshold is lowered because of what its current value hides.
+  const higher = Math.max(best, raise);
+  const { wrong, right } = silencedBy(judged, configured, higher);
   const to = raise + Math.sign(best - raise) * STEP;
-  const threshold = raisedBy(configured, best);
+  const threshold = raisedBy(configured, higher);
   const cause = `at ${threshold}, ${wrong} wrong and ${right} right incidents would not have been reported`;
   return { to: Math.min(RAISE_MAX, Math.max(0, to)), cause };
 };

@@ -103,6 +103,20 @@ test('the command shows each change with its cause, and takes one back for good'
   await host.close();
 });
 
+test('a threshold that is lowered names the right incidents that it would lose', async () => {
+  const folder = freshFolder();
+  const host = await detector(folder, incidents(6));
+  await host.say('wrong', 1);
+  await host.scanAt(2);
+  expect(await host.scanAt(2 + DAY_MS)).toBe(0.74);
+  await host.say('right', 3 + DAY_MS);
+  expect(await host.scanAt(2 + 2 * DAY_MS)).toBe(0.72);
+  expect((await detection(folder, 'thresholds', 'x.yaml')).said).toContain(
+    'port_scan 0.74 -> 0.72: at 0.74, 0 wrong and 6 right incidents would not have been reported',
+  );
+  await host.close();
+});
+
 test('a month of policies that hurt clients moves nothing, and proposes a step that a person takes', async () => {
   const folder = freshFolder();
   const judged = incidents(40);
