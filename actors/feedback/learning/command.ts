@@ -7,9 +7,9 @@ import { THREATS, type Threat } from '#proto/threats.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { failure } from '#runtime/cli/running-node.ts';
-import { quoted } from '#runtime/cli/shell-words.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
+import { siteWords } from '../site-words.ts';
 import { MIGRATIONS, STORE_FILE } from '../store.ts';
 import { calibrationOf, VERDICTS_MIN } from './calibration.ts';
 import {
@@ -47,7 +47,7 @@ const moveOf = ({ threat, before, after, cause }: Proposal, of: Thresholds): str
 const lineOf = (change: Change, of: Thresholds): string =>
   `${change.id}  ${new Date(change.atMs).toISOString()}  ${moveOf(change, of)}`;
 
-const show = (io: CliIo, { changes, configured, loneThreshold }: Site, file: string): number => {
+const show = (io: CliIo, { changes, configured, loneThreshold }: Site, place: string): number => {
   const list = changes.list();
   const proposals = changes.proposals(configured, Date.now());
   const inForce = inForceBy(list, configured);
@@ -69,7 +69,7 @@ const show = (io: CliIo, { changes, configured, loneThreshold }: Site, file: str
   for (const change of list) io.out(lineOf(change, configured));
   for (const proposal of proposals) {
     io.out(`proposed: ${moveOf(proposal, configured)}`);
-    io.out(`  accept it: node runtime detection accept ${quoted(file)} ${proposal.threat}`);
+    io.out(`  accept it: node runtime detection accept ${place} ${proposal.threat}`);
   }
   return EXIT.ok;
 };
@@ -150,7 +150,8 @@ export const run = async (
   if (action === 'accept' && threat === undefined) {
     return refuse(io, command, `the threats are ${THREATS.join(', ')}, not ${which}`);
   }
-  const topology = await io.topology(file, parsed.value.options.set);
+  const { set = [] } = parsed.value.options;
+  const topology = await io.topology(file, set);
   if (topology === undefined) return EXIT.configuration;
   return withSite(io, topology, (site) => {
     if (action === 'calibration') return showCalibration(io, site);
@@ -159,7 +160,7 @@ export const run = async (
     if (action === 'revert') {
       return tell(io, changes.revert(Number(which), by, Date.now()), configured);
     }
-    if (threat === undefined) return show(io, site, file);
+    if (threat === undefined) return show(io, site, siteWords(file, set));
     return tell(io, changes.accept(threat, configured, by, Date.now()), configured);
   });
 };

@@ -132,6 +132,9 @@ test('a month of policies that hurt clients moves nothing, and proposes a step t
   const shown = await detection(folder, 'thresholds', 'x.yaml');
   expect(shown.said).toContain('proposed: port_scan 0.7 -> 0.72: policies of 40 incidents hurt');
   expect(shown.said).toContain('node runtime detection accept x.yaml port_scan\n');
+  expect((await detection(folder, 'thresholds', 'x.yaml', '--set', 'a.b=c d')).said).toContain(
+    "node runtime detection accept x.yaml --set 'a.b=c d' port_scan\n",
+  );
   expect(await detection(folder, 'accept', 'x.yaml', 'scan')).toMatchObject({ code: 2 });
   expect(await detection(folder, 'accept', 'x.yaml', 'ddos')).toMatchObject({ code: 1 });
   expect(await detection(folder, 'accept', 'x.yaml', 'port_scan')).toMatchObject({
