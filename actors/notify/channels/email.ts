@@ -1,7 +1,8 @@
 /** The e-mail channel. This file builds the content, and nodemailer handles the headers and SMTP. */
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { createTransport } from 'nodemailer';
 import { plain } from '#proto/text.ts';
 import type { EmailSettings } from '../config.ts';
@@ -93,19 +94,28 @@ const ended = (signal: AbortSignal): Promise<never> =>
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });
   });
 
+type Connected = (fault: Error | null, opened?: { readonly connection: Socket }) => void;
+
+/**
+ * Opens the connection for nodemailer, which would ask the name servers first and so could not reach even `localhost` while they are
+ * silent. `signal` closes it. Otherwise a slow server would still accept an abandoned mail, and each retry too.
+ */
+const connector =
+  ({ host, port }: EmailSettings, signal: AbortSignal) =>
+  (_options: unknown, done: Connected): void => {
+    // The signal may close the socket with an error when nodemailer no longer listens.
+    const connection = connect({ host, port, signal }).on('error', () => undefined);
+    once(connection, 'connect').then(() => done(null, { connection }), done);
+  };
+
 export const email =
   (settings: EmailSettings, { node }: Sender): Send =>
   async (notice, signal) => {
     const { timeoutMs } = settings;
     const ending = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
-    // The socket is closed on abort. Otherwise a slow server would still accept the abandoned mail, and each retry too.
-    const socket = new Socket();
-    const cut = (): void => {
-      if (ending.aborted) socket.destroy();
-    };
-    socket.on('connect', cut);
     try {
-      const transport = createTransport({ ...serverOf(settings), socket });
+      const getSocket = connector(settings, ending);
+      const transport = createTransport({ ...serverOf(settings), getSocket });
       const sending = transport.sendMail(mailOf(notice, settings, node));
       sending.catch(() => undefined); // An abandoned send rejects when its socket is closed.
       const { rejected, response } = await Promise.race([sending, ended(ending)]);
@@ -113,7 +123,6 @@ export const email =
       const detail = plain(`${response}, but not to ${rejected.map(String).join(', ')}`);
       return { outcome: 'partial', detail };
     } catch (fault) {
-      cut();
       return failed(fault, timeoutMs);
     }
   };

@@ -1,11 +1,12 @@
 /** E-mail to a real SMTP server on loopback, which says what it was told. */
 
+import { Resolver } from 'node:dns';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo, Socket } from 'node:net';
 import path from 'node:path';
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { openChannels } from '#actors/notify/channels/opening.ts';
 import { config } from '#actors/notify/config.ts';
 import type { Notice } from '#actors/notify/notice.ts';
@@ -101,6 +102,17 @@ test('with TLS from the beginning, too', async () => {
   const { port, mails } = await smtpServer({ secure: true });
   expect(await send(port, { security: 'tls' })).toMatchObject({ outcome: 'delivered' });
   expect(mails).toHaveLength(1);
+});
+
+test('a server that the hosts file names gets its mail while no name server answers', async () => {
+  for (const query of ['resolve4', 'resolve6'] as const) {
+    const silent = vi.spyOn(Resolver.prototype, query).mockImplementation(() => undefined);
+    onTestFinished(() => silent.mockRestore());
+  }
+  const { port } = await smtpServer();
+  // Nodemailer would remember the name as the other tests spell it.
+  const attempt = await send(port, { host: 'LocalHost', timeoutMs: 10_000 });
+  expect(attempt).toMatchObject({ outcome: 'delivered' });
 });
 
 test('text of traffic adds no header and no receiver, and is no HTML', async () => {
