@@ -41,11 +41,21 @@ const REMEDIES: { readonly [code: string]: string } = {
   EMSGSIZE: 'the message is too large for UDP there',
 };
 
+/** What OpenSSL says, amid its source locations, of an answer in plain text. */
+const NOT_TLS = 'wrong version number';
+
+const wordsOf = (fault: Error): string => {
+  // If a host has several addresses and all fail, the error itself has no message.
+  if (fault instanceof AggregateError) return fault.errors.map(wordsOf).join('; ');
+  const { message } = fault;
+  return message.includes(NOT_TLS) ? 'the server does not begin with TLS on this port' : message;
+};
+
 /** Converts an exception into a failed attempt. The text never includes the URL, which may be a secret. */
 export const failure = (fault: unknown, timeoutMs: number): Attempt => {
-  const { code = '', name, message } = fault as NodeJS.ErrnoException;
+  const { code = '', name } = fault as NodeJS.ErrnoException;
   const isLate = name === 'TimeoutError' || name === 'AbortError';
-  const reason = isLate ? `no answer within ${timeoutMs} ms` : message;
+  const reason = isLate ? `no answer within ${timeoutMs} ms` : wordsOf(fault as Error);
   const remedy = REMEDIES[code];
   return { outcome: 'failed', detail: remedy === undefined ? reason : `${remedy} (${code})` };
 };

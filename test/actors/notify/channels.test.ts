@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
 import { afterAll, afterEach, expect, test } from 'vitest';
+import { failure } from '#actors/notify/channels/channel.ts';
 import { openChannels } from '#actors/notify/channels/opening.ts';
 import { slackText } from '#actors/notify/channels/slack.ts';
 import { syslogLine } from '#actors/notify/channels/syslog-line.ts';
@@ -96,6 +97,22 @@ test.for([
   const timeoutMs = behave === silence ? 200 : 60_000;
   const attempt = await sendBy('webhook', { url, secretFile, timeoutMs });
   expect(attempt).toEqual({ outcome, detail });
+});
+
+test('where no address of a host can be reached, the reason names each', () => {
+  const tried = ['connect ETIMEDOUT 192.0.2.1:443', 'connect ENETUNREACH 2001:db8::1:443'];
+  // Node gives this error the code of the first attempt, and no message.
+  const fault = new AggregateError(tried.map((one) => new Error(one)));
+  expect(failure(Object.assign(fault, { code: 'ETIMEDOUT' }), 10_000)).toEqual({
+    outcome: 'failed',
+    detail: tried.join('; '),
+  });
+});
+
+test('TLS to a port without it is told in words', async () => {
+  const { url } = await httpReceiver(status(200));
+  const { detail } = await sendBy('webhook', { url: url.replace('http:', 'https:'), secretFile });
+  expect(detail).toBe('the server does not begin with TLS on this port');
 });
 
 test('a secret that cannot be read is a reason, and nothing goes out unsigned', async () => {

@@ -104,6 +104,12 @@ test('with TLS from the beginning, too', async () => {
   expect(mails).toHaveLength(1);
 });
 
+test('TLS from the beginning to a port for STARTTLS is told in words', async () => {
+  const { port } = await smtpServer();
+  const { detail } = await send(port, { security: 'tls' });
+  expect(detail).toBe('the server does not begin with TLS on this port');
+});
+
 test('a server that the hosts file names gets its mail while no name server answers', async () => {
   for (const query of ['resolve4', 'resolve6'] as const) {
     const silent = vi.spyOn(Resolver.prototype, query).mockImplementation(() => undefined);
