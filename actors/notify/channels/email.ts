@@ -73,6 +73,8 @@ const serverOf = (settings: EmailSettings) => {
 
 /** The server has rejected the message or its addresses. A failed login is not listed, because it can be fixed. */
 const REFUSED: ReadonlySet<string> = new Set(['EENVELOPE', 'EMESSAGE']);
+/** The server wants a login or STARTTLS first (RFC 4954, RFC 3207). It says so in reply to the addresses. */
+const LOGIN_REQUIRED = 530;
 
 const failed = (fault: unknown, timeoutMs: number): Attempt => {
   const {
@@ -84,8 +86,8 @@ const failed = (fault: unknown, timeoutMs: number): Attempt => {
     readonly responseCode?: number;
   };
   if (responseCode === 0) return failure(fault, timeoutMs);
-  const outcome = REFUSED.has(code) && responseCode >= 500 ? 'refused' : 'failed';
-  return { outcome, detail: plain(message) };
+  const isRefused = REFUSED.has(code) && responseCode >= 500 && responseCode !== LOGIN_REQUIRED;
+  return { outcome: isRefused ? 'refused' : 'failed', detail: plain(message) };
 };
 
 const ended = (signal: AbortSignal): Promise<never> =>

@@ -163,6 +163,14 @@ test('a wrong login fails and is tried again, a refused receiver is given up in 
   expect(failed.detail).not.toContain('wrong one');
 });
 
+test('a server that wants a login first has not refused the mail, which therefore keeps waiting', async () => {
+  const { port } = await smtpServer({ authOptional: false });
+  expect(await send(port)).toMatchObject({
+    outcome: 'failed',
+    detail: expect.stringContaining('530'),
+  });
+});
+
 test('an attempt that is given up ends its connection, so the mail does not arrive beside its repeats', async () => {
   const greeted = Promise.withResolvers<Socket>();
   const { port } = await tcpReceiver((socket) => {
