@@ -42,7 +42,10 @@ const webhook = z.strictObject({
 });
 export type WebhookSettings = z.output<typeof webhook>;
 
-const mailAddress = z.email('not an address of e-mail').max(254);
+/** Zod's own pattern wants a public domain, and so rejects `root@localhost`. */
+const MAIL_ADDRESS =
+  /^(?:[\w'+&=-]+\.)*[\w'+&=-]+@(?:[A-Za-z0-9][A-Za-z0-9-]*\.)*[A-Za-z0-9][A-Za-z0-9-]*$/;
+const mailAddress = z.email({ pattern: MAIL_ADDRESS, error: 'not an address of e-mail' }).max(254);
 
 const email = z
   .strictObject({

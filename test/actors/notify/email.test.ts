@@ -203,6 +203,13 @@ test('a mail that the server takes for some of its receivers only is told as suc
   expect(attempt).toMatchObject({ outcome: 'partial', detail: expect.stringContaining('gone@') });
 });
 
+test('addresses of a local relay, and of international domains, get mail', async () => {
+  const { port, mails } = await smtpServer();
+  const to = ['root@localhost', 'ops@site1', 'r&d@example.org', 'ops@example.xn--p1ai'];
+  expect(await send(port, { from: 'mesh@localhost', to })).toMatchObject({ outcome: 'delivered' });
+  expect(mails[0]!.to).toHaveLength(to.length);
+});
+
 test('an address that is none, and a login without encryption, are refused before the start', () => {
   const email = { host: 'h', from: 'a@b.example', to: ['c@d.example'] };
   for (const wrong of [
