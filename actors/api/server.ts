@@ -24,7 +24,7 @@ import {
   sendProblem,
   withHeaders,
 } from './http/conventions.ts';
-import { csvOf } from './http/csv.ts';
+import { csvOf, linkOf } from './http/csv.ts';
 import { openEventStream } from './http/event-stream.ts';
 import { refuseForgeries } from './http/forgery.ts';
 import { dropForwardedPorts } from './http/forwarded.ts';
@@ -149,7 +149,10 @@ const addResource = (app: FastifyInstance, { path, decode }: Resource, ask: Ask)
     const answer = await ask(decoded.value);
     if (answer.kind === 'problem') return sendProblem(request, reply, answer.problem);
     const { format } = request.query as { readonly format?: unknown };
-    return format === 'csv' ? reply.type(CSV_TYPE).send(csvOf(answer.view)) : answer.view;
+    if (format !== 'csv') return answer.view;
+    const link = linkOf(answer.view);
+    if (link !== undefined) reply.header('link', link);
+    return reply.type(CSV_TYPE).send(csvOf(answer.view));
   };
   addRoute(app, path, { GET: answer }, READING);
 };

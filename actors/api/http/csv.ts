@@ -57,3 +57,7 @@ export const csvOf = (view: View): string | undefined => {
     ? tableOf(view.policies, POLICIES)
     : undefined;
 };
+
+/** A table has no place for `next`, so the header `Link` (RFC 8288) carries it. Returns undefined on the last page. */
+export const linkOf = (view: View): string | undefined =>
+  'next' in view && view.next !== null ? `<${view.next}&format=csv>; rel="next"` : undefined;

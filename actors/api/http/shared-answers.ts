@@ -11,7 +11,12 @@ const ALONE_MAX = 20;
 const KEPT_MS = 1000;
 const KEPT_MAX = 32;
 
-type Answer = { readonly bytes: Uint8Array; readonly type: unknown; readonly tag: string };
+type Answer = {
+  readonly bytes: Uint8Array;
+  readonly type: unknown;
+  readonly link: unknown;
+  readonly tag: string;
+};
 /** `answer` resolves to undefined if the request did not succeed. The waiting requests are then handled individually. */
 type Kept = {
   /** When the response was ready; undefined while it is pending. */
@@ -77,6 +82,7 @@ export const shareAnswers = (app: FastifyInstance, nowMs: () => number): void =>
     const answer = await known.answer;
     if (answer === undefined) return;
     reply.header('content-type', answer.type).header('etag', answer.tag);
+    if (answer.link !== undefined) reply.header('link', answer.link);
     return reply.send(answer.bytes);
   });
   app.addHook('onSend', async (request, reply, payload) => {
@@ -89,7 +95,7 @@ export const shareAnswers = (app: FastifyInstance, nowMs: () => number): void =>
     const answer = own.get(request);
     if (isAnswer && !isKept && answer !== undefined) {
       const type = reply.getHeader('content-type');
-      answer.settle({ bytes: Buffer.from(payload), type, tag });
+      answer.settle({ bytes: Buffer.from(payload), type, link: reply.getHeader('link'), tag });
     } else answer?.settle(undefined);
     if (!isAnswer) return payload;
     reply.header('etag', tag);

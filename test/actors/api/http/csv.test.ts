@@ -1,6 +1,6 @@
 /** Lists for spreadsheets, with text that somebody else has chosen. */
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { csvOf } from '#actors/api/http/csv.ts';
 import type { AnomalyList, View } from '#actors/api/views.ts';
 import { anyCharacter } from '#test/kit/any-character.ts';
@@ -51,4 +51,22 @@ test('a list is a table where that is asked for', async () => {
   expect(await response.text()).toMatch(/^detected,type,severity,.*\r\n[^,]+,port_scan,7,/);
   expect((await host.get('/anomalies?format=xls')).status).toBe(400);
   await host.close();
+});
+
+test('a table that is not the whole list names its next page, also to a crowd', async () => {
+  const next = '/api/v1/anomalies?limit=1&before=8&skip=1';
+  const host = await openHttp({
+    settings: { requestsMax: 1000 },
+    respond: (request) => {
+      const isFirst = request.kind === 'anomalies' && request.before === 0;
+      return { kind: 'view', view: { ...listOf({}), next: isFirst ? next : null } as View };
+    },
+  });
+  onTestFinished(host.close);
+  const asking = Array.from({ length: 30 }, () => host.get('/anomalies?limit=1&format=csv'));
+  const links = (await Promise.all(asking)).map(({ headers }) => headers.get('link'));
+  expect(new Set(links)).toEqual(new Set([`<${next}&format=csv>; rel="next"`]));
+  expect(host.requests.length).toBeLessThan(asking.length);
+  const last = await fetch(new URL(`${next}&format=csv`, host.base));
+  expect([last.status, last.headers.get('link')]).toEqual([200, null]);
 });
