@@ -14,6 +14,10 @@ import type { ResourcePath } from '../requests/parameters.ts';
 
 const MS_PER_S = 1000;
 const READ_PAUSE_MS = 250;
+/** Proxies close a response that is silent for long, many of them after 30 or 60 seconds. */
+const QUIET_MS = 15_000;
+/** A comment, which clients of server-sent events ignore. */
+const HEARTBEAT = ':\n\n';
 
 /** Calls the node over one connection, which is opened when it is needed, and again when it was lost. */
 export const controlOf = (dataDir: string) => {
@@ -156,17 +160,20 @@ type Wish = { readonly [part in 'actor' | 'from' | 'to' | 'kind']?: string | und
 const pass = async ({ call }: Control, tap: number, raw: ServerResponse): Promise<void> => {
   const left = new AbortController();
   raw.once('close', () => left.abort());
+  const heartbeat = setInterval(() => raw.writableNeedDrain || raw.write(HEARTBEAT), QUIET_MS);
   try {
     while (!raw.destroyed) {
       const reading = await call((node) => node.readTap(tap));
       if (reading.lines.length > 0 && !raw.writableNeedDrain) {
         raw.write(`event: messages\ndata: ${JSON.stringify(reading)}\n\n`);
+        heartbeat.refresh();
       }
       await pause(READ_PAUSE_MS, left.signal);
     }
   } catch {
     raw.destroy(); // The headers are sent, so the stream can only be closed.
   }
+  clearInterval(heartbeat);
   await call((node) => node.closeTap(tap)).catch(() => {}); // A tap that is not read closes by itself.
 };
 

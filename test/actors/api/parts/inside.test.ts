@@ -1,7 +1,7 @@
 /** Looking into a running system and intervening, through the API: it does what the commands do. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { client, type OperationName } from '#actors/api/client.ts';
 import { OPERATIONS } from '#actors/api/requests/operations.ts';
 import { actor, type TestSystem, testSystem, until } from '#test/kit/actors/system.ts';
@@ -74,6 +74,17 @@ test('messages are followed as they pass, and the trace of one shows its whole w
   expect(traces.length).toBeGreaterThan(0);
   const none = api().ask('GET /runtime/traces/:id', { params: { id: '00000000' } });
   await expect(none).rejects.toMatchObject({ problem: { status: 404 } });
+});
+
+test('a trace without messages sends comments, so that a proxy keeps it open', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const headers = { authorization: `Bearer ${TOKEN}` };
+  const { body } = await host.get('/runtime/trace?kind=never', { headers });
+  const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
+  vi.advanceTimersByTime(15_000);
+  expect((await reader.read()).value).toBe(':\n\n');
+  await reader.cancel();
 });
 
 test('the settings are there, and a node that does not answer is 503', async () => {
