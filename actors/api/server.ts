@@ -14,7 +14,7 @@ import { addAuditLog } from './audit/audit-log.ts';
 import { type ApiCall, followCalls } from './audit/calls.ts';
 import type { ApiConfig } from './config.ts';
 import type { Answer, Self } from './core.ts';
-import { boundConnections } from './http/connections.ts';
+import { boundConnections, waitForProxies } from './http/connections.ts';
 import {
   clientError,
   errorHandler,
@@ -30,6 +30,7 @@ import { refuseForgeries } from './http/forgery.ts';
 import { dropForwardedPorts } from './http/forwarded.ts';
 import { rememberChanges } from './http/idempotency.ts';
 import { follow, liveFrames } from './http/live.ts';
+import { anyOf } from './http/networks.ts';
 import { allowOrigins } from './http/origins.ts';
 import { addPage } from './http/page.ts';
 import { problem } from './http/problem.ts';
@@ -118,7 +119,10 @@ const newApp = (config: ApiConfig, port: IoPort<Self>): FastifyInstance => {
       port.log('error', 'the new certificate is not used', { fault }),
     );
   }
-  if (trustedProxies.length > 0) dropForwardedPorts(app);
+  if (trustedProxies.length > 0) {
+    dropForwardedPorts(app);
+    waitForProxies(app.server, anyOf(trustedProxies));
+  }
   boundConnections(app.server, config.connectionsMax);
   app.setErrorHandler(onError);
   app.setNotFoundHandler((request, reply) => {

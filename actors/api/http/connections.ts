@@ -5,6 +5,9 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 
+/** Longer than proxies commonly pool a connection, which is between one minute and ten. */
+const PROXY_IDLE_MS = 620_000;
+
 type Connection = { readonly socket: Socket; requests: number };
 
 /** With TLS a request has another socket object than its connection, but the same ends. */
@@ -48,5 +51,17 @@ export const boundConnections = (server: Server, max: number): void => {
       connection.requests -= 1;
       if (connection.requests === 0 && open.has(connection)) idle.add(connection);
     });
+  });
+};
+
+/**
+ * Leaves it to a proxy to close its idle connections. If the server closes one just as the proxy reuses it, that request is lost.
+ * Other clients keep the short timeout, because idle connections count against the share of their address.
+ */
+export const waitForProxies = (server: Server, isProxy: (address: string) => boolean): void => {
+  server.prependListener('request', ({ socket }: IncomingMessage, response: ServerResponse) => {
+    if (!isProxy(socket.remoteAddress ?? '')) return;
+    // Node's own listener has set the short timeout by then, and the next request clears either.
+    response.once('finish', () => socket.setTimeout(PROXY_IDLE_MS));
   });
 };
