@@ -140,7 +140,7 @@ const elsewhere = async (
     };
   }
   const { openOidc } = await import('./oidc.ts');
-  const oidc = openOidc(settings, (text, fault) => port.log('warn', text, { fault }));
+  const oidc = openOidc(settings, port.now, (text, fault) => port.log('warn', text, { fault }));
   return async (request, reply, isBack) => {
     if (!isBack) return oidc.begin(request, reply);
     enter(request, reply, sessions, await oidc.finish(request, reply));

@@ -15,6 +15,8 @@ import { type Claims, claimOf, identityOf } from './oidc-claims.ts';
 
 export const CALLBACK = `${PREFIX}/login/oidc/callback`;
 const TIMEOUT_S = 5;
+/** A provider may move its endpoints or sign with another algorithm, so what it says of itself is used only for this long. */
+const DISCOVERED_MS = 60_000;
 
 export type Oidc = {
   /** Returns the URL of the provider's login page. */
@@ -62,14 +64,22 @@ const claimsOf = async (
   };
 };
 
-export const openOidc = (
-  settings: OidcSettings,
-  log: (fault: string, detail: string) => void,
-): Oidc => {
-  const { issuer, clientId, clientSecretFile, clientAuth, scope } = settings;
+type Log = (fault: string, detail: string) => void;
+
+/**
+ * Returns a function that runs discovery on first use, on each use until it succeeds, when the secret has been replaced, and when the
+ * result is old. An old result stays in use while there is no new one.
+ */
+const providerOf = (
+  { issuer, clientId, clientSecretFile, clientAuth }: OidcSettings,
+  now: () => number,
+  log: Log,
+): (() => Promise<openid.Configuration>) => {
+  let askedMs = 0;
   let found: Promise<openid.Configuration> | undefined;
   let secret: string | undefined;
   const discover = (): Promise<openid.Configuration> => {
+    askedMs = now();
     // The configuration allows http only for a provider on this machine.
     const execute = issuer.startsWith('http:') ? [openid.allowInsecureRequests] : [];
     const options = { timeout: TIMEOUT_S, execute };
@@ -77,12 +87,21 @@ export const openOidc = (
     const authentication = isBasic ? openid.ClientSecretBasic(secret) : undefined;
     return openid.discovery(new URL(issuer), clientId, secret, authentication, options);
   };
-  /** Runs discovery on first use, on each use until it succeeds, and when the secret has been replaced. */
-  const provider = async (): Promise<openid.Configuration> => {
+  const renewed = (known: Promise<openid.Configuration>): Promise<openid.Configuration> =>
+    discover().catch((fault: unknown) => {
+      log(
+        'the provider of OpenID Connect does not describe itself; what it said before is used',
+        reasonOf(fault),
+      );
+      return known;
+    });
+  return async (): Promise<openid.Configuration> => {
     try {
       const current = clientSecretFile === undefined ? undefined : passwordIn(clientSecretFile);
       if (current !== secret) [secret, found] = [current, undefined];
       found ??= discover();
+      // The clock may have been set back.
+      if (Math.abs(now() - askedMs) >= DISCOVERED_MS) found = renewed(found);
       return await found;
     } catch (fault) {
       found = undefined;
@@ -90,6 +109,11 @@ export const openOidc = (
       throw new ProblemError('unavailable', `${issuer} cannot be used; the log says more`);
     }
   };
+};
+
+export const openOidc = (settings: OidcSettings, now: () => number, log: Log): Oidc => {
+  const { scope } = settings;
+  const provider = providerOf(settings, now, log);
   return {
     begin: async (request, reply) => {
       const configuration = await provider();

@@ -155,9 +155,9 @@ test('behind a proxy, the provider sends the browser back to the proxy', async (
 });
 
 /** Another API, with these settings for the provider. */
-const apiWith = async (given: object): Promise<AccountsHost> => {
+const apiWith = async (given: object, now = () => 0): Promise<AccountsHost> => {
   const oidc = { issuer: provider.issuer.url, clientId: 'cybermesh', roles: {}, ...given };
-  const other = await openAccounts({ settings: { accounts: { oidc } } });
+  const other = await openAccounts({ settings: { accounts: { oidc } }, now });
   onTestFinished(other.close);
   return other;
 };
@@ -191,6 +191,30 @@ test('a secret that is replaced in its file is used for the next login', async (
     await logIn(undefined, undefined, other);
   }
   expect(sent).toEqual(['of last year', 'of this year']);
+});
+
+test('logins go on when the provider changes the type of its key, and while it cannot describe itself', async () => {
+  const own = new OAuth2Server();
+  await own.issuer.keys.generate('RS256', { kid: 'only' });
+  await own.start(0, '127.0.0.1');
+  onTestFinished(() => own.stop());
+  let nowMs = 0;
+  const settings = { issuer: own.issuer.url, rolesClaim: 'sub', roles: { johndoe: 'viewer' } };
+  const other = await apiWith(settings, () => nowMs);
+  const statusLater = async (): Promise<number> => {
+    nowMs += 60_000;
+    return (await logIn(undefined, undefined, other)).status;
+  };
+  expect(await statusLater()).toBe(302);
+  for (const algorithm of ['RS256', 'ES256']) {
+    await own.issuer.keys.generate(algorithm, { kid: 'only' });
+    expect([algorithm, await statusLater()]).toEqual([algorithm, 302]);
+  }
+  own.service.on(Events.BeforeWellKnownOpenIdConfiguration, (response: MutableResponse) => {
+    response.statusCode = 503;
+  });
+  expect([await statusLater(), await statusLater()]).toEqual([302, 302]);
+  expect(JSON.stringify(other.log)).toContain('503 from');
 });
 
 test('the log says what is wrong with the address of a provider', async () => {
