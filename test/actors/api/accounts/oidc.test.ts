@@ -135,6 +135,29 @@ test('groups that the ID token lacks come from UserInfo, if that is about the sa
   expect(await statusWith({ groups: ['staff'], sub: 'somebody else' })).toBe(401);
 });
 
+test('a user keeps the name of the ID token, or its subject, unless the roles need UserInfo', async () => {
+  const tell = ({ body }: MutableResponse) =>
+    Object.assign(body, { preferred_username: 'dora', groups: ['staff'] });
+  provider.service.on(Events.BeforeUserinfo, tell);
+  onTestFinished(() => void provider.service.off(Events.BeforeUserinfo, tell));
+  const nameWith = async (given: object) => {
+    claims = given;
+    await logIn();
+    return host.calls.at(-1)?.identity?.name;
+  };
+  expect([await nameWith({ groups: ['staff'] }), await nameWith({})]).toEqual(['johndoe', 'dora']);
+});
+
+test('clocks may differ by some seconds, and the log names the claim that a larger difference breaks', async () => {
+  const statusWith = async (claim: 'nbf' | 'exp', aheadS: number) => {
+    claims = { groups: ['staff'], [claim]: Math.floor(Date.now() / 1000) + aheadS };
+    return (await logIn()).status;
+  };
+  expect([await statusWith('nbf', 20), await statusWith('exp', -5)]).toEqual([302, 302]);
+  expect([await statusWith('nbf', 300), await statusWith('exp', -300)]).toEqual([401, 401]);
+  expect(JSON.stringify(host.log)).toMatch(/not before.*expiration time/);
+});
+
 test('dots lead into a claim, unless one has them in its name', () => {
   const told = { sub: 'a', realm_access: { roles: ['x'] }, 'https://a.example/roles': ['y'] };
   const names = [
