@@ -22,6 +22,12 @@ const problem = z
   })
   .meta({ id: 'Problem', description: 'RFC 9457; every error is one' });
 
+const token = {
+  type: 'http',
+  scheme: 'bearer',
+  description: 'A token from `tokens add`, or that of api.operatorTokenFile',
+};
+
 const operations: readonly (readonly [string, Operation])[] = Object.entries(OPERATIONS);
 
 /** Converts the schemas to JSON Schema together, so that their shared parts can go into `components`. */
@@ -110,6 +116,8 @@ export const openApi = (version: string, server: string): Json => {
     info: { title: 'CyberMesh', version, license: { name: 'Apache-2.0' } },
     servers: [{ url: server }],
     paths: Object.fromEntries(paths),
-    components: { schemas: { ...answers.parts, ...bodies.parts } },
+    // Local readers, sessions and client certificates need no token.
+    security: [{ token: [] }, {}],
+    components: { schemas: { ...answers.parts, ...bodies.parts }, securitySchemes: { token } },
   };
 };

@@ -77,3 +77,10 @@ test('a query parameter is required only if a request without it is refused', ()
     '/evidence': { get: { parameters: [{ required: false }, { required: false }] } },
   });
 });
+
+test('a generated client learns how to send a token, and that it may call without one', () => {
+  expect(openApi('1.2.3', '/api/v1')).toMatchObject({
+    security: [{ token: [] }, {}],
+    components: { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
+  });
+});
