@@ -316,9 +316,11 @@ test('the time for which an actor waits for room is exported under its own name,
   await run(system, 'sender', ({ fx, to }) => {
     for (let n = 0; n < 20; n++) fx.tell(to('deaf'), { kind: 'note', key: '', n, text: '' });
   });
-  await until(() => system.metrics().threads.some(({ suspended }) => suspended.length > 0));
   const waiting = /^cybermesh_actor_waiting_for_room_seconds\{actor="(.*)"\} (?!0$)/gm;
-  const named = [...system.metricsText().matchAll(waiting)].map(([, path]) => path);
+  const waiters = () => [...system.metricsText().matchAll(waiting)].map(([, path]) => path);
+  // Until the next heartbeat, the last one may still show a wait from an earlier test.
+  await until(() => waiters().includes('sender'));
+  const named = waiters();
   await system.stop(to('deaf'));
   await system.stop(to('sender'));
   expect(named).toEqual(['sender']);
