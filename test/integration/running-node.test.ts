@@ -296,11 +296,12 @@ test('explain tells an incident of the node from its packets to its agent, by an
 test('replay comes to what the detector has signed, to the byte, with the rules asked once more', async () => {
   const { policies } = await get<PolicyList>('/policies?active=true');
   const ids = policies.flatMap(({ anomaly }) => (anomaly === '' ? [] : [anomaly]));
-  // Evidence is committed a moment after the detection.
+  // The API knows a policy a moment before its anomaly, and evidence is committed a moment after the detection.
   const replayed = async (id: string) =>
     until(async () => {
       const { out } = await commandLine('replay', id, '--data', dataDir, '-o', 'json');
-      return out === '' ? undefined : JSON.parse(out);
+      const answer = JSON.parse(out);
+      return 'same' in answer && answer;
     });
   const told = [];
   for (const id of ids.slice(0, 3)) told.push(await replayed(id));
