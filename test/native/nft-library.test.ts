@@ -7,9 +7,10 @@ import { byLibrary } from '#native/nft-library.ts';
 import type { Ran } from '#native/spawner.ts';
 import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
-import { holds, run, smallOf } from '#test/kit/machine/small-process.ts';
+import { holds, ownSpawner, smallOf } from '#test/kit/machine/small-process.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
+const { run } = await ownSpawner();
 const hasNft = isRoot && hasPrograms('ip', 'nft');
 
 describe.skipIf(!hasNft)('nft by its library (needs root and ip and nft)', () => {

@@ -3,10 +3,11 @@ import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { runInTurn } from '#native/spawner.ts';
 import { until } from '#test/kit/actors/system.ts';
-import { commandOf, isAlive, run, smallOf } from '#test/kit/machine/small-process.ts';
+import { commandOf, isAlive, ownSpawner, smallOf } from '#test/kit/machine/small-process.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
+
+const { run, runInTurn } = await ownSpawner();
 
 test('what a program prints, says and ends with comes back, and it reads what it is given', async () => {
   const program = ['sh', '-c', 'cat; echo oh >&2; exit 3'];

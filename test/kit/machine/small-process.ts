@@ -1,11 +1,8 @@
 /** The small process that starts programs for this one, seen from outside. */
+import { randomUUID } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { type Ran, type Run, runInTurn } from '#native/spawner.ts';
-
-export const run = async (words: readonly string[], given: Partial<Run> = {}): Promise<Ran> => {
-  const limits = { timeoutMs: 20_000, outputBytesMax: 1 << 20 };
-  return (await runInTurn([{ words, input: '', ...limits, ...given }]))[0]!;
-};
+import type * as Spawner from '#native/spawner.ts';
+import { until } from '../actors/system.ts';
 
 const statusOf = (pid: string): string => {
   try {
@@ -41,3 +38,23 @@ export const isAlive = (pid: number): boolean =>
 /** Whether a process has a library in its memory. */
 export const holds = (pid: number, library: string): boolean =>
   readFileSync(`/proc/${pid}/maps`, 'utf8').includes(library);
+
+/**
+ * A spawner for one test file, whose small process is the only one of this process. Test files share their modules, and a spawner whose
+ * small process was killed at work never calls the library again.
+ */
+export const ownSpawner = async () => {
+  await until(() => {
+    const idle = smallOf(process.pid);
+    if (idle !== undefined) process.kill(idle, 'SIGKILL');
+    return idle === undefined;
+  });
+  const url = `${import.meta.resolve('#native/spawner.ts')}?${randomUUID()}`;
+  const { runInTurn } = (await import(url)) as typeof Spawner;
+  const limits = { timeoutMs: 20_000, outputBytesMax: 1 << 20 };
+  const run = async (
+    words: readonly string[],
+    given: Partial<Spawner.Run> = {},
+  ): Promise<Spawner.Ran> => (await runInTurn([{ words, input: '', ...limits, ...given }]))[0]!;
+  return { run, runInTurn };
+};
