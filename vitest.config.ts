@@ -20,7 +20,7 @@ const COMPUTING = [
   'actors/!(dashboard)/**/*',
   '{bench,config,docs,lab,mutants,proto,simulation,supervisors}/**/*',
   'runtime/{bus,live,topology}/**/*',
-  'integration/kubernetes/{agent,backend,faults,refusals,scale}',
+  'integration/kubernetes/{agent,backend,faults,refusals,refused-writes,scale}',
 ].map((names) => `test/${names}.test.ts`);
 
 /** A process keeps the modules of all its files, which V8 would mark again and again. `setup.ts` takes the flag back. */
