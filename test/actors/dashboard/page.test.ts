@@ -1,7 +1,7 @@
 /** The page in a browser, over an API whose answers are made up: that of a node with accounts, and very much to show. */
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
+import { gotoLive, hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
 import { openPageHost, type PageHost, reportAt } from '#test/kit/api/page-host.ts';
 
 const POLICIES = 10_000;
@@ -14,7 +14,7 @@ const open = async (view: string): Promise<Page> => {
   const page = await browser.newPage();
   page.setDefaultTimeout(PATIENCE_MS);
   await page.clock.install();
-  await page.goto(host.url + view);
+  await gotoLive(page, host.url + view);
   return page;
 };
 
@@ -260,7 +260,7 @@ test.skipIf(!hasBrowser)(
   'the rates follow a node whose clock was set back (needs chromium)',
   async () => {
     const page = await browser.newPage();
-    await Promise.all([page.waitForResponse('**/api/v1/live'), page.goto(host.url)]);
+    await gotoLive(page, host.url);
     host.tell({}, -3_600_000);
     for (let second = 1; second <= 30; second += 1) host.tell({ flows: 77 * second });
     const flows = page.getByRole('listitem').filter({ hasText: 'flows of packets a second' });

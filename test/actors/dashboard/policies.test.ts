@@ -1,7 +1,7 @@
 /** What the page says of policies as they grow in number, end and are extended. */
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
+import { gotoLive, hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
 import { openPageHost, type PageHost, policyAt, reportAt } from '#test/kit/api/page-host.ts';
 
 const PATIENCE_MS = 120_000;
@@ -42,7 +42,7 @@ test.for(['removed', 'expired'])(
         json: { policies, activeInState: Number(policy.active), next: null },
       });
     });
-    await page.goto(`${host.url}/enforcement?state=active`);
+    await gotoLive(page, `${host.url}/enforcement?state=active`);
     await page.getByText('1 policy shown.').waitFor();
     if (end === 'removed') {
       policy = { ...policy, active: false, status: end };

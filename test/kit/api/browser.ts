@@ -43,3 +43,8 @@ export const barriersOn = async (
   const { violations } = await page.evaluate<Found>(`axe.run(${JSON.stringify(options)})`);
   return violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`);
 };
+
+/** Opens a page and waits for its live stream. The page shows its first overview earlier, and would miss what the node tells then. */
+export const gotoLive = async (page: Page, url: string): Promise<void> => {
+  await Promise.all([page.waitForResponse('**/api/v1/live'), page.goto(url)]);
+};
