@@ -15,7 +15,7 @@ import { headerOfGenesis } from '#proto/genesis-state.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
 import { type Network, openNetwork } from '#runtime/p2p/network.ts';
 import { listeningOf } from '#runtime/remote/listening.ts';
-import { isOfAddress } from '#runtime/remote/troubles.ts';
+import { isOfAddress, SYSTEM_CODE } from '#runtime/remote/troubles.ts';
 import { absencesOf, hiddenText, type NamedPeer } from './absences.ts';
 import { attestationOf } from './ceremony.ts';
 import type { ReplicaConfig } from './config.ts';
@@ -87,7 +87,7 @@ const hear = (
 
 /** libp2p's words for a malformed address name no setting of ours. An error of the system, such as a port in use, stays as it is. */
 const listenFault = ({ listen }: ReplicaConfig, fault: Error): Error => {
-  if (!isOfAddress(fault) || /\bE[A-Z_]{4,}\b/.test(fault.message)) return fault;
+  if (!isOfAddress(fault) || SYSTEM_CODE.test(fault.message)) return fault;
   const text = `config.listen is ${listen}, which is not a multiaddr such as /ip4/0.0.0.0/tcp/7001`;
   return new Error(text, { cause: fault });
 };

@@ -5,7 +5,8 @@ import type { Listening } from './listening.ts';
 
 type Node = Nodes['all'][number];
 
-const CODE = /\bE[A-Z_]{4,}\b/;
+/** The code of a system error, within libp2p's message. */
+export const SYSTEM_CODE = /\bE[A-Z_]{4,}\b/;
 
 const causesOf = (me: string, setting: string): { readonly [code: string]: string } => ({
   EADDRINUSE: `the port is in use; stop what listens there, or change ${setting}`,
@@ -26,7 +27,7 @@ export const listenError = (
 ): Error => {
   const line = fault.message.split('\n').find((one) => one.includes(`${address}: `));
   const said = line?.replace(`${address}: `, '').replace('Error: ', '').trim() ?? fault.message;
-  const code = CODE.exec(said)?.[0];
+  const code = SYSTEM_CODE.exec(said)?.[0];
   const cause = causesOf(me, setting)[code ?? ''] ?? `${said}; check ${setting}`;
   const where = code === undefined ? given : `${given} (${code})`;
   const error = new Error(`the node ${me} cannot listen on ${where}: ${cause}`, { cause: fault });

@@ -53,7 +53,7 @@ export const disjoint = (boxes: readonly Box[]): Box[] => {
   return done;
 };
 
-const order = (a: bigint, b: bigint): number => {
+export const order = (a: bigint, b: bigint): number => {
   if (a === b) return 0;
   return a < b ? -1 : 1;
 };

@@ -153,22 +153,28 @@ const shapesOf = (
   );
 };
 
+/** The first and the last address of a network, as numbers. */
+export const spanOf = (network: Cidr): Pick<FirewallRule, 'family' | 'low' | 'high' | 'prefix'> => {
+  const { family, prefix } = familyOf(network);
+  const low = numberOf(network.address) & (family === 4 ? V4_MASK : -1n);
+  const size = 1n << BigInt((family === 4 ? 32 : 128) - prefix);
+  return { family, low, high: low + size - 1n, prefix };
+};
+
 const firewallRuleOf = (
   network: Cidr,
   direction: Direction,
   effect: Effect,
   shape: Shape,
 ): FirewallRule => {
-  const { family, prefix } = familyOf(network);
-  const low = numberOf(network.address) & (family === 4 ? V4_MASK : -1n);
-  const size = 1n << BigInt((family === 4 ? 32 : 128) - prefix);
+  const { family, low, high, prefix } = spanOf(network);
   const { protocol, ports } = shape;
   return {
     family,
     direction,
     effect,
     low,
-    high: low + size - 1n,
+    high,
     prefix,
     // Operators write `icmp` for both families, but ICMPv6 has its own protocol number.
     protocol: family === 6 && protocol === ICMP ? ICMPV6 : protocol,

@@ -1,7 +1,7 @@
 /** What an operator can do next, as commands that can be copied unchanged. */
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { allowanceFor, NO_TOPOLOGY } from '#proto/expected.ts';
-import { quoted } from '#runtime/cli/shell-words.ts';
+import { quoted, siteWords } from '#runtime/cli/shell-words.ts';
 import type { Known } from './known.ts';
 import { isStorm } from './storms.ts';
 
@@ -17,9 +17,6 @@ const TARGETS_MAX = 8;
 const wordsOf = (words: readonly string[]): string =>
   [...(words.some((word) => word.startsWith('-')) ? ['--'] : []), ...words.map(quoted)].join(' ');
 
-const siteWords = ({ file, sets }: Site): string =>
-  [quoted(file), ...sets.map((set) => `--set ${quoted(set)}`)].join(' ');
-
 /** Suggests `judge` until an operator has given a verdict. */
 const judging = ({ anomaly }: Known, file: string): readonly Action[] => {
   if (anomaly === undefined || anomaly.judgement !== undefined) return [];
@@ -30,7 +27,7 @@ const judging = ({ anomaly }: Known, file: string): readonly Action[] => {
 /** Suggests `replay` if the evidence is available. */
 const replaying = ({ anomaly }: Known, site: Site | undefined): readonly Action[] => {
   if (anomaly === undefined || (anomaly.chain?.evidence ?? null) === null) return [];
-  const place = site === undefined ? '' : `${siteWords(site)} `;
+  const place = site === undefined ? '' : `${siteWords(site.file, site.sets)} `;
   const command = `node runtime replay ${place}${wordsOf([anomaly.id])}`;
   return [{ purpose: 'replay the decision from its evidence', command }];
 };
@@ -42,7 +39,7 @@ export const actionsOf = (
   site: Site | undefined,
 ): readonly Action[] => {
   const { policy, enforcement, anomaly } = known;
-  const file = site === undefined ? NO_TOPOLOGY : siteWords(site);
+  const file = site === undefined ? NO_TOPOLOGY : siteWords(site.file, site.sets);
   const decisions = (verb: string, words: readonly string[], options = ''): string =>
     `node runtime decisions ${verb} ${file}${options} ${wordsOf(words)}`;
   const actions: Action[] = [];

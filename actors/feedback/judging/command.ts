@@ -8,11 +8,11 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { failure } from '#runtime/cli/running-node.ts';
+import { siteWords } from '#runtime/cli/shell-words.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import type { Anomaly } from '../lifecycle.ts';
 import { type Judgement, REASON_BYTES_MAX, WORDS } from '../protocol.ts';
-import { siteWords } from '../site-words.ts';
 import { MIGRATIONS, STORE_FILE } from '../store.ts';
 import { openJudgements } from './judgements.ts';
 

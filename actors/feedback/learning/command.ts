@@ -7,9 +7,9 @@ import { THREATS, type Threat } from '#proto/threats.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { failure } from '#runtime/cli/running-node.ts';
+import { siteWords } from '#runtime/cli/shell-words.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
 import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
-import { siteWords } from '../site-words.ts';
 import { MIGRATIONS, STORE_FILE } from '../store.ts';
 import { calibrationOf, VERDICTS_MIN } from './calibration.ts';
 import {

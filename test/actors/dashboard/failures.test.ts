@@ -1,41 +1,19 @@
 /** What the page says when single requests fail, at the node or at a proxy in front of it. */
-import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
-import { openPageHost, type PageHost } from '#test/kit/api/page-host.ts';
+import type { Page } from 'playwright-core';
+import { expect, test } from 'vitest';
+import { PATIENCE_MS, visit, WITH_BROWSER } from './visit.ts';
 
-const PATIENCE_MS = 120_000;
-const WITH_BROWSER = { skip: !hasBrowser, timeout: PATIENCE_MS };
-let host: PageHost;
-let browser: Browser;
-
-const newPage = async (): Promise<Page> => {
-  const page = await browser.newPage();
-  onTestFinished(() => page.close());
-  page.setDefaultTimeout(PATIENCE_MS);
-  await page.clock.install();
-  return page;
-};
+const { host, newPage } = visit(3);
 
 /** Lets the page's time pass, while the node's stream goes on, until the page has that text or has lost it. */
 const passUntil = (page: Page, text: string | RegExp, isShown = true): Promise<void> => {
   const look = async (): Promise<boolean> => {
-    host.tell({});
+    host().tell({});
     await page.clock.runFor(1000);
     return (await page.getByText(text).count()) > 0;
   };
   return expect.poll(look, { timeout: PATIENCE_MS / 2 }).toBe(isShown);
 };
-
-beforeAll(async () => {
-  if (!hasBrowser) return;
-  host = await openPageHost(3);
-  browser = await openBrowser();
-}, PATIENCE_MS);
-afterAll(async () => {
-  await browser?.close();
-  await host?.close();
-});
 
 test.for([429, 502, 504])(
   'a request that was answered with %i is asked for again (needs chromium)',
@@ -44,7 +22,7 @@ test.for([429, 502, 504])(
     const page = await newPage();
     const path = '**/api/v1/runtime/settings';
     await page.route(path, (route) => route.fulfill({ status, body: '<html>' }));
-    await page.goto(`${host.url}/settings`);
+    await page.goto(`${host().url}/settings`);
     await passUntil(page, /could not be shown|does not answer\./);
     const settings = [{ path: 'node.name', value: 'back-again', source: '--set' }];
     await page.route(path, (route) => route.fulfill({ json: { settings } }));
@@ -57,7 +35,7 @@ test(
   WITH_BROWSER,
   async () => {
     const page = await newPage();
-    await page.goto(`${host.url}/settings`);
+    await page.goto(`${host().url}/settings`);
     await page.getByRole('button', { name: 'Log in' }).click();
     const dialog = page.getByRole('dialog');
     await dialog.getByLabel('Name').fill('ann');
@@ -74,7 +52,7 @@ test(
   WITH_BROWSER,
   async () => {
     const page = await newPage();
-    await page.goto(`${host.url}/incidents/anomaly-0`);
+    await page.goto(`${host().url}/incidents/anomaly-0`);
     await page.getByRole('listitem').filter({ hasText: 'first packet' }).waitFor();
     const json = { code: 'unavailable', detail: 'feedback does not answer' };
     await page.route('**/api/v1/anomalies/*', (route) => route.fulfill({ status: 503, json }));

@@ -1,34 +1,14 @@
 /** What the page says of policies as they grow in number, end and are extended. */
-import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { gotoLive, hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
-import { openPageHost, type PageHost, policyAt, reportAt } from '#test/kit/api/page-host.ts';
+import type { Page } from 'playwright-core';
+import { expect, test } from 'vitest';
+import { gotoLive } from '#test/kit/api/browser.ts';
+import { policyAt, reportAt } from '#test/kit/api/page-host.ts';
+import { visit, WITH_BROWSER } from './visit.ts';
 
-const PATIENCE_MS = 120_000;
-const WITH_BROWSER = { skip: !hasBrowser, timeout: PATIENCE_MS };
-let host: PageHost;
-let browser: Browser;
-
-const newPage = async (): Promise<Page> => {
-  const page = await browser.newPage();
-  onTestFinished(() => page.close());
-  page.setDefaultTimeout(PATIENCE_MS);
-  await page.clock.install();
-  return page;
-};
+const { host, newPage } = visit(500);
 
 const answer = (page: Page, path: string, json: object) =>
   page.route(`**/api/v1${path}`, (route) => route.fulfill({ json }));
-
-beforeAll(async () => {
-  if (!hasBrowser) return;
-  host = await openPageHost(500);
-  browser = await openBrowser();
-}, PATIENCE_MS);
-afterAll(async () => {
-  await browser?.close();
-  await host?.close();
-});
 
 test.for(['removed', 'expired'])(
   'the table notices a policy that is %s (needs chromium)',
@@ -42,11 +22,11 @@ test.for(['removed', 'expired'])(
         json: { policies, activeInState: Number(policy.active), next: null },
       });
     });
-    await gotoLive(page, `${host.url}/enforcement?state=active`);
+    await gotoLive(page, `${host().url}/enforcement?state=active`);
     await page.getByText('1 policy shown.').waitFor();
     if (end === 'removed') {
       policy = { ...policy, active: false, status: end };
-      for (let second = 0; second < 6; second += 1) host.tell({ policies: 501 });
+      for (let second = 0; second < 6; second += 1) host().tell({ policies: 501 });
     } else {
       // No counter changes, so only the time tells.
       await page.route('**/api/v1/{live,dashboard/overview}', (route) => route.abort());
@@ -64,7 +44,7 @@ test.for(['/', '/incidents', '/incidents/anomaly-450'])(
     const report = { ...reportAt(450, 0), detectedAtMs: Date.now() };
     await answer(page, '/anomalies?*', { anomalies: [report], total: 1, next: null });
     await answer(page, `/anomalies/${report.id}`, report);
-    await page.goto(host.url + view);
+    await page.goto(host().url + view);
     const chip = page.locator('.chip', { hasText: /no policy|answered/ }).first();
     expect(await chip.textContent()).toBe('answered');
   },
@@ -79,7 +59,9 @@ test.for([
   WITH_BROWSER,
   async ([leftH, longestH, orderedH]) => {
     const page = await newPage();
-    const { atMs } = await (await page.request.get(`${host.url}/api/v1/dashboard/overview`)).json();
+    const { atMs } = await (
+      await page.request.get(`${host().url}/api/v1/dashboard/overview`)
+    ).json();
     const policy = { ...policyAt(0, atMs), expiresMs: atMs + leftH * 3_600_000 };
     await answer(page, '/session', { name: 'ann', role: 'operator', untilMs: null, logins: [] });
     await answer(page, '/openapi.json', { paths: { '/policies/{id}/extend': { post: {} } } });
@@ -87,7 +69,7 @@ test.for([
       genesis: { parameters: { ttlLadderS: [60, longestH * 3600] } },
     });
     await answer(page, `/policies/${policy.id}`, { ...policy, acks: [], rule: '{}' });
-    await page.goto(`${host.url}/enforcement/${policy.id}`);
+    await page.goto(`${host().url}/enforcement/${policy.id}`);
     await page.getByRole('button', { name: 'Extend' }).click();
     await page.getByLabel('Reason, for the record').fill('it goes on');
     const sent = page.waitForRequest('**/extend');

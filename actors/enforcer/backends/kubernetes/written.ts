@@ -2,23 +2,16 @@
  * Reads from our objects which parts of a policy have been written. The agent cannot remember that, because a write may succeed
  * without an answer, and objects outlive the agent. Pure.
  */
-import { hex } from '#proto/bytes.ts';
-import { type Cidr, familyOf, parseCidr } from '#proto/ip.ts';
-import type { FirewallRule } from '../firewall-rules.ts';
+import { parseCidr } from '#proto/ip.ts';
+import { order } from '../decomposition.ts';
+import { type FirewallRule, spanOf } from '../firewall-rules.ts';
 import type { Group, Peer } from './objects.ts';
-import { everything, sizeOf } from './pieces.ts';
 import type { Seen } from './steps.ts';
 import { groupsFor, idsAbout, type Wishes } from './wanted.ts';
 
 type Span = Pick<FirewallRule, 'family' | 'low' | 'high'>;
 
-const byAddress = (a: Span, b: Span): number => (a.low < b.low ? -1 : Number(a.low > b.low));
-
-const spanOf = (network: Cidr): Span => {
-  const { family, prefix } = familyOf(network);
-  const low = BigInt(`0x${hex(network.address)}`) % sizeOf(everything(family));
-  return { family, low, high: low + sizeOf({ family, prefix }) - 1n };
-};
+const byAddress = (a: Span, b: Span): number => order(a.low, b.low);
 
 const spansOf = (networks: readonly string[]): Span[] =>
   networks.flatMap((text) => parseCidr(text) ?? []).map(spanOf);

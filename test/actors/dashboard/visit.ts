@@ -1,0 +1,31 @@
+/** A node with made-up answers and a browser, for all tests of one file. */
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { hasBrowser, openBrowser } from '#test/kit/api/browser.ts';
+import { openPageHost, type PageHost } from '#test/kit/api/page-host.ts';
+
+export const PATIENCE_MS = 120_000;
+export const WITH_BROWSER = { skip: !hasBrowser, timeout: PATIENCE_MS };
+
+/** The node enforces that many policies. A page has a clock that its test controls, and closes with that test. */
+export const visit = (policies: number) => {
+  let host: PageHost;
+  let browser: Browser;
+  beforeAll(async () => {
+    if (!hasBrowser) return;
+    host = await openPageHost(policies);
+    browser = await openBrowser();
+  }, PATIENCE_MS);
+  afterAll(async () => {
+    await browser?.close();
+    await host?.close();
+  });
+  const newPage = async (): Promise<Page> => {
+    const page = await browser.newPage();
+    onTestFinished(() => page.close());
+    page.setDefaultTimeout(PATIENCE_MS);
+    await page.clock.install();
+    return page;
+  };
+  return { host: (): PageHost => host, newPage };
+};
