@@ -161,8 +161,10 @@ type ChainWant = Extract<
 const askChain = ({ from }: ApiConfig, id: number, want: ChainWant, ms: number, fx: Fx): void => {
   const chain = at(executor, from);
   switch (want.part) {
-    case 'head':
-      return fx.ask(chain, { kind: 'head' }, { kind: 'head', id }, ms);
+    case 'head': {
+      const { part: kind, ...more } = want;
+      return fx.ask(chain, { kind, ...more }, { kind, id }, ms);
+    }
     case 'convictions': {
       const { part: kind, limit } = want;
       return fx.ask(chain, { kind, limit }, { kind, id }, ms);
@@ -188,7 +190,8 @@ const askChain = ({ from }: ApiConfig, id: number, want: ChainWant, ms: number, 
       const which = page.active === undefined ? 'all' : page.active ? 'active' : 'over';
       const question = { kind: 'policies', beforeHeight, beforeId, which, atMs } as const;
       const { limit, search = '' } = page;
-      return fx.ask(chain, { ...question, limit, search }, { kind: 'committed', id }, ms);
+      const sized = { ...question, limit, search, valueBytesMax: READ_BYTES_MAX };
+      return fx.ask(chain, sized, { kind: 'committed', id }, ms);
     }
     default:
       return unreachable(want);

@@ -13,12 +13,25 @@ import {
   optional,
   question,
   str,
+  struct,
   u32,
 } from '#runtime/actor.ts';
 
+/**
+ * Values of the state at the answer's `height`, without proofs, which save a question for each entry of a list. An executor of an
+ * older release leaves them out.
+ */
+const values = optional(list(struct({ key: str, value: blob })));
+
 export const executor = address('executor', {
-  /** The newest committed block. At genesis height 0, hash = genesis hash, proof empty. */
-  head: question({}, { height: f64, hash: bytes(32), stateRoot: bytes(32), proof: blob }),
+  /**
+   * The newest committed block. At genesis height 0, hash = genesis hash, proof empty. With `withValidators`, `values` has the
+   * records of all validators.
+   */
+  head: question(
+    { withValidators: optional(bool) },
+    { height: f64, hash: bytes(32), stateRoot: bytes(32), proof: blob, values },
+  ),
   /**
    * Builds a block from `candidates` (a CBOR list of transactions) on the committed head or an
    * executed fork of it. Transactions that are invalid or already in that branch are left out. The
@@ -70,7 +83,8 @@ export const executor = address('executor', {
    * Returns ids of committed policies, newest first: by the height that last wrote them, then by id.
    * `beforeHeight` and `beforeId` name the last entry of the previous page; `beforeHeight` 0 gives the first
    * page. `active` means in force at `atMs`. Every word of `search` must occur in the policy's id, action,
-   * targets or anomaly; '' matches all. `height` is the height of the state.
+   * targets or anomaly; '' matches all. `height` is the height of the state. With `valueBytesMax`, `values` has
+   * the totals and then the policies, as far as they fit into that size.
    */
   policies: question(
     {
@@ -80,8 +94,9 @@ export const executor = address('executor', {
       atMs: f64,
       limit: u32,
       search: str,
+      valueBytesMax: optional(u32),
     },
-    { ids: list(str), height: f64 },
+    { ids: list(str), height: f64, values },
   ),
   /** Which content hashes are in the committed state already, in the order asked. */
   known: question({ ids: list(bytes(32)) }, { known: list(bool) }),

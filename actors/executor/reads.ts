@@ -2,30 +2,62 @@
 import { encodeContext } from '#proto/chain-context.ts';
 import { encodeCommittedList } from '#proto/consensus/committed.ts';
 import { hashBytes } from '#proto/consensus/shape.ts';
+import { policyKey, TOTALS_KEY, validatorKey } from '#proto/state.ts';
 import type { Ask, Chain, ReadJob } from './chain.ts';
+import type { Ledger } from './ledger.ts';
 import type { Fx, Self } from './messages.ts';
 import { policiesOn } from './policy-index.ts';
 
 const NO_BLOCKS = encodeCommittedList([]);
 const WAIT_MS_MAX = 60_000;
 
-export const answerHead = ({ ledger }: Chain, { replyTo }: Ask<'head'>, fx: Fx): void => {
+type Entry = { readonly key: string; readonly value: Uint8Array };
+
+/** Returns the head's values of these keys, up to the first that does not fit. Records are not among them, since they are on disk. */
+const entriesOf = (
+  { values }: Ledger,
+  keys: readonly string[],
+  bytesMax = Number.POSITIVE_INFINITY,
+): readonly Entry[] => {
+  const entries: Entry[] = [];
+  let bytes = 0;
+  for (const key of keys) {
+    const value = values.get(key);
+    if (value === undefined) continue;
+    bytes += value.length;
+    if (bytes > bytesMax) break;
+    entries.push({ key, value });
+  }
+  return entries;
+};
+
+export const answerHead = (
+  { ledger }: Chain,
+  { replyTo, withValidators }: Ask<'head'>,
+  fx: Fx,
+): void => {
   const { header, hash } = ledger.head;
-  fx.reply(replyTo, {
+  const head = {
     height: header.height,
     hash: hashBytes(hash),
     stateRoot: hashBytes(header.stateRoot),
     proof: ledger.proof,
-  });
+  };
+  if (withValidators !== true) return fx.reply(replyTo, head);
+  const keys = ledger.rules.committee.validators.map(({ id }) => validatorKey(id));
+  fx.reply(replyTo, { ...head, values: entriesOf(ledger, keys) });
 };
 
 export const answerPolicies = (
   { ledger }: Chain,
-  { replyTo, ...page }: Ask<'policies'>,
+  { replyTo, valueBytesMax, ...page }: Ask<'policies'>,
   fx: Fx,
 ): void => {
   const { height } = ledger.head.header;
-  fx.reply(replyTo, { ids: policiesOn(ledger.policies, page), height });
+  const ids = policiesOn(ledger.policies, page);
+  if (valueBytesMax === undefined) return fx.reply(replyTo, { ids, height });
+  const values = entriesOf(ledger, [TOTALS_KEY, ...ids.map(policyKey)], valueBytesMax);
+  fx.reply(replyTo, { ids, height, values });
 };
 
 export const answerContext = ({ ledger }: Chain, { replyTo }: Ask<'context'>, fx: Fx): void => {

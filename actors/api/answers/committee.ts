@@ -14,6 +14,7 @@ import {
   silent,
   want,
 } from './composer.ts';
+import { listedValues } from './listed-values.ts';
 
 const CONVICTIONS_SHOWN = 100;
 
@@ -82,7 +83,7 @@ const validatorsOf = (
   const { head } = have;
   const status = have.statuses.get(from);
   if (status === undefined || head === undefined) {
-    return want({ part: 'status', validator: from }, { part: 'head' });
+    return want({ part: 'status', validator: from }, { part: 'head', withValidators: true });
   }
   if (!status.ok) return silent(replicaOf(c), status.error, c);
   if (!head.ok) return silent(executorOf(c), head.error, c);
@@ -91,18 +92,15 @@ const validatorsOf = (
   if (members.length === 0) {
     return refuse('unavailable', `${replicaOf(c)} has not read its genesis yet`);
   }
-  if (have.states.size === 0) {
-    return want(
-      ...members.map(({ id }) => ({ part: 'state', key: validatorKey(id), height }) as const),
-    );
-  }
+  const keys = members.map(({ id }) => validatorKey(id));
+  const listed = listedValues(keys, head.value, have, c);
+  if (listed.kind !== 'values') return listed;
   const list: ValidatorView[] = [];
   for (const { id, leader, connected } of members) {
     const key = validatorKey(id);
-    const answer = have.states.get(key);
-    if (!answer?.ok) return silent(executorOf(c), answer?.error ?? 'timeout', c);
-    if (!answer.value.found) continue;
-    const state = decodeState(key, answer.value.value);
+    const value = listed.values.get(key);
+    if (value === undefined) continue;
+    const state = decodeState(key, value);
     const { name, publicKey, weight, reputation, proposed, committed } = state;
     const record = { weight, reputation, proposed, committed, active: weight > 0 };
     list.push({ id, name, publicKey, ...record, leader, connected });

@@ -23,7 +23,7 @@ export type ContentPart = 'anomalyContent' | 'evidenceContent';
 
 /** One question to one actor, or to the io of this one. */
 export type Want =
-  | { readonly part: 'head' }
+  | { readonly part: 'head'; readonly withValidators?: true }
   | ({ readonly part: 'evidence' } & Omit<RequestOf<'evidenceList'>, 'kind'>)
   /** Proven misbehaviour. */
   | { readonly part: 'convictions'; readonly limit: number }
@@ -82,7 +82,7 @@ export type Answers = {
   readonly states: Map<string, Answered<typeof executor, 'state'>>;
   /** By validator branch. */
   readonly statuses: Map<string, Answered<typeof replica, 'status'>>;
-  /** Ids of policies. */
+  /** A page of the chain's policies. */
   committed?: Answered<typeof executor, 'policies'>;
   anomalies?: Answered<typeof feedback, 'list'>;
   anomaly?: Answered<typeof feedback, 'one'>;

@@ -12,7 +12,7 @@ import {
 } from '#proto/state.ts';
 import type { RequestOf } from '../requests/request.ts';
 import type { AgentPolicyView, AgentWordView, PolicyView } from '../views.ts';
-import { executorOf, outOfReach } from './chain.ts';
+import { executorOf } from './chain.ts';
 import {
   type Answers,
   type Context,
@@ -23,14 +23,10 @@ import {
   silent,
   want,
 } from './composer.ts';
+import { listedValues } from './listed-values.ts';
 import { provenIn } from './proven-state.ts';
 
 const MS_PER_S = 1000;
-/**
- * How many policies of a page are asked for at a time. Queries wait in line for the executor (pace.ts), so those of a whole page would
- * keep other requests waiting, and the last ones would miss their deadline.
- */
-const READS_MAX = 16;
 
 const fieldsOf = (rule: string): Pick<PolicyView, 'type' | 'direction' | 'ports' | 'protocols'> => {
   const { rule_type: type = '', target } = JSON.parse(rule) as Partial<PolicyRule>;
@@ -81,31 +77,20 @@ export const composePolicies = (
   have: Answers,
   c: Context,
 ): Outcome => {
-  const { committed, states } = have;
+  const { committed } = have;
   if (committed === undefined) {
     const { kind: _, ...page } = request;
     return want({ part: 'committed', page, atMs: c.atMs });
   }
   if (!committed.ok) return silent(executorOf(c), committed.error, c);
   const { ids, height } = committed.value;
-  for (const answer of states.values()) {
-    if (!answer.ok) return silent(executorOf(c), answer.error, c);
-    if (outOfReach(answer.value.root)) {
-      return refuse('unavailable', `the state after block ${height} is not kept any more`);
-    }
-  }
-  const unseen = [TOTALS_KEY, ...ids.map(policyKey)].filter((key) => !states.has(key));
-  if (unseen.length > 0) {
-    const agent = { part: 'policies', limit: ids.length, ids } as const;
-    const reads = unseen
-      .slice(0, READS_MAX)
-      .map((key) => ({ part: 'state', key, height }) as const);
-    return have.policies === undefined ? want(agent, ...reads) : want(...reads);
-  }
+  const listed = listedValues([TOTALS_KEY, ...ids.map(policyKey)], committed.value, have, c);
+  if (listed.kind !== 'values') return listed;
+  if (have.policies === undefined) return want({ part: 'policies', limit: ids.length, ids });
   const standing = <T>(key: StateKey<T>): T => {
-    const answer = states.get(key);
-    if (!answer?.ok) throw new Error(`no answer for ${key}`);
-    return decodeState(key, answer.value.value);
+    const value = listed.values.get(key);
+    if (value === undefined) throw new Error(`no answer for ${key}`);
+    return decodeState(key, value);
   };
   const agents = agentsWord(have);
   const policies = ids.map((id) => viewOf(id, standing(policyKey(id)), agents.get(id), c));

@@ -219,7 +219,11 @@ test('validators show their record from one version of the state', () => {
   expect(list.validators.every((one) => one.active)).toBe(true);
   expect(list.validators.find((one) => one.leader)?.name).toBe('v2');
   expect(list.validators.find((one) => !one.connected)?.name).toBe('v4');
-  const states = host.asked().filter((one) => one.message.kind === 'state');
+  expect(host.asked().map(({ message }) => message.kind)).toEqual(['status', 'head']);
+  const headAlone = () => chain.host.ask({ kind: 'head' })!; // As an older release answers.
+  const older = withChain(replicas(), { 'v1.executor.head': headAlone });
+  expect(older.view({ kind: 'validators' })).toEqual(list);
+  const states = older.asked().filter((one) => one.message.kind === 'state');
   expect(states.map((one) => one.message.height)).toEqual([3, 3, 3, 3]);
 });
 

@@ -149,7 +149,25 @@ test('a policy does not get the status of an earlier one with the same id', () =
   expect(host.view({ kind: 'policy', id: policyId })).toMatchObject({ enforcement: null });
 });
 
-/** A full page and, just after it, the root of the state, from an executor whose every answer takes `delayMs`. */
+test('a page takes one question to the executor, however many policies it has', () => {
+  const host = withChain();
+  expect(host.view<PolicyList>(allPolicies).policies).toHaveLength(3);
+  const asked = host.asked().filter(({ to }) => to === 'v1.executor');
+  expect(asked.map(({ message }) => message.kind)).toEqual(['policies']);
+});
+
+test.for([
+  ['has no room for all values', 1000, 2],
+  ['is of a release that sends no values', undefined, 4],
+] as const)('a page is the same from an executor that %s', ([, valueBytesMax, reads]) => {
+  const host = withChain({
+    'v1.executor.policies': (message) => chain.host.ask({ ...message, valueBytesMax })!,
+  });
+  expect(host.view(allPolicies)).toEqual(withChain().view(allPolicies));
+  expect(host.asked().filter(({ message }) => message.kind === 'state')).toHaveLength(reads);
+});
+
+/** A full page and, just after it, the root of the state, from an executor that sends no values and whose every answer takes `delayMs`. */
 const pageAndRoot = (delayMs: number) => {
   const ids = Array.from({ length: POLICIES_MAX }, (_, k) => `policy-${k}`);
   const answerTo = ({ message }: Asked): object => {
