@@ -6,7 +6,7 @@ import { type JsonObject, parseJsonObject } from '#proto/json.ts';
 import { decodeState, evidenceKey, policyKey } from '#proto/state.ts';
 import { messageId } from '#proto/wire/ai-signature.ts';
 import type { AnomalyOnChain } from '../views.ts';
-import { executorOf } from './chain.ts';
+import { damagedBlock, executorOf } from './chain.ts';
 import { type Answers, type Context, silenceOf, type Want } from './composer.ts';
 
 /** A value, or the reason why it cannot be shown. */
@@ -22,9 +22,9 @@ const committedAt = (
 ): Found<CommittedBlock> => {
   if (!read.ok) return { missing: silenceOf(executorOf(c), read.error, c) };
   const [value] = decodeCommittedList(read.value.blocks);
-  return value === undefined
-    ? { missing: `${c.config.from} does not have block ${height}` }
-    : { value };
+  if (value !== undefined) return { value };
+  if (height <= read.value.head) return { missing: damagedBlock(height, c) };
+  return { missing: `${c.config.from} does not have block ${height}` };
 };
 
 /** Finds the transaction with this id. A leader may repeat it in a later block, where it has no effect. */

@@ -18,6 +18,10 @@ import {
 export const executorOf = ({ config }: Context): string => `the executor of ${config.from}`;
 export const replicaOf = ({ config }: Context): string => `the replica of ${config.from}`;
 
+/** Why a read has not returned the block at this height although the head has reached it. */
+export const damagedBlock = (height: number, { config }: Context): string =>
+  `block ${height} is damaged on the disk of ${config.from}`;
+
 /** A node without a chain is ready when its feedback actor, or else its enforcer, responds. The quorum does not matter. */
 const composeReadyWithout = ({ feedback, enforcement }: Answers, c: Context): Outcome => {
   const part = c.config.shows.includes('feedback') ? 'feedback' : 'enforcement';
@@ -59,6 +63,7 @@ export const composeBlocks = (
   if (!read.ok) return silent(executorOf(c), read.error, c);
   const blocks = decodeCommittedList(read.value.blocks).map((one) => blockSummary(one, c.crypto));
   const { head } = read.value;
+  if (blocks.length === 0 && from <= head) return refuse('unavailable', damagedBlock(from, c));
   const last = blocks.at(-1)?.height ?? head;
   const next = last < head ? `/api/v1/blocks?from=${last + 1}&limit=${limit}` : null;
   return give({ blocks, head, next });
@@ -70,9 +75,7 @@ export const composeBlock = (height: number, { read }: Answers, c: Context): Out
   const committed = decodeCommittedList(read.value.blocks)[0];
   if (committed === undefined) {
     const { head } = read.value;
-    if (height <= head) {
-      return refuse('unavailable', `block ${height} is damaged on the disk of ${c.config.from}`);
-    }
+    if (height <= head) return refuse('unavailable', damagedBlock(height, c));
     const detail = `no block has height ${height}; the newest has ${head}`;
     return refuse('not-found', detail, { head });
   }

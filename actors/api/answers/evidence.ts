@@ -4,7 +4,7 @@ import { parseJsonObject } from '#proto/json.ts';
 import { evidenceKey } from '#proto/state.ts';
 import type { RequestOf } from '../requests/request.ts';
 import type { EvidenceList } from '../views.ts';
-import { executorOf } from './chain.ts';
+import { damagedBlock, executorOf } from './chain.ts';
 import {
   type Answers,
   type Context,
@@ -43,6 +43,9 @@ export const composeEvidence = (id: string, have: Answers, c: Context): Outcome 
   if (read === undefined) return want({ part: 'read', from: facts.height, limit: 1 });
   if (!read.ok) return silent(executorOf(c), read.error, c);
   const [block] = decodeCommittedList(read.value.blocks);
+  if (block === undefined && facts.type !== 'misbehaviour') {
+    return refuse('unavailable', damagedBlock(facts.height, c));
+  }
   const message = block && blockOf(block).txs[block.receipts.findIndex((one) => one.id === id)];
   if (message?.kind === 'evidence' && evidenceContent === undefined) {
     return want({ part: 'evidenceContent', bytes: message.bytes });

@@ -1,0 +1,69 @@
+/** What readers are told when a part of the validator's stored chain is damaged. */
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { AnomalyDetail, BlockPage, BlockView } from '#actors/api/views.ts';
+import { CHAIN_FILE } from '#native/chain-file.ts';
+import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
+import { committedChain } from '#test/kit/chain/committed-chain.ts';
+import { freshFolder } from '#test/kit/chain/executor-host.ts';
+import { anomalyTx, evidenceTx } from '#test/kit/chain/messages.ts';
+import { executorAnswers, hostOf } from '../core-host.ts';
+
+const genesis = testGenesis();
+const original = freshFolder();
+const ids = { anomaly: '', evidence: '' };
+
+beforeAll(async () => {
+  const large = evidenceTx('198.51.100.7', {}, { text: 'x'.repeat(20_000) });
+  const chain = await committedChain(genesis, [[], [anomalyTx(), large], []], original);
+  const block = hostOf(executorAnswers(chain)).view<BlockView>({ kind: 'block', height: 2 });
+  for (const [at, { kind }] of block.transactions.entries()) {
+    Object.assign(ids, { [kind]: block.receipts[at]!.id });
+  }
+  chain.host.close();
+});
+
+type Harm = (file: string) => void;
+
+/** The API of a validator that has started on a harmed copy of the chain. */
+const after = async (harm: Harm) => {
+  const folder = freshFolder();
+  copyFileSync(join(original, CHAIN_FILE), join(folder, CHAIN_FILE));
+  harm(join(folder, CHAIN_FILE));
+  const chain = await committedChain(genesis, [], folder);
+  onTestFinished(chain.host.close);
+  const api = hostOf(executorAnswers(chain), { shows: ['chain'] });
+  const errors = () => chain.host.effects().filter(({ level }) => level === 'error');
+  return { api, errors };
+};
+
+const rowOf = (file: string, sql: string) => {
+  const db = new DatabaseSync(file);
+  const row = db.prepare(sql).get();
+  db.close();
+  return row;
+};
+
+const HARMS: { readonly [what: string]: Harm } = {
+  'was altered': (file) => rowOf(file, "UPDATE blocks SET committed = x'00' WHERE height = 2"),
+};
+
+test.for(Object.keys(HARMS))('whatever needs a block that %s names the damage', async (what) => {
+  const { api, errors } = await after(HARMS[what]!);
+  const detail = 'block 2 is damaged on the disk of v1';
+  const page = (from: number) => ({ kind: 'blocks', from, limit: 5 }) as const;
+  expect.soft(api.view<BlockPage>(page(1))).toMatchObject({
+    blocks: [{ height: 1 }],
+    next: '/api/v1/blocks?from=2&limit=5',
+  });
+  const refusal = { problem: { status: 503, detail } };
+  expect.soft(api.answer(page(2))).toMatchObject(refusal);
+  expect.soft(api.answer({ kind: 'block', height: 2 })).toMatchObject(refusal);
+  expect.soft(api.answer({ kind: 'evidence', id: ids.evidence })).toMatchObject(refusal);
+  const anomaly = api.view<AnomalyDetail>({ kind: 'anomaly', id: ids.anomaly });
+  expect.soft(anomaly.chain?.missing).toEqual([detail]);
+  expect(api.view<BlockPage>(page(3)).blocks).toMatchObject([{ height: 3 }]);
+  expect(errors()).toHaveLength(1);
+});
