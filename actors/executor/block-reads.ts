@@ -12,8 +12,9 @@ import { readHeaders, type Statements } from './chain-store.ts';
 
 const READ_BYTES_MAX = 8 * 1024 * 1024;
 const KNOWN_MAX = 4096;
+const SQLITE_CORRUPT = 11;
 
-/** A stored block that is not the one that was agreed on. */
+/** A stored block that is not the one that was agreed on, or that cannot be read at all. */
 export type Damage = { readonly height: number; readonly reason: string };
 
 /** The digests of verified blocks by height, in insertion order. */
@@ -60,17 +61,25 @@ export const readBlocks = (
   const blocks: Uint8Array[] = [];
   const bytesMax = Math.min(job.maxBytes, READ_BYTES_MAX);
   let bytes = 0;
-  let damage: Damage | null = null;
-  // Rows are read one at a time, because a peer may ask for 256 blocks that are each as large as a whole answer.
-  for (const row of sql.blocks.each(job.fromHeight, Math.max(1, job.maxBlocks))) {
-    if (blocks.length > 0 && bytes + row.committed.length > bytesMax) break;
-    const reason = faultOf(sql, row, trust, known);
-    if (reason !== undefined) {
-      damage = { height: row.height, reason };
-      break;
+  let reason: string | undefined;
+  try {
+    // Rows are read one at a time, because a peer may ask for 256 blocks that are each as large as a whole answer.
+    // An iterator will not do: after it has failed, its statement fails once more in the next read.
+    while (blocks.length < Math.max(1, job.maxBlocks)) {
+      const height = job.fromHeight + blocks.length;
+      const row = sql.blocks.get(height, 1);
+      if (row === undefined) break;
+      if (blocks.length > 0 && bytes + row.committed.length > bytesMax) break;
+      reason = row.height === height ? faultOf(sql, row, trust, known) : 'missing';
+      if (reason !== undefined) break;
+      bytes += row.committed.length;
+      blocks.push(row.committed);
     }
-    bytes += row.committed.length;
-    blocks.push(row.committed);
+  } catch (fault) {
+    // The table is too large to be checked at the start, so a reader is the first to meet a bad page.
+    if ((fault as { readonly errcode?: number }).errcode !== SQLITE_CORRUPT) throw fault;
+    reason = 'unreadable';
   }
+  const damage = reason === undefined ? null : { height: job.fromHeight + blocks.length, reason };
   return { blocks: encodeCommittedList(blocks), damage };
 };

@@ -48,6 +48,12 @@ const rowOf = (file: string, sql: string) => {
 
 const HARMS: { readonly [what: string]: Harm } = {
   'was altered': (file) => rowOf(file, "UPDATE blocks SET committed = x'00' WHERE height = 2"),
+  'is missing': (file) => rowOf(file, 'DELETE FROM blocks WHERE height = 2'),
+  'has lost a page of the file': (file) => {
+    const sql = "SELECT pageno, pgsize FROM dbstat WHERE name = 'blocks' AND pagetype = 'overflow'";
+    const { pageno, pgsize } = rowOf(file, sql) as { pageno: number; pgsize: number };
+    writeFileSync(file, readFileSync(file).fill(0, (pageno - 1) * pgsize, pageno * pgsize));
+  },
 };
 
 test.for(Object.keys(HARMS))('whatever needs a block that %s names the damage', async (what) => {
