@@ -15,9 +15,9 @@ import { blockHash, decodeHeader } from '#proto/consensus/header.ts';
 import type { GenesisParameters } from '#proto/genesis.ts';
 import type { Change } from '#proto/merkle.ts';
 import { changedPages, type Tree, valueHashOf } from '#proto/merkle-tree.ts';
-import { decodeState, evidenceKey } from '#proto/state.ts';
+import { evidenceKey } from '#proto/state.ts';
 import { type Due, dueOfNonce, isRecord, RECORDS } from './agenda.ts';
-import type { Ask, BlockRow, KeptEvidence, PageChanges, ValueJob } from './chain.ts';
+import type { Ask, BlockRow, PageChanges, StateRow, ValueJob } from './chain.ts';
 import { CONVICTED, type Conviction, convictionOf } from './convictions.ts';
 import type { Stored } from './ledger.ts';
 
@@ -32,8 +32,6 @@ const EVIDENCE = evidenceKey('');
 const COUNT_STATE = `SELECT (SELECT count(*) FROM state INDEXED BY state_committed WHERE ${IS_DETECTION})
   + (SELECT count(*) FROM state WHERE key >= 'nonces/') AS n`;
 
-type Row = { readonly key: string; readonly value: Uint8Array };
-
 export const statementsOf = (store: Store) => ({
   fact: store.statement<[string], { value: string }>('SELECT value FROM chain WHERE name = ?'),
   setFact: store.statement<[string, string]>(
@@ -46,16 +44,16 @@ export const statementsOf = (store: Store) => ({
   remove: store.statement<[string]>('DELETE FROM state WHERE key = ?'),
   clear: store.statement<[]>('DELETE FROM state'),
   count: store.statement<[], { n: number }>(COUNT_STATE),
-  range: store.statement<[string, string], Row>(
+  range: store.statement<[string, string], StateRow>(
     'SELECT key, value FROM state WHERE key >= ? AND key < ?',
   ),
-  evidence: store.statement<[number, string, number], Row>(
+  evidence: store.statement<[number, string, number], StateRow>(
     `SELECT key, value FROM state INDEXED BY state_committed
      WHERE ${IS_DETECTION} AND key >= '${EVIDENCE}' AND ${COMMITTED_MS} <= ?1
        AND (${COMMITTED_MS} < ?1 OR key < ?2)
      ORDER BY ${COMMITTED_MS} DESC, key DESC LIMIT ?3`,
   ),
-  newestIn: store.statement<[string, string, number], Row>(
+  newestIn: store.statement<[string, string, number], StateRow>(
     `SELECT key, value FROM state WHERE key >= ? AND key < ? ORDER BY ${COMMITTED_MS} DESC LIMIT ?`,
   ),
   keys: store.statement<[string, string], { key: string }>(
@@ -203,17 +201,12 @@ export const readHeaders = (
   { fromHeight, count }: Pick<Ask<'headers'>, 'fromHeight' | 'count'>,
 ) => sql.headers.all(fromHeight, count).map(({ header }) => header);
 
-/** Returns a page of evidence, newest first. */
+/** Returns a page of evidence, newest first. The values are not verified yet. */
 export const readEvidence = (
   sql: Statements,
   { beforeMs, beforeId, limit }: Pick<Ask<'evidence'>, 'beforeMs' | 'beforeId' | 'limit'>,
-): readonly KeptEvidence[] =>
-  sql.evidence
-    .all(beforeMs === 0 ? Number.MAX_SAFE_INTEGER : beforeMs, EVIDENCE + beforeId, limit)
-    .map(({ key, value }) => {
-      const { contentHash: _, ...facts } = decodeState(evidenceKey(''), value);
-      return { id: key.slice(EVIDENCE.length), ...facts };
-    });
+): readonly StateRow[] =>
+  sql.evidence.all(beforeMs === 0 ? Number.MAX_SAFE_INTEGER : beforeMs, EVIDENCE + beforeId, limit);
 
 /** Returns up to `limit` convictions, newest first. */
 export const readConvictions = (

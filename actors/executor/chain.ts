@@ -65,6 +65,8 @@ export type BlockRow = {
   readonly changes: readonly Change[];
 };
 
+export type StateRow = { readonly key: string; readonly value: Uint8Array };
+
 export type KeptEvidence = { readonly id: string } & Omit<EvidenceState, 'contentHash'>;
 
 export type Commands = {
@@ -115,6 +117,8 @@ export type Chain = {
   nextRead: number;
   /** Height of the damaged block that was reported last; 0: none. */
   damaged: number;
+  /** The key of the damaged value that was reported last; '': none. */
+  damagedKey: string;
   /** The queue of older versions to rebuild. The first one is in progress, and passes others on its way. */
   readonly older: OlderVersion[];
   /** Requests that wait until the expiries up to their block's time have been read from disk. */

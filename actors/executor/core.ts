@@ -25,7 +25,7 @@ import {
   readDue,
 } from './reads.ts';
 import { rulesOf } from './rules.ts';
-import { answerState, undone, valueRead } from './state-reads.ts';
+import { answerState, evidenceRead, undone, valueRead } from './state-reads.ts';
 import { duesRead } from './upcoming.ts';
 
 export type State = {
@@ -69,6 +69,7 @@ const load = (state: State, message: Extract<Self, { kind: 'loaded' }>, fx: Fx):
     reads: new Map(),
     nextRead: 1,
     damaged: 0,
+    damagedKey: '',
     older: [],
     early: [],
   };
@@ -169,9 +170,9 @@ const fromStore = (
     case 'convictionsRead':
       return fx.reply(message.replyTo, { json: utf8(JSON.stringify(message.convictions)) });
     case 'evidenceRead':
-      return fx.reply(message.replyTo, { json: utf8(JSON.stringify(message.evidence)) });
+      return evidenceRead(chain, message, fx);
     case 'valueRead':
-      return valueRead(message, fx);
+      return valueRead(chain, message, fx);
     case 'undone':
       return undone(chain, message, fx);
     case 'dues':

@@ -115,7 +115,7 @@ export const io: Io<ExecutorConfig, Self, Commands> = (config, port) => {
         deliver(port, { kind: 'convictionsRead', replyTo, convictions });
       },
       evidence: ({ replyTo, ...page }) =>
-        deliver(port, { kind: 'evidenceRead', replyTo, evidence: readEvidence(sql, page) }),
+        deliver(port, { kind: 'evidenceRead', replyTo, rows: readEvidence(sql, page) }),
       value: (job) => deliver(port, { kind: 'valueRead', job, value: readValue(sql, job) }),
       undo: ({ from, to }) => deliver(port, { kind: 'undone', ...readUndo(sql, from, to) }),
       dues: ({ fromMs, toMs }) => {

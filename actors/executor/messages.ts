@@ -3,7 +3,7 @@ import type { Change } from '#proto/merkle.ts';
 import type { Effects, MessagesTo } from '#runtime/actor.ts';
 import type { Due } from './agenda.ts';
 import type { Damage } from './block-reads.ts';
-import type { Ask, Commands, KeptEvidence, ReadJob, ValueJob } from './chain.ts';
+import type { Ask, Commands, ReadJob, StateRow, ValueJob } from './chain.ts';
 import type { Conviction } from './convictions.ts';
 import type { Stored } from './ledger.ts';
 import type { executor } from './protocol.ts';
@@ -40,7 +40,7 @@ export type Self =
   | {
       readonly kind: 'evidenceRead';
       readonly replyTo: Ask<'evidence'>['replyTo'];
-      readonly evidence: readonly KeptEvidence[];
+      readonly rows: readonly StateRow[];
     }
   | { readonly kind: 'readDue'; readonly id: number }
   | {

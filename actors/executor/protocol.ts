@@ -73,11 +73,19 @@ export const executor = address('executor', {
   headers: question({ fromHeight: f64, count: u32 }, { headers: list(blob) }),
   /**
    * One key of the state with its Merkle proof (proto/merkle.ts) under the root after block `height`
-   * (0 = head). A height outside the horizon answers `root` all zero.
+   * (0 = head). A height outside the horizon answers `root` all zero. So does a value that is
+   * damaged on disk, with `damaged`.
    */
   state: question(
     { key: str, height: f64 },
-    { found: bool, value: blob, proof: blob, height: f64, root: bytes(32) },
+    {
+      found: bool,
+      value: blob,
+      proof: blob,
+      height: f64,
+      root: bytes(32),
+      damaged: optional(bool),
+    },
   ),
   /**
    * Returns ids of committed policies, newest first: by the height that last wrote them, then by id.
@@ -102,9 +110,13 @@ export const executor = address('executor', {
   known: question({ ids: list(bytes(32)) }, { known: list(bool) }),
   /**
    * Returns the evidence in the state, newest first, as a JSON list of `KeptEvidence` (chain.ts). `beforeMs`
-   * and `beforeId` name the last entry of the previous page; `beforeMs` 0 gives the first page.
+   * and `beforeId` name the last entry of the previous page; `beforeMs` 0 gives the first page. The list ends
+   * before an entry that is damaged on disk, whose key is then `damaged`.
    */
-  evidence: question({ beforeMs: f64, beforeId: str, limit: u32 }, { json: blob }),
+  evidence: question(
+    { beforeMs: f64, beforeId: str, limit: u32 },
+    { json: blob, damaged: optional(str) },
+  ),
   /** The newest cases of proven misbehaviour that the state keeps. JSON: a list of `Conviction`, convictions.ts. */
   convictions: question({ limit: u32 }, { json: blob }),
   /** Ingest sends the ids of transactions whose signatures it has verified, so that they are not verified again. */

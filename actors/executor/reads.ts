@@ -3,7 +3,7 @@ import { encodeContext } from '#proto/chain-context.ts';
 import { encodeCommittedList } from '#proto/consensus/committed.ts';
 import { hashBytes } from '#proto/consensus/shape.ts';
 import { policyKey, TOTALS_KEY, validatorKey } from '#proto/state.ts';
-import type { Ask, Chain, ReadJob } from './chain.ts';
+import type { Ask, Chain, ReadJob, StateRow } from './chain.ts';
 import type { Ledger } from './ledger.ts';
 import type { Fx, Self } from './messages.ts';
 import { policiesOn } from './policy-index.ts';
@@ -11,15 +11,13 @@ import { policiesOn } from './policy-index.ts';
 const NO_BLOCKS = encodeCommittedList([]);
 const WAIT_MS_MAX = 60_000;
 
-type Entry = { readonly key: string; readonly value: Uint8Array };
-
 /** Returns the head's values of these keys, up to the first that does not fit. Records are not among them, since they are on disk. */
 const entriesOf = (
   { values }: Ledger,
   keys: readonly string[],
   bytesMax = Number.POSITIVE_INFINITY,
-): readonly Entry[] => {
-  const entries: Entry[] = [];
+): readonly StateRow[] => {
+  const entries: StateRow[] = [];
   let bytes = 0;
   for (const key of keys) {
     const value = values.get(key);

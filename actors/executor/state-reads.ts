@@ -2,10 +2,12 @@
  * Reads single keys of the state with their proofs. The trees of recent versions are in memory.
  * Values, and the undo rows that lead to older versions, are on disk.
  */
+import { equal, utf8 } from '#proto/bytes.ts';
 import { encodeProof, type MerkleProof } from '#proto/merkle.ts';
 import { prove, rootOf, type Tree, update, valueHashOf } from '#proto/merkle-tree.ts';
 import { EMPTY_ROOT } from '#proto/pair-hash.ts';
-import type { Ask, Chain, Lookup, OlderVersion } from './chain.ts';
+import { decodeState, evidenceKey } from '#proto/state.ts';
+import type { Ask, Chain, KeptEvidence, Lookup, OlderVersion } from './chain.ts';
 import type { Fx, Self } from './messages.ts';
 
 const NOTHING = new Uint8Array(0);
@@ -14,8 +16,10 @@ const OLDER_MAX = 256;
 
 type StateAsk = Ask<'state'>;
 
+const NONE = { found: false, value: NOTHING, proof: NOTHING, root: EMPTY_ROOT } as const;
+
 const answerNone = ({ replyTo, height }: StateAsk, fx: Fx): void =>
-  fx.reply(replyTo, { found: false, value: NOTHING, proof: NOTHING, height, root: EMPTY_ROOT });
+  fx.reply(replyTo, { ...NONE, height });
 
 const lookUp = (chain: Chain, ask: StateAsk, height: number, tree: Tree): Lookup => {
   const { crypto } = chain.ledger.rules;
@@ -101,9 +105,47 @@ export const undone = (chain: Chain, message: Extract<Self, { kind: 'undone' }>,
   goDown(chain, older, fx);
 };
 
-/** Answers a state query. `value` is undefined if its version has left the horizon in the meantime. */
-export const valueRead = (message: Extract<Self, { kind: 'valueRead' }>, fx: Fx): void => {
-  const { job, value } = message;
-  if (value === undefined) return answerNone({ ...job.ask, height: job.answer.height }, fx);
-  fx.reply(job.ask.replyTo, { ...job.answer, found: true, value });
+/** Whether the key's value at the head has this hash. The store delivers in order, so what it has read is of that version. */
+const isAtHead = ({ ledger }: Chain, key: string, hash: Uint8Array): boolean => {
+  const agreed = valueHashOf(ledger.head.tree, key, ledger.rules.crypto);
+  return agreed !== null && equal(agreed, hash);
+};
+
+const reportDamage = (chain: Chain, key: string, fx: Fx): void => {
+  if (key === chain.damagedKey) return;
+  chain.damagedKey = key;
+  fx.log('error', 'a stored value is not the one that was agreed on, and is not served', { key });
+  fx.signal({ kind: 'fact', name: 'damaged_value', value: key });
+};
+
+/** Answers a state query. `value` is undefined if it is damaged, or if its version has left the horizon in the meantime. */
+export const valueRead = (
+  chain: Chain,
+  { job: { ask, hash, answer }, value }: Extract<Self, { kind: 'valueRead' }>,
+  fx: Fx,
+): void => {
+  if (value !== undefined) return fx.reply(ask.replyTo, { ...answer, found: true, value });
+  const { height } = answer;
+  if (!isAtHead(chain, ask.key, hash)) return answerNone({ ...ask, height }, fx);
+  reportDamage(chain, ask.key, fx);
+  fx.reply(ask.replyTo, { ...NONE, height, damaged: true });
+};
+
+/** Answers with a page of evidence. Records are too many to be verified at the start, so each is verified here. */
+export const evidenceRead = (
+  chain: Chain,
+  { replyTo, rows }: Extract<Self, { kind: 'evidenceRead' }>,
+  fx: Fx,
+): void => {
+  const { crypto } = chain.ledger.rules;
+  const bad = rows.find(({ key, value }) => !isAtHead(chain, key, crypto.sha256(value)));
+  const sound = bad === undefined ? rows : rows.slice(0, rows.indexOf(bad));
+  const evidence = sound.map(({ key, value }): KeptEvidence => {
+    const { contentHash: _, ...facts } = decodeState(evidenceKey(''), value);
+    return { id: key.slice(evidenceKey('').length), ...facts };
+  });
+  const json = utf8(JSON.stringify(evidence));
+  if (bad === undefined) return fx.reply(replyTo, { json });
+  reportDamage(chain, bad.key, fx);
+  fx.reply(replyTo, { json, damaged: bad.key });
 };

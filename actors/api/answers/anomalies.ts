@@ -4,7 +4,7 @@ import { SKIPPED_MAX } from '../requests/parameters.ts';
 import type { RequestOf } from '../requests/request.ts';
 import type { AnomalyOnChain, AnomalyView } from '../views.ts';
 import { onChain } from './anomaly-on-chain.ts';
-import { executorOf } from './chain.ts';
+import { damagedValue, executorOf } from './chain.ts';
 import {
   type Answers,
   type Context,
@@ -64,6 +64,7 @@ const fromChain = (id: string, have: Answers, c: Context): Outcome => {
   const answer = have.states.get(key);
   if (answer === undefined) return want({ part: 'state', key, height: 0 });
   if (!answer.ok) return silent(executorOf(c), answer.error, c);
+  if (answer.value.damaged) return refuse('unavailable', damagedValue(key, c));
   if (!answer.value.found) {
     return refuse(
       'not-found',

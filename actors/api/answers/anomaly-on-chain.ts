@@ -6,7 +6,7 @@ import { type JsonObject, parseJsonObject } from '#proto/json.ts';
 import { decodeState, evidenceKey, policyKey } from '#proto/state.ts';
 import { messageId } from '#proto/wire/ai-signature.ts';
 import type { AnomalyOnChain } from '../views.ts';
-import { damagedBlock, executorOf } from './chain.ts';
+import { damagedBlock, damagedValue, executorOf } from './chain.ts';
 import { type Answers, type Context, silenceOf, type Want } from './composer.ts';
 
 /** A value, or the reason why it cannot be shown. */
@@ -53,6 +53,7 @@ const evidenceOf = (
   const state = have.states.get(key);
   if (state === undefined) return { wants: [{ part: 'state', key, height: 0 }] };
   if (!state.ok) return { missing: silenceOf(executorOf(c), state.error, c) };
+  if (state.value.damaged) return { missing: damagedValue(key, c) };
   if (!state.value.found) {
     return {
       missing: 'the evidence is not committed yet, or so old that the state has forgotten it',

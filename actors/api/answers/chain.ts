@@ -22,6 +22,9 @@ export const replicaOf = ({ config }: Context): string => `the replica of ${conf
 export const damagedBlock = (height: number, { config }: Context): string =>
   `block ${height} is damaged on the disk of ${config.from}`;
 
+export const damagedValue = (key: string, { config }: Context): string =>
+  `the value of ${key} is damaged on the disk of ${config.from}`;
+
 /** A node without a chain is ready when its feedback actor, or else its enforcer, responds. The quorum does not matter. */
 const composeReadyWithout = ({ feedback, enforcement }: Answers, c: Context): Outcome => {
   const part = c.config.shows.includes('feedback') ? 'feedback' : 'enforcement';
@@ -119,6 +122,7 @@ export const composeState = (
   const answer = states.get(key);
   if (answer === undefined) return want({ part: 'state', key, height });
   if (!answer.ok) return silent(executorOf(c), answer.error, c);
+  if (answer.value.damaged) return refuse('unavailable', damagedValue(key, c));
   const { found, value, root } = answer.value;
   if (outOfReach(root)) {
     const detail = `the state after block ${height} is not kept: ask for a height near the head`;

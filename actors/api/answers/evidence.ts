@@ -4,7 +4,7 @@ import { parseJsonObject } from '#proto/json.ts';
 import { evidenceKey } from '#proto/state.ts';
 import type { RequestOf } from '../requests/request.ts';
 import type { EvidenceList } from '../views.ts';
-import { damagedBlock, executorOf } from './chain.ts';
+import { damagedBlock, damagedValue, executorOf } from './chain.ts';
 import {
   type Answers,
   type Context,
@@ -25,7 +25,11 @@ export const composeEvidenceList = (
   if (evidence === undefined) return want({ part: 'evidence', limit, before });
   if (!evidence.ok) return silent(executorOf(c), evidence.error, c);
   const list = jsonOf<EvidenceList['evidence']>(evidence.value.json);
-  const last = list.length < limit ? undefined : list.at(-1);
+  const { damaged } = evidence.value;
+  if (damaged !== undefined && list.length === 0) {
+    return refuse('unavailable', damagedValue(damaged, c));
+  }
+  const last = list.length < limit && damaged === undefined ? undefined : list.at(-1);
   const place = last && `${last.committedMs}.${encodeURIComponent(last.id)}`;
   const next = place === undefined ? null : `/api/v1/evidence?limit=${limit}&before=${place}`;
   return give({ evidence: list, next });

@@ -1,5 +1,5 @@
 /** The values of the state that a list shows, all from one version. */
-import { executorOf, outOfReach } from './chain.ts';
+import { damagedValue, executorOf, outOfReach } from './chain.ts';
 import { type Answers, type Context, type Outcome, refuse, silent, want } from './composer.ts';
 
 /**
@@ -27,6 +27,7 @@ export const listedValues = (
   const values = new Map(given.map(({ key, value }) => [key, value]));
   for (const [key, answer] of states) {
     if (!answer.ok) return silent(executorOf(c), answer.error, c);
+    if (answer.value.damaged) return refuse('unavailable', damagedValue(key, c));
     if (outOfReach(answer.value.root)) {
       return refuse('unavailable', `the state after block ${height} is not kept any more`);
     }

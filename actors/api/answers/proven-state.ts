@@ -3,7 +3,7 @@ import { hex } from '#proto/bytes.ts';
 import { encodeCommitProof } from '#proto/commit-proof.ts';
 import { decodeState, type StateKey } from '#proto/state.ts';
 import type { StateProof } from '../views.ts';
-import { executorOf, outOfReach } from './chain.ts';
+import { damagedValue, executorOf, outOfReach } from './chain.ts';
 import { anchorOf, anchorView, cborOf, merkleOf, merkleView } from './chain-views.ts';
 import { type Answers, type Context, type Outcome, refuse, silent, want } from './composer.ts';
 
@@ -23,6 +23,7 @@ export const provenIn = <T>(
   const answer = states.get(key);
   if (answer === undefined) return want({ part: 'state', key, height });
   if (!answer.ok) return silent(executorOf(c), answer.error, c);
+  if (answer.value.damaged) return refuse('unavailable', damagedValue(key, c));
   const { found, value, proof, root } = answer.value;
   if (outOfReach(root))
     return refuse('unavailable', `the state after block ${height} is on its way`);

@@ -3,8 +3,9 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { AnomalyDetail, BlockPage, BlockView } from '#actors/api/views.ts';
+import type { AnomalyDetail, BlockPage, BlockView, EvidenceList } from '#actors/api/views.ts';
 import { CHAIN_FILE } from '#native/chain-file.ts';
+import { anomalyKey, evidenceKey } from '#proto/state.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { committedChain } from '#test/kit/chain/committed-chain.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
@@ -17,7 +18,8 @@ const ids = { anomaly: '', evidence: '' };
 
 beforeAll(async () => {
   const large = evidenceTx('198.51.100.7', {}, { text: 'x'.repeat(20_000) });
-  const chain = await committedChain(genesis, [[], [anomalyTx(), large], []], original);
+  const later = evidenceTx('198.51.100.9', { counter: 2 });
+  const chain = await committedChain(genesis, [[], [anomalyTx(), large], [later]], original);
   const block = hostOf(executorAnswers(chain)).view<BlockView>({ kind: 'block', height: 2 });
   for (const [at, { kind }] of block.transactions.entries()) {
     Object.assign(ids, { [kind]: block.receipts[at]!.id });
@@ -72,4 +74,45 @@ test.for(Object.keys(HARMS))('whatever needs a block that %s names the damage', 
   expect.soft(anomaly.chain?.missing).toEqual([detail]);
   expect(api.view<BlockPage>(page(3)).blocks).toMatchObject([{ height: 3 }]);
   expect(errors()).toHaveLength(1);
+});
+
+/** Overwrites text in the file as a bad disk would, so that the indexes do not notice. */
+const overwritten =
+  (text: string, other: string): Harm =>
+  (file) =>
+    writeFileSync(file, readFileSync(file, 'latin1').replaceAll(text, other), 'latin1');
+
+const damageOf = (key: string) => ({
+  problem: { status: 503, detail: `the value of ${key} is damaged on the disk of v1` },
+});
+
+test.for([
+  ['another value', '"height":7,"producer"'],
+  ['no JSON any more', '"height"!2,"producer"'],
+] as const)(
+  'evidence whose record is %s is not shown, and the damage is named',
+  async ([, text]) => {
+    const { api, errors } = await after(overwritten('"height":2,"producer"', text));
+    const key = evidenceKey(ids.evidence);
+    const list = { kind: 'evidenceList', limit: 5, before: { atMs: 0, id: '' } } as const;
+    const { evidence, next } = api.view<EvidenceList>(list);
+    expect
+      .soft({ evidence, next })
+      .toMatchObject({ evidence: [{ height: 3 }], next: expect.any(String) });
+    const { committedMs: atMs, id } = evidence[0]!;
+    for (const request of [
+      { kind: 'evidence', id: ids.evidence },
+      { kind: 'state', key, height: 0 },
+      { ...list, before: { atMs, id } },
+    ] as const) {
+      expect.soft(api.answer(request), request.kind).toMatchObject(damageOf(key));
+    }
+    expect(errors()).toHaveLength(1);
+  },
+);
+
+test('an anomaly whose record is damaged is not taken for an unknown one', async () => {
+  const { api } = await after(overwritten('"confidencePpm":9', '"confidencePpm":1'));
+  const answer = api.answer({ kind: 'anomaly', id: ids.anomaly });
+  expect(answer).toMatchObject(damageOf(anomalyKey(ids.anomaly)));
 });
