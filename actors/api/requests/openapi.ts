@@ -1,6 +1,7 @@
 /** openapi.json, made from the schemas by which requests are checked and answers are tested. */
 import { z } from 'zod';
 import { PROBLEM_TYPE } from '../http/problem.ts';
+import { redirection } from '../schemas/session.ts';
 import { OPERATIONS, type Operation } from './operations.ts';
 import { PARAMETERS } from './parameters.ts';
 
@@ -73,6 +74,26 @@ const parametersOf = (path: string): readonly Json[] => {
 const templateOf = (path: string): string =>
   path.replaceAll(/:(\w+)/g, '{$1}').replace('*', '{key}');
 
+const TEXT = { type: 'string' };
+const LOCATION = { description: 'Where the browser goes next', required: true, schema: TEXT };
+const LINK = {
+  description: 'With format=csv, the next page, unless this is the last',
+  schema: TEXT,
+};
+
+/** The response to a request that succeeds, by status. */
+const successOf = (
+  { summary: description, answer, type }: Operation,
+  schema: Json | undefined,
+  parameters: readonly Json[],
+): Json => {
+  if (answer === redirection) return { 302: { description, headers: { Location: LOCATION } } };
+  const content = { [type ?? 'application/json']: { schema } };
+  if (!parameters.some(({ name }) => name === 'format')) return { 200: { description, content } };
+  const withTable = { ...content, 'text/csv': { schema: TEXT } };
+  return { 200: { description, headers: { Link: LINK }, content: withTable } };
+};
+
 /** The operations of one path, by method. */
 type Path = { readonly [method: string]: Json };
 
@@ -96,17 +117,20 @@ export const openApi = (version: string, server: string): Json => {
     content: { [PROBLEM_TYPE]: { schema: answers.properties.problem } },
   };
   const paths = new Map<string, Path>();
-  for (const [name, { summary, type = 'application/json' }] of operations) {
+  for (const [name, described] of operations) {
     const [method = '', path = ''] = name.split(' ');
     const body = bodies.properties[name];
     const given = { required: true, content: { 'application/json': { schema: body } } };
-    const answer = { [type]: { schema: answers.properties[name] } };
+    const parameters = parametersOf(path);
     const operation = {
-      summary,
+      summary: described.summary,
       operationId: name.replaceAll(/[^A-Za-z]+/g, '-').replace(/-$/, ''),
-      parameters: parametersOf(path),
+      parameters,
       ...(body && { requestBody: given }),
-      responses: { 200: { description: summary, content: answer }, default: refused },
+      responses: {
+        ...successOf(described, answers.properties[name], parameters),
+        default: refused,
+      },
     };
     const url = templateOf(path);
     paths.set(url, { ...paths.get(url), [method.toLowerCase()]: operation });

@@ -84,3 +84,26 @@ test('a generated client learns how to send a token, and that it may call withou
     components: { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
   });
 });
+
+type Described = {
+  readonly responses: { readonly [status: string]: { readonly content?: object } };
+};
+const paths = openApi('1.2.3', '/api/v1').paths as { readonly [path: string]: { get: Described } };
+const responsesOf = (path: string): Described['responses'] => paths[path]!.get.responses;
+
+test.for(['/login/oidc', '/login/oidc/callback'])(
+  '%s is described as the redirect that it is',
+  (path) => {
+    const responses = responsesOf(path);
+    expect(Object.keys(responses)).toEqual(['302', 'default']);
+    expect(responses[302]).toMatchObject({ headers: { Location: { required: true } } });
+    expect(responses[302]).not.toHaveProperty('content');
+  },
+);
+
+test('the lists that come as a table, too, have that media type and the header for the next page', () => {
+  const table = { content: { 'application/json': {}, 'text/csv': {} }, headers: { Link: {} } };
+  expect(responsesOf('/anomalies')[200]).toMatchObject(table);
+  expect(responsesOf('/policies')[200]).toMatchObject(table);
+  expect(responsesOf('/evidence')[200]?.content).not.toHaveProperty(['text/csv']);
+});
