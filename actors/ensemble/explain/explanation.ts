@@ -4,6 +4,7 @@
  */
 import { type AnomalyPayload, checkAnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';
+import { COUNTED_AT } from '../flow-times.ts';
 import { type Action, actionsOf, type Site } from './actions.ts';
 import { agentsOf } from './agents.ts';
 import { accusersIn, alternativesOf } from './alternatives.ts';
@@ -90,13 +91,16 @@ const seenOf = (payload: AnomalyPayload, evidence: Json): NonNullable<Explanatio
   const { flows, packets, bytes, capture, previous } = payload;
   const over = isArpStorm(payload) ? 'ARP' : protocol || 'several protocols';
   const lasted = lasting(last_seen_ms - first_seen_ms);
+  const clock = COUNTED_AT.has(capture.source)
+    ? 'by the times at which its records counted; the traffic may have lasted longer'
+    : "by the traffic's timestamps";
   const { from, to, notes } = endWords(payload, evidence);
   return {
     ...{ source: src_ip, target: dst_ip, ports: dst_ports, protocol, flows, packets, bytes },
     ...{ firstSeenMs: first_seen_ms, lastSeenMs: last_seen_ms },
     text: [
       `From ${from} to ${to}, ${over}, ${portsText(dst_ports)}.`,
-      `${moment(first_seen_ms)} to ${moment(last_seen_ms)} (${lasted}), by the traffic's timestamps.`,
+      `${moment(first_seen_ms)} to ${moment(last_seen_ms)} (${lasted}), ${clock}.`,
       `At least ${figure(packets)} packets, ${bytesText(bytes)}, in ${figure(flows)} flows; input: ${capture.source}${capture.path === '' ? '' : ` ${capture.path}`}.`,
       ...notes,
       ...(isStorm(payload) ? [STORM_ADVICE] : []),

@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';
+import { COUNTED_AT } from '../flow-times.ts';
 import { type Ends, endsOf } from './ends.ts';
 import { countedIn, isArpStorm } from './storms.ts';
 
@@ -148,8 +149,16 @@ export const filterOf = (selection: Selection): Filter | undefined => {
   return joined(conditions, ' and ', ' && ');
 };
 
-/** Includes the whole milliseconds `fromMs` and `toMs`, because packet timestamps are finer than those of incidents. */
-export const during = (display: string, fromMs: number, toMs: number): string => {
+/**
+ * Includes the whole milliseconds `fromMs` and `toMs`, because packet timestamps are finer than those of incidents. A bound is left out
+ * if counted packets of this kind of source may lie beyond it.
+ */
+export const during = (display: string, source: string, fromMs: number, toMs: number): string => {
   const seconds = (ms: number): string => (ms / 1000).toFixed(3);
-  return `${display} && frame.time_epoch >= ${seconds(fromMs)} && frame.time_epoch < ${seconds(toMs + 1)}`;
+  const at = COUNTED_AT.get(source);
+  return [
+    display,
+    ...(at === undefined || at === 'start' ? [`frame.time_epoch >= ${seconds(fromMs)}`] : []),
+    ...(at === undefined || at === 'end' ? [`frame.time_epoch < ${seconds(toMs + 1)}`] : []),
+  ].join(' && ');
 };

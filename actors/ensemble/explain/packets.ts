@@ -3,6 +3,7 @@ import { z } from 'zod';
 import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import type { Json } from '#proto/json.ts';
 import { quoted } from '#runtime/cli/shell-words.ts';
+import { COUNTED_AT } from '../flow-times.ts';
 import { instant } from './figures.ts';
 import { during, type Filter, filterOf, type Selection, selectionOf } from './filters.ts';
 import { isStorm } from './storms.ts';
@@ -19,7 +20,7 @@ type Origin = {
 export type Packets = {
   /** The kind of the source, and the name of its file, interface, table or topic. */
   readonly capture: AnomalyPayload['capture'];
-  /** Capture time; both bounds are inclusive. */
+  /** Capture time; both bounds are inclusive. The packets of flow records may lie outside them. */
   readonly fromMs: number;
   readonly toMs: number;
   /** Null if no address is known. Only the display filter includes the time range, which BPF cannot express. */
@@ -85,6 +86,12 @@ const placeText = (
   const place = source === 'netflow' ? "the routers' flow exports" : path || source;
   return `The node saw records, not packets. Look in ${place} for records${soughtIn(source, selection)}, ${times}.`;
 };
+
+const COUNTED_WORDS = {
+  start: 'A record counts when it begins, so its packets may go on after these times.',
+  end: 'A record counts when it ends, or minutes later if it arrives late, so it may have begun long before these times.',
+  either: 'A record counts at one moment, so its packets may lie before or after these times.',
+} as const;
 
 const UNPACKERS = new Map([
   ['gz', 'gzip'],
@@ -158,14 +165,19 @@ export const packetsOf = (payload: AnomalyPayload, evidence: Json): Packets => {
   const [fromMs, toMs] = [Math.floor(payload.first_seen_ms), Math.floor(payload.last_seen_ms)];
   const selection = selectionOf(payload, evidence);
   const timeless = filterOf(selection);
-  const filter = timeless && { ...timeless, display: during(timeless.display, fromMs, toMs) };
+  const filter = timeless && {
+    ...timeless,
+    display: during(timeless.display, source, fromMs, toMs),
+  };
   const origin = originOf(source, evidence);
+  const countedAt = COUNTED_AT.get(source);
   return {
     ...{ capture, fromMs, toMs, origin },
     ...{ bpf: filter?.bpf ?? null, displayFilter: filter?.display ?? null },
     commands: filter === undefined ? [] : commandsOf(payload, filter),
     text: [
       placeText(capture, selection, `from ${instant(fromMs)} to ${instant(toMs)}`),
+      ...(countedAt === undefined ? [] : [COUNTED_WORDS[countedAt]]),
       ...(origin === null ? [] : [originText(origin)]),
       ...(filter === undefined
         ? ['No address is known, so there is no filter.']

@@ -122,6 +122,26 @@ test.for([
   expect([text.join(' '), commands]).toEqual([expect.stringContaining(words!), []]);
 });
 
+test.for([
+  ['netflow', 'counts when it ends', ['<']],
+  ['zeek', 'counts when it ends', ['<']],
+  ['eve', 'counts when it ends', ['<']],
+  ['flows', 'counts when it begins', ['>=']],
+  ['postgres', 'counts when it begins', ['>=']],
+  ['kafka', 'counts at one moment', []],
+  ['pcap', 'The packets are in', ['>=', '<']],
+] as const)(
+  'of %s, the times do not exclude packets that were counted',
+  ([source, words, bounds]) => {
+    const payload = payloadOf({ type: 'dos', dst_ip: TARGET, capture: { source, path: 'a' } });
+    const { displayFilter, text } = packetsOf(payload, {});
+    expect(displayFilter!.match(/(?<=time_epoch )\S+/g) ?? []).toEqual(bounds);
+    expect(text.join(' ')).toContain(words);
+    const isExact = textOf(payload, {}, '').includes("by the traffic's timestamps");
+    expect(isExact).toBe(source === 'pcap');
+  },
+);
+
 test('a packed capture is unpacked for its readers, and fragments are not lost for their ports', () => {
   const capture = { source: 'pcap', path: 'a b.pcap.xz' };
   const payload = payloadOf({ type: 'ddos', src_ip: '', dst_ip: TARGET, protocol: 'udp', capture });
