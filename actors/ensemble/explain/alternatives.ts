@@ -126,12 +126,13 @@ const LOGIN_DOUBTS: ReadonlyMap<number | undefined, string> = new Map([
 
 const flagless = z.object({ subject: z.object({ presumedFlags: z.literal(1) }) });
 
-const doubtOf = (payload: AnomalyPayload, evidence: Json): string => {
+/** `whose` refers to the source. */
+const doubtOf = (payload: AnomalyPayload, evidence: Json, whose: string): string => {
   const ofLogins = LOGIN_DOUBTS.get(presumed.safeParse(evidence).data?.subject.presumedLogins);
   if (payload.type === 'brute_force' && ofLogins !== undefined) return ofLogins;
   return flagless.safeParse(evidence).success
-    ? 'flows without TCP flags do not show whether its address was spoofed'
-    : `its address may be spoofed or shared${furtherDoubt(payload, evidence)}`;
+    ? `flows without TCP flags do not show whether ${whose} address was spoofed`
+    : `${whose} address may be spoofed or shared${furtherDoubt(payload, evidence)}`;
 };
 
 const otherAddress = (payload: AnomalyPayload, evidence: Json): readonly string[] => {
@@ -142,10 +143,12 @@ const otherAddress = (payload: AnomalyPayload, evidence: Json): readonly string[
       `If the source address might have been spoofed or shared, the policy would have been ${doubtful ?? 'none'} instead of ${sure ?? 'none'}.`,
     ];
   }
-  const why = doubtOf(payload, evidence);
-  return [
-    `The source may be innocent (${why}). Otherwise the policy would have been ${sure ?? 'none'}.`,
-  ];
+  // A policy against command and control names the server, and not the source.
+  const doubt =
+    payload.type === 'malware_c2'
+      ? `The evidence is too weak to cut off the server (${doubtOf(payload, evidence, "the source's")})`
+      : `The source may be innocent (${doubtOf(payload, evidence, 'its')})`;
+  return [`${doubt}. Otherwise the policy would have been ${sure ?? 'none'}.`];
 };
 
 const recordedLimits = z.object({

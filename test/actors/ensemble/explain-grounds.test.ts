@@ -50,6 +50,15 @@ test('an engine that falls just short of the threshold is not said to reach it',
   );
 });
 
+test('for command and control, the doubt is about dropping the server', () => {
+  const engines = [voice('math', 0.95, 1)];
+  const words = alternativesTo({ type: 'malware_c2', spoofable: true, engines });
+  expect(words).not.toContain('The source may be innocent');
+  expect(words).toContain(
+    `The evidence is too weak to cut off the server (the source's address may be spoofed or shared, or fewer than two engines flagged it). Otherwise the policy would have been drop ${TARGET}.`,
+  );
+});
+
 test('an expected callback is allowed at its server', () => {
   const judgement = { word: 'expected', by: 'anna', reason: '', atMs: AT_MS };
   const anomaly = anomalyOf('malware_c2', { policy: null }, { judgement });
