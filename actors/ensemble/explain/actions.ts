@@ -3,6 +3,7 @@ import type { AnomalyPayload } from '#proto/anomaly-payload.ts';
 import { allowanceFor, NO_TOPOLOGY } from '#proto/expected.ts';
 import { quoted, siteWords } from '#runtime/cli/shell-words.ts';
 import type { Known } from './known.ts';
+import { protectionOf } from './protection.ts';
 import { isStorm } from './storms.ts';
 
 export type Action = { readonly purpose: string; readonly command: string };
@@ -63,7 +64,10 @@ export const actionsOf = (
     return [...actions, ...judging(known, file), ...replaying(known, site)];
   }
   const source = anomaly?.srcIp ?? '';
-  const isBlockable = source !== '' && (payload === undefined || !isStorm(payload));
+  const isBlockable =
+    source !== '' &&
+    protectionOf(known) === undefined &&
+    (payload === undefined || !isStorm(payload));
   if (anomaly?.judgement?.word === 'expected') {
     const allowance = allowanceFor(anomaly, file);
     if (allowance !== undefined) actions.push(allowance);

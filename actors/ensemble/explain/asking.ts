@@ -128,6 +128,26 @@ const exactly = async (get: Get, id: string): Promise<Found> => {
   return policy === undefined ? { anomaly, policy, missing } : withAnomaly(get, policy);
 };
 
+const genesisView = z.object({ genesis: z.object({ neverBlock: z.array(z.string()) }) });
+
+/** Fetches the networks that cannot be blocked. They matter only if no policy is in force, because a block is suggested only then. */
+const protectedNetworks = async (
+  get: Get,
+  { anomaly, policy }: Found,
+): Promise<Pick<Known, 'neverBlock' | 'allowed'>> => {
+  if (!anomaly?.srcIp || policy?.active === true) return {};
+  const [chain, list] = await Promise.all([
+    one(get, '/genesis', genesisView),
+    one(get, `/policies?search=allow&limit=${LISTS[1].limit}`, policyList),
+  ]);
+  return {
+    neverBlock: chain.ok ? chain.value?.genesis.neverBlock : undefined,
+    allowed: (list.ok ? list.value?.policies : undefined)
+      ?.filter(({ action, active }) => action === 'allow' && active)
+      .flatMap(({ targets }) => targets),
+  };
+};
+
 const isFound = ({ anomaly, policy }: Found): boolean =>
   anomaly !== undefined || policy !== undefined;
 
@@ -164,5 +184,7 @@ export const gather = async (
   const silent =
     enforcement === undefined ? ['what the agent of this node does: no agent responds'] : [];
   const kind = found.anomaly?.id === id ? 'anomaly' : 'policy';
-  return ok({ ...found, id, kind, atMs, enforcement, missing: [...found.missing, ...silent] });
+  const networks = await protectedNetworks(get, found);
+  const missing = [...found.missing, ...silent];
+  return ok({ ...found, ...networks, id, kind, atMs, enforcement, missing });
 };

@@ -7,6 +7,7 @@ import { parsePolicyRule } from '#proto/policy.ts';
 import { withheldIn } from './ends.ts';
 import { lasting, moment } from './figures.ts';
 import type { Known, KnownAnomaly, KnownPolicy } from './known.ts';
+import { protectionOf } from './protection.ts';
 import { SUPPRESSED_WORDS } from './words.ts';
 
 const OPEN = lookupTable<string>({
@@ -86,9 +87,11 @@ const suppressionOf = (
 };
 
 export const committeeOf = (
-  { anomaly, policy, atMs }: Known,
+  known: Known,
   payload: AnomalyPayload | undefined,
 ): readonly string[] => {
+  const { anomaly, policy, atMs } = known;
+  const protection = policy?.active === true ? undefined : protectionOf(known);
   const decided: Decided | null | undefined = policy ?? anomaly?.chain?.policy;
   return [
     ...(anomaly === undefined
@@ -97,5 +100,6 @@ export const committeeOf = (
     ...(policy?.anomaly === '' ? [orderOf(policy)] : []),
     ...(decided ? [policyText(decided)] : []),
     ...(policy === undefined ? [] : [standingOf(policy, atMs)]),
+    ...(protection === undefined ? [] : [protection]),
   ];
 };

@@ -98,6 +98,9 @@ export type Known = {
   readonly anomaly: KnownAnomaly | undefined;
   readonly policy: KnownPolicy | undefined;
   readonly enforcement: KnownEnforcement | undefined;
+  /** The networks that the genesis protects, and those that operators allow now; undefined where the node does not say. */
+  readonly neverBlock?: readonly string[] | undefined;
+  readonly allowed?: readonly string[] | undefined;
   /** Descriptions of what the node could not provide. */
   readonly missing: readonly string[];
 };

@@ -1,0 +1,55 @@
+/** `explain` suggests no block that the chain or an agent would refuse. */
+import { expect, test } from 'vitest';
+import { type Get, gather } from '#actors/ensemble/explain/asking.ts';
+import { explain } from '#actors/ensemble/explain/explanation.ts';
+import type { KnownAnomaly } from '#actors/ensemble/explain/known.ts';
+import { explanationText } from '#actors/ensemble/explain/text.ts';
+import { AT_MS, anomalyOf, ID, POLICY, policyOf, SOURCE } from './explained-incidents.ts';
+
+/** `answers` has the API's other responses, by path without the query. */
+const textOf = async (anomaly: KnownAnomaly, answers: object = {}): Promise<string> => {
+  const bodies = new Map(Object.entries({ [`/anomalies/${ID}`]: anomaly, ...answers }));
+  const get: Get = async (path) => {
+    const body = bodies.get(path.split('?')[0]!);
+    return { status: body === undefined ? 404 : 200, body };
+  };
+  const known = await gather(get, ID, AT_MS);
+  if (!known.ok) throw new Error(known.error);
+  return explanationText(explain(known.value, undefined));
+};
+
+const BLOCK = `--block ${SOURCE}`;
+const NETWORK = '198.51.100.0/24';
+const allowing = (active: boolean) => ({
+  '/policies': { policies: [policyOf({ action: 'allow', targets: [NETWORK], active })] },
+});
+
+test.each(['never-block', 'allowed'])(
+  'a refusal as %s rules out a block only if it was about the source',
+  async (suppressed) => {
+    const chain = { policy: null, suppressed };
+    expect(await textOf(anomalyOf('port_scan', chain))).not.toContain(BLOCK);
+    expect(await textOf(anomalyOf('malware_c2', chain))).toContain(BLOCK);
+  },
+);
+
+test.each([
+  ['the genesis', { '/genesis': { genesis: { neverBlock: [NETWORK] } } }, 'must never be blocked'],
+  ['an allowance', allowing(true), 'an operator has allowed it'],
+])('of a source that %s protects, it says so in place of a block', async (_, answers, why) => {
+  const text = await textOf(anomalyOf('data_exfil'), answers);
+  expect(text).not.toContain(BLOCK);
+  expect(text).toMatch(new RegExp(`${SOURCE} cannot be blocked by hand: .*${why}`));
+});
+
+test('a source that an agent has refused to block is not suggested when the policy is over', async () => {
+  const acks = [{ agent: 'a', result: 'failed', code: 'never-block', reason: '', atMs: AT_MS }];
+  const policy = policyOf({ active: false, status: 'expired', acks });
+  const answers = { [`/policies/${POLICY}`]: policy };
+  expect(await textOf(anomalyOf('port_scan'), answers)).not.toContain(BLOCK);
+});
+
+test('a source can be blocked again when its allowance has ended', async () => {
+  const anomaly = anomalyOf('port_scan', { policy: null, suppressed: 'allowed' });
+  expect(await textOf(anomaly, allowing(false))).toContain(BLOCK);
+});
