@@ -3,7 +3,12 @@ import { cellsIn, isNoRow, type Layout, layoutOf } from './layout.ts';
 import { type Notation, type Survey, surveyOf } from './survey.ts';
 import type { DateOrder } from './times.ts';
 
-export type Table = { readonly layout: Layout; readonly notation: Notation };
+export type Table = {
+  readonly layout: Layout;
+  readonly notation: Notation;
+  /** No row so far had a duration, so the unit of times is not known yet. */
+  readonly isUnitOpen?: boolean;
+};
 
 export type Beginning = {
   take(line: string): void;
@@ -51,7 +56,8 @@ export const beginningOf = (dates: DateOrder | undefined): Beginning => {
   const decide = (): void => {
     const found = survey?.notation();
     if (found?.ok === false) fault = found.error;
-    if (found?.ok === true && layout !== undefined) table = { layout, notation: found.value };
+    if (found?.ok !== true || layout === undefined) return;
+    table = { layout, notation: found.value, isUnitOpen: survey?.hasDuration() === false };
   };
   return {
     take: (line) => {

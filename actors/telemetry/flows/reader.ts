@@ -1,13 +1,16 @@
 /** Turns the chunks of one flow file into batches of vectors and FLOW records. Labels are kept apart, never in a vector. */
-import { recordsOf } from '#proto/flow-batch.ts';
+import { F, recordsOf } from '#proto/flow-batch.ts';
 import { correctStrays, newTimeline, ROW_TIMES } from '../stray-times.ts';
 import { beginningOf, type Table } from './beginning.ts';
-import { LINE_BYTES_MAX } from './cells.ts';
+import { hasAll, LINE_BYTES_MAX } from './cells.ts';
 import { cellsIn, isNoRow, type Layout } from './layout.ts';
 import { lineReader } from './lines.ts';
+import { numberOf } from './numbers.ts';
 import { plainLines } from './plain.ts';
 import { type LabelTable, type RowBatch, type RowWriter, rowWriter } from './rows.ts';
+import { UNIT_ROWS } from './survey.ts';
 import type { DateOrder } from './times.ts';
+import { NEEDED, noUnitEvidence, seeUnit, unitOf } from './units.ts';
 
 export type { LabelTable, RowBatch } from './rows.ts';
 
@@ -29,14 +32,25 @@ export type FlowReader = {
 type OnMalformed = (row: number, why: string) => void;
 
 /** Puts the lines of a table into `writer`, once it is known how to read them. */
-const linesOf = (
-  { layout, notation }: Table,
-  writer: RowWriter,
-  counts: RowCounts,
-  onMalformed: OnMalformed,
-) => {
+const linesOf = (table: Table, writer: RowWriter, counts: RowCounts, onMalformed: OnMalformed) => {
+  let { notation, isUnitOpen = false } = table;
+  const { layout } = table;
   const { columns } = layout;
-  const plain = plainLines(layout, notation);
+  let plain = plainLines(layout, notation);
+  const units = noUnitEvidence();
+  /** Rows cannot wait any longer, so each is read in the unit that those up to it show. */
+  const learnUnit = (cells: readonly string[]): void => {
+    const vector: number[] = [];
+    for (const index of NEEDED) {
+      vector[index] = numberOf(cells[columns.features[index]!] ?? '', notation.decimal);
+    }
+    seeUnit(units, vector);
+    const unit = unitOf(units);
+    if (unit.ok) notation = { ...notation, unit: unit.value };
+    isUnitOpen = units.rows < UNIT_ROWS;
+    if (!isUnitOpen) plain = plainLines(layout, notation);
+  };
+  const isReady = (vector: Float32Array): boolean => !isUnitOpen || vector[F.flow_duration] === 0;
   const isPut = (read: (vector: Float32Array) => boolean): boolean => {
     if (plain === undefined) return false;
     if (!writer.putPlain(read, plain, columns, counts.rows + 1, notation)) return false;
@@ -46,11 +60,14 @@ const linesOf = (
   return {
     /** Parses a plain line directly from its bytes, which works for nearly all lines. Returns false if it must be decoded. */
     putBytes: (bytes: Buffer, from: number, to: number): boolean =>
-      isPut((vector) => plain!.readAt(bytes, from, to, vector)),
+      isPut((vector) => plain!.readAt(bytes, from, to, vector) && isReady(vector)),
     put: (line: string): void => {
-      if (isNoRow(line, layout) || isPut((vector) => plain!.read(line, vector))) return;
+      if (isNoRow(line, layout) || isPut((vector) => plain!.read(line, vector) && isReady(vector)))
+        return;
       counts.rows += 1;
-      const why = writer.put(cellsIn(line, layout), columns, counts.rows, notation);
+      const cells = cellsIn(line, layout);
+      if (isUnitOpen && hasAll(cells, columns.count)) learnUnit(cells);
+      const why = writer.put(cells, columns, counts.rows, notation);
       if (why === undefined) return;
       counts.malformed += 1;
       onMalformed(counts.rows, why);

@@ -26,7 +26,7 @@ export type Notation = {
 export const ITS_OWN_NOTATION: Notation = { decimal: '.', dates: 'day-first', unit: MICROSECONDS };
 
 /** This many rows with a duration are enough to determine the time unit. */
-const UNIT_ROWS = 100;
+export const UNIT_ROWS = 100;
 /** After this many rows, no further evidence about the numbers is expected. */
 const ROWS_ENOUGH = 1_000;
 /** This share of the rows may have a number in a different format from the rest. */

@@ -130,6 +130,19 @@ test('rows without a duration do not wait in a pipe for one that has it', () => 
   expect(batches.map(({ count }) => count)).toEqual([1_500]);
 });
 
+test('in a pipe, the unit of times is learned from the rows that follow a scan', () => {
+  const why: string[] = [];
+  const reader = flowReader(0, 2_000, [], (_, text) => why.push(text));
+  reader.push(Buffer.from(`${table(Array(1_000).fill({ ...BASE, ...lasting(0) }))}\n`));
+  expect(reader.begun().map(({ count }) => count)).toEqual([1_000]);
+  const later = table([...Array(120).fill(scaled(ROWS[0]!, 1e6)), scaled(ROWS[0]!, 1e3)]);
+  reader.push(Buffer.from(`${later.slice(later.indexOf('\n') + 1)}\n`));
+  const { vectors } = reader.begun()[0]!;
+  const durations = vectors.filter((_, at) => at % FEATURE_NAMES.length === F.flow_duration);
+  expect([...durations]).toEqual(Array(120).fill(2_500_000));
+  expect(why).toEqual(['its times are in another unit than those before']);
+});
+
 test('a table whose times are in two units is refused, and a late row in another one is left out', () => {
   const mixed = ROWS.map((row, i) => (i % 2 === 0 ? row : scaled(row, 1e6)));
   expect(read(table(mixed)).fault).toMatch(
