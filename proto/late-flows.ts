@@ -6,7 +6,7 @@
 
 const STEP_S = 60;
 /** Zeek and softflowd wait five minutes, and Suricata ten. Flows that are later than this limit are too old to count. */
-const LATE_MAX_S = 900;
+export const LATE_MAX_S = 900;
 
 /** Returns the delay in seconds that moves a flow from `second` to `nextSecond` or later, or undefined if it is too old. */
 export const delayOf = (second: number, nextSecond: number): number | undefined => {

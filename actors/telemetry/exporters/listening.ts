@@ -4,8 +4,10 @@ import type { AddressInfo } from 'node:net';
 import { pause } from '#native/pause.ts';
 import { bytesOf } from '#proto/flow-batch.ts';
 import { type Cidr, contains, formatIp, hostCidr, parseCidr, parseIp } from '#proto/ip.ts';
+import { LATE_MAX_S } from '#proto/late-flows.ts';
 import type { ExporterConfig, TelemetryConfig } from '../config.ts';
 import { codeOf } from '../files.ts';
+import { steadyClock } from '../steady-clock.ts';
 import { isSampled, type Reading, type Reporter, type Step } from '../step.ts';
 import { type Conversations, conversations } from './conversations.ts';
 import type { Sender } from './domain.ts';
@@ -77,7 +79,8 @@ export const collectorOf = (
     ({ bytes, sender }, atMs) => decode(bytes, sender, atMs * 1e3),
     INBOX_BYTES_MAX,
   );
-  return { inbox, waiting, report, now };
+  // After a larger step back, `waiting` begins anew at the machine's time.
+  return { inbox, waiting, report, now: steadyClock(now, LATE_MAX_S * 1e3) };
 };
 
 const ONE_WAY =

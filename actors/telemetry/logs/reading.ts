@@ -9,6 +9,7 @@ import { type Account, leftOutIn, mostOf, OTHER_ROWS_MIN } from '../account.ts';
 import type { LogConfig, TelemetryConfig } from '../config.ts';
 import { rowsOf } from '../exporters/rows.ts';
 import type { TableMark } from '../position.ts';
+import { steadyClock } from '../steady-clock.ts';
 import type { Reading, Reporter, Step } from '../step.ts';
 import { positionOf } from './backlog.ts';
 import { type Beside, besidesOf } from './beside.ts';
@@ -26,13 +27,15 @@ type Work = {
   readonly batchMax: number;
   /** Unix ms. */
   readonly now: () => number;
+  /** Measures how long the log has been quiet, in ms. */
+  readonly steady: () => number;
   /** Batches that have been emitted but not analysed yet, oldest first. */
   readonly out: (readonly LoggedFlow[])[];
   /** The number of flows emitted. */
   told: number;
   /** The end of the newest analysed flow, in Unix us. */
   judgedUs: number;
-  /** When the last flow was read. */
+  /** When the last flow was read, by `steady`. */
   newsMs: number;
   /** The log has been read completely and will not grow. */
   isOver: boolean;
@@ -69,9 +72,9 @@ const HELD_US = Number.NEGATIVE_INFINITY;
 const isUnordered = ({ log }: Work): boolean => log.format.isUnordered?.() === true;
 
 const quietUs = (work: Work): number => {
-  const { entries, now, newsMs } = work;
+  const { entries, now, steady, newsMs } = work;
   const sinceUs = now() * 1e3 - entries.order.newestUs();
-  const newsUs = (now() - newsMs) * 1e3;
+  const newsUs = (steady() - newsMs) * 1e3;
   if (isUnordered(work)) return newsUs > WRITTEN_US ? Number.POSITIVE_INFINITY : HELD_US;
   return sinceUs > OLD_US && newsUs > WRITTEN_US ? sinceUs : newsUs;
 };
@@ -135,7 +138,7 @@ const take = async (work: Work, lines: Iterable<LogLine>, isAll: boolean): Promi
   if (counts.lines > before.lines) report.emit('rows_read', counts.lines - before.lines);
   if (counts.other > before.other) report.emit('rows_other', counts.other - before.other);
   // Suricata writes statistics every few seconds, also when no flow ends.
-  if (entries.flows > before.flows) work.newsMs = work.now();
+  if (entries.flows > before.flows) work.newsMs = work.steady();
 };
 
 /** A log that is read once starts from the beginning in the next run, as captures do. */
@@ -214,9 +217,10 @@ export const logReading = (
     order: orderOf(source.waitS, source.flowsMax),
     counts: { lines: 0, other: 0, malformed: 0 },
   };
+  const steady = steadyClock(now);
   const work: Work = {
-    ...{ entries, batchMax, now, out: [], told: 0, judgedUs: 0, newsMs: now(), isOver: false },
-    isLackTold: false,
+    ...{ entries, batchMax, now, steady, out: [], told: 0, judgedUs: 0, newsMs: steady() },
+    ...{ isOver: false, isLackTold: false },
     log: logOf(how, source.path, positions),
     besides: besidesOf(entries, positions, how),
   };

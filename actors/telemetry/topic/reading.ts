@@ -14,6 +14,7 @@ import { isTlsHandshake } from '../logs/format.ts';
 import { type Order, orderOf } from '../logs/order.ts';
 import { addTlsHandshakes, awaitConnection, type TlsHandshakes } from '../logs/tls.ts';
 import type { TableMark } from '../position.ts';
+import { steadyClock } from '../steady-clock.ts';
 import type { Reading, Reporter, Step } from '../step.ts';
 import {
   isDone,
@@ -245,7 +246,7 @@ export const topicReading = (
     driver = await bus;
     return driver;
   };
-  const reading = steps(work, connect, now, closed.signal);
+  const reading = steps(work, connect, steadyClock(now), closed.signal);
   return {
     next: async () => {
       const { done, value } = await reading.next();
