@@ -2,10 +2,11 @@
  * Batches that wait for their engines, with the verdicts received so far. Both are copied, because views of shared memory are valid
  * only during a step.
  */
-import { floatsOf, WINDOW } from '#proto/flow-batch.ts';
+import { floatsOf, flowLastMs, WINDOW } from '#proto/flow-batch.ts';
 import { THREAT_COUNT } from '#proto/threats.ts';
 import type { MessagesTo } from '#runtime/actor.ts';
 import { type Findings, findingsIn } from './findings.ts';
+import { COUNTED_AT } from './flow-times.ts';
 import type { Engine, ensemble } from './protocol.ts';
 
 type Incoming = MessagesTo<typeof ensemble>;
@@ -60,6 +61,19 @@ export const newestMsOf = ({ windows, aggregates }: Pending): number => {
     newestMs = Math.max(newestMs, WINDOW.get.lastMs(aggregates, row));
   }
   return newestMs;
+};
+
+/**
+ * The capture time that this kind of source has reached; undefined if the batch does not show it. Flows alone may all be late, and the
+ * rows of a table may end long after the rows that follow them.
+ */
+export const clockMsOf = (batch: Pending, source: string): number | undefined => {
+  if (batch.windows === 0 || (COUNTED_AT.get(source) ?? 'end') !== 'end') return undefined;
+  let clockMs = newestMsOf(batch);
+  for (let row = 0; row < batch.flows; row += 1) {
+    clockMs = Math.max(clockMs, flowLastMs(batch.columns, row));
+  }
+  return clockMs;
 };
 
 /** Returns undefined if the engine abstained or its matrices have the wrong size. */

@@ -4,7 +4,7 @@ import { F, FLOW, flowFirstMs, vectorAt, WINDOW } from '#proto/flow-batch.ts';
 import type { Cidr } from '#proto/ip.ts';
 import { scoreAt, THREAT_COUNT, THREAT_INDEX, type Threat } from '#proto/threats.ts';
 import { type AttackVector, plainVector, vectorsIn } from './attack-vectors.ts';
-import type { Pending, Verdict } from './batches.ts';
+import { clockMsOf, type Pending, type Verdict } from './batches.ts';
 import type { EnsembleConfig } from './config.ts';
 import { type Decision, type Models, type Telling, tellingOf } from './evidence.ts';
 import { type Finding, findingAt } from './findings.ts';
@@ -294,6 +294,7 @@ const decideSubject = (
   batch: Pending,
   row: number,
   accusations: number,
+  clockMs: number | undefined,
   tellings: Telling[],
 ): void => {
   const { config, recall } = deciding;
@@ -319,7 +320,7 @@ const decideSubject = (
     const ofOthers = recalledOfOthers(recall, keys, suspect, opinions.slice(heard.length));
     const { isRecorded } = batch;
     const sighting = { subject: about, vote: decided, severity, ofOthers, vectors, isRecorded };
-    const incident = sight(config, deciding.incidents, sighting);
+    const incident = sight(config, deciding.incidents, { ...sighting, clockMs });
     if (incident === undefined) continue;
     const told = withReasons(decided, recall, keys, row, heard);
     const facts =
@@ -366,9 +367,9 @@ export const decide = (deciding: Deciding, batch: Pending): Telling[] => {
   }
   order.sort((a, b) => timesMs[a]! - timesMs[b]! || b - a);
   const tellings: Telling[] = [];
-  for (const row of order) {
-    decideSubject(deciding, batch, row, accusations[row]!, tellings);
-  }
+  const clockMs = clockMsOf(batch, deciding.config.capture.source);
+  for (const row of order)
+    decideSubject(deciding, batch, row, accusations[row]!, clockMs, tellings);
   readReasons(deciding.recall);
   return tellings;
 };

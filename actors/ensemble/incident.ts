@@ -19,6 +19,8 @@ export type Sighting = {
   readonly vectors?: readonly AttackVector[];
   /** It comes from a recording, whose times may be out of order. */
   readonly isRecorded?: boolean;
+  /** The capture time that the source has reached, if the batch shows it. */
+  readonly clockMs?: number | undefined;
 };
 
 export type Incident = {

@@ -151,12 +151,13 @@ const WINDOW_LATE_MAX_MS = 120_000;
 
 /**
  * Whether the sighting continues the incident. After the clock was set back it does not, because the incident would not be reported
- * again until the clock has caught up. Flows may arrive much later than they end, so only windows show such a step.
+ * again until the clock has caught up. Flows may arrive much later than they end, so their own times do not show such a step.
  */
 const continues = (config: EnsembleConfig, incident: Incident, sighting: Sighting): boolean => {
-  const { subject, vote, isRecorded } = sighting;
+  const { subject, vote, isRecorded, clockMs = Number.POSITIVE_INFINITY } = sighting;
   if (gapMs(incident, subject) > coolDownMs(config, vote.threat)) return false;
-  if (isRecorded === true || subject.kind === 'flow') return true;
+  if (isRecorded === true) return true;
+  if (subject.kind === 'flow') return incident.lastMs - clockMs <= WINDOW_LATE_MAX_MS;
   return (incident.counted.totals.at(-1)?.endsMs ?? 0) - subject.lastMs <= WINDOW_LATE_MAX_MS;
 };
 

@@ -4,7 +4,10 @@ import { config } from '#actors/ensemble/config.ts';
 import { type Incidents, newIncidents, sight } from '#actors/ensemble/incidents.ts';
 import { continuesFlood } from '#actors/ensemble/lasting-floods.ts';
 import type { Subject } from '#actors/ensemble/subjects.ts';
-import type { Threat } from '#proto/threats.ts';
+import { utf8 } from '#proto/bytes.ts';
+import { bytesOf, FEATURE_COUNT, FLOW, recordsOf, WINDOW } from '#proto/flow-batch.ts';
+import { newScores, setScore, type Threat } from '#proto/threats.ts';
+import { A, host, windowOf } from './core-host.ts';
 
 const settings = config.parse({});
 const [HOUR_S, DAY_S] = [3_600, 86_400];
@@ -42,6 +45,28 @@ test('an attack is still reported again after the clock was set back to a time a
     return incident === undefined ? [] : [incident.lastMs / 1000 - backS];
   });
   expect(told).toEqual(expect.arrayContaining([0, 620, 1_240]));
+});
+
+test.each([
+  ['live:eth0', 2],
+  ['flows:-', 1],
+])('after a step back in the times of %s, flows alone have made %i incidents', (capture, begun) => {
+  const h = host();
+  const aggregates = windowOf(A);
+  for (const [k, atS] of [DAY_S, DAY_S + 300, DAY_S].entries()) {
+    const columns = new Uint8Array(FLOW.size);
+    FLOW.set.firstUs(recordsOf(columns), 0, atS * 1e6);
+    FLOW.set.lastUs(recordsOf(columns), 0, atS * 1e6);
+    WINDOW.set.lastMs(recordsOf(aggregates), 0, atS * 1e3);
+    const [head, scores] = [{ epoch: 1, seq: k + 1 }, newScores(2)];
+    const rows = { flows: 1, windows: 1, vectors: new Uint8Array(4 * FEATURE_COUNT), columns };
+    h.step({ kind: 'batch', ...head, ...rows, aggregates, capture, end: false });
+    setScore(scores, 0, 'malware_c2', 0.99);
+    const said = { scores: bytesOf(scores), confidences: bytesOf(scores), reasons: utf8('[]') };
+    h.step({ kind: 'verdict', engine: 'math', ...head, abstained: false, ...said });
+    for (const engine of ['rules', 'ml'] as const) h.abstains(engine, head.seq);
+  }
+  expect(h.state.deciding.incidents.begun).toBe(begun);
 });
 
 test('the rows of a table that are out of order stay one incident', () => {
