@@ -33,9 +33,9 @@ const TOLERANCE = 0.02;
 /** The features that are needed to determine the time unit. */
 export const NEEDED = [F.flow_duration, F.tot_fwd_pkts, F.tot_bwd_pkts, F.flow_pkts_s];
 
-/** The index in UNITS of the unit that makes this row consistent, or -1 if none does. */
-const unitIn = (vector: ArrayLike<number>): number => {
-  const duration = vector[F.flow_duration] ?? 0;
+/** The index in UNITS of the unit that makes this row consistent, or -1 if none does. Its times have been multiplied by `scale`. */
+const unitIn = (vector: ArrayLike<number>, scale = 1): number => {
+  const duration = (vector[F.flow_duration] ?? 0) / scale;
   const packets = (vector[F.tot_fwd_pkts] ?? 0) + (vector[F.tot_bwd_pkts] ?? 0);
   const seconds = packets / (vector[F.flow_pkts_s] ?? 0);
   if (!(duration > 0) || !(seconds > 0)) return -1;
@@ -79,4 +79,4 @@ export const unitOfRow = (featureOf: (index: number) => number): Unit => {
 
 /** Whether a row, after conversion to microseconds, is consistent only with a different unit from its table's. */
 export const isForeign = (vector: ArrayLike<number>, unit: Unit): boolean =>
-  unit.isTold && unitIn(vector) > 0;
+  unit.isTold && (UNITS[unitIn(vector, unit.us)] ?? unit).us !== unit.us;

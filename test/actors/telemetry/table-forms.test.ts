@@ -155,6 +155,11 @@ test('a table whose times are in two units is refused, and a late row in another
   });
 });
 
+test('a late row in microseconds is left out of a table in seconds', () => {
+  const { why } = read(table([...Array(150).fill(scaled(ROWS[0]!, 1e6)), ROWS[0]!]));
+  expect(why).toEqual(['its times are in another unit than those before']);
+});
+
 const dated = (...times: readonly string[]): string =>
   table(times.map((timestamp) => ({ ...BASE, timestamp })));
 const JULY_14 = Date.UTC(2017, 6, 14, 15, 5);
