@@ -40,8 +40,9 @@ const queriesOf = (store: Store) => ({
   due: store.statement<[string]>(
     'INSERT INTO mirror_due VALUES (?, 1) ON CONFLICT (id) DO UPDATE SET version = version + 1',
   ),
-  dueAll: store.statement<[]>(
-    `INSERT INTO mirror_due SELECT id, 1 FROM anomalies WHERE true
+  dueSince: store.statement<[number]>(
+    `INSERT INTO mirror_due SELECT id, 1 FROM anomalies
+     WHERE coalesce(body ->> '$.transitions[#-1].atMs', at_ms) > ?
      ON CONFLICT (id) DO UPDATE SET version = version + 1`,
   ),
   next: store.statement<[number], Due>(
@@ -63,22 +64,29 @@ type Mirror = {
   readonly port: IoPort<Self>;
 };
 
-/** A Redis without our mark lacks the earlier writes, so all anomalies are queued again. */
-const checkMark = async ({ store, queries, link }: Mirror): Promise<void> => {
+/** Redis keeps only what is newer than this time. The local store keeps everything. */
+const horizonOf = ({ port, retainMs }: Mirror): number => port.now() - retainMs;
+
+const retained = (mirror: Mirror, { transitions }: Anomaly): Anomaly['transitions'] =>
+  transitions.filter(({ atMs }) => atMs > horizonOf(mirror));
+
+/** A Redis without our mark lacks the earlier writes, so all anomalies that it should hold are queued again. */
+const checkMark = async (mirror: Mirror): Promise<void> => {
+  const { store, queries, link } = mirror;
   const ours = queries.mark.get()?.value;
   const theirs = await link.run((redis) => redis.get(KEYS.mark));
   if (ours !== undefined && theirs === ours) return;
   const mark = randomUUID();
   store.transaction(() => {
-    queries.dueAll.run();
+    queries.dueSince.run(horizonOf(mirror));
     queries.setMark.run(mark);
   });
   await link.run((redis) => redis.set(KEYS.mark, mark));
 };
 
 /** Writes the anomalies in one idempotent Redis transaction. */
-const writeAnomalies = ({ link, retainMs }: Mirror, anomalies: readonly Anomaly[]) =>
-  link.run((redis) => {
+const writeAnomalies = (mirror: Mirror, anomalies: readonly Anomaly[]) =>
+  mirror.link.run((redis) => {
     const multi = redis.multi();
     for (const one of anomalies) {
       const key = KEYS.anomaly(one.id);
@@ -93,8 +101,8 @@ const writeAnomalies = ({ link, retainMs }: Mirror, anomalies: readonly Anomaly[
         severity: String(one.severity),
         height: String(one.height),
       });
-      multi.pExpireAt(key, (one.transitions.at(-1)?.atMs ?? one.detectedAtMs) + retainMs);
-      for (const { state, atMs } of one.transitions) {
+      multi.pExpireAt(key, (one.transitions.at(-1)?.atMs ?? one.detectedAtMs) + mirror.retainMs);
+      for (const { state, atMs } of retained(mirror, one)) {
         multi.zAdd(KEYS.timeline(state), { score: atMs, value: one.id });
       }
     }
@@ -102,14 +110,14 @@ const writeAnomalies = ({ link, retainMs }: Mirror, anomalies: readonly Anomaly[
   });
 
 /** The hourly counts are computed from the timelines, so a retry counts nothing twice. */
-const writeHours = async ({ link }: Mirror, anomalies: readonly Anomaly[]): Promise<void> => {
+const writeHours = async (mirror: Mirror, anomalies: readonly Anomaly[]): Promise<void> => {
   const touched = new Map<string, { readonly state: string; readonly atMs: number }>();
-  for (const { transitions } of anomalies) {
-    for (const { state, atMs } of transitions)
+  for (const one of anomalies) {
+    for (const { state, atMs } of retained(mirror, one))
       touched.set(`${state} ${hourOf(atMs)}`, { state, atMs });
   }
   const hours = [...touched.values()];
-  await link.run(async (redis) => {
+  await mirror.link.run(async (redis) => {
     const counts = await Promise.all(
       hours.map(({ state, atMs }) => {
         const fromMs = Math.floor(atMs / HOUR_MS) * HOUR_MS;
@@ -124,8 +132,9 @@ const writeHours = async ({ link }: Mirror, anomalies: readonly Anomaly[]): Prom
   });
 };
 
-const forgetOld = async ({ link, retainMs, port }: Mirror): Promise<void> => {
-  const oldestMs = port.now() - retainMs;
+const forgetOld = async (mirror: Mirror): Promise<void> => {
+  const { link } = mirror;
+  const oldestMs = horizonOf(mirror);
   for (const state of STATES) {
     await link.run((redis) => redis.zRemRangeByScore(KEYS.timeline(state), 0, oldestMs));
     const hours = await link.run((redis) => redis.hKeys(KEYS.hourly(state)));

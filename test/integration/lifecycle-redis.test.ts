@@ -165,12 +165,30 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
   test('what is older than the retention leaves the timelines and the hours', async () => {
     const old = { ...anomaly('old'), state: 'PUBLISHED' as const };
     old.transitions.push({ state: 'PUBLISHED', atMs: BEGAN_MS - 90_000_000, cause: 'test' });
-    const { put } = await feedbackOf({ ...settings(), retainMs: 86_400_000 });
+    const { put } = await feedbackOf(settings());
     put(old, anomaly('new', 'DETECTED', 'PUBLISHED'));
-    await expect.poll(() => count('DETECTED')).toBe(1);
+    await expect.poll(() => server.send('HLEN', 'anomaly:hourly:PUBLISHED')).toBe(2);
     const { said } = await feedbackOf({ ...settings(), retainMs: 86_400_000 });
     await expect.poll(() => said.join('\n')).toMatch(/the state of detections is written to Redis/);
     await expect.poll(() => count('PUBLISHED')).toBe(1);
     await expect.poll(() => server.send('HLEN', 'anomaly:hourly:PUBLISHED')).toBe(1);
+  });
+
+  test('a refill writes nothing that is older than the retention', async () => {
+    const { put, said } = await feedbackOf({ ...settings(), retainMs: 86_400_000 });
+    const written = () => said.filter((line) => line.includes('is written to Redis'));
+    await expect.poll(written).toHaveLength(1);
+    const published = { state: 'PUBLISHED', atMs: BEGAN_MS - 90_000_000, cause: 'test' } as const;
+    const late = anomaly('late', 'COMMITTED');
+    late.transitions.unshift(published);
+    put({ ...anomaly('old', 'PUBLISHED'), transitions: [published] }, late);
+    await expect.poll(() => server.send('HLEN', 'anomaly:hourly:COMMITTED')).toBe(1);
+    await server.kill();
+    await server.up();
+    await expect.poll(written).toHaveLength(2);
+    expect(await count('COMMITTED')).toBe(1);
+    expect(await count('PUBLISHED')).toBe(0);
+    expect(await server.send('HLEN', 'anomaly:hourly:PUBLISHED')).toBe(0);
+    expect(written()[1]).toContain('"written":1');
   });
 });
