@@ -1,7 +1,7 @@
 /**
  * Mirrors the state of anomalies into Redis for other programs: a hash and a timeline entry for each anomaly, and hourly counts. The
  * local store remains authoritative. It lists what Redis does not have yet, so Redis catches up after an outage, and is refilled if
- * it comes back empty.
+ * it has lost writes.
  */
 import { randomUUID } from 'node:crypto';
 import { explainRedis, openRedis, type RedisLink } from '#native/redis.ts';
@@ -25,6 +25,8 @@ export const KEYS = {
   hourly: (state: string): string => `anomaly:hourly:${state}`,
   /** This key distinguishes a filled Redis from an empty one. */
   mark: 'anomaly:mirror',
+  /** Counts the batches written. A snapshot or a lagging replica has the mark, but a lower count. */
+  batches: 'anomaly:mirror:batches',
 } as const;
 
 const BATCH = 500;
@@ -70,18 +72,30 @@ const horizonOf = ({ port, retainMs }: Mirror): number => port.now() - retainMs;
 const retained = (mirror: Mirror, { transitions }: Anomaly): Anomaly['transitions'] =>
   transitions.filter(({ atMs }) => atMs > horizonOf(mirror));
 
-/** A Redis without our mark lacks the earlier writes, so all anomalies that it should hold are queued again. */
-const checkMark = async (mirror: Mirror): Promise<void> => {
+/** The stored value is our mark, followed by the count of batches once one has been written. */
+const markIn = ({ queries }: Mirror): { readonly mark: string; readonly batches: number } => {
+  const [mark = '', batches = 0] = queries.mark.get()?.value.split(' ') ?? [];
+  return { mark, batches: Number(batches) };
+};
+
+/** Queues all anomalies that Redis should hold. */
+const refill = async (mirror: Mirror): Promise<void> => {
   const { store, queries, link } = mirror;
-  const ours = queries.mark.get()?.value;
-  const theirs = await link.run((redis) => redis.get(KEYS.mark));
-  if (ours !== undefined && theirs === ours) return;
   const mark = randomUUID();
   store.transaction(() => {
     queries.dueSince.run(horizonOf(mirror));
     queries.setMark.run(mark);
   });
   await link.run((redis) => redis.set(KEYS.mark, mark));
+};
+
+/** A Redis that lacks our mark or some of our batches is filled again. */
+const checkMark = async (mirror: Mirror): Promise<void> => {
+  const ours = markIn(mirror);
+  const [mark, batches] = await mirror.link.run((redis) =>
+    Promise.all([redis.get(KEYS.mark), redis.get(KEYS.batches)]),
+  );
+  if (mark !== ours.mark || Number(batches) < ours.batches) await refill(mirror);
 };
 
 /** Writes the anomalies in one idempotent Redis transaction. */
@@ -145,7 +159,7 @@ const forgetOld = async (mirror: Mirror): Promise<void> => {
 
 /** Writes until nothing is due. Rejects if Redis becomes unreachable. */
 const catchUp = async (mirror: Mirror): Promise<number> => {
-  const { store, queries, port } = mirror;
+  const { store, queries, link, port } = mirror;
   let written = 0;
   for (;;) {
     const due = queries.next.all(BATCH);
@@ -153,8 +167,16 @@ const catchUp = async (mirror: Mirror): Promise<number> => {
     const anomalies = due.map(({ body }) => JSON.parse(body) as Anomaly);
     await writeAnomalies(mirror, anomalies);
     await writeHours(mirror, anomalies);
+    const ours = markIn(mirror);
+    const batches = await link.run((redis) => redis.incr(KEYS.batches));
+    // Redis can lose writes while the connection lasts: it may be emptied, or a proxy may switch to a replica.
+    if (batches <= ours.batches) {
+      await refill(mirror);
+      continue;
+    }
     store.transaction(() => {
       for (const { id, version } of due) queries.done.run(id, version);
+      queries.setMark.run(`${ours.mark} ${batches}`);
     });
     written += due.length;
     port.emit('redis_written', due.length);

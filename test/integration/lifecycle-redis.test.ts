@@ -191,4 +191,37 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     expect(await server.send('HLEN', 'anomaly:hourly:PUBLISHED')).toBe(0);
     expect(written()[1]).toContain('"written":1');
   });
+
+  test('a Redis that comes back from a snapshot gets what was written after it', async () => {
+    const { put, said, gauges } = await feedbackOf(settings());
+    const written = () => said.filter((line) => line.includes('is written to Redis'));
+    await expect.poll(written).toHaveLength(1);
+    put(anomaly('a', 'PUBLISHED'));
+    await expect.poll(() => gauges.redis_due).toBe(0);
+    await server.send('SAVE');
+    closing.push(async () => {
+      await server.send('FLUSHALL');
+      await server.send('SAVE');
+    });
+    gauges.redis_due = 1;
+    put(anomaly('a', 'PUBLISHED', 'COMMITTED'));
+    await expect.poll(() => gauges.redis_due).toBe(0);
+    await server.kill();
+    await server.up();
+    await expect.poll(written).toHaveLength(2);
+    expect(await server.send('HGET', 'anomaly:a', 'state')).toBe('COMMITTED');
+    // A Redis that has lost nothing is not filled again.
+    await server.send('CLIENT', 'KILL', 'TYPE', 'normal');
+    await expect.poll(written).toHaveLength(3);
+    expect(written()[2]).toContain('"written":0');
+  });
+
+  test('a Redis that is emptied while connected is filled again with the next change', async () => {
+    const { put, gauges } = await feedbackOf(settings());
+    put(anomaly('a', 'PUBLISHED'));
+    await expect.poll(() => gauges.redis_due).toBe(0);
+    await server.send('FLUSHALL');
+    put(anomaly('b', 'PUBLISHED'));
+    await expect.poll(() => count('PUBLISHED')).toBe(2);
+  });
 });
