@@ -133,10 +133,18 @@ const clientFor = async ({ url, passwordFile }: RedisPlace): Promise<Client> => 
   });
 };
 
-const within = async <T>(work: Promise<T>, deadlineMs: number): Promise<T> => {
+const within = async <T>(
+  work: Promise<T>,
+  deadlineMs: number,
+  onLate: (fault: Error) => void,
+): Promise<T> => {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`no answer in time (${deadlineMs} ms)`)), deadlineMs);
+    timer = setTimeout(() => {
+      const fault = new Error(`no answer in time (${deadlineMs} ms)`);
+      reject(fault);
+      onLate(fault);
+    }, deadlineMs);
   });
   try {
     return await Promise.race([work, late]);
@@ -164,15 +172,28 @@ export const openRedis = async (
     isSaid = false;
     listener.onUp();
   });
-  client.connect().catch(down);
+  const connect = (): void => void client.connect().catch(down);
+  let pausing: NodeJS.Timeout | undefined;
+  /**
+   * After a failover or behind a firewall that has forgotten it, a connection stays silent, and the kernel needs a quarter of an hour
+   * to give it up. Until then all work would wait for its deadline and pile up in the client.
+   */
+  const replace = (fault: Error): void => {
+    if (!client.isReady) return;
+    client.destroy();
+    down(fault);
+    pausing = setTimeout(connect, deadlineMs);
+  };
+  connect();
   return {
     isUp: () => client.isReady,
     run: async (work) => {
       if (!client.isReady) throw new Error('Redis is away');
-      return await within(work(client), deadlineMs);
+      return await within(work(client), deadlineMs, replace);
     },
     close: () => {
       isClosed = true;
+      clearTimeout(pausing);
       if (client.isOpen) client.destroy();
     },
   };

@@ -4,6 +4,7 @@ import { openSharedNonces, type SharedNonces } from '#actors/ingest/shared-nonce
 import type { NonceClaim, Self } from '#actors/ingest/state.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
+import { openProxy } from '#test/kit/machine/proxy.ts';
 import { hasRedis, NEEDS_REDIS, type RedisServer, redisServer } from '#test/kit/servers/redis.ts';
 
 let server: RedisServer;
@@ -15,11 +16,11 @@ const claimOf = (key: string, offset: number, ttlMs = 60_000): NonceClaim => ({
 });
 
 /** A process of this validator, connected. */
-const processOf = async (name: string) => {
+const processOf = async (name: string, port = server.port) => {
   const said: string[] = [];
   const gauges: { [name: string]: number } = {};
   const counters: { [name: string]: number } = {};
-  const url = `redis://:${encodeURIComponent(server.password)}@127.0.0.1:${server.port}`;
+  const url = `redis://:${encodeURIComponent(server.password)}@127.0.0.1:${port}`;
   const settings = config.parse({ name, key: 'v1.pem', redis: { url } });
   const nonces = await openSharedNonces(settings, {
     ...portOf<Self>(freshFolder(), testGenesis(), []),
@@ -93,5 +94,18 @@ describe.skipIf(!hasRedis)(`nonces in Redis ${NEEDS_REDIS}`, () => {
     await expect.poll(() => server.send('EXISTS', 'nonce:v1:p/1')).toBe(1);
     await expect.poll(() => b.gauges.redis_connected).toBe(1);
     expect(await b.claim([claimOf('p/1', 8)])).toMatchObject([{ place: { offset: 1 } }]);
+  });
+
+  test('a connection that has gone silent is waited for once, and then replaced', async () => {
+    const proxy = await openProxy(server.port);
+    const a = await processOf('v1', proxy.port);
+    proxy.forget();
+    expect(await a.claim([claimOf('p/1', 1, 900_000)])).toEqual([]);
+    const later = new Promise((resolve) => setImmediate(resolve, 'it waits'));
+    expect(await Promise.race([a.claim([claimOf('p/2', 2, 900_000)]), later])).toEqual([]);
+    expect(a.gauges.redis_connected).toBe(0);
+    expect(a.said.join('\n')).toMatch(/Redis is unreachable.*it does not answer in time/);
+    await expect.poll(() => server.send('EXISTS', 'nonce:v1:p/1', 'nonce:v1:p/2')).toBe(2);
+    await proxy.close();
   });
 });
