@@ -3,6 +3,7 @@
  * here contains a password.
  */
 import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { createClient } from '@redis/client';
 import { passwordIn } from './postgres.ts';
@@ -113,6 +114,9 @@ const clientFor = async ({ url, passwordFile }: RedisPlace): Promise<Client> => 
     place.password = '';
   }
   const secureContext = place.protocol === 'rediss:' ? contextOf(files) : undefined;
+  // Node sends no server name by itself. Proxies and hosted services choose the certificate and the Redis by it.
+  const isAddress = place.hostname.startsWith('[') || isIP(place.hostname) !== 0;
+  const named = isAddress ? {} : { servername: place.hostname };
   const redis = await import('@redis/client');
   return redis.createClient({
     url: place.href,
@@ -123,7 +127,7 @@ const clientFor = async ({ url, passwordFile }: RedisPlace): Promise<Client> => 
     disableOfflineQueue: true,
     socket: {
       connectTimeout: CONNECT_MS,
-      ...(secureContext === undefined ? {} : { tls: true, secureContext }),
+      ...(secureContext === undefined ? {} : { tls: true, secureContext, ...named }),
       reconnectStrategy: (tries) => {
         // The client has copied the socket options but still refers to this object, so it is updated in place.
         if (secureContext !== undefined) secureContext.context = contextOf(files).context;

@@ -1,6 +1,8 @@
 /** A Redis that is there and takes nothing, or cannot be trusted: it is named, done without, and caught up with. */
 import { copyFileSync, writeFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { createServer } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { config as feedbackConfig } from '#actors/feedback/config.ts';
 import { io as feedbackIo } from '#actors/feedback/io.ts';
@@ -214,3 +216,22 @@ describe.skipIf(!hasRedis || programOf('openssl') === undefined)(
     });
   },
 );
+
+test.each([
+  ['localhost', ['localhost']],
+  ['127.0.0.1', []],
+])('over TLS to %s, a proxy that routes by name is told the names %j', async (host, names) => {
+  const asked: string[] = [];
+  const proxy = createServer({
+    SNICallback: (name, done) => {
+      asked.push(name);
+      done(new Error('there is no such Redis'));
+    },
+  });
+  await new Promise<void>((resolve) => proxy.listen(0, '127.0.0.1', resolve));
+  const shared = await nonces({ url: `rediss://${host}:${(proxy.address() as AddressInfo).port}` });
+  await expect.poll(shared.text).toMatch(/Redis is unreachable/);
+  shared.close();
+  proxy.close();
+  expect([...new Set(asked)]).toEqual(names);
+});
