@@ -39,24 +39,15 @@ const letters = list(
 const sizeOf = ({ letter }: Sent): number =>
   letter.body.length + letter.layout.length + LETTER_BYTES;
 
-/** The oldest letters of each sender, as many as fit into one record. */
-export const bundles = (
-  waiting: readonly Sent[],
-  most = LETTERS_MAX,
-): readonly (readonly Sent[])[] => {
-  const open = new Map<string, { sent: Sent[]; bytes: number; isFull: boolean }>();
-  for (const one of waiting) {
-    const { sender } = one.letter;
-    const bundle = open.get(sender) ?? { sent: [], bytes: 0, isFull: false };
-    open.set(sender, bundle);
-    const bytes = bundle.bytes + sizeOf(one);
-    bundle.isFull ||=
-      bundle.sent.length === most || (bundle.sent.length > 0 && bytes > RECORD_BYTES_MAX);
-    if (bundle.isFull) continue;
-    bundle.sent.push(one);
-    bundle.bytes = bytes;
-  }
-  return [...open.values()].map(({ sent }) => sent);
+/** The oldest of a sender's letters, as many as fit into one record. */
+export const bundleOf = (waiting: readonly Sent[], most = LETTERS_MAX): readonly Sent[] => {
+  const oldest = waiting.slice(0, most);
+  let bytes = 0;
+  const over = oldest.findIndex((one) => {
+    bytes += sizeOf(one);
+    return bytes > RECORD_BYTES_MAX;
+  });
+  return over < 0 ? oldest : oldest.slice(0, Math.max(1, over));
 };
 
 export const written = (bundle: readonly Sent[]): Uint8Array =>
@@ -130,48 +121,58 @@ type TopicContext = {
 
 const rest = (ms: number, { closing }: TopicContext): Promise<void> => pause(ms, closing);
 
-/** Publishes letters to the topic, and notifies the core when the brokers have acknowledged them. */
+/** Publishes the oldest of a sender's letters, and removes those that are settled. Returns how many the next record may hold. */
+const publishOldest = async (
+  place: TopicContext,
+  waiting: Sent[],
+  most: number,
+): Promise<number> => {
+  const { topic, driver, port } = place;
+  const bundle = bundleOf(waiting, most);
+  const { letter, delivery } = bundle[0]!;
+  const record = { topic, key: letter.sender, value: written(bundle), headers: {} };
+  const { outcome } = (await driver.publish([record]))[0]!;
+  if (outcome === 'ok') {
+    const deliveries = waiting.splice(0, bundle.length).map((one) => one.delivery);
+    port.deliver({ kind: '\0kept', deliveries });
+    return LETTERS_MAX;
+  }
+  if (outcome !== 'too-large') {
+    await rest(AGAIN_MS, place);
+    return most;
+  }
+  // An oversized bundle is retried one letter at a time, because each letter may fit on its own.
+  if (bundle.length > 1) return 1;
+  waiting.shift();
+  const why = `${letter.kind} of ${letter.body.length} bytes is more than the topic ${topic} takes`;
+  port.deliver({ kind: '\0refused', delivery, why });
+  return most;
+};
+
+/**
+ * Publishes letters to the topic, and notifies the core when the brokers have acknowledged them. Each sender has its own queue, so
+ * that a partition without a leader holds up only the senders that write to it.
+ */
 export const writer = (place: TopicContext) => {
-  const { topic, driver, port, closing } = place;
-  let waiting: Sent[] = [];
-  let most = LETTERS_MAX;
-  let writing: Promise<void> | undefined;
-  const refuse = ({ letter, delivery }: Sent): void => {
-    const why = `${letter.kind} of ${letter.body.length} bytes is more than the topic ${topic} takes`;
-    port.deliver({ kind: '\0refused', delivery, why });
-  };
-  const publish = async (sent: readonly (readonly Sent[])[]): Promise<readonly string[]> => {
-    const records = sent.map((bundle) => {
-      return { topic, key: bundle[0]!.letter.sender, value: written(bundle), headers: {} };
-    });
-    return (await driver.publish(records)).map(({ outcome }) => outcome);
-  };
-  const write = async (): Promise<void> => {
+  const queues = new Map<string, { readonly waiting: Sent[]; readonly writing: Promise<void> }>();
+  const write = async (sender: string, waiting: Sent[]): Promise<void> => {
     await new Promise((resolve) => setImmediate(resolve)); // letters sent in the same turn join the batch
-    while (waiting.length > 0 && !closing.aborted) {
-      const sent = bundles(waiting, most);
-      const outcomes = await publish(sent);
-      const kept = sent.filter((_, k) => outcomes[k] === 'ok').flat();
-      const large = sent.filter((_, k) => outcomes[k] === 'too-large');
-      // An oversized bundle is retried one letter at a time, because each letter may fit on its own.
-      const refused = large.filter(({ length }) => length === 1).flat();
-      most = large.length > 0 ? 1 : LETTERS_MAX;
-      const gone = new Set([...kept, ...refused]);
-      waiting = waiting.filter((one) => !gone.has(one));
-      refused.forEach(refuse);
-      port.deliver({ kind: '\0kept', deliveries: kept.map(({ delivery }) => delivery) });
-      if (gone.size === 0 && most > 1) await rest(AGAIN_MS, place);
+    let most = LETTERS_MAX;
+    while (waiting.length > 0 && !place.closing.aborted) {
+      most = await publishOldest(place, waiting, most);
     }
-    writing = undefined;
+    queues.delete(sender);
   };
   return {
-    /** Queues a letter, and resolves when the queue is empty. */
+    /** Queues a letter, and resolves when its sender's queue is empty. */
     send: (sent: Sent): Promise<void> => {
+      const { sender } = sent.letter;
+      const waiting = queues.get(sender)?.waiting ?? [];
+      if (!queues.has(sender)) queues.set(sender, { waiting, writing: write(sender, waiting) });
       waiting.push(sent);
-      writing ??= write();
-      return writing;
+      return queues.get(sender)!.writing;
     },
-    settled: () => Promise.allSettled([writing]),
+    settled: () => Promise.allSettled([...queues.values()].map(({ writing }) => writing)),
   };
 };
 

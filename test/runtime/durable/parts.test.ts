@@ -18,7 +18,7 @@ import type { Self } from '#runtime/durable/core.ts';
 import { openDesk, type Sent } from '#runtime/durable/io.ts';
 import { openerOf, sealed } from '#runtime/durable/letter.ts';
 import { openLetters } from '#runtime/durable/store.ts';
-import { bundles, lettersIn, newTopicOf, written } from '#runtime/durable/topic.ts';
+import { bundleOf, lettersIn, newTopicOf, written } from '#runtime/durable/topic.ts';
 import { startSystem } from '#runtime/library.ts';
 import { specOf } from '#runtime/standalone.ts';
 import { until } from '#test/kit/actors/system.ts';
@@ -181,19 +181,16 @@ test('what create leaves out has its default', () => {
 });
 
 test('a record has the oldest letters of one sender, up to its size; a larger one stands alone', () => {
-  const sized = (n: number, sender: string, bytes: number): Sent => ({
-    letter: { ...order(n, sender), body: new Uint8Array(bytes) },
+  const sized = (n: number, bytes: number): Sent => ({
+    letter: { ...order(n), body: new Uint8Array(bytes) },
     delivery: { from: 0, n, gap: 0 },
   });
-  const waiting = [
-    ...[sized(1, 'a', 600_000), sized(2, 'a', 600_000), sized(3, 'a', 1)],
-    ...[sized(1, 'b', 2_000_000), sized(2, 'b', 1)],
-  ];
-  const numbers = (all: ReturnType<typeof bundles>) =>
-    all.map((sent) => sent.map(({ letter }) => `${letter.sender}${letter.n}`));
-  expect(numbers(bundles(waiting))).toEqual([['a1'], ['b1']]);
-  expect(numbers(bundles(waiting.slice(1, 3)))).toEqual([['a2', 'a3']]);
-  expect(numbers(bundles(waiting.slice(1, 3), 1))).toEqual([['a2']]);
+  const waiting = [2_000_000, 600_000, 600_000, 1].map((bytes, k) => sized(k + 1, bytes));
+  const numbers = (bundle: readonly Sent[]) => bundle.map(({ letter }) => letter.n);
+  expect(numbers(bundleOf(waiting))).toEqual([1]);
+  expect(numbers(bundleOf(waiting.slice(1)))).toEqual([2]);
+  expect(numbers(bundleOf(waiting.slice(2)))).toEqual([3, 4]);
+  expect(numbers(bundleOf(waiting.slice(2), 1))).toEqual([3]);
 });
 
 test('a full mailbox says so once and takes nothing, and goes on when an eighth of it is free', async () => {
