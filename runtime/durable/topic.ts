@@ -135,14 +135,14 @@ const publishOldest = async (
   if (outcome === 'ok') {
     const deliveries = waiting.splice(0, bundle.length).map((one) => one.delivery);
     port.deliver({ kind: '\0kept', deliveries });
-    return LETTERS_MAX;
+    return Math.min(2 * most, LETTERS_MAX);
   }
   if (outcome !== 'too-large') {
     await rest(AGAIN_MS, place);
     return most;
   }
-  // An oversized bundle is retried one letter at a time, because each letter may fit on its own.
-  if (bundle.length > 1) return 1;
+  // The topic's limit may be lower than the default, and each letter may still fit on its own.
+  if (bundle.length > 1) return Math.ceil(bundle.length / 2);
   waiting.shift();
   const why = `${letter.kind} of ${letter.body.length} bytes is more than the topic ${topic} takes`;
   port.deliver({ kind: '\0refused', delivery, why });

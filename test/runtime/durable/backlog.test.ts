@@ -56,3 +56,15 @@ test('a sender whose partition has no leader holds up no other sender', async ()
   await stuck;
   expect(kept).toEqual([2, 3, 1]);
 });
+
+test('a topic that takes only small records still gets many letters in each', async () => {
+  let requests = 0;
+  const { send, kept } = writerTo(({ value }) => {
+    requests++;
+    return value.length > 64_000 ? 'too-large' : 'ok';
+  });
+  const numbers = Array.from({ length: 300 }, (_, k) => k + 1);
+  await Promise.all(numbers.map((n) => send('till', n, n === 100 ? 70_000 : 1000)));
+  expect(kept).toEqual(numbers.filter((n) => n !== 100));
+  expect(requests).toBeLessThan(60);
+});
