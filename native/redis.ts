@@ -97,12 +97,29 @@ const contextOf = (named: URLSearchParams): SecureContext =>
     ),
   );
 
+/** The errors of Node and of the client say neither which URL is wrong nor how to mend it. */
+const parsedUrl = (url: string): URL => {
+  let place: URL;
+  try {
+    place = new URL(url);
+    decodeURIComponent(`${place.username}:${place.password}`);
+  } catch {
+    throw new Error(
+      'the URL of Redis is not valid: check host and port, and percent-encode the special characters of a password',
+    );
+  }
+  if (!Number.isNaN(Number(place.pathname.slice(1)))) return place;
+  throw new Error(
+    'the URL of Redis is not valid: only the number of a database may follow the port',
+  );
+};
+
 /**
  * The client has five hundred modules, so it is imported only when Redis is used. The password and certificates are read again for
  * each connection, so changing their files needs no restart.
  */
 const clientFor = async ({ url, passwordFile }: RedisPlace): Promise<Client> => {
-  const place = new URL(url);
+  const place = parsedUrl(url);
   const files = new URLSearchParams(place.search);
   place.search = '';
   const user = place.username === '' ? {} : { username: decodeURIComponent(place.username) };
@@ -157,7 +174,7 @@ const within = async <T>(
   }
 };
 
-/** Connects in the background, and reconnects until it is closed. Rejects if a password or certificate file is unreadable. */
+/** Connects in the background, and reconnects until it is closed. Rejects if the URL is invalid, or a password or certificate file is unreadable. */
 export const openRedis = async (
   place: RedisPlace,
   deadlineMs: number,
