@@ -117,7 +117,8 @@ const encode = (value: unknown, place: string, name: string, to: Writer): Encode
   const inner = (one: unknown, key: string): Encoded =>
     encode(one, `${place}.${key}`, isSecret(name) ? name : key, to);
   if (isBytes(value)) return encodeBytes(value);
-  if (Array.isArray(value)) return value.map((one, k) => inner(one, String(k)));
+  // `map` would skip the empty places of a list, and JSON would turn them into null.
+  if (Array.isArray(value)) return Array.from(value, (one, k) => inner(one, String(k)));
   if (value instanceof Map) {
     const of = [...value].map(([key, one], k) => [
       inner(key, `${k}`),

@@ -183,3 +183,10 @@ test('secrets in a URL, a RegExp or an ArrayBuffer are not written', () => {
   expect(back.secrets).toEqual(['***', '***', '***']);
   expect(String(back.pattern)).not.toContain('hunter2');
 });
+
+test('the empty places of a list are read back as undefined, not as null', () => {
+  const slots = new Array<number>(3);
+  slots[1] = 7;
+  const written = JSON.parse(JSON.stringify(encodeValue(slots)));
+  expect(decodeValue(written, () => undefined)).toEqual([undefined, 7, undefined]);
+});
