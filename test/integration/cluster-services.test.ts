@@ -71,25 +71,45 @@ test.skipIf(!hasPostgres)(
   },
 );
 
+test.skipIf(!hasPostgres)(
+  `a database that an earlier cluster has left running ends with the next one ${NEEDS_POSTGRES}`,
+  async () => {
+    const { folder, isRunning } = placeOf('postgres/data/postmaster.pid');
+    const start = () => startDatabase(path.join(folder, 'postgres'), new AbortController().signal);
+    expect(await start()).toMatchObject({ ok: true });
+    const next = await start();
+    if (!next.ok) throw new Error(next.error);
+    await next.value.stop();
+    expect(isRunning()).toBe(false);
+  },
+);
+
 test.for([
-  ['is interrupted', 'wish.abort()'],
-  ['exits at once', 'process.exit()'],
-])('a broker that is still starting stops when the cluster %s', async ([, action]) => {
-  const { folder, isRunning } = placeOf('npm.pid');
-  const npm = `#!/bin/sh
+  ['is interrupted', 'wish.abort()', [0, null]],
+  ['exits at once', 'process.exit()', [0, null]],
+  ['is killed', "process.kill(process.pid, 'SIGKILL')", [null, 'SIGKILL']],
+] as const)(
+  'a broker that is still starting stops when the cluster %s',
+  async ([, action, end]) => {
+    const { folder, isRunning } = placeOf('npm.pid');
+    const npm = `#!/bin/sh
     trap 'rm "$0.pid"; exit' TERM
     echo $$ > "$0.pid"
     echo starting
     exec 2> /dev/null
     while true; do sleep 1; done`;
-  writeFileSync(path.join(folder, 'npm'), npm, { mode: 0o755 });
-  const script = `
+    writeFileSync(path.join(folder, 'npm'), npm, { mode: 0o755 });
+    const script = `
     import { runBroker } from '#actors/replica/cluster/services.ts';
     const wish = new AbortController();
     await runBroker(() => ${action}, wish.signal);
     process.exitCode = wish.signal.aborted ? 0 : 1;`;
-  const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
-  const child = spawn(process.execPath, ['--input-type=module', '-e', script], { cwd: ROOT, env });
-  expect(await once(child, 'exit')).toEqual([0, null]);
-  await expect.poll(isRunning).toBe(false);
-});
+    const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
+    const child = spawn(process.execPath, ['--input-type=module', '-e', script], {
+      cwd: ROOT,
+      env,
+    });
+    expect(await once(child, 'exit')).toEqual(end);
+    await expect.poll(isRunning).toBe(false);
+  },
+);

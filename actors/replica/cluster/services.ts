@@ -15,6 +15,8 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import pg from 'pg';
+import { pause } from '#native/pause.ts';
+import { isRunning } from '#native/processes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 
 export type Service<T> = { readonly value: T; readonly stop: () => Promise<void> };
@@ -36,7 +38,22 @@ const ADDRESS = /\b(?:127\.0\.0\.1|localhost):\d{2,5}\b/;
 const ended = (child: ChildProcess): boolean =>
   child.exitCode !== null || child.signalCode !== null;
 
-/** Returns the function that stops a detached child. The child also gets `signal` if this process exits first. */
+/**
+ * Has a shell send `signal` to the child's process group when this process ends first. The shell waits for the end of its input, which
+ * the kernel closes even after SIGKILL, when no handler of this process runs.
+ */
+const tieToUs = (child: ChildProcess, signal: NodeJS.Signals): void => {
+  if (child.pid === undefined) return;
+  const script = `read line; kill -s ${signal.replace('SIG', '')} -- -${child.pid}`;
+  const watcher = spawn('/bin/sh', ['-c', script], {
+    cwd: '/',
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+  });
+  child.once('exit', () => watcher.kill('SIGKILL'));
+};
+
+/** Returns the function that stops a detached child. The child also gets `signal` if this process ends first. */
 const stopperOf = (child: ChildProcess, signal: NodeJS.Signals): (() => Promise<void>) => {
   // The signal goes to the whole process group, so that the children of npm or the server stop too.
   const tell = (name: NodeJS.Signals): void => {
@@ -46,17 +63,11 @@ const stopperOf = (child: ChildProcess, signal: NodeJS.Signals): (() => Promise<
       // The process has already exited.
     }
   };
-  const ask = (): void => tell(signal);
-  process.once('exit', ask);
-  const gone = new Promise<void>((resolve) => {
-    child.once('exit', () => {
-      process.off('exit', ask);
-      resolve();
-    });
-  });
+  tieToUs(child, signal);
+  const gone = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   return async () => {
     if (ended(child)) return;
-    ask();
+    tell(signal);
     const timer = setTimeout(() => tell('SIGKILL'), STOP_MS);
     await gone;
     clearTimeout(timer);
@@ -187,6 +198,27 @@ const cluster = (bin: string, folder: string, as: Owner): void => {
   execFileSync(path.join(bin, 'initdb'), [...how, '-D', path.join(folder, 'data')], options);
 };
 
+const socketSetting = (folder: string): string => `unix_socket_directories=${folder}`;
+
+/**
+ * Stops the server of an earlier cluster, which may still be shutting down. It would answer in place of ours, and then vanish or
+ * run for good. The lock of the cluster's folder proves that nobody uses it.
+ */
+const stopLeftover = async (folder: string, wish: AbortSignal): Promise<void> => {
+  let pid: number;
+  try {
+    pid = Number.parseInt(readFileSync(path.join(folder, 'data', 'postmaster.pid'), 'utf8'), 10);
+    // After a power failure the file names a process that has nothing to do with us.
+    const words = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
+    if (!words.includes(socketSetting(folder))) return;
+    process.kill(pid, 'SIGINT');
+  } catch {
+    return; // No server runs.
+  }
+  const deadline = performance.now() + STOP_MS;
+  while (isRunning(pid) && performance.now() < deadline && !wish.aborted) await pause(50, wish);
+};
+
 /** Starts a private PostgreSQL server in `folder`. It listens only on a Unix socket in that folder. Gives up when `wish` aborts. */
 export const startDatabase = async (
   folder: string,
@@ -202,9 +234,10 @@ export const startDatabase = async (
   } catch (fault) {
     return err(`PostgreSQL cannot be set up in ${folder}: ${(fault as Error).message}; ${HINT}`);
   }
+  await stopLeftover(folder, wish);
   const logFile = path.join(folder, 'postgres.log');
   const log = openSync(logFile, 'a', 0o600);
-  const settings = ['-c', 'listen_addresses=', '-c', `unix_socket_directories=${folder}`];
+  const settings = ['-c', 'listen_addresses=', '-c', socketSetting(folder)];
   const child = spawn(path.join(bin, 'postgres'), ['-D', path.join(folder, 'data'), ...settings], {
     ...as,
     cwd: '/',
