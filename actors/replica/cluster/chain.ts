@@ -46,13 +46,23 @@ const genesisOf = (folder: string): Genesis => {
   };
 };
 
-/** Returns the genesis file and its hash. If the file does not exist, it is created together with all keys. */
+/** A validator makes the folder of its branch before it does anything else. */
+const hasBegun = (folder: string): boolean =>
+  VALIDATORS.some((name) => existsSync(path.join(folder, name, 'validator')));
+
+/** Returns the genesis file and its hash. Until a validator has run, a missing file is created together with all keys. */
 export const prepareChain = (
   folder: string,
 ): Result<{ readonly file: string; readonly sha256: string }, string> => {
   const file = path.join(folder, 'genesis.json');
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
+    const lost = [file, pinFile(file)].find((one) => !existsSync(one));
+    if (lost !== undefined && hasBegun(folder)) {
+      return err(
+        `${lost} is missing, although validators have run on it: restore it, or remove the whole data folder`,
+      );
+    }
     if (!existsSync(file)) {
       const genesis = genesisOf(folder);
       writeWhole(pinFile(file), `${hex(configHash(genesis, crypto))}\n`);

@@ -1,5 +1,13 @@
 import { once } from 'node:events';
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
@@ -92,6 +100,23 @@ test('each process has its own key in its own folder and no other, and the next 
   } finally {
     folder.remove();
   }
+});
+
+test('a lost genesis is made anew only if no validator has run on it', () => {
+  const folder = temporaryFolder('cybermesh-chain-');
+  onTestFinished(folder.remove);
+  const file = path.join(folder.path, 'genesis.json');
+  prepareChain(folder.path);
+  rmSync(file);
+  expect(prepareChain(folder.path)).toMatchObject({ ok: true });
+  mkdirSync(path.join(folder.path, 'v3/validator/replica'), { recursive: true });
+  const pin = readFileSync(`${file}.sha256`, 'utf8');
+  rmSync(file);
+  expect(prepareChain(folder.path)).toMatchObject({
+    error: expect.stringContaining(`${file} is missing`),
+  });
+  expect(readFileSync(`${file}.sha256`, 'utf8')).toBe(pin);
+  expect(existsSync(file)).toBe(false);
 });
 
 test('a log line is shown as a person reads it, anything else as it is', () => {
