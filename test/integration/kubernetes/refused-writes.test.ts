@@ -92,3 +92,14 @@ test.each([
   expect(codes(await agent().restore([], now()))).toEqual([]);
   expect(denied()).toEqual([]);
 });
+
+test('a comparison that cannot read one namespace ends a failed policy in the others', async () => {
+  // A write that fails makes the policy count as failed, although it is in force.
+  world.api.may = ({ namespace }) => namespace !== 'shop';
+  const short = { ...ended, expiresMs: now() + 30_000 };
+  expect(codes(await backend.change([short], [], now()))).toEqual(['no-permission']);
+  expect(denied()).toEqual([ENDED, KEPT]);
+  const found = await reconcile(backend, [kept], () => short.expiresMs);
+  expect(found.fault).toMatchObject({ code: 'no-permission' });
+  expect(denied()).toEqual([KEPT]);
+});

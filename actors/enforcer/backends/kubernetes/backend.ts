@@ -240,6 +240,13 @@ const census = async (held: Held, atMs: number): Promise<Result<Inspection, Faul
   return ok({ ids: new Set(ids), foreign, packets: NO_PACKETS, effects: new Map() });
 };
 
+/** No repair follows an inspection that fails, so what has ended is taken out here, wherever the server allows it. */
+const inspect = async (held: Held, atMs: number): Promise<Result<Inspection, Fault>> => {
+  const found = await census(held, atMs);
+  if (!found.ok && isRefusal(found.error)) await prune(held);
+  return found;
+};
+
 /** Tries every kind of request that the backend will make, as a dry run. */
 const probe = async (held: Held): Promise<Result<void, Fault>> => {
   const link = await linked(held);
@@ -292,7 +299,7 @@ export const kubernetesBackend = (options: KubernetesOptions): Backend => {
       return bring(held, entries, [], atMs);
     },
     change: (entries, gone, atMs) => bring(held, entries, gone, atMs),
-    inspect: (atMs) => census(held, atMs),
+    inspect: (atMs) => inspect(held, atMs),
     limitations: () => [],
     clear: () => clear(held),
     // Policies stay in force when the agent stops. A NetworkPolicy does not expire by itself, so the next start of the agent
