@@ -1,4 +1,4 @@
-/** Reads the status of other processes from the kernel. */
+/** Reads the status of processes from the kernel. */
 import { readFileSync } from 'node:fs';
 
 /** Indices of the fields that follow the program name in /proc/<pid>/stat (proc_pid_stat(5)). */
@@ -29,4 +29,14 @@ export const isRunning = (pid: number): boolean => {
   }
   const fields = fieldsOf(pid);
   return fields[FIELD.state] !== 'Z' || Number(fields[FIELD.threads]) > 1;
+};
+
+/** How many files this process may have open; undefined if the kernel does not tell. */
+export const openFilesMax = (): number | undefined => {
+  try {
+    const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
+    return limit === undefined ? undefined : Number(limit);
+  } catch {
+    return undefined;
+  }
 };

@@ -1,5 +1,6 @@
 /** Starts a checked topology: locks its data folder, lets its actors prepare, and starts the system. */
 import type { Observable } from 'rxjs';
+import { openFilesMax } from '#native/processes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { RuntimeEvent } from '#runtime/events.ts';
 import { shownError } from '#runtime/flight/report.ts';
@@ -64,6 +65,17 @@ export const checkMachine = async (topology: Topology): Promise<Result<null, Pro
   return err({ at: nearest(topology.document, steps).at, path: steps.join('.'), message });
 };
 
+/** The usual limit of Linux. A node with the default topology needs about 200. */
+const OPEN_FILES_MIN = 1024;
+const MORE_FILES = 'raise the limit with ulimit -n, or with LimitNOFILE= in a systemd unit';
+
+/** Warns ahead of a failure, because SQLite and other libraries do not say that they have run out of file descriptors. */
+export const openFilesWarning = (): string | undefined => {
+  const limit = openFilesMax();
+  if (limit === undefined || limit >= OPEN_FILES_MIN) return undefined;
+  return `this process may open only ${limit} files, and a node can need several hundred: ${MORE_FILES}`;
+};
+
 const CODE = /\bE[A-Z]{4,}\b|address already in use/;
 const ADDRESS = /\/ip4\/[\d.]+\/tcp\/\d+|(?:\d+\.){3}\d+:\d+|\[[\da-f:]+\]:\d+|:::\d+/i;
 
@@ -79,6 +91,7 @@ export const inWords = (error: string): string => {
     return `${where} is in use by another program (${said})`;
   }
   if (/EACCES|EPERM/.test(said)) return `permission denied (${said})`;
+  if (/EMFILE/.test(said)) return `too many files are open: ${MORE_FILES} (${said})`;
   if (/ENOSPC/.test(said)) return `the disk is full (${said})`;
   return said;
 };

@@ -12,7 +12,13 @@ import { loadTopology } from '#runtime/topology/load.ts';
 import type { Topology } from '#runtime/topology/topology.ts';
 import { readArguments, readDuration } from './arguments.ts';
 import { type CliIo, type Command, EXIT, refuse } from './command.ts';
-import { checkMachine, type Launched, openNode, prepareActors } from './launch.ts';
+import {
+  checkMachine,
+  type Launched,
+  openFilesWarning,
+  openNode,
+  prepareActors,
+} from './launch.ts';
 import { leave } from './leave.ts';
 import { type Lock, takeLock } from './lock.ts';
 import { loadOptionsOf, TOPOLOGY_OPTIONS, TOPOLOGY_USAGE } from './options.ts';
@@ -229,6 +235,8 @@ ${TOPOLOGY_USAGE}`,
     if (!wanted.ok) return wanted.error;
     const { topology } = wanted.value;
     const { dataDir } = topology.view.node;
+    const warning = openFilesWarning();
+    if (warning !== undefined) io.err(`warning: ${warning}`);
     const other = await connectNode(dataDir);
     if (other.ok) other.value.close();
     const lock = takeLock(dataDir, Date.now(), other.ok);

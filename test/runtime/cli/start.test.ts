@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
@@ -289,5 +290,15 @@ test('codes of the operating system are put into words', () => {
   expect(inWords(nested)).toContain('the address /ip4/127.0.0.1/tcp/7001 is in use');
   expect(inWords(nested)).not.toContain('\n');
   expect(inWords('ENOSPC: no space left on device, write')).toContain('the disk is full');
+  expect(inWords('listen EMFILE: too many open files')).toContain('ulimit -n');
   expect(inWords('anything')).toBe('anything');
+});
+
+test('a start with a low limit of open files warns of it', () => {
+  const { args, dataDir } = start('tick.yaml');
+  // The start ends at the data folder, before any actor runs.
+  writeFileSync(dataDir, '');
+  const words = ['ulimit -n 150 && exec "$@"', 'sh', process.execPath, 'runtime/index.js'];
+  const { stderr } = spawnSync('sh', ['-c', ...words, ...args], { cwd: ROOT, encoding: 'utf8' });
+  expect(stderr).toMatch(/may open only 150 files.*ulimit -n/);
 });
