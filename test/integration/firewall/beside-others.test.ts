@@ -1,10 +1,17 @@
 /** Other programs that change the firewall of a gateway, and hosts whose kernel lacks a part of it. */
 import { chmodSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Backend } from '#actors/enforcer/backends/backend.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
-import { ATTACKER, arrivals, type Scene, scene, VICTIM } from '#test/kit/machine/namespaces.ts';
+import {
+  ATTACKER,
+  arrivals,
+  fresh,
+  type Scene,
+  scene,
+  VICTIM,
+} from '#test/kit/machine/namespaces.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { bring, entryOf, hasIptables, inForce, KINDS } from './backends.ts';
 
@@ -105,6 +112,36 @@ describe.skipIf(!hasIptables)(
       expect(await arrivals(world.attacker, world.victim, flow)).toBe(0);
       expect(await backend.clear()).toMatchObject({ ok: true });
       expect(await heard()).toBe(5);
+    });
+  },
+);
+
+/** A namespace without links, for tests that send no packets. */
+const emptyHost = (name: string) => {
+  const host = fresh('host');
+  onTestFinished(() => host.remove());
+  return { host, backend: KINDS.find((one) => one.name === name)!.backend(host) };
+};
+
+describe.skipIf(!hasIptables)(
+  'tables with a flag (needs root and ip and nft and iptables and ipset and ping)',
+  () => {
+    test('nftables takes policies beside a dormant table of another program', async () => {
+      const { host, backend } = emptyHost('nftables');
+      const entries = [banned(), entryOf({ target: { ips: ['192.0.2.7'], direction: 'ingress' } })];
+      await bring(backend, entries[0]!);
+      host.exec('nft', 'add table inet others { flags dormant; }');
+      await bring(backend, entries[1]!);
+      expect(await reconcile(backend, entries, now)).toMatchObject({ isEqual: true });
+    });
+
+    test('our table is in force again one comparison after somebody has made it dormant', async () => {
+      const { host, backend } = emptyHost('nftables');
+      const entries = [banned()];
+      await bring(backend, ...entries);
+      host.exec('nft', 'add table inet cybermesh { flags dormant; }');
+      expect(await reconcile(backend, entries, now)).toMatchObject({ missing: entries });
+      expect(host.exec('nft', 'list', 'ruleset')).not.toContain('dormant');
     });
   },
 );

@@ -24,6 +24,9 @@ const LIMIT_PACKETS_MAX = 4_294_967_295;
  */
 const RULES = ['-j', '-n', '-t', 'list', 'ruleset', FAMILY];
 
+/** Version 1.0.6 may break off its JSON at a table that has a flag, and reports no error. Our table can still be listed by itself. */
+const CUT_SHORT = /"flags":\s*$/;
+
 export const nftablesBackend = (firewall: FirewallOptions): Backend => {
   const { failsafe, exempt, netns, timeoutMs, now } = firewall;
   const nft = program({ name: 'nft', packageName: 'nftables', netns, timeoutMs });
@@ -60,7 +63,10 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
         const text = changeScript(changes, atMs);
         if (!bringsIn(changes)) return script(text);
         const shown = await nft(['-f', '-'], text, RULES);
-        return shown.ok ? ok(parseListing(shown.value, 0).structure) : shown;
+        if (!shown.ok) return shown;
+        if (!CUT_SHORT.test(shown.value)) return ok(parseListing(shown.value, 0).structure);
+        const own = await read(nft, atMs);
+        return own.ok ? ok(own.value?.structure ?? '') : own;
       },
       remember: (clients, atMs) => script(rememberClients(clients, atMs).join('\n')),
       remove: () => script(removalScript),

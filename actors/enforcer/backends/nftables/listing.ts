@@ -132,6 +132,9 @@ export const parseListing = (text: string, atMs: number): Listing => {
   };
   for (const entry of document.parse(JSON.parse(text)).nftables) {
     for (const [kind, thing] of Object.entries(entry)) {
+      // A table with the flag `dormant` keeps its rules, but sees no packet.
+      if (kind === 'table' && thing.name === TABLE)
+        objects.push(JSON.stringify([kind, thing.flags]));
       if (thing.table !== TABLE) continue;
       const { handle: _, elem, packets: count, bytes: __, ...rest } = thing;
       if (kind === 'counter') {
