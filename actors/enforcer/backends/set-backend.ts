@@ -25,7 +25,7 @@ import {
   type PolicyEffects,
   policyEffects,
 } from './policy-effects.ts';
-import { type Regulars, regulars } from './regulars.ts';
+import { CLIENT_MS, type Regulars, regulars } from './regulars.ts';
 import {
   type Contents,
   type DesiredElements,
@@ -86,7 +86,7 @@ export type Driver = {
     changes: readonly SetChange[],
     atMs: number,
   ) => Promise<Result<string | undefined, Fault>>;
-  /** Adds addresses to the clients that limits let through. */
+  /** Adds addresses to the clients that limits let through, or renews them. */
   readonly remember: (clients: readonly Element[], atMs: number) => Outcome;
   readonly remove: () => Outcome;
 };
@@ -252,7 +252,10 @@ const census = async (site: Site, atMs: number): Promise<Result<Inspection, Faul
   }
   const { packets, sets, structure } = site;
   const effects = site.effects.effects();
-  const known = found === undefined ? [] : site.regulars.observe(found.observed.talkers, atMs);
+  const senders = found === undefined ? [] : site.regulars.observe(found.observed.talkers, atMs);
+  const { clients } = site.observed;
+  // A sender is renewed when half of its time has passed, so that thousands of them are not written at each inspection.
+  const known = senders.filter(({ key }) => (clients.get(key) ?? 0) < atMs + CLIENT_MS / 2);
   // This fails while the set of clients is full, which must not prevent repairs. The next inspection tries again.
   const remembered = known.length > 0 ? await site.driver.remember(known, atMs) : undefined;
   site.isForgetful = remembered?.ok === false;

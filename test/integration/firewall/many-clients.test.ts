@@ -10,13 +10,37 @@ import { entryOf, KINDS } from './backends.ts';
 const PORT = 8080;
 const CLIENTS = Array.from({ length: 16_384 }, (_, k) => `10.128.${k >> 8}.${k & 255}`);
 
-for (const { name, has, needs } of KINDS) {
+for (const { name, has, needs, backend: backendIn } of KINDS) {
   describe.skipIf(!has)(`${name} ${needs}`, () => {
     let world: Scene;
     beforeAll(async () => {
       world = await scene([PORT]);
     });
     afterAll(() => world?.remove());
+
+    test('a regular sender is renewed before the firewall forgets it', async () => {
+      const { victim } = world;
+      const backend = backendIn(victim);
+      await backend.restore([], Date.now());
+      const inNft = (set: string, how: string) =>
+        victim.exec('nft', `add element inet cybermesh ${set} { 192.0.2.9 ${how} }`);
+      if (name === 'nftables') {
+        inNft('talkers4', '');
+        inNft('clients4', 'timeout 3600s expires 1000s');
+      } else {
+        victim.exec('ipset', 'add', 'cybermesh_talkers4', '192.0.2.9', 'timeout', '600');
+        victim.exec('ipset', 'add', 'cybermesh_clients4', '192.0.2.9', 'timeout', '1000');
+      }
+      await backend.inspect(Date.now());
+      await backend.inspect(Date.now() + REGULAR_MS);
+      const shown =
+        name === 'nftables'
+          ? victim.exec('nft', '-j', 'list set inet cybermesh clients4')
+          : victim.exec('ipset', 'save', 'cybermesh_clients4');
+      await backend.clear();
+      const [, leftS] = /192\.0\.2\.9.*(?:"expires":|timeout) (\d+)/.exec(shown) ?? [];
+      expect(Number(leftS)).toBeGreaterThan(1000);
+    });
 
     test('a regular sender for whom there is no room does not keep the firewall from being read', async () => {
       const netns = world.victim.name;

@@ -8,7 +8,7 @@ import type { Backend } from '../backend.ts';
 import { type Program, program } from '../program.ts';
 import { NO_PROXY, type ProxyOptions, windowScale } from '../proxy-options.ts';
 import { bringsIn, type FirewallOptions, setBackend } from '../set-backend.ts';
-import { rememberClients } from './clients.ts';
+import { renewClients } from './clients.ts';
 import { nftLayout } from './layout.ts';
 import { parseListing } from './listing.ts';
 import { changeScript, removalScript, tableScript } from './script.ts';
@@ -68,7 +68,7 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
         const own = await read(nft, atMs);
         return own.ok ? ok(own.value?.structure ?? '') : own;
       },
-      remember: (clients, atMs) => script(rememberClients(clients, atMs).join('\n')),
+      remember: (clients, atMs) => script(renewClients(clients, atMs).join('\n')),
       remove: () => script(removalScript),
     },
     now,

@@ -62,3 +62,13 @@ export const rememberClients = (clients: readonly Element[], atMs: number): read
     const texts = own.map((client) => clientText(client, atMs)).join(', ');
     return own.length === 0 ? [] : [`add element ${OURS} ${clientsOf(family)} { ${texts} }`];
   });
+
+/** Adding an element that is there leaves its expiry as it is, so each one is deleted in between. The first add keeps that from failing. */
+export const renewClients = (clients: readonly Element[], atMs: number): readonly string[] =>
+  FAMILIES.flatMap((family) => {
+    const own = clients.filter(({ key }) => key.includes(':') === (family === 6));
+    if (own.length === 0) return [];
+    const added = rememberClients(own, atMs);
+    const keys = own.map(({ key }) => key).join(', ');
+    return [...added, `delete element ${OURS} ${clientsOf(family)} { ${keys} }`, ...added];
+  });
