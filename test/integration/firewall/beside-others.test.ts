@@ -145,3 +145,26 @@ describe.skipIf(!hasIptables)(
     });
   },
 );
+
+test.skipIf(!hasIptables)(
+  'iptables repairs and removes its rules in a table that it cannot list (needs root and ip and nft and iptables and ipset and ping)',
+  async () => {
+    const { host, backend } = emptyHost('iptables');
+    const jumps = () => host.exec('nft', 'list chain ip filter INPUT').match(/CYBERMESH/g) ?? [];
+    const entries = [banned()];
+    await bring(backend, ...entries);
+    // The usual first rule of a firewall that is written for nft. iptables has no words for it.
+    host.exec('nft', 'add rule ip filter INPUT ct state vmap { established : accept }');
+    await backend.restore(entries, now());
+    expect(jumps()).toHaveLength(1);
+    expect(backend.limitations().join()).toContain('backend nftables');
+    host.exec('iptables', '-D', 'INPUT', '-j', 'CYBERMESH-INPUT');
+    expect(await reconcile(backend, entries, now)).toMatchObject({ missing: entries });
+    expect(await reconcile(backend, entries, now)).toMatchObject({ isEqual: true });
+    // Earlier releases have added a jump with each rewrite.
+    host.exec('iptables', '-I', 'INPUT', '-j', 'CYBERMESH-INPUT');
+    expect(await backend.clear()).toMatchObject({ ok: true });
+    expect(host.exec('nft', 'list', 'ruleset')).not.toContain('CYBERMESH');
+    expect(host.exec('ipset', 'list', '-n')).toBe('');
+  },
+);

@@ -32,6 +32,7 @@ import {
   trialScript,
 } from './script.ts';
 import { proxyTrial } from './syn-proxy.ts';
+import { isUnlisted, UNLISTED, unlistedRules } from './unlisted.ts';
 
 type Tables = { readonly family: Family; readonly save: Program; readonly restore: Program };
 type Tools = {
@@ -39,6 +40,8 @@ type Tools = {
   readonly families: readonly [Tables, Tables];
   /** Whether the kernel lacked IPv6 when the rules were last read. */
   lacksIpv6: boolean;
+  /** Whether a table `filter` could not be listed when the rules were last read. */
+  hasUnlisted: boolean;
   /** Undefined until the kernel has been asked for its SYN proxy. */
   proxy: ProxyOptions | 'missing' | undefined;
   /** Whether the table `security` held rules of ours when it was read last. */
@@ -72,6 +75,7 @@ const toolsOf = ({ netns, timeoutMs }: FirewallOptions): Tools => {
       { family: 6, save: tool('ip6tables-save'), restore: tool('ip6tables-restore') },
     ],
     lacksIpv6: false,
+    hasUnlisted: false,
     proxy: undefined,
     hasLate: false,
   };
@@ -80,16 +84,23 @@ const toolsOf = ({ netns, timeoutMs }: FirewallOptions): Tools => {
 /** Reads our rules. IPv6 is tried on every call, because its kernel module may be loaded later. */
 const savedRules = async (tools: Tools, readsLate = true): Promise<Result<Saved, Fault>> => {
   const all = new Map<Family, Standing>();
-  for (const { family, save } of tools.families) {
+  let hasUnlisted = false;
+  for (const { family, save, restore } of tools.families) {
     const saved = await save(['-c', '-t', 'filter']);
     if (!saved.ok) {
       if (family === 4 || !NO_SUCH_FAMILY.test(saved.error.text)) return saved;
       continue;
     }
+    hasUnlisted ||= isUnlisted(saved.value);
+    const rules = isUnlisted(saved.value)
+      ? await unlistedRules((script) => restore(RESTORE, script))
+      : ok(parseRules(saved.value));
+    if (!rules.ok) return rules;
     // A kernel may lack the table `security`, in which case it holds none of our SYN proxy rules.
     const shown = readsLate ? await save(['-c', '-t', 'security']) : undefined;
-    all.set(family, { ...parseRules(saved.value), late: parseRules(shown?.ok ? shown.value : '') });
+    all.set(family, { ...rules.value, late: parseRules(shown?.ok ? shown.value : '') });
   }
+  tools.hasUnlisted = hasUnlisted;
   tools.lacksIpv6 = !all.has(6);
   tools.hasLate = all.values().some(({ late }) => late.chains.length > 0);
   return ok(all);
@@ -253,6 +264,7 @@ export const iptablesBackend = (options: FirewallOptions): Backend => {
       },
       limitations: () => [
         ...(tools.lacksIpv6 ? [NO_IPV6] : []),
+        ...(tools.hasUnlisted ? [UNLISTED] : []),
         ...(tools.proxy === 'missing' ? [NO_PROXY] : []),
       ],
       read: (atMs) => read(tools, atMs, earlier),

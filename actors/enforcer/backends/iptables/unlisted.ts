@@ -1,0 +1,54 @@
+/**
+ * `iptables-save` shows nothing of a table into which `nft` has written a rule that iptables cannot express, and reports no error.
+ * Our rules can still be written and deleted there, so they are found by rehearsing their deletion.
+ */
+import { ok, type Result } from '#proto/result.ts';
+import { type Fault, NO_PACKETS } from '../backend.ts';
+import type { Program } from '../program.ts';
+import type { Rules } from './listing.ts';
+import { CHAIN, CHAINS, HOOKS } from './script.ts';
+
+export const isUnlisted = (saved: string): boolean => /^# Table .* is incompatible/m.test(saved);
+
+export const UNLISTED =
+  'iptables cannot list the table filter, because it has rules that were written with nft: the agent counts no packets, and does not notice rules that precede or alter its own; use the backend nftables';
+
+type Restore = (script: string) => ReturnType<Program>;
+
+/** Further copies of a rule are found once these have been deleted. */
+const COPIES_MAX = 1024;
+/** There is no such chain, so this line makes its transaction fail. */
+const FAILING = `-D INPUT -j ${CHAIN}-NONE`;
+
+/**
+ * Returns `rule` as many times as the table has it. A transaction that is never committed deletes the rule again and again, and the
+ * error names the first line that finds no copy. The option `--test` would not look at the table.
+ */
+const copiesOf = async (
+  restore: Restore,
+  rule: string,
+): Promise<Result<readonly string[], Fault>> => {
+  const deletions = Array<string>(COPIES_MAX).fill(rule.replace(/^-A/, '-D'));
+  const tried = await restore(['*filter', ...deletions, FAILING, 'COMMIT\n'].join('\n'));
+  if (tried.ok) return ok([]);
+  const line = Number(/\bline:? (\d+)/.exec(tried.error.text)?.[1]);
+  return line >= 2 ? ok(Array<string>(line - 2).fill(rule)) : tried;
+};
+
+/** Finds our jumps, and one rule that stands for the contents of our chains. */
+export const unlistedRules = async (restore: Restore): Promise<Result<Rules, Fault>> => {
+  const sample = `-A ${CHAIN}-DO-DROP -j DROP`;
+  const found: string[] = [];
+  for (const rule of [...HOOKS.map((hook) => `-A ${hook} -j ${CHAIN}-${hook}`), sample]) {
+    const copies = await copiesOf(restore, rule);
+    if (!copies.ok) return copies;
+    found.push(...copies.value);
+  }
+  return ok({
+    chains: found.length === 0 ? [] : CHAINS,
+    jumps: found.filter((rule) => rule !== sample),
+    structure: found.join('\n'),
+    isOvertaken: false,
+    packets: NO_PACKETS,
+  });
+};
