@@ -15,17 +15,20 @@ import {
 } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { keyOf, pinFile, QUOTA_PER_MINUTE } from '../genesis-create.ts';
+import type { Place } from './places.ts';
 import { VALIDATORS } from './plan.ts';
 
-/** The folder of each process holds only that process's key. */
-const publicKey = (folder: string, member: string, key: string): string =>
-  hex(keyOf(path.join(folder, member), key).publicKey);
+type FolderOf = (member: string) => string;
 
-const genesisOf = (folder: string): Genesis => {
+/** The folder of each process holds only that process's key. */
+const publicKey = (folderOf: FolderOf, member: string, key: string): string =>
+  hex(keyOf(folderOf(member), key).publicKey);
+
+const genesisOf = (folderOf: FolderOf): Genesis => {
   const producer = (role: ProducerRole, member: string) => ({
     name: role,
     role,
-    publicKey: publicKey(folder, member, `${role}.pem`),
+    publicKey: publicKey(folderOf, member, `${role}.pem`),
     quotaPerMinute: QUOTA_PER_MINUTE,
   });
   return {
@@ -33,7 +36,7 @@ const genesisOf = (folder: string): Genesis => {
     timeMs: Date.now(),
     validators: VALIDATORS.map((name) => ({
       name,
-      publicKey: publicKey(folder, name, 'validator.pem'),
+      publicKey: publicKey(folderOf, name, 'validator.pem'),
       weight: 1,
     })),
     producers: [
@@ -47,24 +50,26 @@ const genesisOf = (folder: string): Genesis => {
 };
 
 /** A validator makes the folder of its branch before it does anything else. */
-const hasBegun = (folder: string): boolean =>
-  VALIDATORS.some((name) => existsSync(path.join(folder, name, 'validator')));
+const hasBegun = (folderOf: FolderOf): boolean =>
+  VALIDATORS.some((name) => existsSync(path.join(folderOf(name), 'validator')));
 
 /** Returns the genesis file and its hash. Until a validator has run, a missing file is created together with all keys. */
 export const prepareChain = (
   folder: string,
+  places: ReadonlyMap<string, Place> = new Map(),
 ): Result<{ readonly file: string; readonly sha256: string }, string> => {
   const file = path.join(folder, 'genesis.json');
+  const folderOf: FolderOf = (member) => places.get(member)?.dataDir ?? path.join(folder, member);
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const lost = [file, pinFile(file)].find((one) => !existsSync(one));
-    if (lost !== undefined && hasBegun(folder)) {
+    if (lost !== undefined && hasBegun(folderOf)) {
       return err(
         `${lost} is missing, although validators have run on it: restore it, or remove the whole data folder`,
       );
     }
     if (!existsSync(file)) {
-      const genesis = genesisOf(folder);
+      const genesis = genesisOf(folderOf);
       writeWhole(pinFile(file), `${hex(configHash(genesis, crypto))}\n`);
       writeWhole(file, encodeGenesis(genesis));
     }

@@ -9,9 +9,10 @@ import { takeLock } from '#runtime/cli/lock.ts';
 import { onStopSignals } from '#runtime/cli/stop-signals.ts';
 import { summaries } from '../summaries.ts';
 import { prepareChain } from './chain.ts';
+import { placesOf } from './places.ts';
 import { type Member, type MemberSetting, memberNames, memberSetting, planOf } from './plan.ts';
 import { FINISHED, startProcesses } from './processes.ts';
-import { awaitReady, restartOne } from './readiness.ts';
+import { apiUrl, awaitReady, restartOne } from './readiness.ts';
 import { type Service, startBroker, startDatabase } from './services.ts';
 
 const OPTIONS = {
@@ -108,13 +109,15 @@ const say =
 type Services = { readonly members: readonly Member[]; readonly stop: () => Promise<void> };
 
 /** Prepares the keys, genesis, broker and database, and derives the arguments of each process from them. */
-const prepare = async (
+export const prepare = async (
   wanted: Wanted,
   io: CliIo,
   wish: AbortSignal,
 ): Promise<Result<Services, string>> => {
   const { folder, ...rest } = wanted;
-  const genesis = prepareChain(folder);
+  const places = await placesOf(wanted);
+  if (!places.ok) return places;
+  const genesis = prepareChain(folder, places.value);
   if (!genesis.ok) return genesis;
   const started: Service<string>[] = [];
   const stop = async (): Promise<void> => {
@@ -143,7 +146,8 @@ const prepare = async (
     return database;
   }
   const settings = { ...rest, brokers: brokers.value.split(','), database: database.value };
-  return ok({ members: planOf({ ...settings, folder, genesis: genesis.value }), stop });
+  const plan = planOf({ ...settings, folder, genesis: genesis.value });
+  return ok({ members: plan.map((one) => ({ ...one, ...places.value.get(one.name) })), stop });
 };
 
 /** Runs the processes until a signal, or until one of them cannot be started. */
@@ -171,8 +175,7 @@ const runMembers = async (
   });
   const told = (name: string): void => {
     ready.add(name);
-    const { apiPort } = members.find((one) => one.name === name)!;
-    tell(name, `ready: http://127.0.0.1:${apiPort}/api/v1`);
+    tell(name, `ready: ${apiUrl(members.find((one) => one.name === name)!)}`);
   };
   void awaitReady(members, told, () => isOver).then((late) => {
     if (isOver) return;

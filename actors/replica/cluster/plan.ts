@@ -29,6 +29,8 @@ export type Member = {
   readonly topology: 'detector' | 'validator' | 'enforcer';
   readonly dataDir: string;
   readonly apiPort: number;
+  /** 127.0.0.1 unless given. */
+  readonly apiHost?: string;
   /** The arguments after `start <topology file>`. */
   readonly args: readonly string[];
 };

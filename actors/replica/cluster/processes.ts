@@ -58,11 +58,13 @@ const follow = (stream: Readable | null, hear: (line: string) => void): void => 
   createInterface({ input: stream }).on('line', (line) => hear(readable(line)));
 };
 
-const startOne = ({ topology, args }: Member, hear: (line: string) => void): ChildProcess => {
-  const file = path.join(ROOT, 'config', `${topology}.yaml`);
+export const topologyFile = ({ topology }: Member): string =>
+  path.join(ROOT, 'config', `${topology}.yaml`);
+
+const startOne = (member: Member, hear: (line: string) => void): ChildProcess => {
   const child = spawn(
     process.execPath,
-    [path.join(ROOT, 'runtime', 'index.js'), 'start', file, ...args],
+    [path.join(ROOT, 'runtime', 'index.js'), 'start', topologyFile(member), ...member.args],
     {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       detached: true,

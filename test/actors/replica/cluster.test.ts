@@ -13,9 +13,11 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { prepareChain } from '#actors/replica/cluster/chain.ts';
+import { prepare } from '#actors/replica/cluster/command.ts';
 import { memberNames, memberSetting, planOf } from '#actors/replica/cluster/plan.ts';
 import { readable } from '#actors/replica/cluster/processes.ts';
-import { awaitReady } from '#actors/replica/cluster/readiness.ts';
+import { apiUrl, awaitReady } from '#actors/replica/cluster/readiness.ts';
+import { terminal } from '#runtime/cli/terminal.ts';
 import { loadTopology } from '#runtime/topology/load.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
 import { actorsOf } from '#runtime/topology/view.ts';
@@ -117,6 +119,29 @@ test('a lost genesis is made anew only if no validator has run on it', () => {
   });
   expect(readFileSync(`${file}.sha256`, 'utf8')).toBe(pin);
   expect(existsSync(file)).toBe(false);
+});
+
+test('the command looks for a process, and makes its key, where --set has moved it', async () => {
+  const folder = temporaryFolder('cybermesh-moved-');
+  onTestFinished(folder.remove);
+  const dataDir = path.join(folder.path, 'elsewhere');
+  const lines = ['api.port=9500', 'api.host=127.0.0.2', `node.dataDir=${dataDir}`];
+  const set = [
+    ...lines.map((line) => ({ member: 'v1', line })),
+    { member: 'detector', line: 'api.config.port=9501' },
+  ];
+  const silent = { write: (): void => undefined };
+  const prepared = await prepare(
+    { ...settings, folder: folder.path, set },
+    terminal({ out: silent, err: silent }, false),
+    new AbortController().signal,
+  );
+  if (!prepared.ok) throw new Error(prepared.error);
+  const { members } = prepared.value;
+  expect(members[0]).toMatchObject({ name: 'v1', dataDir, apiPort: 9500 });
+  expect(apiUrl(members[0]!)).toBe('http://127.0.0.2:9500/api/v1');
+  expect(members.at(-1)).toMatchObject({ name: 'detector', apiPort: 9501 });
+  expect(readdirSync(path.join(dataDir, 'keys'))).toContain('validator.pem');
 });
 
 test('a log line is shown as a person reads it, anything else as it is', () => {
