@@ -15,7 +15,7 @@ import {
 } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { keyOf, pinFile, QUOTA_PER_MINUTE } from '../genesis-create.ts';
-import type { Place } from './places.ts';
+import type { MemberPlace } from './places.ts';
 import { VALIDATORS } from './plan.ts';
 
 type FolderOf = (member: string) => string;
@@ -56,7 +56,7 @@ const hasBegun = (folderOf: FolderOf): boolean =>
 /** Returns the genesis file and its hash. Until a validator has run, a missing file is created together with all keys. */
 export const prepareChain = (
   folder: string,
-  places: ReadonlyMap<string, Place> = new Map(),
+  places: ReadonlyMap<string, MemberPlace> = new Map(),
 ): Result<{ readonly file: string; readonly sha256: string }, string> => {
   const file = path.join(folder, 'genesis.json');
   const folderOf: FolderOf = (member) => places.get(member)?.dataDir ?? path.join(folder, member);

@@ -7,7 +7,7 @@ import { actorsOf } from '#runtime/topology/view.ts';
 import { type ClusterSettings, type Member, planOf } from './plan.ts';
 import { topologyFile } from './processes.ts';
 
-export type Place = Pick<Member, 'dataDir' | 'apiPort' | 'apiHost'>;
+export type MemberPlace = Pick<Member, 'dataDir' | 'apiPort' | 'apiHost'>;
 
 /** The places must be known before keys, broker and database exist. None of these has a bearing on them. */
 const NOT_YET = {
@@ -17,7 +17,7 @@ const NOT_YET = {
 } as const;
 
 /** Reads the topology as the process will read it, because a setting can be spelled in several ways. */
-const placeOf = async (member: Member): Promise<Result<Place, string>> => {
+const placeOf = async (member: Member): Promise<Result<MemberPlace, string>> => {
   const { name, args } = member;
   const valuesOf = (flag: string): string[] => args.filter((_, at) => args[at - 1] === flag);
   const [source] = valuesOf('--source');
@@ -37,8 +37,8 @@ const placeOf = async (member: Member): Promise<Result<Place, string>> => {
 /** Returns the places of the processes that have settings of their own, by name. The error is a message for the user. */
 export const placesOf = async (
   settings: Omit<ClusterSettings, keyof typeof NOT_YET>,
-): Promise<Result<ReadonlyMap<string, Place>, string>> => {
-  const places = new Map<string, Place>();
+): Promise<Result<ReadonlyMap<string, MemberPlace>, string>> => {
+  const places = new Map<string, MemberPlace>();
   for (const member of planOf({ ...settings, ...NOT_YET })) {
     if (!settings.set.some((one) => one.member === member.name)) continue;
     const place = await placeOf(member);

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { err, ok, type Result } from '#proto/result.ts';
 import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
 import { connectControl } from '#runtime/control/control.ts';
-import type { Place } from './places.ts';
+import type { MemberPlace } from './places.ts';
 import type { Member } from './plan.ts';
 
 const ANSWER_MS = 2000;
@@ -12,13 +12,13 @@ export const READY_MS = 120_000;
 /** How long a restart waits for another validator, which may be busy or starting again after a crash. */
 const OTHERS_MS = 30_000;
 
-type RunningMember = Pick<Member, 'name' | 'topology'> & Place;
+type RunningMember = Pick<Member, 'name' | 'topology'> & MemberPlace;
 
-export const apiUrl = ({ apiHost = '127.0.0.1', apiPort }: Place): string =>
+export const apiUrl = ({ apiHost = '127.0.0.1', apiPort }: MemberPlace): string =>
   `http://${apiHost.includes(':') ? `[${apiHost}]` : apiHost}:${apiPort}/api/v1`;
 
 /** The body of a 200; undefined for anything else. */
-const get = async (place: Place, route: string): Promise<unknown> => {
+const get = async (place: MemberPlace, route: string): Promise<unknown> => {
   try {
     const url = `${apiUrl(place)}/${route}`;
     const { status, body } = await readApi(apiSocket(place.dataDir), url, ANSWER_MS);
@@ -29,7 +29,7 @@ const get = async (place: Place, route: string): Promise<unknown> => {
   return undefined;
 };
 
-export const isReady = async (place: Place): Promise<boolean> =>
+export const isReady = async (place: MemberPlace): Promise<boolean> =>
   (await get(place, 'ready')) !== undefined;
 
 type Consensus = {
