@@ -65,7 +65,7 @@ export const checkMachine = async (topology: Topology): Promise<Result<null, Pro
   return err({ at: nearest(topology.document, steps).at, path: steps.join('.'), message });
 };
 
-/** The usual limit of Linux. A node with the default topology needs about 200. */
+/** The usual limit of Linux. A node with the default topology needs about 300. */
 const OPEN_FILES_MIN = 1024;
 const MORE_FILES = 'raise the limit with ulimit -n, or with LimitNOFILE= in a systemd unit';
 
