@@ -22,7 +22,7 @@ import {
 import { dirname } from 'node:path';
 import { equal } from '#proto/bytes.ts';
 import type { Crypto, KeyPair, SignatureClaim } from '#proto/crypto.ts';
-import { diskFault } from './disk.ts';
+import { diskFault, syncFolderOf } from './disk.ts';
 
 /** The DER prefixes of the 32 raw bytes of an Ed25519 key (RFC 8410). */
 const SPKI_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
@@ -206,6 +206,7 @@ const writeNew = (path: string, pem: string): void => {
   try {
     writeFileSync(file, pem);
     fsyncSync(file);
+    syncFolderOf(path);
   } catch (cause) {
     // A partial key file would be rejected forever, because key files are never overwritten.
     rmSync(path, { force: true });

@@ -44,8 +44,11 @@ export const hasRoom = (path: string, bytes: number): boolean => {
   }
 };
 
-const sqliteCode = (error: Error): number =>
-  'errcode' in error && typeof error.errcode === 'number' ? error.errcode & PRIMARY : 0;
+/** The primary result code of an error of SQLite; 0 for any other value. */
+export const sqliteCode = (error: unknown): number =>
+  error instanceof Error && 'errcode' in error && typeof error.errcode === 'number'
+    ? error.errcode & PRIMARY
+    : 0;
 
 /** Returns the nearest existing folder above `path`. */
 const folderOf = (path: string): string => {
@@ -102,9 +105,25 @@ export const isReadOnly = (error: unknown, path: string): boolean => {
   return isAbsent && !isWritable(path);
 };
 
+/** Some network file systems cannot sync a folder, and nobody can sync one that they may not read. */
+const CANNOT_SYNC = new Set(['EINVAL', 'ENOTSUP', 'EACCES']);
+
+/** Makes the creation, renaming or removal of `file` survive a power failure. Syncing the file itself covers only its content. */
+export const syncFolderOf = (file: string): void => {
+  let folder: number | undefined;
+  try {
+    folder = openSync(dirname(file), 'r');
+    fsyncSync(folder);
+  } catch (error) {
+    if (!(error instanceof Error && CANNOT_SYNC.has(codeOf(error)))) throw error;
+  } finally {
+    if (folder !== undefined) closeSync(folder);
+  }
+};
+
 /**
- * Writes a file atomically: neither a crash nor a full disk leaves a partial file. A file written by root is given to the owner of
- * the folder. Throws DiskRefusal or the errors of writeFileSync.
+ * Writes a file atomically and durably: neither a crash nor a full disk leaves a partial file. A file written by root is given to the
+ * owner of the folder. Throws DiskRefusal or the errors of writeFileSync.
  */
 export const writeWhole = (
   file: string,
@@ -124,6 +143,7 @@ export const writeWhole = (
       closeSync(descriptor);
     }
     renameSync(made, file);
+    syncFolderOf(file);
   } catch (cause) {
     const fault = diskFault(cause, file);
     // The temporary file cannot be removed from a disk that has become read-only.

@@ -3,6 +3,7 @@
  * API. A block that this process has written or verified is recognised by its digest, which costs one hash.
  */
 import { crypto } from '#native/crypto.ts';
+import { sqliteCode } from '#native/disk.ts';
 import { equal } from '#proto/bytes.ts';
 import type { Trust } from '#proto/consensus/certificate.ts';
 import { decodeCommitted, encodeCommittedList } from '#proto/consensus/committed.ts';
@@ -77,7 +78,7 @@ export const readBlocks = (
     }
   } catch (fault) {
     // The table is too large to be checked at the start, so a reader is the first to meet a bad page.
-    if ((fault as { readonly errcode?: number }).errcode !== SQLITE_CORRUPT) throw fault;
+    if (sqliteCode(fault) !== SQLITE_CORRUPT) throw fault;
     reason = 'unreadable';
   }
   const damage = reason === undefined ? null : { height: job.fromHeight + blocks.length, reason };

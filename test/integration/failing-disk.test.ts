@@ -3,9 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { engageBrake, readBrake, releaseBrake } from '#actors/enforcer/brake/file.ts';
 import { openReplicaStore } from '#actors/replica/store.ts';
 import { openChainFile } from '#native/chain-file.ts';
 import { crypto } from '#native/crypto.ts';
+import { writeWhole } from '#native/disk.ts';
 import { openStore } from '#native/store.ts';
 import { takeLock } from '#runtime/cli/lock.ts';
 import { serveCalls } from '#runtime/control/local-calls.ts';
@@ -200,5 +202,27 @@ describe.skipIf(!canFailDisk)(
       await second.close?.();
       chain.host.close();
     });
+  },
+);
+
+test.skipIf(!canFailDisk)(
+  `a replaced file, a pulled brake and a released one survive a power failure ${NEEDS_LOOP_DISK}`,
+  ({ onTestFinished }) => {
+    const disk = failingDisk(4 << 20);
+    onTestFinished(disk.remove);
+    const accountsIn = (folder: string) => path.join(folder, 'accounts');
+    writeWhole(accountsIn(disk.path), 'with the token');
+    writeWhole(accountsIn(disk.path), 'without it');
+    const accounts = disk.afterPowerFailure((folder) => readFileSync(accountsIn(folder), 'utf8'));
+    expect.soft(accounts).toBe('without it');
+
+    const brake = { atMs: 1, untilMs: 9, by: 'root', reason: 'customers are blocked' };
+    const surviving = () => disk.afterPowerFailure((folder) => readBrake(folder, 2));
+    engageBrake(disk.path, brake);
+    expect.soft(surviving()).toEqual(brake);
+
+    execFileSync('sync', ['--file-system', disk.path]);
+    releaseBrake(disk.path, 'root', 3);
+    expect(surviving()).toBeUndefined();
   },
 );

@@ -2,10 +2,10 @@
  * The brake file, `panic.json` in the data folder of a node: while it is there and its time is not over, no agent of
  * the node enforces anything. Each use of the brake is written to `panic.log`.
  */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { DiskFullError, diskFault, writeWhole } from '#native/disk.ts';
+import { DiskFullError, diskFault, syncFolderOf, writeWhole } from '#native/disk.ts';
 import { appendForOwner } from '#native/ownership.ts';
 
 const panic = z.object({
@@ -60,6 +60,7 @@ const pull = (file: string, found: BrakeFile): void => {
   } catch (fault) {
     if (!(fault instanceof DiskFullError)) throw fault;
     writeFileSync(file, '', { mode: PRIVATE });
+    syncFolderOf(file);
   }
 };
 
@@ -73,7 +74,10 @@ export const engageBrake = (dataDir: string, found: BrakeFile): string => {
 /** Returns the audit log's error or '', like `engageBrake`. */
 export const releaseBrake = (dataDir: string, by: string, atMs: number): string => {
   const unsaid = auditFault(dataDir, 'end', { atMs, untilMs: atMs, by, reason: '' });
-  rmSync(fileOf(dataDir), { force: true });
+  const file = fileOf(dataDir);
+  const wasEngaged = existsSync(file);
+  rmSync(file, { force: true });
+  if (wasEngaged) syncFolderOf(file);
   return unsaid;
 };
 

@@ -3,8 +3,9 @@
  * found itself damaged. That is how it happens to users; a remount is refused while somebody writes. Needs root.
  */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, truncateSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { temporaryFolder } from '../node/processes.ts';
 import { isRoot } from './namespaces.ts';
 import { hasPrograms } from './programs.ts';
 import { smallDisk } from './small-disk.ts';
@@ -20,6 +21,8 @@ export type FailingDisk = {
   readonly fail: () => void;
   /** Unmounts it (nothing may be open on it), has it checked and mounts it again for writing. */
   readonly repair: () => void;
+  /** Shows `look` the disk as a power failure would leave it: without what the kernel has not yet written to the device. */
+  readonly afterPowerFailure: <T>(look: (folder: string) => T) => T;
   readonly remove: () => void;
 };
 
@@ -34,6 +37,20 @@ const check = (device: string): void => {
     run('e2fsck', '-f', '-y', device);
   } catch (fault) {
     if ((fault as { readonly status?: number }).status !== 1) throw fault;
+  }
+};
+
+const withCopyOf = <T>(image: string, look: (folder: string) => T): T => {
+  const folder = temporaryFolder('cybermesh-copy-');
+  const [copy, mounted] = [path.join(folder.path, 'image'), path.join(folder.path, 'mounted')];
+  copyFileSync(image, copy);
+  mkdirSync(mounted);
+  run('mount', '-o', 'loop', copy, mounted);
+  try {
+    return look(mounted);
+  } finally {
+    run('umount', '-l', mounted);
+    folder.remove();
   }
 };
 
@@ -60,6 +77,7 @@ export const failingDisk = (bytes: number): FailingDisk => {
       check(device);
       mount();
     },
+    afterPowerFailure: (look) => withCopyOf(image, look),
     remove: () => {
       if (existsSync(switches)) run('umount', '-l', mounted);
       run('losetup', '--detach', device);
