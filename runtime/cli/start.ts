@@ -8,6 +8,7 @@ import { canRedraw } from '#runtime/live/screen.ts';
 import { openLog } from '#runtime/log.ts';
 import { type Report, reportOf, reportTable } from '#runtime/metrics/report.ts';
 import { actorNodes, type Snapshot } from '#runtime/metrics/snapshot.ts';
+import { letThreadsCollect } from '#runtime/thread/quiet-garbage.ts';
 import { loadTopology } from '#runtime/topology/load.ts';
 import type { Topology } from '#runtime/topology/topology.ts';
 import { readArguments, readDuration } from './arguments.ts';
@@ -194,6 +195,7 @@ const runSystem = async (wanted: Wanted, io: CliIo, lock: Lock): Promise<Ended> 
     const genesis = await prepareActors(topology.view, actorsRoot);
     if (!genesis.ok) return ended(failure(io, genesis.error));
     const record = await recordOf(topology.view, actorsRoot);
+    letThreadsCollect();
     launched = openNode(topology, genesis.value, (event) => events.next(event), record);
     tellStart(launched, display);
     keepTrimming((reason) => {

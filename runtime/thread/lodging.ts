@@ -10,6 +10,7 @@ import type { MainControl, ThreadSetup } from '../system/thread.ts';
 import type { Boot } from '../system/threads.ts';
 import { loadAll, preload, sendingsOfAll } from './loading.ts';
 import { marked } from './posts.ts';
+import { keepCollecting } from './quiet-garbage.ts';
 import { Residence } from './residence.ts';
 
 /** Node keeps a copy of all cached code that a thread has read until the cache is flushed. After this long, loading is over. */
@@ -36,6 +37,7 @@ if (rehearses || modules.length > 0) {
   parentPort!.postMessage(marked(loaded && sendingsOfAll(loaded, asked!.places)));
 }
 
+keepCollecting();
 parentPort!.once('message', (setup: ThreadSetup) => {
   const thread = new Residence(setup, {
     main: wrap<MainControl>(endpoint(main)),
