@@ -131,8 +131,9 @@ const clientFor = async ({ url, passwordFile }: RedisPlace): Promise<Client> => 
     place.password = '';
   }
   const secureContext = place.protocol === 'rediss:' ? contextOf(files) : undefined;
+  const isIpv6 = place.hostname.startsWith('[');
   // Node sends no server name by itself. Proxies and hosted services choose the certificate and the Redis by it.
-  const isAddress = place.hostname.startsWith('[') || isIP(place.hostname) !== 0;
+  const isAddress = isIpv6 || isIP(place.hostname) !== 0;
   const named = isAddress ? {} : { servername: place.hostname };
   const redis = await import('@redis/client');
   return redis.createClient({
@@ -140,6 +141,8 @@ const clientFor = async ({ url, passwordFile }: RedisPlace): Promise<Client> => 
     ...(passwordFile === undefined
       ? {}
       : { credentialsProvider: { type: 'async-credentials-provider', credentials } as const }),
+    // To subscribe to these notices of Redis Enterprise, the client looks the host up with its brackets, which fails every connection.
+    ...(isIpv6 ? ({ maintNotifications: 'disabled' } as const) : {}),
     name: 'cybermesh',
     disableOfflineQueue: true,
     socket: {

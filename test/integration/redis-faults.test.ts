@@ -3,7 +3,7 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createServer } from 'node:tls';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { config as feedbackConfig } from '#actors/feedback/config.ts';
 import { io as feedbackIo } from '#actors/feedback/io.ts';
 import type { Anomaly } from '#actors/feedback/lifecycle.ts';
@@ -11,8 +11,10 @@ import type { Self as FeedbackSelf } from '#actors/feedback/state.ts';
 import { config as ingestConfig } from '#actors/ingest/config.ts';
 import { openSharedNonces } from '#actors/ingest/shared-nonces.ts';
 import type { Self as IngestSelf } from '#actors/ingest/state.ts';
+import { openRedis } from '#native/redis.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
+import { hasIpv6 } from '#test/kit/machine/dual-stack.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
 import { programOf } from '#test/kit/machine/programs.ts';
 import { canMount, type SmallDisk, smallDisk } from '#test/kit/machine/small-disk.ts';
@@ -245,3 +247,17 @@ test.each([
   expect(said).toMatch(remedy);
   expect(said).not.toContain('hunter');
 });
+
+test.skipIf(!hasRedis || !hasIpv6)(
+  'a Redis at an IPv6 address is reached (needs redis-server and IPv6)',
+  async () => {
+    const server = await redisServer(false, { more: ['--bind', '127.0.0.1', '::1'] });
+    onTestFinished(server.close);
+    const url = `redis://:${encodeURIComponent(server.password)}@[::1]:${server.port}`;
+    const { promise: said, resolve } = Promise.withResolvers<string>();
+    const link = await openRedis({ url }, 30_000, { onUp: () => resolve('up'), onDown: resolve });
+    onTestFinished(link.close);
+    expect(await said).toBe('up');
+    expect(await link.run((client) => client.ping())).toBe('PONG');
+  },
+);
