@@ -1,5 +1,6 @@
 /** The syslog channel, over UDP (RFC 5426) or TCP with a length prefix (RFC 6587). Neither confirms delivery. */
 import { createSocket } from 'node:dgram';
+import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';
 import { connect } from 'node:net';
 import { hostname } from 'node:os';
@@ -20,14 +21,18 @@ const ended = (signal: AbortSignal): Promise<never> =>
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });
   });
 
-const sendUdp = async ({ host, port }: SyslogEndpoint, bytes: Buffer): Promise<void> => {
-  const { address, family } = await lookup(host);
+const sendDatagram = async (
+  { address, family }: LookupAddress,
+  port: number,
+  bytes: Buffer,
+): Promise<void> => {
   const socket = createSocket(family === 6 ? 'udp6' : 'udp4');
   try {
     await new Promise<void>((resolve, reject) => {
       socket.on('error', reject);
       // Only a connected UDP socket receives the error for a closed port.
-      socket.connect(port, address, () => {
+      socket.connect(port, address, (unreached?: Error) => {
+        if (unreached) return reject(unreached);
         socket.send(bytes, (fault) => {
           if (fault) reject(fault);
           else setTimeout(resolve, REFUSAL_MS);
@@ -37,6 +42,19 @@ const sendUdp = async ({ host, port }: SyslogEndpoint, bytes: Buffer): Promise<v
   } finally {
     socket.close();
   }
+};
+
+/** Tries each address of the name in turn, as TCP does, because a server may listen in only one address family. */
+const sendUdp = async ({ host, port }: SyslogEndpoint, bytes: Buffer): Promise<void> => {
+  let last: unknown;
+  for (const address of await lookup(host, { all: true })) {
+    try {
+      return await sendDatagram(address, port, bytes);
+    } catch (fault) {
+      last = fault;
+    }
+  }
+  throw last;
 };
 
 const sendTcp = async (

@@ -1,10 +1,10 @@
 import { createHmac } from 'node:crypto';
-import { createSocket } from 'node:dgram';
+import { createSocket, Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
-import { afterAll, afterEach, expect, test } from 'vitest';
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { failure } from '#actors/notify/channels/channel.ts';
 import { openChannels } from '#actors/notify/channels/opening.ts';
 import { slackText } from '#actors/notify/channels/slack.ts';
@@ -12,6 +12,7 @@ import { syslogLine } from '#actors/notify/channels/syslog-line.ts';
 import { config } from '#actors/notify/config.ts';
 import type { Channel, Notice } from '#actors/notify/notice.ts';
 import { plain } from '#proto/text.ts';
+import { resolveNamesTo } from '#test/kit/machine/dual-stack.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { closeReceivers, hangUp, httpReceiver, silence, status, tcpReceiver } from './receivers.ts';
 
@@ -202,6 +203,32 @@ test('syslog by UDP is one datagram; where nobody listens, that is told', async 
   await once(server, 'close');
   const attempt = await sendBy('syslog', settings);
   expect(attempt).toEqual({ outcome: 'failed', detail: 'nobody listens there (ECONNREFUSED)' });
+});
+
+test('syslog by UDP tries the next address of a name if nobody listens at the first', async () => {
+  const server = createSocket('udp4').bind(0, '127.0.0.1');
+  await once(server, 'listening');
+  const arrived = once(server, 'message');
+  const settings = { host: 'logs.test', port: server.address().port };
+  resolveNamesTo('::1', '127.0.0.1');
+  expect((await sendBy('syslog', settings)).outcome).toBe('delivered');
+  expect(String((await arrived)[0])).toMatch(RFC_5424);
+  await once(server.close(), 'close');
+  const attempt = await sendBy('syslog', settings);
+  expect(attempt).toEqual({ outcome: 'failed', detail: 'nobody listens there (ECONNREFUSED)' });
+});
+
+test('syslog by UDP to an address without a route is a failed attempt', async () => {
+  // Node gives this error to the callback, and emits no event.
+  const fault = Object.assign(new Error('connect ENETUNREACH'), { code: 'ENETUNREACH' });
+  const unreached = (_port: number, _address: string, done: (fault: Error) => void): void =>
+    process.nextTick(done, fault);
+  const connect = vi.spyOn(Socket.prototype, 'connect').mockImplementation(unreached as never);
+  onTestFinished(() => connect.mockRestore());
+  expect(await sendBy('syslog', { host: '::1', timeoutMs: 2000 })).toEqual({
+    outcome: 'failed',
+    detail: 'there is no route to the host (ENETUNREACH)',
+  });
 });
 
 test('syslog by TCP has the length of the message before it', async () => {
