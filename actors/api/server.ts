@@ -29,6 +29,7 @@ import { openEventStream } from './http/event-stream.ts';
 import { refuseForgeries } from './http/forgery.ts';
 import { dropForwardedPorts } from './http/forwarded.ts';
 import { rememberChanges } from './http/idempotency.ts';
+import { listen } from './http/listening.ts';
 import { follow, liveFrames } from './http/live.ts';
 import { anyOf } from './http/networks.ts';
 import { allowOrigins } from './http/origins.ts';
@@ -317,7 +318,7 @@ export const openServer = async (
 ): Promise<ApiServer> => {
   const { app } = await buildServer(config, port, ask, record);
   try {
-    await app.listen({ host: config.host, port: config.port });
+    await listen(app, config.host, config.port);
   } catch (cause) {
     const { code = '', message } = cause as NodeJS.ErrnoException;
     const remedy = REMEDIES[code] ?? message;

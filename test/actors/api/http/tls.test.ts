@@ -7,6 +7,7 @@ import path from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
+import { hasIpv6, resolveNamesTo } from '#test/kit/machine/dual-stack.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { makeCertificates } from '#test/kit/servers/certificates.ts';
 import { type HttpHost, openHttp } from '../http-host.ts';
@@ -121,3 +122,28 @@ test('an unfinished handshake gives way to a new client, and a request in progre
   full.answer(full.requests[0]!.id, { kind: 'view', view: { ready: true } as never });
   expect(await waiting).toBe(200);
 });
+
+test.skipIf(!hasIpv6)(
+  'on localhost, a changed certificate counts in both address families (needs IPv6)',
+  async () => {
+    const files = { cert: at('both.crt'), key: at('both.key') };
+    copyFileSync(at('server.crt'), files.cert);
+    copyFileSync(at('server.key'), files.key);
+    resolveNamesTo('::1', '127.0.0.1');
+    const both = await openHttp({ settings: { host: 'localhost', tls: files } });
+    copyFileSync(at('other.pem'), files.cert);
+    copyFileSync(at('other.key'), files.key);
+    const statusAt = async (address: string): Promise<number> => {
+      const trust = { ca: readFileSync(at('other.pem')), checkServerIdentity: () => undefined };
+      const url = `https://${address}:${both.port}/api/v1/health`;
+      const [response] = await once(request(url, { agent: false, ...trust }).end(), 'response');
+      return response.resume().statusCode;
+    };
+    try {
+      expect([await statusAt('[::1]'), await statusAt('127.0.0.1')]).toEqual([200, 200]);
+    } finally {
+      await both.close();
+    }
+    await expect(statusAt('127.0.0.1')).rejects.toThrow(/ECONNREFUSED/);
+  },
+);
