@@ -4,7 +4,7 @@ import { Server as TlsServer } from 'node:https';
 import fastify, { type FastifyInstance, type FastifyRequest } from 'fastify';
 import type { IoPort } from '#runtime/actor.ts';
 import { builtPage } from '#runtime/bundle/page.ts';
-import { apiSocket } from '#runtime/control/api-socket.ts';
+import { apiSocket, hostAndPort } from '#runtime/control/api-socket.ts';
 import { packageVersion } from '#runtime/package-version.ts';
 import { admitBy, type Door, localDoor, type ServedRoute } from './accounts/admission.ts';
 import { authorityOf } from './accounts/operator-token.ts';
@@ -261,7 +261,7 @@ const REMEDIES: { readonly [code: string]: string } = {
 const addressOf = (server: Server, host: string, scheme: string): string => {
   const address = server.address();
   const port = typeof address === 'object' && address !== null ? address.port : 0;
-  return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}${PREFIX}`;
+  return `${scheme}://${hostAndPort(host, port)}${PREFIX}`;
 };
 
 /** Loads the code for accounts only if they are configured. */

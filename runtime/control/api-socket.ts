@@ -8,6 +8,10 @@ import { json } from 'node:stream/consumers';
 export const apiSocket = (dataDir: string, actor = 'api'): string =>
   join(dataDir, actor === 'api' ? 'api.sock' : `api-${actor}.sock`);
 
+/** Writes a host and a port as in a URL. A URL cannot hold the zone of an IPv6 address, as in `fe80::1%eth0`. */
+export const hostAndPort = (host: string, port: number): string =>
+  `${host.includes(':') ? `[${host.replace(/%.*$/, '')}]` : host}:${port}`;
+
 export type ApiAnswer = { readonly status: number; readonly body: unknown };
 
 /** There is no socket, or only the file that a killed node has left behind, or the path is too long for one. */

@@ -1,7 +1,7 @@
 /** Checks the readiness of a cluster's processes through their APIs, and restarts single processes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { err, ok, type Result } from '#proto/result.ts';
-import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
+import { apiSocket, hostAndPort, readApi } from '#runtime/control/api-socket.ts';
 import { connectControl } from '#runtime/control/control.ts';
 import type { MemberPlace } from './places.ts';
 import type { Member } from './plan.ts';
@@ -15,7 +15,7 @@ const OTHERS_MS = 30_000;
 type RunningMember = Pick<Member, 'name' | 'topology'> & MemberPlace;
 
 export const apiUrl = ({ apiHost = '127.0.0.1', apiPort }: MemberPlace): string =>
-  `http://${apiHost.includes(':') ? `[${apiHost}]` : apiHost}:${apiPort}/api/v1`;
+  `http://${hostAndPort(apiHost, apiPort)}/api/v1`;
 
 /** The body of a 200; undefined for anything else. */
 const get = async (place: MemberPlace, route: string): Promise<unknown> => {
