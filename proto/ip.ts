@@ -74,6 +74,14 @@ export const formatIp = (address: Address): string =>
 export const formatCidr = (cidr: Cidr): string =>
   `${formatIp(cidr.address)}/${familyOf(cidr).prefix}`;
 
+/** Returns an address or a network in its canonical form, and any other text as it is. */
+export const canonicalText = (text: string): string => {
+  const address = parseIp(text);
+  if (address !== undefined) return formatIp(address);
+  const network = parseCidr(text);
+  return network === undefined ? text : formatCidr(network);
+};
+
 const [ZERO, DOT] = [0x30, 0x2e];
 
 /** Parses without allocating substrings, because every line of a log has two addresses. */

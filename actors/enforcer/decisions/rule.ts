@@ -1,5 +1,5 @@
 /** Makes the rule of a policy from the words of the command line. Pure; each error names its option. */
-import { type Cidr, formatCidr, parseCidr, parseIp } from '#proto/ip.ts';
+import { type Cidr, canonicalText, formatCidr, parseCidr, parseIp } from '#proto/ip.ts';
 import { checkPolicyRule, type PolicyRule, type PolicyTarget } from '#proto/policy.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 
@@ -83,8 +83,8 @@ const targetOf = (words: Words): Result<PolicyTarget, string> => {
   const way = direction === undefined ? undefined : oneOf('--direction', direction, DIRECTIONS);
   if (way?.ok === false) return way;
   return ok({
-    ...(block.length > 0 && { ips: [...block] }),
-    ...(cidr.length > 0 && { cidrs: [...cidr] }),
+    ...(block.length > 0 && { ips: block.map(canonicalText) }),
+    ...(cidr.length > 0 && { cidrs: cidr.map(canonicalText) }),
     ...(way !== undefined && { direction: way.value }),
     ...(parsed !== undefined && { ports: parsed.value }),
     ...(protocol !== undefined && { protocols: protocol.split(',').map((one) => one.trim()) }),
@@ -132,7 +132,10 @@ export const allowance = (
     const problem = hostBits(word, network);
     if (problem !== undefined) return err(problem);
   }
-  const target = { ...(ips.length > 0 && { ips }), ...(cidrs.length > 0 && { cidrs }) };
+  const target = {
+    ...(ips.length > 0 && { ips: ips.map(canonicalText) }),
+    ...(cidrs.length > 0 && { cidrs: cidrs.map(canonicalText) }),
+  };
   return ordered({ action: 'allow', target }, stamp, reason);
 };
 

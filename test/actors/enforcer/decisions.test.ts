@@ -288,3 +288,10 @@ test('a removal names the policy and its target, and each request has a content 
   expect(one).toMatchObject({ ok: true, value: { action: 'remove', policy_id: 'op-1', target } });
   expect(two).not.toEqual(one);
 });
+
+test('an order spells addresses as the committee does, because the chain compares targets as text', () => {
+  const [ips, cidrs] = [['2001:0DB8:0::07', '::ffff:198.51.100.7'], ['2001:DB8:7:0::/64']];
+  const target = { ips: ['2001:db8::7', '198.51.100.7'], cidrs: ['2001:db8:7::/64'] };
+  expect(addition({ block: ips, cidr: cidrs }, STAMP)).toMatchObject({ value: { target } });
+  expect(allowance([...ips, ...cidrs], STAMP)).toMatchObject({ value: { target } });
+});
