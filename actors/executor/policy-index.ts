@@ -1,5 +1,6 @@
 /** An index of the committed policies in the order in which they were written, so that no query scans the whole state. */
 import type { Change } from '#proto/merkle.ts';
+import { searchable, searchFor } from '#proto/search.ts';
 import { decodeState, policyKey } from '#proto/state.ts';
 
 type Written = {
@@ -25,7 +26,7 @@ export const indexPolicies = (index: PolicyIndex, changes: Iterable<Change>): vo
     if (value === null) continue;
     const policy = decodeState(policyKey(id), value);
     const { status, height, expiresMs, action, targets, anomaly } = policy;
-    const words = [id, action, ...targets, anomaly].join(' ').toLowerCase();
+    const words = searchable([id, action, ...targets, anomaly]);
     written.push([id, { height, endsMs: status === 'active' ? expiresMs : 0, words }]);
   }
   written.sort(([a, one], [b, other]) => one.height - other.height || (a < b ? -1 : 1));
@@ -44,14 +45,14 @@ type Page = {
 /** Returns the policy ids of a page, newest first. */
 export const policiesOn = (index: PolicyIndex, page: Page): readonly string[] => {
   const { beforeHeight, beforeId, which, atMs, limit } = page;
-  const sought = page.search.toLowerCase().split(/\s+/);
+  const isSought = searchFor(page.search);
   const ids: string[] = [];
   for (const [id, { height, endsMs, words }] of [...index].reverse()) {
     if (ids.length >= limit) break;
     const isBefore = height < beforeHeight || (height === beforeHeight && id < beforeId);
     if (beforeHeight > 0 && !isBefore) continue;
     if (which !== 'all' && (which === 'active') !== endsMs > atMs) continue;
-    if (sought.every((word) => words.includes(word))) ids.push(id);
+    if (isSought(words)) ids.push(id);
   }
   return ids;
 };

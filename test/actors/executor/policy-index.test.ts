@@ -50,6 +50,21 @@ test('a search finds what has each of its words, in whatever case', () => {
   ).toEqual(['a']);
 });
 
+test('a search finds an address however it and the target are spelled', () => {
+  const index: PolicyIndex = new Map();
+  const policy = { status: 'active', height: 1, expiresMs: 0, action: 'drop', anomaly: '' };
+  const targets = ['198.51.100.7', '2001:db8:7::/64'];
+  indexPolicies(index, [write('a', 1), write('0:00b', 1)]);
+  indexPolicies(index, [[policyKey('c'), encodeState({ ...policy, targets })]]);
+  const found = (search: string) => policiesOn(index, { ...all, search });
+  // The kernel's firewall log writes every digit, and a dual-stack server logs IPv4 clients as mapped addresses.
+  expect(found('2001:0db8:0000:0000:0000:0000:0000:000a')).toEqual(['a']);
+  expect(found('drop ::FFFF:198.51.100.7')).toEqual(['c']);
+  expect(found('2001:db8:7:0::/64')).toEqual(['c']);
+  expect(found('2001:db8::b')).toEqual(['0:00b']);
+  expect(found('2001:db8::0:0')).toContain('0:00b');
+});
+
 test('an index made anew from the state, in whatever order, lists the same as one that grew block by block', () => {
   const ids = fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f');
   const blocks = fc.array(

@@ -1,6 +1,7 @@
 /** All policies, their status at this node's agent, and the brake. */
 import { useMemo } from 'react';
 import { useSearchParams } from 'wouter';
+import { searchable, searchFor } from '#proto/search.ts';
 import { useAllPolicies } from '../node/all-policies.ts';
 import type { Agent, Policy } from '../node/answers.ts';
 import { useLive } from '../node/live.ts';
@@ -27,12 +28,10 @@ const fits = (policy: Policy, state: string): boolean => {
   return state === 'over' ? !policy.active : policy.enforcement?.status === state;
 };
 
-const contains = (policy: Policy, words: readonly string[]): boolean => {
-  if (words.length === 0) return true;
+const textOf = (policy: Policy): string => {
   const { id, targets, type, anomaly } = policy;
   const names = [id, ...targets, type, anomaly, action(policy.action), policyState(policy).text];
-  const text = names.join(' ').toLowerCase();
-  return words.every((word) => text.includes(word));
+  return searchable(names);
 };
 
 /** `knownPackets` is the number of packets from known clients that the agent's policies have stopped. */
@@ -121,8 +120,8 @@ export const Enforcement = () => {
   const find = search.get('find') ?? '';
   const state = search.get('state') ?? '';
   const shown = useMemo(() => {
-    const words = find.toLowerCase().split(/\s+/).filter(Boolean);
-    return policies.filter((one) => fits(one, state) && contains(one, words));
+    const isSought = searchFor(find);
+    return policies.filter((one) => fits(one, state) && (find === '' || isSought(textOf(one))));
   }, [policies, find, state]);
   const knownPackets = useMemo(
     () => policies.reduce((sum, one) => sum + (one.enforcement?.knownPackets ?? 0), 0),

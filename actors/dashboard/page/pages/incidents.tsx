@@ -1,5 +1,6 @@
 /** Every attack that this node knows of, and what was done about it. */
 import { Link, useSearchParams } from 'wouter';
+import { searchable, searchFor } from '#proto/search.ts';
 import { useAttacks } from '../node/attacks.ts';
 import { useAnomalies } from '../node/queries.ts';
 import { Moment, useNow } from '../parts/moment.tsx';
@@ -9,15 +10,8 @@ import { UNNAMED_TARGET, unnamedSource } from '../words/ends.ts';
 import { count, inWords, span } from '../words/format.ts';
 import { ATTACK_STATES, threat } from '../words/terms.ts';
 
-const contains = (attack: Attack, words: string): boolean => {
-  const text = [attack.srcIp, attack.dstIp, attack.type, threat(attack.type)]
-    .join(' ')
-    .toLowerCase();
-  return words
-    .toLowerCase()
-    .split(/\s+/)
-    .every((word) => text.includes(word));
-};
+const contains = ({ srcIp, dstIp, type }: Attack, words: string): boolean =>
+  searchFor(words)(searchable([srcIp, dstIp, type, threat(type)]));
 
 const Row = ({ attack, nowMs }: { attack: Attack; nowMs: number }) => {
   const { id, type, srcIp, dstIp, severity, firstMs, lastMs, state } = attack;
