@@ -223,15 +223,17 @@ const hookRules = (
   const established = `${chain} -m conntrack --ctstate ESTABLISHED,RELATED -j RETURN`;
   const learning = `${chain} ${learningRule(family)}`;
   const passes = passing.map((match) => `${chain} ${match} -j RETURN`);
+  const discovery = family === 6 ? DISCOVERY.map((type) => `-p icmpv6 --icmpv6-type ${type}`) : [];
   if (hook === 'FORWARD') {
     const jumps = ['IN', 'OUT'].map((one) => `${chain} -j ${CHAIN}-${one}`);
-    return [...jumps, learning, established, ...passes, ...jumps.map((jump) => `${jump}-LIMIT`)];
+    // Neighbour discovery across a bridge passes this hook. A routed packet has a lower hop limit by now, so policies still stop it.
+    const bridged = discovery.map((match) => `${chain} ${match} -m hl --hl-eq 255 -j RETURN`);
+    const limits = jumps.map((jump) => `${jump}-LIMIT`);
+    return [...bridged, ...jumps, learning, established, ...passes, ...limits];
   }
   const inward = hook === 'INPUT';
   const rules = [`${chain} ${inward ? '-i' : '-o'} lo -j RETURN`];
-  if (family === 6) {
-    rules.push(...DISCOVERY.map((type) => `${chain} -p icmpv6 --icmpv6-type ${type} -j RETURN`));
-  }
+  rules.push(...discovery.map((match) => `${chain} ${match} -j RETURN`));
   for (const protocol of ['tcp', 'udp'] as const) {
     for (const ports of portList(failsafe, protocol, ':')) {
       rules.push(`${chain} -p ${protocol} --dport ${ports} -j RETURN`);

@@ -46,7 +46,10 @@ const hookRules = (
 ): readonly string[] => {
   const chain = `${OURS} ${hook}`;
   const rules: string[] = [];
-  if (hook !== 'forward') {
+  if (hook === 'forward') {
+    // Neighbour discovery across a bridge passes this hook. A routed packet has a lower hop limit by now, so policies still stop it.
+    rules.push('icmpv6 type { 133-136 } ip6 hoplimit 255 accept');
+  } else {
     rules.push(hook === 'input' ? 'iif lo accept' : 'oif lo accept');
     // Without neighbour discovery a whole IPv6 link would be cut off, not one host.
     rules.push('icmpv6 type { 133-136 } accept');
