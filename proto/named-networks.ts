@@ -2,6 +2,8 @@
  * Large sites answer from many adjacent addresses, so a resolved name is associated with a network instead of an address. The
  * network, an IPv4 /24 or an IPv6 /48, is represented by a number that is never 0.
  */
+import { isTranslatedAt } from './nat64.ts';
+
 /** Represents an address that the capture has truncated. */
 export const CUT_OFF = 1;
 
@@ -13,7 +15,9 @@ export const networkAtV4 = (view: DataView, at: number): number => V4 | (view.ge
 
 /** Returns the network of the 16-byte IPv6 address at `at`. */
 export const networkAtV6 = (view: DataView, at: number): number =>
-  (V6 | Math.imul(view.getUint32(at) ^ view.getUint16(at + 4), 0x9e3779b1)) >>> 0;
+  isTranslatedAt(view, at)
+    ? networkAtV4(view, at + 12)
+    : (V6 | Math.imul(view.getUint32(at) ^ view.getUint16(at + 4), 0x9e3779b1)) >>> 0;
 
 const V4_MAPPED = 0xffff;
 

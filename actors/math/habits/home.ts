@@ -4,8 +4,9 @@
  */
 
 import { FLOW, FLOW_MARK } from '#proto/flow-batch.ts';
-import { type Address, isV4 } from '#proto/ip.ts';
+import type { Address } from '#proto/ip.ts';
 import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
+import { endsInV4 } from '#proto/nat64.ts';
 import { isPrivate } from '#proto/private-networks.ts';
 
 const NETWORKS_MAX = 2_048;
@@ -26,7 +27,7 @@ const v4Names: (string | undefined)[] = new Array(65_536).fill(undefined);
 
 /** An IPv4 /16 or an IPv6 /48: what one site or one provider's region has, roughly. */
 export const networkOf = (address: Address): string => {
-  if (!isV4(address)) return address.subarray(0, 6).join('.');
+  if (!endsInV4(address)) return address.subarray(0, 6).join('.');
   const [a, b] = [address[12]!, address[13]!];
   const place = a * 256 + b;
   const known = v4Names[place] ?? `${a}.${b}`;

@@ -2,7 +2,8 @@
  * Detects tunnels in DNS over HTTPS (RFC 8484), whose queries are encrypted. People send a few queries before each page and none
  * while they read. A tunnel must keep polling to get any data back, so its longest pause is always the same.
  */
-import { type Address, isV4 } from '#proto/ip.ts';
+import type { Address } from '#proto/ip.ts';
+import { endsInV4 } from '#proto/nat64.ts';
 import type { Contact } from './contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 
@@ -19,7 +20,7 @@ const RESOLVERS: ReadonlySet<number> = new Set(
   ].map((network) => network.split('.').reduce((number, part) => 256 * number + Number(part), 0)),
 );
 const isResolver = (address: Address): boolean =>
-  isV4(address) && RESOLVERS.has((address[12]! << 16) | (address[13]! << 8) | address[14]!);
+  endsInV4(address) && RESOLVERS.has((address[12]! << 16) | (address[13]! << 8) | address[14]!);
 
 const TLS_PORTS: ReadonlySet<number> = new Set([443, 853]);
 /** The minimum per flow, which lasts two minutes at most. */

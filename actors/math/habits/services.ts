@@ -1,5 +1,6 @@
 /** Ports on which the server speaks first by design, with the services that use them. */
-import { type Address, isV4 } from '#proto/ip.ts';
+import type { Address } from '#proto/ip.ts';
+import { endsInV4 } from '#proto/nat64.ts';
 
 /** Firewalls let these ports through, so messengers use them too. An unknown protocol on them needs more evidence. */
 export const WEB: ReadonlySet<number> = new Set([80, 443, 8080, 8443]);
@@ -61,7 +62,7 @@ const MESSENGERS: ReadonlyMap<number, readonly [from: number, to: number]> = new
 ]);
 
 export const isMessenger = (address: Address): boolean => {
-  if (!isV4(address)) return false;
+  if (!endsInV4(address)) return false;
   const [from, to] = MESSENGERS.get((address[12]! << 8) | address[13]!) ?? [1, 0];
   return address[14]! >= from && address[14]! <= to;
 };

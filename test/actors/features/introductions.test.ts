@@ -53,6 +53,15 @@ test('an address is unnamed where the host asks for names, and none has led ther
   expect(call(2, '10.0.0.9')).toBe(0);
 });
 
+test('behind NAT64, a name stands for the network of its IPv4 server and not for all of them', () => {
+  const { answer, call } = listen();
+  answer(1, networkOf('64:ff9b::192.0.2.1'));
+  answer(2, networkOf(`64:ff9b::${SITE}`), QUESTION.anybodys);
+  expect(call(3, `64:ff9b::${SITE}`)).toBe(DOUBT.anybodys);
+  expect(call(3, '64:ff9b::192.0.2.1')).toBe(0);
+  expect(call(3, '64:ff9b::198.51.100.7')).toBe(DOUBT.unnamed);
+});
+
 test('a name of the kind that anybody gets is remembered, unless the place has an ordinary one', () => {
   const { answer, call } = listen();
   answer(1, networkOf(SITE), QUESTION.anybodys);

@@ -103,6 +103,19 @@ test('a large upload is held against the past of its host', () => {
   expect(judge([...ordinary(26), { ...theft, down: 60e6 }])).toEqual([]);
 });
 
+test('behind NAT64, the sites that others visit do not make every IPv4 server a shared service', () => {
+  const visits = ['21', '22', '23', '24'].flatMap((n) =>
+    ordinary(26).map((one) => ({ ...one, from: `fd00::${n}`, to: `64:ff9b::${one.to}` })),
+  );
+  const upload = (to: string): readonly Accusation[] =>
+    judge([
+      ...visits.toSorted((a, b) => a.atS - b.atS),
+      { atS: DAY_S + 9_000, from: 'fd00::21', to: `64:ff9b::${to}`, up: 80e6, down: 1e4 },
+    ]);
+  expect(upload(MASTER)).toMatchObject([{ threat: 'data_exfil' }]);
+  expect(upload('198.51.100.8')).toEqual([]);
+});
+
 test('a backup that is made every night is no theft', () => {
   const backup = (night: number): Flow => ({
     ...{ atS: night * DAY_S + 20_000, to: MASTER, down: 1e4 },
