@@ -12,6 +12,7 @@ import { contextOfName, doubtsOfName } from '#proto/kinds-of-names.ts';
 import { holds, type Lru, newLru, peek, put, remove, sizeOf, touch } from '#proto/lru.ts';
 import { CUT_OFF, networkAt } from '#proto/named-networks.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
+import { hashAddress } from '../windows/sketch.ts';
 import { S } from './state.ts';
 
 const { offset: P } = PACKET;
@@ -78,8 +79,9 @@ const noteContext = ({ contexts }: Introductions, network: number, context: numb
   else put(contexts, network, context, PLACES_MAX);
 };
 
+/** An IPv4 address is its own key. IPv6 addresses are hashed whole, because sites number both subnets and hosts from 1. */
 const clientAt = (view: DataView, at: number): number =>
-  (view.getUint32(at + 12, true) ^ view.getUint32(at + 4, true)) >>> 0;
+  view.getUint32(at) === 0 ? view.getUint32(at + 12, true) : hashAddress(view, at) >>> 0;
 
 const clientOf = ({ clients }: Introductions, key: number): Client => {
   const known = peek(clients, key);

@@ -62,6 +62,14 @@ test('behind NAT64, a name stands for the network of its IPv4 server and not for
   expect(call(3, '64:ff9b::198.51.100.7')).toBe(DOUBT.unnamed);
 });
 
+test('what an IPv6 host has asked is not held against a host of another subnet', () => {
+  const { answer, call } = listen();
+  answer(1, networkOf(SITE), QUESTION.ownAddress, '2001:db8:0:1::2');
+  expect(call(2, '2001:db8:9::9', '2001:db8:0:1::2')).toBe(DOUBT.unnamed | DOUBT.knowsItself);
+  expect(call(2, '2001:db8:9::9', '2001:db8:0:2::1')).toBe(0);
+  expect(call(2, '2001:db8:9::9', 'fd00:0:0:1::2')).toBe(0);
+});
+
 test('a name of the kind that anybody gets is remembered, unless the place has an ordinary one', () => {
   const { answer, call } = listen();
   answer(1, networkOf(SITE), QUESTION.anybodys);
