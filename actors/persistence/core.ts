@@ -51,7 +51,19 @@ const showLevels = (state: State, fx: Fx): void => {
 const waitFor = (what: string, fx: Fx): void =>
   fx.signal({ kind: 'fact', name: 'waits_for', value: what });
 
-/** Reads the next blocks. Unless `checked` is set, it begins with the newest block in SQL, to compare its hash again. */
+/**
+ * A chain that is behind SQL is either catching up, or was restored from a backup and makes other blocks than those in SQL. Only
+ * comparing its newest block tells which.
+ */
+const isHeadUnmatched = ({ head, height, matched }: State): boolean =>
+  head < height && head > matched;
+
+/** Unless `checked` is set, a read begins with the newest block in SQL, to compare its hash again. */
+const nextHeight = (state: State): number => {
+  if (isHeadUnmatched(state)) return state.head;
+  return state.checked ? state.height + 1 : Math.max(1, state.height);
+};
+
 const readNext = (state: State, fx: Fx): void => {
   if (state.isDoubted) state.checked = state.height === 0;
   state.isDoubted = false;
@@ -60,7 +72,7 @@ const readNext = (state: State, fx: Fx): void => {
     state.source,
     {
       kind: 'read',
-      fromHeight: state.checked ? state.height + 1 : Math.max(1, state.height),
+      fromHeight: nextHeight(state),
       maxBlocks: state.config.blocksMax,
       maxBytes: READ_BYTES_MAX,
       waitMs: READ_WAIT_MS,
@@ -137,8 +149,9 @@ const onFenced = (state: State, fx: Fx): void => {
 
 /** Continues after the last compared block, with a pause if SQL has no more blocks yet. */
 const compared = (state: State, message: Extract<Self, { kind: 'compared' }>, fx: Fx): void => {
+  state.checked ||= message.height >= state.height;
   state.height = Math.max(state.height, message.height);
-  state.checked ||= message.height > 0;
+  state.matched = Math.max(state.matched, message.height);
   state.connected = true;
   state.failures = 0;
   showLevels(state, fx);
@@ -177,8 +190,10 @@ const followValidators = (state: State, fx: Fx): void => {
 
 const read = (state: State, result: Answered<typeof executor, 'read'>, fx: Fx): void => {
   if (!result.ok) return again(state, fx);
+  const isToMatch = isHeadUnmatched(state);
   state.head = result.value.head;
   showLevels(state, fx);
+  if (isToMatch) return fx.io('compare', result.value.blocks);
   const { head } = result.value;
   if (head < state.height || (head === state.height && state.checked)) return readNext(state, fx);
   state.pending = result.value.blocks;
@@ -355,6 +370,7 @@ export const core: Core<PersistenceConfig, State, Self, Commands> = {
     height: -1,
     head: 0,
     checked: false,
+    matched: 0,
     isDoubted: false,
     connected: false,
     holds: false,

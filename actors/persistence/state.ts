@@ -82,6 +82,8 @@ export type State = {
   head: number;
   /** Whether the chain has confirmed the newest block that SQL had at the start. */
   checked: boolean;
+  /** The newest block that a comparison has found in SQL. */
+  matched: number;
   /** SQL may have lost its newest block: the next read begins with that one again. */
   isDoubted: boolean;
   connected: boolean;

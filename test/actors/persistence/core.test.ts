@@ -83,11 +83,21 @@ test('the newest block of SQL is compared with the chain once more after a start
   expect(ioIn(one.tell(read(7)))).toEqual([]);
 });
 
-test('a chain that is behind SQL is waited for', () => {
-  const one = projector();
-  one.tell(opened(7));
-  expect(readsIn(one.tell(read(3)))[0]?.message).toMatchObject({ fromHeight: 7 });
-});
+test.for([true, false])(
+  'a chain that is behind SQL is compared as it grows (lease: %s)',
+  (holds) => {
+    const one = projector();
+    one.tell(opened(7, true, holds));
+    for (const head of [3, 4]) {
+      expect(readsIn(one.tell(read(head)))[0]?.message).toMatchObject({ fromHeight: head });
+      expect(ioIn(one.tell(read(head)))).toEqual(['compare']);
+      const next = readsIn(one.tell({ kind: 'compared', height: head, all: true }));
+      expect(next[0]?.message).toMatchObject({ fromHeight: 7 });
+      expect(readsIn(one.tell(read(head)))[0]?.message).toMatchObject({ fromHeight: 7 });
+    }
+    expect(ioIn(one.tell(read(7)))).toEqual([holds ? 'project' : 'compare']);
+  },
+);
 
 test('another block at a height halts the projector and names the remedy', () => {
   const one = projector();
