@@ -10,7 +10,6 @@ import {
 import { crypto } from '#native/crypto.ts';
 import type { Store } from '#native/store.ts';
 import { equal, hex } from '#proto/bytes.ts';
-import type { Committee } from '#proto/consensus/committee.ts';
 import { blockHash, decodeHeader } from '#proto/consensus/header.ts';
 import type { GenesisParameters } from '#proto/genesis.ts';
 import type { Change } from '#proto/merkle.ts';
@@ -18,7 +17,7 @@ import { changedPages, type Tree, valueHashOf } from '#proto/merkle-tree.ts';
 import { evidenceKey } from '#proto/state.ts';
 import { type Due, dueOfNonce, isRecord, RECORDS } from './agenda.ts';
 import type { Ask, BlockRow, PageChanges, StateRow, ValueJob } from './chain.ts';
-import { CONVICTED, type Conviction, convictionOf } from './convictions.ts';
+import { CONVICTED } from './convictions.ts';
 import type { Stored } from './ledger.ts';
 
 /** An undo step ends once it has this many changes, which take about ten milliseconds to hash. */
@@ -53,8 +52,10 @@ export const statementsOf = (store: Store) => ({
        AND (${COMMITTED_MS} < ?1 OR key < ?2)
      ORDER BY ${COMMITTED_MS} DESC, key DESC LIMIT ?3`,
   ),
+  /** A damaged value that is no JSON has no time, and asking for it would fail the statement. It comes first. */
   newestIn: store.statement<[string, string, number], StateRow>(
-    `SELECT key, value FROM state WHERE key >= ? AND key < ? ORDER BY ${COMMITTED_MS} DESC LIMIT ?`,
+    `SELECT key, value FROM state WHERE key >= ? AND key < ?
+     ORDER BY iif(json_valid(CAST(value AS TEXT)), ${COMMITTED_MS}, NULL) DESC NULLS FIRST LIMIT ?`,
   ),
   keys: store.statement<[string, string], { key: string }>(
     'SELECT key FROM state WHERE key >= ? AND key < ?',
@@ -208,16 +209,9 @@ export const readEvidence = (
 ): readonly StateRow[] =>
   sql.evidence.all(beforeMs === 0 ? Number.MAX_SAFE_INTEGER : beforeMs, EVIDENCE + beforeId, limit);
 
-/** Returns up to `limit` convictions, newest first. */
-export const readConvictions = (
-  sql: Statements,
-  limit: number,
-  committee: Committee,
-): readonly Conviction[] =>
-  CONVICTED.flatMap((start) => sql.newestIn.all(start, `${start}~`, limit))
-    .flatMap(({ key, value }) => convictionOf(key, value, committee) ?? [])
-    .sort((a, b) => b.committedMs - a.committedMs)
-    .slice(0, limit);
+/** Returns the newest `limit` rows of each kind of conviction. The values are not verified yet. */
+export const readConvictions = (sql: Statements, limit: number): readonly StateRow[] =>
+  CONVICTED.flatMap((start) => sql.newestIn.all(start, `${start}~`, limit));
 
 /** Finds the key's value with this hash, in the current state or in the undo rows above the requested height. */
 export const readValue = (sql: Statements, { ask, hash, answer }: ValueJob) => {

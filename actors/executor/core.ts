@@ -3,7 +3,7 @@
  * takes one step. A commit is answered only after the store has written it to disk.
  */
 
-import { hex, utf8 } from '#proto/bytes.ts';
+import { hex } from '#proto/bytes.ts';
 import type { Crypto } from '#proto/crypto.ts';
 import { genesisChanges } from '#proto/genesis-state.ts';
 import { changedPages } from '#proto/merkle-tree.ts';
@@ -25,7 +25,7 @@ import {
   readDue,
 } from './reads.ts';
 import { rulesOf } from './rules.ts';
-import { answerState, evidenceRead, undone, valueRead } from './state-reads.ts';
+import { answerState, convictionsRead, evidenceRead, undone, valueRead } from './state-reads.ts';
 import { duesRead } from './upcoming.ts';
 
 export type State = {
@@ -168,7 +168,7 @@ const fromStore = (
     case 'headersRead':
       return fx.reply(message.replyTo, { headers: message.headers });
     case 'convictionsRead':
-      return fx.reply(message.replyTo, { json: utf8(JSON.stringify(message.convictions)) });
+      return convictionsRead(chain, message, fx);
     case 'evidenceRead':
       return evidenceRead(chain, message, fx);
     case 'valueRead':

@@ -109,11 +109,8 @@ export const io: Io<ExecutorConfig, Self, Commands> = (config, port) => {
           replyTo: ask.replyTo,
           headers: readHeaders(sql, ask),
         }),
-      convictions: ({ limit, replyTo }) => {
-        if (trust === undefined) throw new Error('a question before the chain is loaded');
-        const convictions = readConvictions(sql, limit, trust.committee);
-        deliver(port, { kind: 'convictionsRead', replyTo, convictions });
-      },
+      convictions: (ask) =>
+        deliver(port, { kind: 'convictionsRead', ask, rows: readConvictions(sql, ask.limit) }),
       evidence: ({ replyTo, ...page }) =>
         deliver(port, { kind: 'evidenceRead', replyTo, rows: readEvidence(sql, page) }),
       value: (job) => deliver(port, { kind: 'valueRead', job, value: readValue(sql, job) }),

@@ -4,7 +4,6 @@ import type { Effects, MessagesTo } from '#runtime/actor.ts';
 import type { Due } from './agenda.ts';
 import type { Damage } from './block-reads.ts';
 import type { Ask, Commands, ReadJob, StateRow, ValueJob } from './chain.ts';
-import type { Conviction } from './convictions.ts';
 import type { Stored } from './ledger.ts';
 import type { executor } from './protocol.ts';
 
@@ -34,8 +33,8 @@ export type Self =
     }
   | {
       readonly kind: 'convictionsRead';
-      readonly replyTo: Ask<'convictions'>['replyTo'];
-      readonly convictions: readonly Conviction[];
+      readonly ask: Ask<'convictions'>;
+      readonly rows: readonly StateRow[];
     }
   | {
       readonly kind: 'evidenceRead';

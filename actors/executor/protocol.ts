@@ -117,8 +117,11 @@ export const executor = address('executor', {
     { beforeMs: f64, beforeId: str, limit: u32 },
     { json: blob, damaged: optional(str) },
   ),
-  /** The newest cases of proven misbehaviour that the state keeps. JSON: a list of `Conviction`, convictions.ts. */
-  convictions: question({ limit: u32 }, { json: blob }),
+  /**
+   * The newest cases of proven misbehaviour that the state keeps. JSON: a list of `Conviction`, convictions.ts. `damaged` is
+   * the key of a record that is left out, because it is damaged on disk.
+   */
+  convictions: question({ limit: u32 }, { json: blob, damaged: optional(str) }),
   /** Ingest sends the ids of transactions whose signatures it has verified, so that they are not verified again. */
   verified: { ids: list(bytes(32)) },
   /** JSON of `ChainContext`, proto/chain-context.ts. */

@@ -8,6 +8,7 @@ import { prove, rootOf, type Tree, update, valueHashOf } from '#proto/merkle-tre
 import { EMPTY_ROOT } from '#proto/pair-hash.ts';
 import { decodeState, evidenceKey } from '#proto/state.ts';
 import type { Ask, Chain, KeptEvidence, Lookup, OlderVersion } from './chain.ts';
+import { convictionOf } from './convictions.ts';
 import type { Fx, Self } from './messages.ts';
 
 const NOTHING = new Uint8Array(0);
@@ -148,4 +149,22 @@ export const evidenceRead = (
   if (bad === undefined) return fx.reply(replyTo, { json });
   reportDamage(chain, bad.key, fx);
   fx.reply(replyTo, { json, damaged: bad.key });
+};
+
+/** Answers with the newest convictions whose records are the ones that were agreed on. */
+export const convictionsRead = (
+  chain: Chain,
+  { ask, rows }: Extract<Self, { kind: 'convictionsRead' }>,
+  fx: Fx,
+): void => {
+  const { crypto, committee } = chain.ledger.rules;
+  const sound = rows.filter(({ key, value }) => isAtHead(chain, key, crypto.sha256(value)));
+  const convictions = sound
+    .flatMap(({ key, value }) => convictionOf(key, value, committee) ?? [])
+    .sort((a, b) => b.committedMs - a.committedMs);
+  const json = utf8(JSON.stringify(convictions.slice(0, ask.limit)));
+  const bad = rows.find((row) => !sound.includes(row));
+  if (bad === undefined) return fx.reply(ask.replyTo, { json });
+  reportDamage(chain, bad.key, fx);
+  fx.reply(ask.replyTo, { json, damaged: bad.key });
 };

@@ -66,9 +66,11 @@ export const composeConsensus = (have: Answers, c: Context): Outcome => {
     return want({ part: 'convictions', limit: CONVICTIONS_SHOWN }, ...wantStatuses(c));
   }
   const view = consensusView(have, c);
-  const misbehaviour = convictions.ok
-    ? jsonOf<NonNullable<ConsensusView['misbehaviour']>>(convictions.value.json)
-    : null;
+  // A list without the damaged record would make a convicted validator look innocent.
+  const misbehaviour =
+    convictions.ok && convictions.value.damaged === undefined
+      ? jsonOf<NonNullable<ConsensusView['misbehaviour']>>(convictions.value.json)
+      : null;
   if (view !== undefined) return give({ ...view, misbehaviour });
   const names = branchesOf(c.config).join(', ');
   return refuse('unavailable', `no replica of this node answers (${names})`);

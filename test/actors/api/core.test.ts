@@ -250,14 +250,14 @@ test('consensus shows every replica that answers and names those that do not', (
 test('consensus names the validators that the chain has convicted, and says nothing of them where it is silent', async () => {
   const deeds = [[twoVotesTx(keys.v2, 5)], [twoVotesTx(keys.v3, 7), twoVotesTx(keys.v2, 5, 'cc')]];
   const convicting = await committedChain(genesis, deeds);
-  const host = hostOf({ ...executorAnswers(convicting), ...replicas() });
-  const misbehaviour = host.view<ConsensusView>({ kind: 'consensus' }).misbehaviour;
-  expect(misbehaviour).toMatchObject([
+  const viewOf = (on: Answering) => hostOf(replicas(on)).view<ConsensusView>({ kind: 'consensus' });
+  expect(viewOf(executorAnswers(convicting)).misbehaviour).toMatchObject([
     { name: 'v3', id: validatorIdOf(keys.v3), deed: 'double-vote', view: 7, height: 2 },
     { name: 'v2', id: validatorIdOf(keys.v2), deed: 'double-vote', view: 5, height: 1 },
   ]);
   convicting.host.close();
-  expect(hostOf(replicas()).view<ConsensusView>({ kind: 'consensus' }).misbehaviour).toBeNull();
+  const damaged = { 'v1.executor.convictions': () => ({ json: json([]), damaged: 'x' }) };
+  for (const on of [{}, damaged]) expect(viewOf(on).misbehaviour).toBeNull();
 });
 
 test('anomalies are filtered by feedback, and a full page leads to the next', () => {

@@ -6,10 +6,10 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { AnomalyDetail, BlockPage, BlockView, EvidenceList } from '#actors/api/views.ts';
 import { CHAIN_FILE } from '#native/chain-file.ts';
 import { anomalyKey, evidenceKey } from '#proto/state.ts';
-import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
+import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { committedChain } from '#test/kit/chain/committed-chain.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
-import { anomalyTx, evidenceTx } from '#test/kit/chain/messages.ts';
+import { anomalyTx, evidenceTx, twoVotesTx } from '#test/kit/chain/messages.ts';
 import { executorAnswers, hostOf } from '../core-host.ts';
 
 const genesis = testGenesis();
@@ -115,4 +115,18 @@ test('an anomaly whose record is damaged is not taken for an unknown one', async
   const { api } = await after(overwritten('"confidencePpm":9', '"confidencePpm":1'));
   const answer = api.answer({ kind: 'anomaly', id: ids.anomaly });
   expect(answer).toMatchObject(damageOf(anomalyKey(ids.anomaly)));
+});
+
+test.for([
+  ['another value', '"type":"misbehavioux"'],
+  ['no JSON any more', '"type"!"misbehaviour"'],
+] as const)('a conviction whose record is %s is reported as damage', async ([, text]) => {
+  const folder = freshFolder();
+  (await committedChain(genesis, [[twoVotesTx(keys.v2, 5)]], folder)).host.close();
+  overwritten('"type":"misbehaviour"', text)(join(folder, CHAIN_FILE));
+  const { host } = await committedChain(genesis, [], folder);
+  onTestFinished(host.close);
+  const answer = host.ask({ kind: 'convictions', limit: 5 });
+  expect(answer?.damaged).toMatch(/^evidence\/double-vote-/);
+  expect(host.effects().filter(({ level }) => level === 'error')).toHaveLength(1);
 });
