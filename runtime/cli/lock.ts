@@ -20,6 +20,8 @@ export type Holder = {
   readonly bornAt: string;
   /** Unix milliseconds at which the lock was taken. */
   readonly sinceMs: number;
+  /** The device and inode of the folder that was locked; '' in the lock of an older release. */
+  readonly folder: string;
 };
 
 /** Taking the lock takes microseconds, so a guard file older than this was left by a crash. */
@@ -35,7 +37,8 @@ const read = (file: string): Holder | undefined => {
   try {
     const held = JSON.parse(readFileSync(file, 'utf8')) as Partial<Holder>;
     if (typeof held.pid !== 'number') return undefined;
-    return { pid: held.pid, bornAt: held.bornAt ?? '', sinceMs: held.sinceMs ?? 0 };
+    const { pid, bornAt = '', sinceMs = 0, folder = '' } = held;
+    return { pid, bornAt, sinceMs, folder };
   } catch {
     // The file is empty or incomplete if its writer died between creating and writing it.
     return undefined;
@@ -117,6 +120,10 @@ const REASONS: { readonly [code: string]: string } = {
   ENOENT: `it cannot be made, or ${UNWRITABLE}`,
 };
 
+/** A copy stays locked while its original is in use, because a validator must not vote from both. */
+const copied = (dataDir: string, file: string, { pid }: Holder): string =>
+  `the data folder ${dataDir} is a copy (remove ${file} if it is never to run beside its original), and the original is in use by process ${pid}`;
+
 export type Lock = { readonly release: () => void };
 
 /**
@@ -132,12 +139,17 @@ export const takeLock = (
   const file = path.join(dataDir, 'node.lock');
   try {
     mkdirSync(dataDir, { recursive: true, mode: 0o700 });
-    const own: Holder = { pid: process.pid, bornAt: bornAt(process.pid), sinceMs: nowMs };
+    const { dev, ino } = statSync(dataDir, { bigint: true });
+    const folder = `${dev}:${ino}`;
+    const own: Holder = { pid: process.pid, bornAt: bornAt(process.pid), sinceMs: nowMs, folder };
     const content = `${JSON.stringify(own)}\n`;
     if (!isServed && claim(file, content, nowMs)) {
       return ok({ release: () => abandon(file) });
     }
     const held = read(file);
+    if (!isServed && held !== undefined && held.folder !== '' && held.folder !== folder) {
+      return err(copied(dataDir, file, held));
+    }
     const holder = held === undefined ? 'another process' : `process ${held.pid}`;
     const since = held === undefined ? '' : `, since ${new Date(held.sinceMs).toISOString()}`;
     return err(`the data folder ${dataDir} is in use by ${holder}${since} (${file})`);

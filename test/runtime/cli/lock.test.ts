@@ -38,6 +38,18 @@ test('a second process is refused by name', () => {
   expect(second.ok ? '' : second.error).toContain(`${dataDir} is in use by process ${process.pid}`);
 });
 
+test('the copy of a folder in use is refused as a copy, and a moved one as in use', () => {
+  const [dataDir, copy] = [folder(), folder()];
+  expect(takeLock(dataDir, 0).ok).toBe(true);
+  fs.cpSync(dataDir, copy, { recursive: true });
+  expect(takeLock(copy, 1)).toMatchObject({ error: expect.stringMatching(/is a copy.*remove/) });
+  const moved = `${dataDir}-moved`;
+  fs.renameSync(dataDir, moved);
+  expect(takeLock(moved, 1)).toMatchObject({
+    error: expect.stringContaining(`${moved} is in use`),
+  });
+});
+
 test('the lock of a dead process is taken over', async () => {
   const dataDir = folder();
   const dead = launch(NODE, ['-e', '']);
