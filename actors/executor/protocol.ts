@@ -74,7 +74,7 @@ export const executor = address('executor', {
   /**
    * One key of the state with its Merkle proof (proto/merkle.ts) under the root after block `height`
    * (0 = head). A height outside the horizon answers `root` all zero. So does a value that is
-   * damaged on disk, with `damaged`.
+   * damaged on disk, with `damaged`, and an older height while too many queries wait, with `busy`.
    */
   state: question(
     { key: str, height: f64 },
@@ -85,6 +85,7 @@ export const executor = address('executor', {
       height: f64,
       root: bytes(32),
       damaged: optional(bool),
+      busy: optional(bool),
     },
   ),
   /**

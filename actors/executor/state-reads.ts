@@ -44,7 +44,7 @@ export const answerState = (chain: Chain, ask: StateAsk, fx: Fx): void => {
     return answerNone({ ...ask, height }, fx);
   }
   const waiting = chain.older.flatMap((one) => one.asks).length;
-  if (waiting >= OLDER_MAX) return answerNone({ ...ask, height }, fx);
+  if (waiting >= OLDER_MAX) return fx.reply(ask.replyTo, { ...NONE, height, busy: true });
   const same = unreached(chain).find((one) => one.height === height);
   if (same !== undefined) {
     same.asks.push(ask);

@@ -114,6 +114,9 @@ const jsonOrNull = (bytes: Uint8Array): Json => {
 /** The executor answers a height that it cannot show with a root of zeros. */
 export const outOfReach = (root: Uint8Array): boolean => hex(root) === hex(EMPTY_ROOT);
 
+export const tooManyWait = (c: Context): Outcome =>
+  refuse('unavailable', `too many queries for older states wait for ${executorOf(c)}: ask again`);
+
 export const composeState = (
   { key, height }: RequestOf<'state'>,
   { states }: Answers,
@@ -123,6 +126,7 @@ export const composeState = (
   if (answer === undefined) return want({ part: 'state', key, height });
   if (!answer.ok) return silent(executorOf(c), answer.error, c);
   if (answer.value.damaged) return refuse('unavailable', damagedValue(key, c));
+  if (answer.value.busy) return tooManyWait(c);
   const { found, value, root } = answer.value;
   if (outOfReach(root)) {
     const detail = `the state after block ${height} is not kept: ask for a height near the head`;

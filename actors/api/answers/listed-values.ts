@@ -1,5 +1,5 @@
 /** The values of the state that a list shows, all from one version. */
-import { damagedValue, executorOf, outOfReach } from './chain.ts';
+import { damagedValue, executorOf, outOfReach, tooManyWait } from './chain.ts';
 import { type Answers, type Context, type Outcome, refuse, silent, want } from './composer.ts';
 
 /**
@@ -28,6 +28,7 @@ export const listedValues = (
   for (const [key, answer] of states) {
     if (!answer.ok) return silent(executorOf(c), answer.error, c);
     if (answer.value.damaged) return refuse('unavailable', damagedValue(key, c));
+    if (answer.value.busy) return tooManyWait(c);
     if (outOfReach(answer.value.root)) {
       return refuse('unavailable', `the state after block ${height} is not kept any more`);
     }

@@ -4,7 +4,9 @@ import { expect, test, vi } from 'vitest';
 import { hex } from '#proto/bytes.ts';
 import { blockIn, build, commit, genesisParent, parentIn } from '#test/kit/chain/chain-driver.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
+import { committedChain } from '#test/kit/chain/committed-chain.ts';
 import { executorHost, freshFolder } from '#test/kit/chain/executor-host.ts';
+import { executorAnswers, hostOf } from '../api/core-host.ts';
 
 const BLOCKS = 30;
 const genesis = testGenesis();
@@ -46,4 +48,16 @@ test('versions whose undo rows are gone are all given up at once', async () => {
   const { reads, areRight } = await askAll(16);
   expect(areRight).toEqual([...Array(13).fill(false), ...Array(16).fill(true)]);
   expect(reads).toBeLessThanOrEqual(2 * BLOCKS);
+});
+
+test('a version that is kept is not called gone while too many queries wait', async () => {
+  const folder = freshFolder();
+  (await committedChain(genesis, [[], [], []], folder)).host.close();
+  const chain = await committedChain(genesis, [], folder);
+  const api = hostOf(executorAnswers(chain));
+  const query = { kind: 'state', key: 'none', height: 1 } as const;
+  chain.host.storing = false;
+  for (let n = 0; n < 256; n++) chain.host.ask(query);
+  expect(api.problem(query)).toMatchObject({ status: 503, detail: expect.stringMatching(/again/) });
+  chain.host.close();
 });
