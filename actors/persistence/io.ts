@@ -16,6 +16,7 @@ import {
   openDatabase,
 } from './database.ts';
 import { holderOf } from './holder.ts';
+import { keepHeight, lastHeightIn } from './last-height.ts';
 import {
   type Continuity,
   claimLease,
@@ -100,6 +101,8 @@ type Session = {
   /** It is set while this projector holds the lease. */
   lease: Lease | undefined;
   readonly continuity: Continuity;
+  /** The newest block that SQL was seen to have; undefined before it has opened. */
+  height: number | undefined;
   /** Whether the genesis row has been written. */
   hasGenesis: boolean;
   /** A statement failed on a missing table. The server may have come back with an empty database. */
@@ -171,6 +174,7 @@ const attempt = async (session: Session, work: () => Promise<Self>): Promise<voi
       await migrate(session.database.query);
     session.lacksTables = false;
     message = await work();
+    if ('height' in message) session.height = Math.max(session.height ?? 0, message.height);
   } catch (error) {
     message = failure(session, error);
   }
@@ -194,7 +198,9 @@ const openSession = async (session: Session): Promise<Self> => {
   const { config, port, genesis } = session;
   session.database ??= await open(config, port, session.closing.signal);
   await checkGenesis(session.database, genesis);
-  return { kind: 'opened', validators: validatorIds(genesis), ...(await claim(session)) };
+  const standing = await claim(session);
+  if (standing.height < lastHeightIn(port.dataDir)) session.deliver({ kind: 'rewound' });
+  return { kind: 'opened', validators: validatorIds(genesis), ...standing };
 };
 
 const project = async (session: Session, blocks: Uint8Array): Promise<Self> => {
@@ -254,6 +260,16 @@ const saveAcks = async (session: Session, records: Commands['acks']): Promise<vo
   session.deliver({ kind: 'acksSaved', places, refused });
 };
 
+/** The embedded database is in the same folder as the record would be, so both would be restored together. */
+const recordHeight = ({ height, port }: Session): void => {
+  if (height === undefined || port.node.database.url === 'embedded') return;
+  try {
+    keepHeight(port.dataDir, height);
+  } catch (error) {
+    port.log('warn', 'the height of SQL could not be recorded', { reason: String(error) });
+  }
+};
+
 const close = async ({ database, lease: held, port }: Session): Promise<void> => {
   if (database === undefined) return;
   if (held !== undefined && !database.isDead()) {
@@ -271,6 +287,7 @@ export const io: Io<PersistenceConfig, Self, Commands> = (config, port) => {
     database: undefined,
     lease: undefined,
     continuity: newContinuity(() => session.deliver({ kind: 'rewound' })),
+    height: undefined,
     hasGenesis: false,
     lacksTables: false,
     validators: new Map(),
@@ -307,6 +324,7 @@ export const io: Io<PersistenceConfig, Self, Commands> = (config, port) => {
     close: async () => {
       session.closing.abort();
       await session.turn;
+      recordHeight(session);
       await close(session);
     },
   };

@@ -3,6 +3,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest
 import { type Database, openDatabase } from '#actors/persistence/database.ts';
 import { claimLease, releaseLease } from '#actors/persistence/lease.ts';
 import type { CommittedChain } from '#test/kit/chain/committed-chain.ts';
+import { freshFolder } from '#test/kit/chain/executor-host.ts';
 import { sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
 import { type SqlServer, sqlServer } from '#test/kit/servers/sql-server.ts';
 
@@ -77,4 +78,19 @@ test('a database that has lost transactions of the projector is noticed once, wi
   await close?.();
   const kinds = mailbox.slice(1).map(({ kind }) => kind);
   expect(kinds).toEqual(['leaseKept', 'rewound', 'leaseKept', 'leaseKept']);
+});
+
+test('a database that was set back while the node was stopped is noticed at the next start', async () => {
+  const folder = freshFolder();
+  const run = async (blocks: Uint8Array) => {
+    const { commands, close, mailbox } = await sqlAdapter(server.settings.url, {}, folder);
+    await commands.open(null);
+    await commands.project(blocks);
+    await close?.();
+    return mailbox.map(({ kind }) => kind);
+  };
+  await run(chain.read(1, 2));
+  await database.query('TRUNCATE blocks CASCADE');
+  expect(await run(chain.read(1, 2))).toEqual(['rewound', 'opened', 'projected']);
+  expect(await run(chain.read(2, 1))).toEqual(['opened', 'projected']);
 });
