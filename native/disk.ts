@@ -12,6 +12,7 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { open, readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import {
   codeOf,
@@ -108,17 +109,44 @@ export const isReadOnly = (error: unknown, path: string): boolean => {
 /** Some network file systems cannot sync a folder, and nobody can sync one that they may not read. */
 const CANNOT_SYNC = new Set(['EINVAL', 'ENOTSUP', 'EACCES']);
 
-/** Makes the creation, renaming or removal of `file` survive a power failure. Syncing the file itself covers only its content. */
-export const syncFolderOf = (file: string): void => {
+const syncFolder = (path: string): void => {
   let folder: number | undefined;
   try {
-    folder = openSync(dirname(file), 'r');
+    folder = openSync(path, 'r');
     fsyncSync(folder);
   } catch (error) {
     if (!(error instanceof Error && CANNOT_SYNC.has(codeOf(error)))) throw error;
   } finally {
     if (folder !== undefined) closeSync(folder);
   }
+};
+
+/** Makes the creation, renaming or removal of `file` survive a power failure. Syncing the file itself covers only its content. */
+export const syncFolderOf = (file: string): void => syncFolder(dirname(file));
+
+/** Concurrent syncs share a commit of the file system's journal. */
+const SYNCED_AT_ONCE = 16;
+
+const syncFile = async (path: string): Promise<void> => {
+  const file = await open(path, 'r');
+  await file.sync().finally(() => file.close());
+};
+
+/**
+ * Writes a new folder with all its files to the disk. Call it before the folder gets its final name: a rename can reach the disk
+ * long before the content, and a power failure would leave a finished-looking folder of empty files. Rejects if `signal` aborts.
+ */
+export const syncTree = async (folder: string, signal?: AbortSignal): Promise<void> => {
+  const entries = await readdir(folder, { withFileTypes: true });
+  const files = entries.filter((entry) => entry.isFile()).map(({ name }) => join(folder, name));
+  while (files.length > 0) {
+    signal?.throwIfAborted();
+    await Promise.all(files.splice(0, SYNCED_AT_ONCE).map(syncFile));
+  }
+  for (const entry of entries) {
+    if (entry.isDirectory()) await syncTree(join(folder, entry.name), signal);
+  }
+  syncFolder(folder);
 };
 
 /**

@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { PGlite } from '@electric-sql/pglite';
+import { syncFolderOf, syncTree } from '#native/disk.ts';
 import { isRunning } from '#native/processes.ts';
 import { START_PARAMETERS } from './embedded-settings.ts';
 
@@ -32,7 +33,9 @@ mkdirSync(half, { recursive: true, mode: 0o700 });
 try {
   const database = await PGlite.create(half, { startParams: [...START_PARAMETERS] });
   await database.close();
+  await syncTree(half);
   renameSync(half, folder);
+  syncFolderOf(folder);
 } catch (error) {
   if (!existsSync(folder)) throw error; // If the folder exists, another node created it first.
 } finally {

@@ -3,10 +3,11 @@
  * gigabyte, so a child process creates one template for each user and PGlite version, and data folders get copies.
  */
 import { fork } from 'node:child_process';
-import { cpSync, existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { syncFolderOf, syncTree } from '#native/disk.ts';
 import { userCache } from '#native/user-cache.ts';
 import { COMPILED_ONCE } from './embedded-settings.ts';
 
@@ -37,7 +38,11 @@ const make = (folder: string, signal: AbortSignal): Promise<void> =>
     });
   });
 
-/** Atomically creates an empty database in `folder`, which must not exist yet. */
+/** Earlier releases did not sync the template, so a power failure may have emptied its files. No copy of it would ever open. */
+const isEmptied = (kept: string): boolean =>
+  statSync(join(kept, 'global', 'pg_control'), { throwIfNoEntry: false })?.size === 0;
+
+/** Atomically and durably creates an empty database in `folder`, which must not exist yet. */
 export const layNewDatabase = async (
   folder: string,
   signal: AbortSignal,
@@ -45,9 +50,12 @@ export const layNewDatabase = async (
 ): Promise<void> => {
   if (cache === undefined) return make(folder, signal);
   const kept = join(cache, `database-${pgliteVersion()}`);
+  if (isEmptied(kept)) rmSync(kept, { recursive: true, force: true });
   if (!existsSync(kept)) await make(kept, signal);
   const copy = `${folder}.new`;
   rmSync(copy, { recursive: true, force: true }); // A killed start may have left a partial copy.
   cpSync(kept, copy, { recursive: true });
+  await syncTree(copy, signal);
   renameSync(copy, folder);
+  syncFolderOf(folder);
 };

@@ -41,6 +41,19 @@ test('nobody waits for a database that is still being made when its actor stops,
   expect(readdirSync(cache)).toEqual([]);
 });
 
+test('a kept database whose files a power failure has emptied is not copied, but made again', async () => {
+  const folder = path.join(made.path, 'emptied');
+  const cache = cacheIn(folder);
+  const global = path.join(cache, `database-${pgliteVersion()}`, 'global');
+  mkdirSync(global);
+  writeFileSync(path.join(global, 'pg_control'), '');
+  const stop = new AbortController();
+  const laid = layNewDatabase(path.join(folder, 'pglite'), stop.signal, cache);
+  stop.abort();
+  await expect(laid).rejects.toThrow('aborted');
+  expect(readdirSync(cache)).toEqual([]);
+});
+
 test('a node with a low priority, which it may not raise, can begin a new database', () => {
   const script = `
     import { setPriority } from 'node:os';

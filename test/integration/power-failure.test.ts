@@ -1,0 +1,35 @@
+/** What a node finds on its disk after a power failure, which unlike `kill -9` loses all that was not synced. */
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { layNewDatabase, pgliteVersion } from '#actors/persistence/new-database.ts';
+import { freshFolder } from '#test/kit/chain/executor-host.ts';
+import {
+  canFailDisk,
+  type FailingDisk,
+  failingDisk,
+  NEEDS_LOOP_DISK,
+} from '#test/kit/machine/failing-disk.ts';
+
+const diskOf = (mebibytes: number): FailingDisk => {
+  const disk = failingDisk(mebibytes << 20);
+  onTestFinished(disk.remove);
+  return disk;
+};
+
+/** Any sync commits the journal, and with it the names of all new files, but not their content. A running node syncs all the time. */
+const commitJournal = (disk: FailingDisk): void =>
+  writeFileSync(path.join(disk.path, 'vote'), 'yes', { flush: true });
+
+describe.skipIf(!canFailDisk)(`after a power failure ${NEEDS_LOOP_DISK}`, () => {
+  test('a new embedded database is whole', async () => {
+    const [disk, cache] = [diskOf(4), freshFolder()];
+    const kept = path.join(cache, `database-${pgliteVersion()}`, 'base');
+    mkdirSync(kept, { recursive: true });
+    writeFileSync(path.join(kept, '1'), 'rows');
+    await layNewDatabase(path.join(disk.path, 'pglite'), new AbortController().signal, cache);
+    commitJournal(disk);
+    const read = (folder: string) => readFileSync(path.join(folder, 'pglite/base/1'), 'utf8');
+    expect(disk.afterPowerFailure(read)).toBe('rows');
+  });
+});
