@@ -1,7 +1,7 @@
 /**
  * Opens the SQL database through a `pg` pool. It is either a server given by its URL, or PGlite
  * (PostgreSQL as WebAssembly), which runs in this thread behind a socket so that both use the same
- * code path. PGlite does not fsync, because it holds only data that can be rebuilt.
+ * code path.
  */
 import pg from 'pg';
 import { faultCode, passwordIn } from '#native/postgres.ts';

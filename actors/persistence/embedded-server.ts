@@ -6,6 +6,7 @@ import { PGlite } from '@electric-sql/pglite';
 import { PGLiteSocketServer } from '@electric-sql/pglite-socket';
 import { faultCode } from '#native/postgres.ts';
 import { compileOnce, START_PARAMETERS } from './embedded-settings.ts';
+import { SYNCED_PARAMETERS, syncing } from './embedded-sync.ts';
 import { layNewDatabase } from './new-database.ts';
 
 /** The exit status with which PostgreSQL abandons a failed statement and continues with the next one. */
@@ -97,7 +98,10 @@ const serve = async (folder: string, sockets: string, signal: AbortSignal) => {
   if (!existsSync(folder)) await layNewDatabase(folder, signal);
   signal.throwIfAborted();
   compileOnce();
-  const db = new Postgres(folder, { startParams: [...START_PARAMETERS] });
+  const db = new Postgres(folder, {
+    startParams: [...START_PARAMETERS, ...SYNCED_PARAMETERS],
+    extensions: { syncing },
+  });
   await db.waitReady;
   if (db.isDead) throw new Error(ENDED);
   const path = join(sockets, '.s.PGSQL.5432');

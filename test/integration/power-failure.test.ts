@@ -1,9 +1,11 @@
 /** What a node finds on its disk after a power failure, which unlike `kill -9` loses all that was not synced. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { layNewDatabase, pgliteVersion } from '#actors/persistence/new-database.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
+import { sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
 import {
   canFailDisk,
   type FailingDisk,
@@ -31,5 +33,20 @@ describe.skipIf(!canFailDisk)(`after a power failure ${NEEDS_LOOP_DISK}`, () => 
     commitJournal(disk);
     const read = (folder: string) => readFileSync(path.join(folder, 'pglite/base/1'), 'utf8');
     expect(disk.afterPowerFailure(read)).toBe('rows');
+  });
+
+  test('the embedded database has what it has committed', async () => {
+    const [disk, rebooted, chain] = [diskOf(96), freshFolder(), await sqlChain()];
+    onTestFinished(() => chain.host.close());
+    const before = await sqlAdapter('embedded', {}, disk.path);
+    await before.commands.open(null);
+    execFileSync('sync', ['--file-system', disk.path]);
+    await before.commands.project(chain.read(1));
+    disk.afterPowerFailure((folder) => cpSync(folder, rebooted, { recursive: true }));
+    await before.close?.();
+    const after = await sqlAdapter('embedded', {}, rebooted);
+    await after.commands.open(null);
+    await after.close?.();
+    expect(after.mailbox).toMatchObject([{ kind: 'opened', height: 4 }]);
   });
 });
