@@ -19,6 +19,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { rolldown } from 'rolldown';
+import { syncTree } from '#native/disk.ts';
 import { noticesOf } from './notices.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -93,6 +94,7 @@ if (import.meta.main) {
   const unfinished = `${folder}.${process.pid}`;
   try {
     await makePage(unfinished);
+    await syncTree(unfinished);
     // Another process may have finished an identical build first.
     if (!existsSync(folder)) renameSync(unfinished, folder);
   } finally {

@@ -1,7 +1,8 @@
 /** What a node finds on its disk after a power failure, which unlike `kill -9` loses all that was not synced. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { layNewDatabase, pgliteVersion } from '#actors/persistence/new-database.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
@@ -48,5 +49,17 @@ describe.skipIf(!canFailDisk)(`after a power failure ${NEEDS_LOOP_DISK}`, () => 
     await after.commands.open(null);
     await after.close?.();
     expect(after.mailbox).toMatchObject([{ kind: 'opened', height: 4 }]);
+  });
+
+  test('the page of the dashboard that was just built has no empty file', () => {
+    const disk = diskOf(8);
+    const maker = fileURLToPath(import.meta.resolve('#runtime/bundle/page-making.ts'));
+    execFileSync(process.execPath, [maker, path.join(disk.path, 'pages/built')]);
+    commitJournal(disk);
+    const emptyIn = (folder: string): string[] =>
+      readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(
+        (name) => statSync(path.join(folder, name)).size === 0,
+      );
+    expect(disk.afterPowerFailure((top) => emptyIn(path.join(top, 'pages/built')))).toEqual([]);
   });
 });
