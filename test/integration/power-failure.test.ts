@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync }
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { changeAccounts } from '#actors/api/accounts/file.ts';
 import { layNewDatabase, pgliteVersion } from '#actors/persistence/new-database.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
 import { sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
@@ -61,5 +62,12 @@ describe.skipIf(!canFailDisk)(`after a power failure ${NEEDS_LOOP_DISK}`, () => 
         (name) => statSync(path.join(folder, name)).size === 0,
       );
     expect(disk.afterPowerFailure((top) => emptyIn(path.join(top, 'pages/built')))).toEqual([]);
+  });
+
+  test('the accounts that were just changed can be changed again', () => {
+    const disk = diskOf(4);
+    const change = (folder: string) => changeAccounts(path.join(folder, 'accounts'), (now) => now);
+    change(disk.path);
+    expect(() => disk.afterPowerFailure(change)).not.toThrow();
   });
 });

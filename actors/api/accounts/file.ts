@@ -2,7 +2,7 @@
 import { closeSync, fstatSync, mkdirSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
-import { writeWhole } from '#native/disk.ts';
+import { syncFolderOf, writeWhole } from '#native/disk.ts';
 import { fileStamp } from '../file-stamp.ts';
 import { ROLES } from './identity.ts';
 import { KEPT_PASSWORD } from './passwords.ts';
@@ -109,6 +109,8 @@ export const changeAccounts = (file: string, change: (now: Accounts) => Accounts
     replace(file, `${JSON.stringify(changed, null, 2)}\n`);
   } finally {
     rmSync(lock, { force: true });
+    // The lock has reached the disk with the accounts, so a power failure would bring it back.
+    syncFolderOf(lock);
   }
 };
 
