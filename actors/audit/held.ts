@@ -8,7 +8,7 @@ import {
   statSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { writeWhole } from '#native/disk.ts';
+import { syncFolderOf, writeWhole } from '#native/disk.ts';
 import type { Crypto } from '#proto/crypto.ts';
 import type { Head } from './heads.ts';
 import { readSigned } from './signed-line.ts';
@@ -36,6 +36,7 @@ export const hold = (
   crypto: Crypto,
 ): number => {
   let count = 0;
+  const files = new Set<string>();
   for (const line of lines) {
     if (line.length > LINE_MAX || line.includes('\n')) continue;
     const head = readSigned<Head>('audit.head.v1', line, crypto);
@@ -46,8 +47,13 @@ export const hold = (
     if (statSync(file).size > BYTES_MAX) {
       writeWhole(file, `${thinned(linesOf(file)).join('\n')}\n`, PRIVATE);
     }
+    files.add(file);
     count++;
   }
+  // The offset on the bus is committed next, and a node whose log does not change sends no further head.
+  for (const file of files) appendFileSync(file, '', { flush: true });
+  const [any] = files;
+  if (any !== undefined) for (const made of [any, folderOf(folder)]) syncFolderOf(made);
   return count;
 };
 

@@ -5,7 +5,10 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { changeAccounts } from '#actors/api/accounts/file.ts';
+import { heldIn, hold } from '#actors/audit/held.ts';
+import { signedLine } from '#actors/audit/signed-line.ts';
 import { layNewDatabase, pgliteVersion } from '#actors/persistence/new-database.ts';
+import { crypto, keyPairFromSeed } from '#native/crypto.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
 import { sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
 import {
@@ -69,5 +72,13 @@ describe.skipIf(!canFailDisk)(`after a power failure ${NEEDS_LOOP_DISK}`, () => 
     const change = (folder: string) => changeAccounts(path.join(folder, 'accounts'), (now) => now);
     change(disk.path);
     expect(() => disk.afterPowerFailure(change)).not.toThrow();
+  });
+
+  test("the head of another node's audit log is still held, because the bus does not deliver it again", () => {
+    const disk = diskOf(4);
+    const head = { node: 'v2', seq: 1, hash: '0'.repeat(64), at: new Date(0).toISOString() };
+    const line = signedLine('audit.head.v1', head, keyPairFromSeed(new Uint8Array(32)));
+    hold(disk.path, [line], () => true, crypto);
+    expect(disk.afterPowerFailure((folder) => heldIn(folder, crypto))).toMatchObject([head]);
   });
 });
