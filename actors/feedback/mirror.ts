@@ -199,7 +199,7 @@ const flusherOf = (mirror: Mirror, url: string) => {
   let isAgain = false;
   let isMarked = false;
   let isClosed = false;
-  let forgottenMs = 0;
+  let mayHoldOld = true;
   let said = '';
   let retry: NodeJS.Timeout | undefined;
 
@@ -209,13 +209,14 @@ const flusherOf = (mirror: Mirror, url: string) => {
     if (!isMarked) port.log('info', 'the state of detections is written to Redis', { written });
     isMarked = true;
     said = '';
-    if (port.now() - forgottenMs < HOUR_MS) return;
-    forgottenMs = port.now();
+    if (!mayHoldOld) return;
+    mayHoldOld = false;
     await forgetOld(mirror);
   };
   /** If Redis is reachable but rejects writes (full or read-only), they are retried after a pause. */
   const failed = (fault: unknown): void => {
     isMarked = false;
+    mayHoldOld = true;
     const reason = explainRedis(fault, url);
     const text =
       'the state of detections cannot be written to Redis, and is kept in the local store only';
@@ -241,8 +242,14 @@ const flusherOf = (mirror: Mirror, url: string) => {
     isMarked = false;
     flush();
   };
+  // Entries grow old even while nothing is written.
+  const ageing = setInterval(() => {
+    mayHoldOld = true;
+    flush();
+  }, HOUR_MS).unref();
   const end = async (): Promise<void> => {
     isClosed = true;
+    clearInterval(ageing);
     await working;
     clearTimeout(retry);
   };

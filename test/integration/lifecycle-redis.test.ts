@@ -1,11 +1,11 @@
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { config } from '#actors/feedback/config.ts';
 import { io } from '#actors/feedback/io.ts';
 import type { Anomaly } from '#actors/feedback/lifecycle.ts';
-import type { LifecycleState } from '#actors/feedback/protocol.ts';
+import { type LifecycleState, STATES } from '#actors/feedback/protocol.ts';
 import type { Self } from '#actors/feedback/state.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
@@ -172,6 +172,19 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     await expect.poll(() => said.join('\n')).toMatch(/the state of detections is written to Redis/);
     await expect.poll(() => count('PUBLISHED')).toBe(1);
     await expect.poll(() => server.send('HLEN', 'anomaly:hourly:PUBLISHED')).toBe(1);
+  });
+
+  test('what has grown old leaves the timelines while nothing is detected', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    closing.push(() => void vi.useRealTimers());
+    const lastPruned = STATES.at(-1)!;
+    const addOld = () => server.send('ZADD', `anomaly:timeline:${lastPruned}`, '1', 'old');
+    await addOld();
+    await feedbackOf(settings());
+    await expect.poll(() => count(lastPruned)).toBe(0);
+    await addOld();
+    vi.advanceTimersByTime(3_600_000);
+    await expect.poll(() => count(lastPruned)).toBe(0);
   });
 
   test('a refill writes nothing that is older than the retention', async () => {
