@@ -157,13 +157,13 @@ const forgetOld = async (mirror: Mirror): Promise<void> => {
   }
 };
 
-/** Writes until nothing is due. Rejects if Redis becomes unreachable. */
-const catchUp = async (mirror: Mirror): Promise<number> => {
+/** Writes until nothing is due. Once closed, it leaves a backlog to the next run. Rejects if Redis becomes unreachable. */
+const catchUp = async (mirror: Mirror, isClosed: () => boolean): Promise<number> => {
   const { store, queries, link, port } = mirror;
   let written = 0;
   for (;;) {
     const due = queries.next.all(BATCH);
-    if (due.length === 0) return written;
+    if (due.length === 0 || (due.length === BATCH && isClosed())) return written;
     const anomalies = due.map(({ body }) => JSON.parse(body) as Anomaly);
     await writeAnomalies(mirror, anomalies);
     await writeHours(mirror, anomalies);
@@ -205,7 +205,8 @@ const flusherOf = (mirror: Mirror, url: string) => {
 
   const work = async (): Promise<void> => {
     if (!isMarked) await checkMark(mirror);
-    const written = await catchUp(mirror);
+    const written = await catchUp(mirror, () => isClosed);
+    if (isClosed) return;
     if (!isMarked) port.log('info', 'the state of detections is written to Redis', { written });
     isMarked = true;
     said = '';

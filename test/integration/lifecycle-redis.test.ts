@@ -187,6 +187,17 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     await expect.poll(() => count(lastPruned)).toBe(0);
   });
 
+  test('a stop does not wait for a backlog, which the next run writes', async () => {
+    const dataDir = freshFolder();
+    const first = await feedbackOf(settings(), dataDir);
+    await expect.poll(() => first.said.join('\n')).toContain('is written to Redis');
+    first.put(...Array.from({ length: 1001 }, (_, k) => anomaly(`n${k}`, 'PUBLISHED')));
+    await first.close();
+    expect(await count('PUBLISHED')).toBeLessThanOrEqual(500);
+    await feedbackOf(settings(), dataDir);
+    await expect.poll(() => count('PUBLISHED')).toBe(1001);
+  });
+
   test('a refill writes nothing that is older than the retention', async () => {
     const { put, said } = await feedbackOf({ ...settings(), retainMs: 86_400_000 });
     const written = () => said.filter((line) => line.includes('is written to Redis'));
