@@ -60,6 +60,7 @@ export const refuses = (claims: readonly FirewallRule[]): string | undefined => 
     if (effect.packets > LIMIT_PACKETS_MAX || effect.windowS > LIMIT_WINDOW_S_MAX) {
       return `at most ${LIMIT_PACKETS_MAX} packets in ${LIMIT_WINDOW_S_MAX} s can be expressed`;
     }
+    if (protocol === 0) return 'iptables cannot match protocol 0, which it takes for all protocols';
     if (ports === undefined) continue;
     if (!PORT_NAMES.has(protocol ?? 0)) return `ipset has no ports of protocol ${protocol}`;
     count += ports.to - ports.from + 1;

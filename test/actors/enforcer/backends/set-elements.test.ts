@@ -154,6 +154,7 @@ test('what a firewall of a host cannot do is refused by name', () => {
   expect(refuses(wide)).toMatch(/4096/);
   const dccp = claims({ ips: ['10.0.0.1'], protocols: ['dccp'], ports: [1] });
   expect(refuses(dccp)).toMatch(/33/);
+  expect(refuses(claims({ ips: ['10.0.0.1'], protocols: ['0'] }))).toMatch(/protocol 0/);
 });
 
 test('a rate is said in whole packets of the shortest unit that fits', () => {
