@@ -134,11 +134,30 @@ const ipset = async (tools: Tools, script: string): Promise<Result<void, Fault>>
   return run.ok ? ok(undefined) : err(run.error);
 };
 
-/** Packet counters of chains begin at 0 when the chains are replaced. `earlier` is what they had counted before. */
+/** Packet counters of chains begin at 0 when the chains are replaced. */
+type Tally = {
+  /** What the chains that have been replaced had counted. */
+  earlier: Inspection['packets'];
+  /** The totals before the last rewrite. A rewrite that failed may have replaced all chains, some or none. */
+  least: Inspection['packets'];
+};
+
+/** Adds the counters of the present chains to what earlier ones had counted. */
+const totalOf = (tally: Tally, standing: readonly Standing[]): Inspection['packets'] => {
+  const [packets, earlier] = [{ ...NO_PACKETS }, { ...NO_PACKETS }];
+  for (const action of PACKET_COUNTS) {
+    const counted = standing.reduce((sum, one) => sum + one.packets[action], 0);
+    packets[action] = Math.max(tally.least[action], tally.earlier[action] + counted);
+    earlier[action] = packets[action] - counted;
+  }
+  tally.earlier = earlier;
+  return packets;
+};
+
 const read = async (
   tools: Tools,
   atMs: number,
-  earlier: Inspection['packets'],
+  tally: Tally,
 ): Promise<Result<Listing | undefined, Fault>> => {
   const rules = await savedRules(tools);
   if (!rules.ok) return rules;
@@ -149,10 +168,7 @@ const read = async (
   const standing = [...rules.value.values()];
   const isThere = standing.some((one) => one.chains.length > 0) || tools.hasLate || sets.size > 0;
   if (!isThere) return ok(undefined);
-  const packets = { ...earlier };
-  for (const one of standing) {
-    for (const action of PACKET_COUNTS) packets[action] += one.packets[action];
-  }
+  const packets = totalOf(tally, standing);
   const observed = parseObserved(saved.value, atMs);
   const structure = structureOf(rules.value);
   return ok({ sets, packets, observed, structure, isOvertaken: isOvertaken(rules.value) });
@@ -251,7 +267,7 @@ const remove = async (tools: Tools): Promise<Result<void, Fault>> => {
 
 export const iptablesBackend = (options: FirewallOptions): Backend => {
   const tools = toolsOf(options);
-  let earlier: Inspection['packets'] = NO_PACKETS;
+  const tally: Tally = { earlier: NO_PACKETS, least: NO_PACKETS };
   return setBackend(
     {
       name: 'iptables',
@@ -267,10 +283,12 @@ export const iptablesBackend = (options: FirewallOptions): Backend => {
         ...(tools.hasUnlisted ? [UNLISTED] : []),
         ...(tools.proxy === 'missing' ? [NO_PROXY] : []),
       ],
-      read: (atMs) => read(tools, atMs, earlier),
-      replace: (sets, { packets }, atMs) => {
-        earlier = packets;
-        return replace(tools, options, sets, atMs);
+      read: (atMs) => read(tools, atMs, tally),
+      replace: async (sets, { packets }, atMs) => {
+        tally.least = packets;
+        const replaced = await replace(tools, options, sets, atMs);
+        if (replaced.ok) tally.earlier = packets;
+        return replaced;
       },
       change: async (changes, atMs) => {
         const written = await ipset(tools, elementScript(changes, atMs));
