@@ -20,6 +20,7 @@ import {
 } from './backend.ts';
 import { exemptionsOf, type FirewallRule, firewallRulesOf } from './firewall-rules.ts';
 import {
+  ADDRESSES_MAX,
   NOTHING_OBSERVED,
   type Observed,
   type PolicyEffects,
@@ -241,6 +242,34 @@ const bring = async (
   return [...outcomes, ...takenOut(ended, written)];
 };
 
+/** Selects as many newcomers as the set of their address family has room for. */
+const fitting = (newcomers: readonly Element[], clients: Contents): readonly Element[] =>
+  [false, true].flatMap((isV6) => {
+    const isOfFamily = (key: string): boolean => key.includes(':') === isV6;
+    const own = newcomers.filter(({ key }) => isOfFamily(key));
+    if (own.length === 0) return [];
+    const room = ADDRESSES_MAX - [...clients.keys()].filter(isOfFamily).length;
+    return own.slice(0, Math.max(0, room));
+  });
+
+/** Makes regular senders known clients. Returns false if any was left out. */
+const remember = async (
+  { driver, observed: { clients } }: Site,
+  senders: readonly Element[],
+  atMs: number,
+): Promise<boolean> => {
+  // A sender is renewed when half of its time has passed, so that thousands of them are not written at each inspection.
+  const due = senders.filter(({ key }) => (clients.get(key) ?? 0) < atMs + CLIENT_MS / 2);
+  const renewed = due.filter(({ key }) => clients.has(key));
+  const newcomers = due.filter(({ key }) => !clients.has(key));
+  let stored = 0;
+  // One element without room fails its whole write, and the kernel may have filled the set since it was read.
+  for (const some of [renewed, fitting(newcomers, clients)]) {
+    if (some.length > 0 && (await driver.remember(some, atMs)).ok) stored += some.length;
+  }
+  return stored === due.length;
+};
+
 const census = async (site: Site, atMs: number): Promise<Result<Inspection, Fault>> => {
   const listing = await site.driver.read(atMs);
   if (!listing.ok) return listing;
@@ -253,12 +282,8 @@ const census = async (site: Site, atMs: number): Promise<Result<Inspection, Faul
   const { packets, sets, structure } = site;
   const effects = site.effects.effects();
   const senders = found === undefined ? [] : site.regulars.observe(found.observed.talkers, atMs);
-  const { clients } = site.observed;
-  // A sender is renewed when half of its time has passed, so that thousands of them are not written at each inspection.
-  const known = senders.filter(({ key }) => (clients.get(key) ?? 0) < atMs + CLIENT_MS / 2);
   // This fails while the set of clients is full, which must not prevent repairs. The next inspection tries again.
-  const remembered = known.length > 0 ? await site.driver.remember(known, atMs) : undefined;
-  site.isForgetful = remembered?.ok === false;
+  site.isForgetful = !(await remember(site, senders, atMs));
   const isOurs = found?.structure === structure && found.isOvertaken !== true;
   if (found === undefined || sets === undefined || !isOurs) {
     // Elements enforce nothing without the rules that refer to them.

@@ -42,14 +42,19 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
       expect(Number(leftS)).toBeGreaterThan(1000);
     });
 
-    test('a regular sender for whom there is no room does not keep the firewall from being read', async () => {
+    test('a regular sender for whom there is no room keeps neither the firewall from being read nor others from being remembered', async () => {
       const netns = world.victim.name;
       const options = { failsafe: [], netns, timeoutMs: 60_000, now: Date.now };
       const backend = (name === 'nftables' ? nftablesBackend : iptablesBackend)(options);
       await backend.restore([entryOf({ target: { ips: ['192.0.2.7'] } })], Date.now());
+      // With nftables one client is due to be renewed, and there is room for one of two newcomers.
+      const elements = [
+        `clients4 { 192.0.2.19 timeout 3600s expires 1000s, ${CLIENTS.slice(2).join()} }`,
+        'talkers4 { 192.0.2.19, 192.0.2.20 }',
+      ].map((one) => `add element inet cybermesh ${one}`);
       const [script, ...words] =
         name === 'nftables'
-          ? [`add element inet cybermesh clients4 { ${CLIENTS.join()} }`, 'nft', '-f', '-']
+          ? [elements.join('\n'), 'nft', '-f', '-']
           : [CLIENTS.map((one) => `add cybermesh_clients4 ${one}`).join('\n'), 'ipset', 'restore'];
       runWith(`${script}\n`, 'ip', 'netns', 'exec', netns, ...words);
       const flow = { from: ATTACKER[4], to: VICTIM[4], port: PORT };
@@ -57,7 +62,11 @@ for (const { name, has, needs, backend: backendIn } of KINDS) {
       expect(await backend.inspect(Date.now())).toMatchObject({ ok: true });
       expect(await backend.inspect(Date.now() + REGULAR_MS)).toMatchObject({ ok: true });
       // ipset does not keep to its bound exactly, so it may have taken one more.
-      if (name === 'nftables') expect(backend.limitations().join()).toContain('regular senders');
+      if (name !== 'nftables') return;
+      expect(backend.limitations().join()).toContain('regular senders');
+      const shown = world.victim.exec('nft', 'list set inet cybermesh clients4');
+      expect(/192\.0\.2\.19 [^,]*/.exec(shown)?.[0]).toMatch(/expires (?:[2-5]\dm|1h)/);
+      expect(shown.match(/expires/g)?.length).toBe(CLIENTS.length);
     });
   });
 }
