@@ -12,7 +12,6 @@ import {
   existsSync,
   fstatSync,
   fsyncSync,
-  mkdirSync,
   openSync,
   readFileSync,
   rmSync,
@@ -23,6 +22,7 @@ import { dirname } from 'node:path';
 import { equal } from '#proto/bytes.ts';
 import type { Crypto, KeyPair, SignatureClaim } from '#proto/crypto.ts';
 import { diskFault, syncFolderOf } from './disk.ts';
+import { makeFolder } from './folders.ts';
 
 /** The DER prefixes of the 32 raw bytes of an Ed25519 key (RFC 8410). */
 const SPKI_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
@@ -197,7 +197,7 @@ const writeNew = (path: string, pem: string): void => {
   let file: number;
   try {
     const folder = dirname(path);
-    if (!existsSync(folder)) mkdirSync(folder, { recursive: true, mode: 0o700 });
+    if (!existsSync(folder)) makeFolder(folder);
     file = openSync(path, 'wx', 0o600);
   } catch (cause) {
     const code = errorCode(cause);

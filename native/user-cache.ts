@@ -1,7 +1,8 @@
 /** A cache folder, shared by all data folders, for files that can be recreated but are worth keeping between runs. */
-import { lstatSync, mkdirSync } from 'node:fs';
+import { lstatSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
+import { makeFolder } from './folders.ts';
 
 /** Cached files are trusted without checks, so no other user may be able to write to the folder. */
 const isOwn = (folder: string): boolean => {
@@ -12,7 +13,7 @@ const isOwn = (folder: string): boolean => {
 /** Makes the folder if need be; undefined where that fails, or it is not the user's own. */
 export const ownFolder = (folder: string): string | undefined => {
   try {
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    makeFolder(folder);
     return isOwn(folder) ? folder : undefined;
   } catch {
     return undefined; // no room, or no right to write there

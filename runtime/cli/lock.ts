@@ -1,15 +1,8 @@
 /** Allows only one process per data folder. A lock file names the holder, and is valid until that process ends. */
-import {
-  closeSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { closeSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { abandon } from '#native/disk.ts';
+import { makeFolder } from '#native/folders.ts';
 import { handOver, otherOwnerOf } from '#native/ownership.ts';
 import { bornAt, isRunning } from '#native/processes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -116,7 +109,7 @@ const REASONS: { readonly [code: string]: string } = {
   EPERM: UNWRITABLE,
   EEXIST: 'it is a file: give another node.dataDir',
   ENOTDIR: 'a part of its path is a file: give another node.dataDir',
-  // Node reports ENOENT when it cannot create a folder on a read-only disk.
+  // A file system such as /proc reports ENOENT for a folder that it will not create.
   ENOENT: `it cannot be made, or ${UNWRITABLE}`,
 };
 
@@ -138,7 +131,7 @@ export const takeLock = (
 ): Result<Lock, string> => {
   const file = path.join(dataDir, 'node.lock');
   try {
-    mkdirSync(dataDir, { recursive: true, mode: 0o700 });
+    makeFolder(dataDir);
     const { dev, ino } = statSync(dataDir, { bigint: true });
     const folder = `${dev}:${ino}`;
     const own: Holder = { pid: process.pid, bornAt: bornAt(process.pid), sinceMs: nowMs, folder };

@@ -1,8 +1,9 @@
 /** The accounts file, with users and tokens. It stores only hashes of passwords and tokens. */
-import { closeSync, fstatSync, mkdirSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
 import { syncFolderOf, writeWhole } from '#native/disk.ts';
+import { makeFolder } from '#native/folders.ts';
 import { fileStamp } from '../file-stamp.ts';
 import { ROLES } from './identity.ts';
 import { KEPT_PASSWORD } from './passwords.ts';
@@ -89,7 +90,7 @@ export const changeAccounts = (file: string, change: (now: Accounts) => Accounts
   const lock = `${file}.lock`;
   try {
     // The node may never have run here.
-    mkdirSync(path.dirname(file), { recursive: true, mode: OWNER_ONLY | 0o100 });
+    makeFolder(path.dirname(file));
     closeSync(openSync(lock, 'wx', OWNER_ONLY));
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;

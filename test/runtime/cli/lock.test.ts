@@ -128,6 +128,9 @@ test('a data folder that cannot be made is an error by name', () => {
   expect(takeLock('/dev/null', 0)).toMatchObject({
     error: expect.stringContaining('it is a file'),
   });
+  expect(takeLock('/proc/cybermesh/data', 0)).toMatchObject({
+    error: expect.stringContaining('it cannot be made'),
+  });
 });
 
 test('of many processes that start at once over a stale lock, one gets it', async () => {
