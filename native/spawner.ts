@@ -125,7 +125,8 @@ export const runInTurn = (runs: readonly Run[]): Promise<readonly Ran[]> =>
     now.open.set(id, { resolve, timer });
     hold(now);
     const order: RunOrder = { id, runs, path: process.env.PATH ?? '', mayCall };
-    now.child.send(order, (fault) => {
+    // A helper that found no free file descriptor has no channel. Its `error` event fails the request.
+    now.child.send?.(order, (fault) => {
       if (fault !== null) lose(now, `the process that starts programs is gone: ${fault.message}`);
     });
   });

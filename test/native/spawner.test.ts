@@ -2,8 +2,10 @@
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { until } from '#test/kit/actors/system.ts';
+import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { commandOf, isAlive, ownSpawner, smallOf } from '#test/kit/machine/small-process.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 
@@ -99,6 +101,26 @@ const run = async (...words) => (await runInTurn([{ words, input: '', ${limits} 
     const child = script('ends', "await run('true'); console.log('done');");
     const code = await new Promise((resolve) => child.on('close', resolve));
     expect(code).toBe(0);
+  });
+
+  const crowded = test.runIf(hasPrograms('prlimit'));
+  crowded('a call that finds no free file descriptor says so (needs prlimit)', async () => {
+    const child = script(
+      'crowded',
+      `import { execFileSync } from 'node:child_process';
+import { closeSync, openSync } from 'node:fs';
+execFileSync('prlimit', ['--nofile=64', '--pid', String(process.pid)]);
+const files = [];
+try { for (;;) files.push(openSync('/dev/null')); } catch {}
+const first = await run('true').catch(String);
+files.forEach((file) => closeSync(file));
+console.log(JSON.stringify([first, await run('true')]));
+process.exit();`,
+    );
+    expect(await json(child.stdout)).toMatchObject([
+      { how: 'failed', text: expect.stringMatching(/no process can be started.*EMFILE/) },
+      { how: 'ended', code: 0 },
+    ]);
   });
 
   test('after a kill -9 of the large process nothing of it goes on', async () => {
