@@ -18,6 +18,11 @@ export const OPEN_ASKS_MAX = 4096;
 const SLOT_BITS = 12;
 const SLOT_MASK = OPEN_ASKS_MAX - 1;
 const GENERATION_MASK = 0x7ffff;
+/**
+ * A busy actor uses up the generations of one slot within a second, and an answer can be later than that. Such a slot therefore
+ * rests until this many slots do, so that a number comes back only after 134 million questions.
+ */
+const RESTING_MAX = 256;
 
 /** The slot of the question with this number. */
 export const slotOf = (ask: number): number => ask & SLOT_MASK;
@@ -59,6 +64,8 @@ export class Asks {
   private readonly slots: (OpenAsk | undefined)[] = [];
   private readonly generations: number[] = [];
   private readonly free: number[] = [];
+  /** Slots that have used up their generations, the oldest first. */
+  private readonly resting: number[] = [];
   private readonly shared: Int32Array;
   open = 0;
 
@@ -77,18 +84,13 @@ export class Asks {
    */
   hasRoom({ protocol, route: { answers } }: OpenAsk): boolean {
     if (answers.bespoken + protocol.answerWords > answers.words) return false;
-    return this.free.length > 0 || this.slots.length < OPEN_ASKS_MAX;
+    return this.open < OPEN_ASKS_MAX;
   }
 
   /** Returns the number that travels with the question, or -1 when there is no room. */
   add(entry: OpenAsk): number {
     if (!this.hasRoom(entry)) return -1;
-    let slot = this.free.pop();
-    if (slot === undefined) {
-      slot = this.slots.length;
-      this.slots.push(undefined);
-      this.generations.push(1);
-    }
+    const slot = this.free.pop() ?? this.furtherSlot();
     entry.slot = slot;
     this.slots[slot] = entry;
     entry.route.answers.bespoken += entry.protocol.answerWords;
@@ -131,14 +133,23 @@ export class Asks {
     return dueMs;
   }
 
+  private furtherSlot(): number {
+    const { resting, slots } = this;
+    if (resting.length >= RESTING_MAX || slots.length === OPEN_ASKS_MAX) return resting.shift()!;
+    this.generations.push(1);
+    return slots.push(undefined) - 1;
+  }
+
   private close(slot: number): void {
     const { route, protocol } = this.slots[slot]!;
     route.answers.bespoken -= protocol.answerWords;
     this.shared[slot] = 0;
     this.slots[slot] = undefined;
+    const generation = (this.generations[slot]! + 1) & GENERATION_MASK;
     // A generation is never 0, so a question's number is never 0, which stands for "no question".
-    this.generations[slot] = (this.generations[slot]! + 1) & GENERATION_MASK || 1;
-    this.free.push(slot);
+    this.generations[slot] = generation || 1;
+    if (generation === 0) this.resting.push(slot);
+    else this.free.push(slot);
     this.open--;
   }
 }
