@@ -2,7 +2,17 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { blob, type Declaration, question, u32 } from '#native/lanes/fields.ts';
 import { Lane } from '#native/lanes/lane.ts';
-import { laneBytes, laneView } from '#native/lanes/lane-memory.ts';
+import {
+  CURSOR,
+  HEAD,
+  laneBytes,
+  laneView,
+  opened,
+  SENT,
+  TAIL,
+  TAKEN,
+  WRITTEN,
+} from '#native/lanes/lane-memory.ts';
 import { compile } from '#native/lanes/layout.ts';
 import { type Envelope, HEADER_WORDS, KIND_MASK } from '#native/lanes/record.ts';
 import { openWakers, type Wakers, wakersBytes } from '#native/lanes/wakers.ts';
@@ -28,6 +38,15 @@ const envelope = (room = 0): Envelope => ({
 
 const WORDS = 512;
 const memory = (): SharedArrayBuffer => new SharedArrayBuffer(laneBytes(WORDS));
+const limits = fc.constantFrom(2 ** 16, 2 ** 31, 2 ** 32);
+/** The memory of a lane that has run for so long that its positions and counts are about to reach `limit`. */
+const memoryBefore = (limit: number): SharedArrayBuffer => {
+  const shared = memory();
+  const { control } = opened(shared);
+  for (const word of [HEAD, CURSOR, TAIL, WRITTEN]) control[word] = limit - WORDS;
+  for (const word of [TAKEN, SENT]) control[word] = limit - 10;
+  return shared;
+};
 const wakers = openWakers(new SharedArrayBuffer(wakersBytes(2)));
 const end = (shared: SharedArrayBuffer, depthMax?: number, by: Wakers = wakers): Lane =>
   new Lane(shared, { index: 0, from: 0, to: 1 }, by, undefined, depthMax);
@@ -94,8 +113,8 @@ const steps = fc.array(
 
 test('against a model: nothing lost, doubled, torn or out of order, nobody asleep for ever, over wraps and new ends', () => {
   fc.assert(
-    fc.property(steps, fc.integer({ min: 1, max: 12 }), (script, depthMax) => {
-      const shared = memory();
+    fc.property(steps, fc.integer({ min: 1, max: 12 }), limits, (script, depthMax, limit) => {
+      const shared = memoryBefore(limit);
       /** Size of what a producer waits with that sleeps until the lane wakes it. */
       let asleep: number | undefined;
       const alarm: Wakers = {
