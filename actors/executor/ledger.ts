@@ -43,6 +43,8 @@ export type Stored = {
 
 /** The limit on changed keys across the recent versions. Each changed key takes about 3 KB of memory. */
 const RECENT_CHANGES_MAX = 8192;
+/** Proofs are asked for within a few blocks, so a quiet chain need not fill that limit. */
+const RECENT_BLOCKS_MAX = 128;
 
 const ledgerOf = (
   rules: Rules,
@@ -122,8 +124,9 @@ export const seal = (ledger: Ledger, version: Version, proof: Uint8Array): void 
   recent.set(height, { tree: version.tree, changes: version.changes.size });
   let changes = 0;
   for (const one of recent.values()) changes += one.changes;
+  const oldest = height - Math.min(horizonBlocks, RECENT_BLOCKS_MAX) + 1;
   for (const [at, one] of recent) {
-    if (at === height || (changes <= RECENT_CHANGES_MAX && at > height - horizonBlocks)) break;
+    if (at === height || (changes <= RECENT_CHANGES_MAX && at >= oldest)) break;
     recent.delete(at);
     changes -= one.changes;
   }

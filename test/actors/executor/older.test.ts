@@ -2,6 +2,7 @@
 import { StatementSync } from 'node:sqlite';
 import { expect, test, vi } from 'vitest';
 import { hex } from '#proto/bytes.ts';
+import { EMPTY_ROOT } from '#proto/pair-hash.ts';
 import { blockIn, build, commit, genesisParent, parentIn } from '#test/kit/chain/chain-driver.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { committedChain } from '#test/kit/chain/committed-chain.ts';
@@ -60,4 +61,18 @@ test('a version that is kept is not called gone while too many queries wait', as
   for (let n = 0; n < 256; n++) chain.host.ask(query);
   expect(api.problem(query)).toMatchObject({ status: 503, detail: expect.stringMatching(/again/) });
   chain.host.close();
+});
+
+test('a quiet chain keeps the trees of its last 128 blocks in memory, and rebuilds older ones', async () => {
+  const { host } = await committedChain(genesis, Array(130).fill([]));
+  const all = vi.spyOn(StatementSync.prototype, 'all');
+  const isRebuilt = (height: number): boolean => {
+    all.mockClear();
+    expect(host.ask({ kind: 'state', key: 'none', height })?.root).not.toEqual(EMPTY_ROOT);
+    return all.mock.calls.length > 0;
+  };
+  const head = host.ask({ kind: 'head' })!.height as number;
+  expect([isRebuilt(head - 127), isRebuilt(head - 128)]).toEqual([false, true]);
+  all.mockRestore();
+  host.close();
 });
