@@ -25,12 +25,16 @@ export const forgetRepeats = (repeats: Repeats): void => {
 /** The share of a run that is left after a second. A run thus covers about ten seconds, and a monitor's checks never add up. */
 const KEPT_SHARE = 0.9;
 
+/** A run loses at least one for each second. Rounding alone takes that only once, however long the client has paused. */
+const shorten = (run: Run, seconds: number): void => {
+  const kept = Math.floor(run.length * KEPT_SHARE ** seconds);
+  run.length = Math.max(0, Math.min(kept, run.length - seconds));
+};
+
 const age = (repeats: Repeats, second: number): void => {
   if (second <= repeats.second) return;
-  const { requests, connections } = repeats;
-  const kept = KEPT_SHARE ** (second - repeats.second);
-  requests.length = Math.floor(requests.length * kept);
-  connections.length = Math.floor(connections.length * kept);
+  shorten(repeats.requests, second - repeats.second);
+  shorten(repeats.connections, second - repeats.second);
   repeats.second = second;
 };
 
