@@ -205,6 +205,7 @@ export const follow = (table: Connections, p: Segment): Turn => {
     followTcp(table, at, p, source, destination);
     turn.initiatorBytes = table.words[at + E.bytes]!;
     turn.answerBytes = table.words[at + E.answerBytes]!;
+    turn.lastAnswerBytes = table.words[at + E.answered]!;
     turn.helloBytes = table.words[at + E.hello]!;
     turn.speech = table.words[at + E.speech]!;
     turn.gotIn = table.words[at + E.smallest]! <= LOGIN.possible;

@@ -57,13 +57,22 @@ const extend = (run: Run, asked: number, answerBytes: number, slackBytes = 0): v
   }
 };
 
+/**
+ * A response is counted with the next request, and the last one of a connection has none. It counts if the connection's requests fit
+ * the run. Otherwise it is left out, because the size of the last request is not known.
+ */
+const endsInRun = ({ asked, answerBytes }: Run, turn: Turn): boolean =>
+  turn.lastAnswerBytes === answerBytes && turn.initiatorBytes % asked === 0;
+
 /** Follows a packet of a conversation that the client has begun. */
 export const noteRepeat = (repeats: Repeats, p: Segment, turn: Turn): void => {
   // A spoofing sender can fake responses through its acknowledgement numbers.
   if (!turn.isProven || !isWeb(turn)) return;
   age(repeats, p.second);
-  if (turn.asked) extend(repeats.requests, p.payloadBytes, turn.readBytes);
+  const { requests } = repeats;
+  if (turn.asked) extend(requests, p.payloadBytes, turn.readBytes);
   if (!turn.closed) return;
+  if (endsInRun(requests, turn)) extend(requests, requests.asked, turn.lastAnswerBytes);
   const slackBytes = turn.helloBytes > 0 ? SIGNATURE_SLACK_BYTES : 0;
   extend(repeats.connections, turn.initiatorBytes, turn.answerBytes, slackBytes);
 };

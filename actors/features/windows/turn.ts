@@ -64,6 +64,8 @@ export type Turn = {
   isSentToLogin: boolean;
   initiatorBytes: number;
   answerBytes: number;
+  /** The part of `answerBytes` that has come since the initiator's last payload. */
+  lastAnswerBytes: number;
   /** The size of a TLS client's first segment, which is included in `initiatorBytes`. */
   helloBytes: number;
   /** An SSH login succeeded, or a login of any protocol may have succeeded in segments that the sensor missed. */
@@ -113,6 +115,7 @@ export const newTurn = (): Turn => ({
   isSentToLogin: false,
   initiatorBytes: 0,
   answerBytes: 0,
+  lastAnswerBytes: 0,
   helloBytes: 0,
   gotIn: false,
   isLoginSeen: false,
@@ -128,7 +131,7 @@ export const clearTurn = (turn: Turn): void => {
   turn.stray = turn.settled = turn.again = turn.engaged = turn.asked = false;
   turn.stalled = turn.resumed = turn.isSwollen = turn.withdrawn = turn.isRoutine = false;
   turn.gotIn = turn.isLoginSeen = turn.isBeforeLogin = turn.isSentToLogin = false;
-  turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = 0;
+  turn.idleSeconds = turn.refusedRequest = turn.unheard = turn.readBytes = turn.lastAnswerBytes = 0;
   turn.refusedLogins = turn.initiatorBytes = turn.answerBytes = turn.speech = turn.seconds = 0;
   turn.refusals = turn.refusedForm = turn.guess = turn.helloBytes = turn.pages = turn.abandoned = 0;
 };

@@ -226,3 +226,28 @@ test('a crowd that begins to poll about once a second is no flood', async () => 
   });
   expect(incidents).toEqual([]);
 });
+
+/** Sixty clients each send five equal requests in two seconds, and open a new connection for every two. */
+const pairsOfRequests = (scene: Scene): void => {
+  const { rng, beganUs } = scene;
+  const site = { server: scene.inside(3), port: 80 };
+  visitors(scene, site, 2, beganUs, beganUs + 50e6);
+  for (let k = 0; k < 60; k += 1) {
+    const client = scene.outside();
+    for (let atS = 35 + rng.unit(); atS < 49; atS += 0.8) {
+      const line = talk(scene, { ...site, client, atUs: beganUs + atS * 1e6, tripUs: 2_000 });
+      line.open();
+      for (const pauseUs of [400_000, 0]) {
+        line.say('client', 200, 'GET /api/items HTTP/1.1\r\n');
+        line.say('server', 900, 'HTTP/1.1 200 OK');
+        line.wait(pauseUs);
+      }
+      line.close('client');
+    }
+  }
+};
+
+test('bots that reconnect after every second request are a flood too', async () => {
+  const { incidents } = await judged(pairsOfRequests);
+  expect(incidents.map(({ threat }) => threat)).toEqual(['ddos']);
+});
