@@ -31,9 +31,10 @@ const CLAIM = `INSERT INTO projector_lease (name, holder, fence, expires_at)
   WHERE projector_lease.holder = excluded.holder OR projector_lease.expires_at < now()
   RETURNING fence`;
 
+/** Returns the expiry as a number, because the driver reads a timestamp as null unless the server's DateStyle is ISO. */
 const HOLD = `UPDATE projector_lease SET expires_at = now() + $4::INT8 * INTERVAL '1 millisecond'
   WHERE name = $1 AND holder = $2 AND fence = $3 AND expires_at >= $5
-  RETURNING expires_at`;
+  RETURNING extract(epoch FROM expires_at) AS ends_s`;
 
 const RELEASE = `UPDATE projector_lease SET expires_at = now() - INTERVAL '1 millisecond'
   WHERE name = $1 AND holder = $2 AND fence = $3`;
@@ -65,8 +66,8 @@ const hold = async (client: Client, lease: Lease, leaseMs: number, since: Date) 
   const { holder, fence } = lease;
   for (const earliest of [since, EVER]) {
     const { rows } = await client.query(HOLD, [NAME, holder, fence, leaseMs, earliest]);
-    const endsAt = rows[0]?.expires_at as Date | undefined;
-    if (endsAt !== undefined) return { endsAt, isBroken: earliest !== since };
+    if (rows.length === 0) continue;
+    return { endsAt: new Date(Number(rows[0].ends_s) * 1000), isBroken: earliest !== since };
   }
   throw new FencedError(lease);
 };

@@ -1,5 +1,5 @@
 /** A database that fails between two statements, or comes back with less than it had. */
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { type Database, openDatabase } from '#actors/persistence/database.ts';
 import { claimLease, releaseLease } from '#actors/persistence/lease.ts';
 import type { CommittedChain } from '#test/kit/chain/committed-chain.ts';
@@ -78,6 +78,26 @@ test('a database that has lost transactions of the projector is noticed once, wi
   await close?.();
   const kinds = mailbox.slice(1).map(({ kind }) => kind);
   expect(kinds).toEqual(['leaseKept', 'rewound', 'leaseKept', 'leaseKept']);
+});
+
+test('that holds whatever date style and time zone the server has', async () => {
+  const { commands, close, mailbox } = await sqlAdapter(server.settings.url);
+  await commands.open(null);
+  // All connections to this server share one session.
+  await database.query("SET datestyle = 'SQL, DMY'");
+  await database.query("SET timezone = 'Asia/Kolkata'");
+  onTestFinished(async () => {
+    const again = await openDatabase(server.settings);
+    await again.query('RESET ALL');
+    await again.close();
+  });
+  await commands.lease(null);
+  await commands.lease(null);
+  await database.query("UPDATE projector_lease SET expires_at = expires_at - INTERVAL '1 second'");
+  await commands.lease(null);
+  await close?.();
+  const kinds = mailbox.slice(1).map(({ kind }) => kind);
+  expect(kinds).toEqual(['leaseKept', 'leaseKept', 'rewound', 'leaseKept']);
 });
 
 test('a database that was set back while the node was stopped is noticed at the next start', async () => {
