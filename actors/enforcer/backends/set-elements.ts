@@ -205,8 +205,10 @@ const changeOf = (table: Table, layout: Layout, atMs: number): SetChange => {
     if (untilMs !== 0 && untilMs < wantedMs) table.cutShort.add(key);
     else table.cutShort.delete(key);
     if (hasMs === untilMs) return;
-    // An element whose time is over is gone from the firewall already.
-    if (hasMs > atMs) gone.push(key);
+    // An element whose time has just ended is gone from the firewall already. If it ended long ago, the clock may have jumped, as
+    // after a suspension, and the firewall's timers do not count that time.
+    const isSkipped = hasMs !== 0 && atMs - hasMs > SLACK_MS;
+    if (hasMs > atMs || isSkipped) gone.push(key);
     table.written.delete(key);
     if (untilMs === 0) return;
     fresh.push({ key, expiresMs: untilMs });

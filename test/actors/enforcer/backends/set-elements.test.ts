@@ -165,3 +165,15 @@ test('a rate is said in whole packets of the shortest unit that fits', () => {
   expect(rate(10, 7)).toEqual({ rate: Math.round((10 * 86_400) / 7), unit: 'day' });
   expect(rate(1, 1_000_000)).toEqual({ rate: 1, unit: 'day' });
 });
+
+test('an element whose end the clock has skipped is removed, because the firewall counts only the time that it ran', () => {
+  const goneAt = (atMs: number) => {
+    const wanted = desiredElements(ipsetLayout);
+    wanted.put('p', claims({ ips: ['10.0.0.1'], direction: 'ingress' }), 600_000);
+    wanted.changes(0);
+    wanted.drop('p');
+    return wanted.changes(atMs).flatMap(({ gone }) => gone);
+  };
+  expect(goneAt(601_000)).toEqual([]);
+  expect(goneAt(3_600_000)).toEqual(['10.0.0.1']);
+});
