@@ -16,6 +16,9 @@ import type { Reading, Step } from './step.ts';
 
 const MIGRATIONS = ['CREATE TABLE position (id INTEGER PRIMARY KEY CHECK (id = 1), value TEXT)'];
 
+/** All threads of a process share the time origin, and neither a suspension nor a step of the clock moves it. */
+const RUN = { pid: process.pid, startMs: performance.timeOrigin };
+
 /** Stores the durable position. A saved position survives kill -9. */
 const positionStore = (dataDir: string) => {
   const store = openStore(path.join(dataDir, 'position.db'), { migrations: MIGRATIONS });
@@ -75,7 +78,6 @@ export const io: Io<TelemetryConfig, Self, Commands> = async (config, port) => {
   const files = isOfFiles(source) ? filesOf(source, port) : [];
   const open = await openerOf(config, files, port);
   const store = positionStore(port.dataDir);
-  const run = { pid: process.pid, startMs: port.now() - process.uptime() * 1000 };
   let position: Position | undefined;
   let reading: Reading = noReading();
   /** The latest step of the current reading. At the end of a segment, it holds the position reached. */
@@ -96,7 +98,7 @@ export const io: Io<TelemetryConfig, Self, Commands> = async (config, port) => {
       begin: () => {
         progress.save();
         void reading.close();
-        position = nextPosition(store.load(), nameOf(source), files, run);
+        position = nextPosition(store.load(), nameOf(source), files, RUN);
         store.save(position);
         reading = position.complete ? noReading() : open(position);
         progress.follow(reading);

@@ -37,12 +37,8 @@ export const parsePosition = (text: string | undefined): Position | undefined =>
   return parsed.success ? parsed.data : undefined;
 };
 
-/** Two calculations of the same process's start time may differ by this much, because clocks are adjusted. */
-const RUN_TOLERANCE_MS = 1_000;
-
 /** In a container every run may have the same process id, so the time of the start counts, too. */
-const isSameRun = (a: Run, b: Run): boolean =>
-  a.pid === b.pid && Math.abs(a.startMs - b.startMs) <= RUN_TOLERANCE_MS;
+const isSameRun = (a: Run, b: Run): boolean => a.pid === b.pid && a.startMs === b.startMs;
 
 const isSameFile = (a: Stamp, b: Stamp | undefined): boolean =>
   b !== undefined && a.name === b.name && a.bytes === b.bytes && a.modifiedMs === b.modifiedMs;

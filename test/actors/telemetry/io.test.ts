@@ -43,7 +43,7 @@ type Opened = {
   readonly counters: Record<string, number>;
 };
 
-const open = async (source: object, settings: object = {}): Promise<Opened> => {
+const open = async (source: object, settings: object = {}, now = Date.now): Promise<Opened> => {
   const messages: Self[] = [];
   const log: string[] = [];
   const counters: Record<string, number> = {};
@@ -52,7 +52,7 @@ const open = async (source: object, settings: object = {}): Promise<Opened> => {
     deliver: (message: Self) => messages.push(message) > 0,
     path: 'detection.telemetry',
     dataDir,
-    now: Date.now,
+    now,
     log: (level: string, text: string) => log.push(`${level} ${text}`),
     emit: (name: string, value: number) => {
       counters[name] = (counters[name] ?? 0) + value;
@@ -139,6 +139,16 @@ test('after a crash the file that was not finished is read again from its start'
   const again = await open(source);
   expect(counts(await readAll(again))).toEqual([5]);
   await again.adapter.close?.();
+});
+
+test('a source that has ended stays ended in its process, also after the machine was suspended', async () => {
+  const source = { kind: 'pcap', path: put('a.pcap', capture(2)) };
+  const first = await open(source);
+  expect(counts(await readAll(first))).toEqual([2]);
+  await first.adapter.close?.();
+  const restarted = await open(source, {}, () => Date.now() + 3_600_000);
+  expect(counts(await readAll(restarted))).toEqual([]);
+  await restarted.adapter.close?.();
 });
 
 test('a packed capture that ends early keeps what came before, with a warning', async () => {

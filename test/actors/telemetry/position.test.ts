@@ -36,9 +36,7 @@ test('an interrupted source goes on with the file that was not finished, under a
 });
 
 test('a source that was read to its end stays ended within one run of the process', () => {
-  expect(
-    nextPosition(finished, SOURCE, FILES, { pid: 1, startMs: 1_700_000_000_700 }),
-  ).toMatchObject({
+  expect(nextPosition(finished, SOURCE, FILES, { ...RUN_1 })).toMatchObject({
     epoch: EPOCH + 1,
     complete: true,
   });
