@@ -302,6 +302,13 @@ test('times are those of the reader, with the day where it is another one', () =
   expect(clock.exact(NOW + 7)).toMatch(/20 Dec 2026.*23:00:00.007/);
 });
 
+test('a time of another year has its year, and does not pass for today', () => {
+  const clock = clockOf('en-GB', 'Asia/Tokyo');
+  const yearMs = 365 * 86_400_000;
+  expect(clock.short(NOW + yearMs, NOW)).toBe('20 Dec 2027, 23:00');
+  expect(clock.second(NOW - yearMs - 86_400_000, NOW)).toBe('19 Dec 2025, 23:00:00');
+});
+
 test('an order is offered where the node describes it, and nowhere else', () => {
   const paths = {
     '/policies/{id}': { get: {} },

@@ -56,6 +56,9 @@ export type Clock = {
 
 type Formatting = Pick<Intl.DateTimeFormat, 'format'>;
 
+/** Further from now than this, a date without its year would be taken for the nearer one, or even for today. */
+const HALF_YEAR_MS = 182 * 86_400_000;
+
 export const clockOf = (locale?: string, timeZone?: string): Clock => {
   const zone = timeZone === undefined ? {} : { timeZone };
   /** Creates a formatter on first use, because each takes tens of milliseconds, which would delay the page load. */
@@ -70,6 +73,7 @@ export const clockOf = (locale?: string, timeZone?: string): Clock => {
   };
   const time = make({ timeStyle: 'short' });
   const day = make({ day: 'numeric', month: 'short' });
+  const date = make({ day: 'numeric', month: 'short', year: 'numeric' });
   const second = make({ timeStyle: 'medium' });
   const exact = make({
     ...{ year: 'numeric', month: 'short', day: 'numeric' },
@@ -78,10 +82,12 @@ export const clockOf = (locale?: string, timeZone?: string): Clock => {
   });
   const withDay =
     (part: Formatting) =>
-    (ms: number, nowMs: number): string =>
-      day.format(ms) === day.format(nowMs)
+    (ms: number, nowMs: number): string => {
+      if (Math.abs(ms - nowMs) > HALF_YEAR_MS) return `${date.format(ms)}, ${part.format(ms)}`;
+      return day.format(ms) === day.format(nowMs)
         ? part.format(ms)
         : `${day.format(ms)}, ${part.format(ms)}`;
+    };
   return {
     short: withDay(time),
     second: withDay(second),
