@@ -20,8 +20,8 @@ const FORMS: readonly RegExp[] = [
   String.raw`(?<day>\d\d)-(?<name>\p{L}{3})-(?<year>\d{4}) ${CLOCK}`,
   // Unbound's own file, and `journalctl -o short-unix`.
   String.raw`\[?(?<epoch>\d{10})(?<fraction>\.\d{1,9})?\]?`,
-  // `journalctl -o short-full`. Its zone abbreviations are ambiguous, except for UTC and GMT.
-  String.raw`\p{L}{3} ${DATE} ${CLOCK} (?:(?<zone>UTC|GMT)|[A-Z]{3,5}|[+-]\d{2,4})`,
+  // `journalctl -o short-full`. Its zone abbreviations are ambiguous, except for UTC, GMT and offsets such as +03.
+  String.raw`\p{L}{3} ${DATE} ${CLOCK} (?:(?<zone>UTC|GMT|[+-]\d\d(?:\d\d)?)|[A-Z]{3,5})`,
   // OpenWrt's `logread`.
   String.raw`\p{L}{3} (?<name>\p{L}{3}) {1,2}(?<day>\d\d?) ${CLOCK} (?<year>\d{4})`,
 ].map((form) => new RegExp(`^${form}(?= |$)`, 'u'));
@@ -75,7 +75,7 @@ const secondMs = (parts: Parts, nowMs: number, nearMs: number): number => {
   const { epoch, year, month, name = '', day, hour, minute, second, zone } = parts;
   if (epoch !== undefined) return Number(epoch) * 1e3;
   if (zone !== undefined) {
-    const offset = /^[+-]/.test(zone) ? zone : 'Z';
+    const offset = /^[+-]/.test(zone) ? zone.padEnd('+0000'.length, '0') : 'Z';
     return microsecondsOf(`${year}-${month}-${day}T${hour}:${minute}:${second}${offset}`) / 1e3;
   }
   const index = month === undefined ? MONTHS.indexOf(name) : Number(month) - 1;
