@@ -4,6 +4,7 @@
  * code path.
  */
 import pg from 'pg';
+import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { faultCode, passwordIn } from '#native/postgres.ts';
 import { MIGRATIONS } from './migrations.ts';
 import { openServers } from './servers.ts';
@@ -211,7 +212,9 @@ const withCheckpoints =
 
 /** Opens, migrates and returns the database; rejects when it cannot be reached or migrated. */
 export const openDatabase = async (settings: DatabaseSettings): Promise<Database> => {
-  const { url, folder, signal, statementTimeoutMs, passwordFile } = settings;
+  const { url, folder, signal, passwordFile } = settings;
+  // The server refuses a longer timeout, and the driver's timers would fire at once.
+  const statementTimeoutMs = Math.min(settings.statementTimeoutMs, TIMER_MS_MAX);
   const embedded = url === 'embedded' ? await embeddedIn(folder, signal) : undefined;
   const config: pg.PoolConfig = {
     ...(embedded === undefined ? { connectionString: url } : embedded.pool),

@@ -68,6 +68,12 @@ describe.skipIf(!hasPostgres)(`several projectors on one server ${NEEDS_POSTGRES
     expect(new Set(dumps).size).toBe(1);
   });
 
+  test('a timeout beyond 24.8 days, meant as no limit, lets statements run', async () => {
+    const database = await openDatabase({ ...server.settings, statementTimeoutMs: 9_999_999_999 });
+    databases.push(database);
+    expect(await claimLease(database, 'patient', 60_000)).toMatchObject({ held: true });
+  });
+
   test('two that write the same block at once meet a real 40001, and both end with the same rows', async () => {
     const [a, b] = [await open(), await open()];
     const meet = meeting(2);
