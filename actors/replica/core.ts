@@ -58,6 +58,8 @@ const begin = (state: State, head: Header, proof: AnchorProof | null, fx: Fx, at
   };
   state.machine = init({ self: id, committee, genesis, crypto, sign, limits });
   state.opened = { ...opened!, blocks: [] };
+  // Without a quorum no commit sets the gauge, and an alert cannot see that a missing one does not rise.
+  fx.gauge('consensus_height', head.height);
   const start = { durable, blocks, nonce, incarnations, head, proof };
   tell(state, { kind: 'start', ...start }, fx, atMs);
   tell(state, { kind: 'txs-ready', ...state.pending }, fx, atMs);
@@ -275,6 +277,7 @@ const opened = (state: State, message: Extract<Self, { kind: 'opened' }>, fx: Fx
   state.opened = message;
   fx.signal({ kind: 'ready' });
   if (openCeremony(state, fx)) askHead(fx);
+  else fx.gauge('consensus_height', 0); // There is no chain before the genesis is agreed.
   noteJoined(state);
 };
 

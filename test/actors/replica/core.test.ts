@@ -323,3 +323,25 @@ test('what a validator with another genesis says counts for nothing, until it ha
   hear(confirmationBy(b, NONCE).message);
   expect(state.machine?.witnesses).toEqual(new Set([idOfKey(b)]));
 });
+
+test('the height is a metric before any block is committed, so that an alert sees a committee that starts without a quorum', () => {
+  const heightsAfter = (...messages: Self[]): unknown[] => {
+    const { core, state } = replica();
+    const fx = recorder<Self, Commands>(true);
+    for (const message of messages) core.step(state, message, fx, 1000);
+    const gauges = fx.take().filter(({ name }) => name === 'consensus_height');
+    return gauges.map(({ value }) => value);
+  };
+  expect(heightsAfter(opened(null))).toEqual([0]);
+  const block = blockOn(genesis, []);
+  const { header } = block;
+  const child = blockOn(header, []).header;
+  const proof = encodeAnchor({
+    ...{ anchor: header, anchorQc: qcBy([a, b, c], header) },
+    ...{ next: child, nextQc: qcBy([a, b, c], child) },
+  });
+  const stored = { block: encodeBlock(block), proof, stateRoot: header.stateRoot };
+  const blocks = encodeCommittedList([encodeCommitted({ ...stored, receipts: [], policies: [] })]);
+  const read = { kind: 'headRead', result: { ok: true, value: { blocks, head: 1 } } } as const;
+  expect(heightsAfter(opened(genesisCertificateBy([a, b, c])), read)).toEqual([1]);
+});
