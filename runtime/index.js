@@ -10,6 +10,10 @@ import { isatty } from 'node:tty';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { madeBundle } from './bundle/folder.js';
 
+// On SIGUSR1 Node would open its debugger, through which every user of the machine can run code in this process. Scripts for log
+// rotation send that signal by habit. A listener takes it from Node; `--inspect` still works.
+process.on('SIGUSR1', () => {});
+
 const [major, minor] = process.versions.node.split('.').map(Number);
 const isRecent = major > 24 || (major === 24 && minor >= 12);
 const root = fileURLToPath(new URL('../', import.meta.url));

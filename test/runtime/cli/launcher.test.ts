@@ -124,3 +124,16 @@ test('a recent Node goes on in the same process', async () => {
   const run = launch(NODE, [folder]);
   expect(await run.done).toMatchObject({ code: 3, stdout: `${run.child.pid}\n` });
 });
+
+test('SIGUSR1 opens no debugger and does not end the process', async () => {
+  // Node opens the debugger from another thread, so the start of a worker gives that thread its turn.
+  const main = `import { once } from 'node:events';
+import { url } from 'node:inspector';
+import { Worker } from 'node:worker_threads';
+process.kill(process.pid, 'SIGUSR1');
+await once(new Worker('', { eval: true }), 'exit');
+console.log(url());
+`;
+  const done = await launch(NODE, ['--inspect-port=0', packageWith('rotated', main)]).done;
+  expect(done).toMatchObject({ code: 0, stdout: 'undefined\n', stderr: '' });
+});
