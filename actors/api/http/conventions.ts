@@ -185,11 +185,12 @@ export const guard = (
     withHeaders(request, reply);
     reply.raw.once('close', () => logRequest(request, reply));
     const { host } = request.headers;
-    if (host === undefined) {
+    // HTTP/1.0 needs no Host header, and health checks of load balancers send none. A browser always does.
+    if (host === undefined && request.raw.httpVersion !== '1.0') {
       throw new ProblemError('bad-request', 'the Host header is missing');
     }
     // With accounts, a foreign Host header gains no access, so it need not be refused.
-    if (config.accounts === undefined && !namesThisMachine(host)) {
+    if (config.accounts === undefined && host !== undefined && !namesThisMachine(host)) {
       const detail = 'the Host header names another machine: use localhost or 127.0.0.1';
       throw new ProblemError('forbidden', detail);
     }

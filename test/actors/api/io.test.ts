@@ -310,6 +310,13 @@ test('a page that reaches the server under a name of its own is refused', async 
   );
 });
 
+test('HTTP/1.0 needs no Host header, and the health check of HAProxy sends none', async () => {
+  const { raw } = await host();
+  const check = (headers: string) => raw(`GET /api/v1/health HTTP/1.0\r\n${headers}\r\n`);
+  expect(await check('')).toMatch(/^HTTP\/1\.1 200 /);
+  expect(await check('Host: attacker.example\r\n')).toMatch(/^HTTP\/1\.1 403 /);
+});
+
 test('a port in use ends the start with the address and the remedy', async () => {
   const taken = createServer().listen(0, '127.0.0.1');
   await new Promise((done) => taken.once('listening', done));
