@@ -2,11 +2,13 @@
  * Prepares the pinned genesis and the keys before `start` runs the actors. With `genesis.create`, which is meant for
  * one process on loopback, they are created under dataDir at the first start. Otherwise they are read and checked.
  */
+import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { crypto, keyPairIn, readPrivateKey } from '#native/crypto.ts';
 import { writeWhole } from '#native/disk.ts';
 import { hex } from '#proto/bytes.ts';
+import { CHAIN_ID_CHARACTERS_MAX } from '#proto/consensus/header.ts';
 import type { KeyPair } from '#proto/crypto.ts';
 import {
   configHash,
@@ -37,6 +39,17 @@ export const pinFile = (genesisFile: string): string => `${genesisFile}.sha256`;
 /** Reads the key pair from its file under <dataDir>/keys, and creates it if it does not exist. */
 export const keyOf = (dataDir: string, key: string): KeyPair => keyPairIn(keyFile(dataDir, key));
 
+const CHAIN_SUFFIX_BYTES = 4;
+
+/**
+ * Signatures are bound to a chain only by its name. A random suffix therefore keeps the proofs of an earlier chain with the same keys
+ * from holding on this one.
+ */
+export const newChainId = (name: string): string => {
+  const suffix = `-${hex(randomBytes(CHAIN_SUFFIX_BYTES))}`;
+  return `${name.slice(0, CHAIN_ID_CHARACTERS_MAX - suffix.length)}${suffix}`;
+};
+
 type Producer = { readonly name: string; readonly role: ProducerRole; readonly key: string };
 
 const keyConfig = (view: TopologyView, actor: string, otherwise: string): string => {
@@ -58,7 +71,7 @@ const makeGenesis = (view: TopologyView): Genesis => {
   const { dataDir } = view.node;
   const publicKey = (key: string): string => hex(keyOf(dataDir, key).publicKey);
   return {
-    chainId: view.node.name,
+    chainId: newChainId(view.node.name),
     timeMs: Date.now(),
     validators: replicasOf(view).map(({ name, key }) => ({
       name,

@@ -14,7 +14,7 @@ import {
   pinnedGenesis,
 } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
-import { keyOf, pinFile, QUOTA_PER_MINUTE } from '../genesis-create.ts';
+import { keyOf, newChainId, pinFile, QUOTA_PER_MINUTE } from '../genesis-create.ts';
 import type { MemberPlace } from './places.ts';
 import { VALIDATORS } from './plan.ts';
 
@@ -32,7 +32,7 @@ const genesisOf = (folderOf: FolderOf): Genesis => {
     quotaPerMinute: QUOTA_PER_MINUTE,
   });
   return {
-    chainId: 'cluster',
+    chainId: newChainId('cluster'),
     timeMs: Date.now(),
     validators: VALIDATORS.map((name) => ({
       name,

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { commands, prepare } from '#actors/replica/cli.ts';
+import { readGenesisFile } from '#actors/replica/genesis-create.ts';
 import { crypto } from '#native/crypto.ts';
 import { fromHex, hex } from '#proto/bytes.ts';
 import { configHash, encodeGenesis, parseGenesis } from '#proto/genesis.ts';
@@ -123,6 +124,25 @@ test('the first start makes keys and a pinned genesis, the second one finds them
   }
   expect(await prepare(viewOf(dataDir))).toEqual(first);
 });
+
+test.for(['local', 'n'.repeat(64)])(
+  'a chain that is made anew with the same keys has another name, so that no proof of the old one holds: node %s',
+  async (name) => {
+    const dataDir = freshFolder();
+    const view = { ...viewOf(dataDir), node: { name, dataDir } };
+    const { file } = view.genesis;
+    const made = async () => {
+      await prepare(view);
+      const genesis = readGenesisFile(file);
+      if (!genesis.ok) throw new Error(genesis.error);
+      for (const one of [file, `${file}.sha256`]) rmSync(one);
+      return genesis.value;
+    };
+    const [first, second] = [await made(), await made()];
+    expect(second.validators).toEqual(first.validators);
+    expect(second.chainId).not.toBe(first.chainId);
+  },
+);
 
 test('a first start that was killed while it made keys and genesis is taken up by the next one', async () => {
   const dataDir = freshFolder();

@@ -94,11 +94,15 @@ test('each process has its own key in its own folder and no other, and the next 
     const file = readFileSync(first.value.file, 'utf8');
     expect(prepareChain(folder.path)).toEqual(first);
     expect(readFileSync(first.value.file, 'utf8')).toBe(file);
-    writeFileSync(first.value.file, file.replace('"cluster"', '"another"'));
+    writeFileSync(first.value.file, file.replace('"cluster', '"another'));
     expect(prepareChain(folder.path)).toMatchObject({
       ok: false,
       error: expect.stringContaining('configuration hash is'),
     });
+    rmSync(first.value.file);
+    expect(prepareChain(folder.path).ok).toBe(true);
+    const anew = readFileSync(first.value.file, 'utf8');
+    expect(JSON.parse(anew).chainId).not.toBe(JSON.parse(file).chainId);
   } finally {
     folder.remove();
   }
