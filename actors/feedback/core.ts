@@ -28,6 +28,7 @@ import {
 
 const DRAINED_SWEEP_MS = 100;
 const KEEP_HEIGHTS = 64;
+const MS_PER_S = 1000;
 const SAVE_MS = 200;
 const encoder = new TextEncoder();
 
@@ -53,6 +54,7 @@ const opened = (state: State, message: Opened, fx: Fx, atMs: number): void => {
   ledger.outcomes.push(...message.outcomes);
   for (const [id, final] of message.finished) ledger.finished.set(id, final);
   state.roles = roleBook(message.genesis);
+  state.genesisS = Math.floor(message.genesis.timeMs / MS_PER_S);
   recall(state, message.missed, fx, atMs);
   for (const topic of HEARD) {
     // The group's committed offset is not used, because another detector in this group may have read records missing here.
@@ -214,6 +216,7 @@ export const createCore = (crypto: Crypto): Core<FeedbackConfig, State, Self, Co
     detected: new Map(),
     committedAtMs: new Map(),
     roles: undefined,
+    genesisS: 0,
     backlog: undefined,
     drained: false,
     complete: false,

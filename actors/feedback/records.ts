@@ -133,6 +133,15 @@ const validated = (state: State, record: BusRecord, fx: Fx, atMs: number): void 
   tell(state, event.anomalyId, word, record, fx, atMs);
 };
 
+/**
+ * A bus may still hold the messages of an earlier chain with the same keys, and they do not name their chain. But every block is
+ * later than its genesis, and `timestamp` is the time of a block, so no clock can make a message of this chain look older.
+ */
+const isOfEarlierChain = (
+  { genesisS }: State,
+  { timestamp }: { readonly timestamp: number },
+): boolean => timestamp < genesisS;
+
 const committed = (state: State, record: BusRecord, fx: Fx, atMs: number): void => {
   const event = control(state, 'commit', 'commits', record, fx);
   if (event === undefined) return;
@@ -140,8 +149,11 @@ const committed = (state: State, record: BusRecord, fx: Fx, atMs: number): void 
   const said = `${hex(event.blockHash)} ${hex(event.stateRoot)}`;
   // A run waits only for derived policies, because an operator's policies are not caused by its source.
   const word = { validator, said, policies: event.derivedPolicyCount ?? event.policyCount };
-  sayHeight(state.ledger, event.height, word, state.roles!.validators);
-  noteCommit(state, event.height, record.timestampMs);
+  if (!isOfEarlierChain(state, event)) {
+    sayHeight(state.ledger, event.height, word, state.roles!.validators);
+    noteCommit(state, event.height, record.timestampMs);
+  }
+  // The anomalies of an earlier chain are on the bus as well, and would stay open without their commits.
   for (const id of event.anomalyIds) {
     tell(state, id, { kind: 'committed', validator, height: event.height }, record, fx, atMs);
   }
@@ -192,7 +204,7 @@ export const hear = (
       return committed(state, record, fx, atMs);
     case 'policyUpdates': {
       const event = control(state, 'policy-update', topic, record, fx);
-      if (event?.action !== 'add') return;
+      if (event?.action !== 'add' || isOfEarlierChain(state, event)) return;
       return sawPolicy(state.ledger, event.policyId, event.effectiveHeight, atMs);
     }
     case 'policyAcks':

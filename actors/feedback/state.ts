@@ -137,6 +137,8 @@ export type State = {
   /** When the first commit report for each height reached the bus, Unix ms. The newest 4,096 are kept. */
   readonly committedAtMs: Map<number, number>;
   roles: RoleBook | undefined;
+  /** The time of the genesis in Unix seconds, rounded down like the times in the validators' messages. */
+  genesisS: number;
   /** What has to be read before deadlines apply; undefined while no anomaly is overdue. */
   backlog: Backlog | undefined;
   /** A finite source has ended; the run is complete when all that it caused is settled. */

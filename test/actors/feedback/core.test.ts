@@ -24,10 +24,10 @@ import {
 import { NOTHING_STORED } from './stores.ts';
 
 const core = createCore(crypto);
-const began = (settings: object = {}) => {
+const began = (settings: object = {}, timeMs = genesis.timeMs) => {
   const state = core.init(config.parse(settings));
   const fx = recorder<Self, Commands>(true);
-  core.step(state, { kind: 'opened', genesis, ...NOTHING_STORED }, fx, 0);
+  core.step(state, { kind: 'opened', genesis: { ...genesis, timeMs }, ...NOTHING_STORED }, fx, 0);
   return { state, fx, said: fx.take() };
 };
 let { state, fx } = began();
@@ -233,6 +233,38 @@ test('a node without a projector does not wait for SQL', () => {
   settled();
   projector(err('no-such-actor'), 20);
   expect(completes(fx.take())).toBe(true);
+});
+
+/** The bus has the blocks 1 and 9 of an earlier chain with the same keys, from second 1. This chain begins in second 2. */
+const afterEarlierChain = (): void => {
+  ({ state, fx } = began({}, 2500));
+  arrive(
+    'commits',
+    ...[1, 9].flatMap((height) => [0, 1].map((v) => commit(v, 0, [0, 0], { height }))),
+  );
+};
+
+test('a run waits neither for the policies of an earlier chain nor for SQL to reach its height', () => {
+  afterEarlierChain();
+  arrive('policyUpdates', policy);
+  settled();
+  projector(ok({ height: 0, lag: 0, connected: true }), 20);
+  expect(completes(fx.take())).toBe(true);
+});
+
+test('a run waits for the policy of a block at a height that an earlier chain has had', () => {
+  afterEarlierChain();
+  const block = { timestamp: 2, blockHash: new Uint8Array(32).fill(9) };
+  arrive('commits', commit(0, 1, [0, 1], block), commit(1, 1, [0, 1], block));
+  settled();
+  projector(err('no-such-actor'), 20);
+  expect(completes(fx.take())).toBe(false);
+});
+
+test('a detection that an earlier chain has committed does not stay open', () => {
+  afterEarlierChain();
+  arrive('anomalies', anomaly());
+  expect(stateOf()).toBe('finished');
 });
 
 test('a run does not wait for SQL for ever', () => {

@@ -4,6 +4,7 @@ import { defaultNeverBlock, defaultParameters, type Genesis } from '#proto/genes
 import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { messageId, signingBytes } from '#proto/wire/ai-signature.ts';
 import { type AnomalyEvent, encodeAnomaly } from '#proto/wire/anomaly.ts';
+import type { CommitEvent } from '#proto/wire/commit.ts';
 import { signControl } from '#proto/wire/control.ts';
 
 export const key = (n: number) => keyPairFromSeed(new Uint8Array(32).fill(n));
@@ -77,7 +78,12 @@ export const verdict = (
   );
 };
 /** `counts`: of policies, by hand and derived; a release before the second was counted apart sent one number. */
-export const commit = (validator: number, derived = 0, counts = [0, derived]): Uint8Array => {
+export const commit = (
+  validator: number,
+  derived = 0,
+  counts = [0, derived],
+  said: Partial<CommitEvent> = {},
+): Uint8Array => {
   const pair = validators[validator]!;
   return signControl(
     'commit',
@@ -93,6 +99,7 @@ export const commit = (validator: number, derived = 0, counts = [0, derived]): U
       timestamp: 1,
       anomalyIds: [id],
       producerId: pair.publicKey,
+      ...said,
     },
     pair.sign,
   );
