@@ -59,9 +59,23 @@ export const arenaTable = (arena: SlabArena) => {
 /** Copies of slabs, by index and generation. */
 export type Copies = Map<number, Uint8Array>;
 
-/** The result of a question that was answered. */
-const isResult = (value: unknown): value is { readonly value: object } =>
-  typeof value === 'object' && value !== null && 'ok' in value && 'value' in value;
+/** Returns the object or list with `own` applied to the objects in it, or the same one if that changes none. */
+const mapped = (object: object, own: (value: object, name: string | number) => object): object => {
+  const values = object as { readonly [name: string | number]: unknown };
+  const names = Array.isArray(object) ? undefined : Object.keys(object);
+  const { length } = names ?? (object as readonly unknown[]);
+  let copy: object | undefined;
+  for (let k = 0; k < length; k++) {
+    const name = names?.[k] ?? k;
+    const value = values[name];
+    if (typeof value !== 'object' || value === null) continue;
+    const other = own(value, name);
+    if (other === value) continue;
+    copy ??= Array.isArray(object) ? [...object] : { ...object };
+    Reflect.set(copy, name, other);
+  }
+  return copy ?? object;
+};
 
 /** One thread's view of the arena. Its lists are emptied with `pop`, because setting `length` takes forty times as long. */
 export class SlabPool {
@@ -229,21 +243,29 @@ export class SlabPool {
 
   /**
    * Returns the message with copies instead of views of slabs; the message itself when it has none.
-   * With `copies`, messages that share a slab share its copy.
+   * With `copies`, messages that share a slab share its copy. Lists and structs are searched only if
+   * `isDeep`, because a step that has no views cannot have put any there.
    */
-  detached<M extends object>(message: M, copies?: Copies): M {
-    const own = (value: unknown): unknown => {
-      if (isResult(value)) return { ...value, value: this.detached(value.value, copies) };
-      if (!(value instanceof Uint8Array) || value.buffer !== this.memory.buffer) return value;
-      const index = Math.floor(value.byteOffset / this.bytes);
-      const key = this.generation(index) * this.count + index;
-      const copy = copies?.get(key) ?? new Uint8Array(value);
-      copies?.set(key, copy);
-      return copy;
+  detached<M extends object>(message: M, copies?: Copies, isDeep = this.viewed.length > 0): M {
+    // A message of the actor to itself may hold any value, also one that refers to itself.
+    let seen: Map<object, object> | undefined;
+    const own = (value: object, name: string | number): object => {
+      if (ArrayBuffer.isView(value)) return this.copyOf(value, copies);
+      if (!isDeep && name !== 'result' && name !== 'value') return value;
+      seen ??= new Map();
+      if (!seen.has(value)) seen.set(value, value).set(value, mapped(value, own));
+      return seen.get(value)!;
     };
-    const entries = Object.entries(message).map(([name, value]) => [name, own(value)] as const);
-    const same = entries.every(([name, value]) => message[name as keyof M] === value);
-    return same ? message : (Object.fromEntries(entries) as M);
+    return mapped(message, own) as M;
+  }
+
+  private copyOf(view: ArrayBufferView, copies: Copies | undefined): ArrayBufferView {
+    if (!(view instanceof Uint8Array) || view.buffer !== this.memory.buffer) return view;
+    const index = Math.floor(view.byteOffset / this.bytes);
+    const key = this.generation(index) * this.count + index;
+    const copy = copies?.get(key) ?? new Uint8Array(view);
+    copies?.set(key, copy);
+    return copy;
   }
 
   /** Ends one hold of this thread, and the reference that goes with it. */

@@ -108,7 +108,9 @@ export class HeldMessages {
   /** Replaces views of slabs by copies, so that the slabs can be given back. */
   detach(): void {
     const { pool } = this.host;
-    this.items = this.items.map((held) => ({ ...held, message: pool.detached(held.message) }));
+    // The step that had the views is over, so the pool no longer knows of them.
+    const own = (message: object): object => pool.detached(message, undefined, true);
+    this.items = this.items.map((held) => ({ ...held, message: own(held.message) }));
     this.settle();
   }
 

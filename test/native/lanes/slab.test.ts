@@ -93,6 +93,30 @@ test('a blob is copied out and its slabs go back at once', () => {
   expect(s.refs()).toEqual([0, 0, 0, 0]);
 });
 
+test.each([[undefined], [null], [[{ ok: true, value: 1 }]], [[Number.NaN]]])(
+  'a message without views is kept as it is, although a field looks like a result: %j',
+  (value) => {
+    const message = { kind: 'm', outcome: { ok: true, value }, result: { ok: true, value } };
+    expect(scene().sender.detached(message)).toEqual(message);
+  },
+);
+
+test('a message that is kept for later has copies of its views, however deep they are', () => {
+  const s = scene();
+  s.send(0, { kind: 's', rows });
+  s.publish();
+  const part = s.receive(0).rows!.subarray(0, 2);
+  const around = (bytes: Uint8Array) => {
+    const circle: { self?: object } = {};
+    circle.self = circle;
+    return { bytes, parts: [{ bytes }, { bytes }], result: { ok: true, value: { bytes } }, circle };
+  };
+  const kept = s.pools[0]!.detached(around(part));
+  s.drop(0);
+  s.sender.memory.fill(0);
+  expect(kept).toEqual(around(Uint8Array.of(9, 9)));
+});
+
 test('a thread that waits for slabs is woken when one comes back', () => {
   const s = scene();
   for (let k = 0; k < 4; k++) s.send(0, { kind: 's', rows: new Uint8Array(SLAB) });
