@@ -3,6 +3,7 @@
  * its messages arrive on the thread's control port and wait in a separate queue. Answers go back the same way.
  */
 import { monotonicMs } from '#native/clock.ts';
+import { type Field, type Fields, isQuestion } from '#native/lanes/fields.ts';
 import type { Protocol } from '#native/lanes/layout.ts';
 import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { err, ok, type Result } from '#proto/result.ts';
@@ -24,6 +25,28 @@ type Open = {
   readonly end: (outcome: ProgramOutcome) => void;
   /** The answer and the step that gave it. The answer is valid only once that step has completed. */
   answer: { readonly value: object; readonly step: number } | undefined;
+};
+
+/**
+ * Takes what a lane would take of an answer: its declared fields. A clone of the whole object would fail on a function, miss a getter,
+ * and include all the memory behind a subarray. Values that do not fit are passed on, and the main thread refuses them by name.
+ */
+const fieldsIn = (fields: Fields, object: object): object => {
+  const copy: { [name: string]: unknown } = {};
+  for (const name in fields) {
+    const isLeftOut = name in Object.prototype && !Object.hasOwn(object, name);
+    copy[name] = isLeftOut ? undefined : copyOf(fields[name]!, (object as typeof copy)[name]);
+  }
+  return copy;
+};
+
+const copyOf = (field: Field<unknown>, value: unknown): unknown => {
+  if (Object(value) !== value) return value;
+  const { code, item, fields } = field;
+  if (code === 'optional') return copyOf(item!, value);
+  if (code === 'struct') return fieldsIn(fields!, value as object);
+  if (code === 'list' && Array.isArray(value)) return value.map((one) => copyOf(item!, one));
+  return value instanceof Uint8Array ? new Uint8Array(value) : structuredClone(value);
 };
 
 export class ProgramQuestions {
@@ -55,10 +78,16 @@ export class ProgramQuestions {
   }
 
   /** Returns false if the question has already ended or been answered. */
-  answer({ out }: ActorContext, { ask }: ReplyTo<unknown>, value: object): boolean {
+  answer(
+    { out, actor, protocol }: Callee,
+    { ask, kind }: ReplyTo<unknown>,
+    value: object,
+  ): boolean {
     const asked = this.open.get(ask);
     if (asked === undefined || asked.answer !== undefined) return false;
-    asked.answer = { value: structuredClone(value), step: out.span1 };
+    const declared = actor.self.declaration[protocol.kinds[kind]!]!;
+    const fields = isQuestion(declared) ? declared.answer : {};
+    asked.answer = { value: fieldsIn(fields, value), step: out.span1 };
     queueMicrotask(() => this.finish(ask, ok(asked.answer!.value)));
     return true;
   }

@@ -258,7 +258,7 @@ export class Sink {
 
   private replyToProgram(to: ReplyTo<unknown>, answer: object): void {
     const { host, mailbox } = this;
-    if (host.program.answer(mailbox, to, host.pool.detached(answer))) return;
+    if (host.program.answer(mailbox, to, answer)) return;
     host.dead(mailbox, 'stale-reply', 'program', 'answer');
   }
 

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { address, at, question, type System, startSystem, str } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { fixture } from './driver.ts';
+import { library } from './fixtures/library.ts';
 import { echo } from './fixtures/protocol.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'program-'));
@@ -17,6 +18,7 @@ beforeAll(async () => {
   const children = [
     { name: 'echo', module },
     { name: 'many', actor: 'echo', module, pool: { size: 2, threads: 1 } },
+    { name: 'library', module: fixture('library'), thread: 'echo' },
   ];
   system = await startSystem({ dataDir, children }, (event) => {
     if (event.kind === 'crash') crashes.push(event.crash.path);
@@ -76,4 +78,12 @@ test('an address that nobody has is a value, a message that does not fit is refu
   const asked = await system.ask(nobody, { kind: 'say', text: '' });
   expect(asked).toEqual({ ok: false, error: 'no-such-actor' });
   await expect(system.ask(one, { kind: 'hold', id: -1 })).rejects.toThrow('hold.id');
+});
+
+test('an answer consists of its declared fields, whatever object holds them', async () => {
+  const link = await system.ask(library, { kind: 'link' }, 20_000);
+  expect(link).toEqual({ ok: true, value: { host: 'example.org', pathname: '/a' } });
+  const books = await system.ask(library, { kind: 'books' }, 20_000);
+  const page = Uint8Array.of(1, 1);
+  expect(books).toEqual({ ok: true, value: { books: [{ title: 'A', page }] } });
 });
