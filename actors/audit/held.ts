@@ -1,10 +1,13 @@
 /** The heads of other nodes' logs on this node's disk: a file for each key. */
 import {
   appendFileSync,
+  closeSync,
   existsSync,
   mkdirSync,
+  openSync,
   readdirSync,
   readFileSync,
+  readSync,
   statSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -25,6 +28,19 @@ const linesOf = (file: string): string[] =>
     .split('\n')
     .filter((line) => line !== '');
 
+const endsInMidLine = (file: string): boolean => {
+  const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+  if (size === 0) return false;
+  const last = Buffer.alloc(1);
+  const descriptor = openSync(file, 'r');
+  try {
+    readSync(descriptor, last, 0, 1, size - 1);
+  } finally {
+    closeSync(descriptor);
+  }
+  return last.toString() !== '\n';
+};
+
 const thinned = (lines: readonly string[]): readonly string[] =>
   lines.filter((_, k) => k >= lines.length / 2 || k % 2 === 0);
 
@@ -43,7 +59,9 @@ export const hold = (
     if (!head.ok || !isOthers(head.value.key)) continue;
     mkdirSync(folderOf(folder), { recursive: true, mode: 0o700 });
     const file = join(folderOf(folder), `${head.value.key}.jsonl`);
-    appendFileSync(file, `${line}\n`, { mode: PRIVATE });
+    // A full disk or a power failure may have left half a line, which would spoil this one.
+    const isTorn = !files.has(file) && endsInMidLine(file);
+    appendFileSync(file, `${isTorn ? '\n' : ''}${line}\n`, { mode: PRIVATE });
     if (statSync(file).size > BYTES_MAX) {
       writeWhole(file, `${thinned(linesOf(file)).join('\n')}\n`, PRIVATE);
     }

@@ -1,5 +1,5 @@
 /** What other nodes hold of a log: who has the node's own key still cannot make it anew unseen. */
-import { renameSync, rmSync } from 'node:fs';
+import { appendFileSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { config } from '#actors/audit/config.ts';
@@ -64,6 +64,16 @@ test('only heads that are signed by another node of the genesis are held', () =>
   expect(keep(headOf(9, 'x', keys.stranger), good.replace('"seq":9', '"seq":8'), 'x', '')).toBe(0);
   expect(keep(`${'x'.repeat(2000)}`, `${good}\n${good}`)).toBe(0);
   expect(heldIn(other, crypto)).toHaveLength(before);
+});
+
+test('a head is held although a full disk or a power failure has torn the line before it', () => {
+  const folder = path.join(made.path, 'torn');
+  const [first, second] = [headOf(1, 'ab'.repeat(32)), headOf(2, 'cd'.repeat(32))];
+  hold(folder, [first], () => true, crypto);
+  const file = path.join(folder, 'held', `${hex(keys.detector.publicKey)}.jsonl`);
+  appendFileSync(file, second.slice(0, 50));
+  hold(folder, [second], () => true, crypto);
+  expect(heldIn(folder, crypto).map(({ seq }) => seq)).toEqual([1, 2]);
 });
 
 test('of what a node gives out for years the newest stays, and a thinner past', () => {
