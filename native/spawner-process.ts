@@ -43,16 +43,22 @@ const started = (run: Run, path: string): Promise<Ran> =>
     child.on('close', (code, signal) => {
       const text = Buffer.concat(said).toString();
       if (late) end({ how: 'late', text });
+      // The program may have exited with 0 before it could be killed, but its output is incomplete.
+      else if (size > outputBytesMax)
+        end({ how: 'failed', text: `it printed more than ${outputBytesMax} bytes` });
       else end({ how: 'ended', code, signal, out: Buffer.concat(out).toString(), text });
     });
     child.stdin.end(input);
   });
 
+/** Node reports a few causes of a failed start as an event, and throws the others, such as ENOMEM and E2BIG. */
+const refused = ({ message }: Error): Ran => ({ how: 'failed', text: message });
+
 const carriedOut = async ({ runs, path, mayCall }: RunOrder): Promise<readonly Ran[]> => {
   const all: Ran[] = [];
   for (const run of runs) {
     const called = mayCall ? byLibrary(run, path) : undefined;
-    const ran = called ?? (await started(run, path));
+    const ran = called ?? (await started(run, path).catch(refused));
     all.push(ran);
     if (ran.how !== 'ended' || ran.code !== 0) break;
   }

@@ -20,7 +20,7 @@ export type Run = {
   readonly input: string;
   /** The program is killed after this time. */
   readonly timeoutMs: number;
-  /** The program is killed if stdout and stderr together exceed this size. */
+  /** The program is killed, and has `failed`, if stdout and stderr together exceed this size. */
   readonly outputBytesMax: number;
 };
 
@@ -82,6 +82,8 @@ const lose = (lost: Hand, text: string): void => {
   for (const id of [...lost.open.keys()]) answer(lost, id, [{ how: 'failed', text }]);
 };
 
+const notStarted = ({ message }: Error): string => `no process can be started: ${message}`;
+
 const begin = (): Hand => {
   const child = fork(MAIN, [], {
     serialization: 'advanced',
@@ -94,7 +96,7 @@ const begin = (): Hand => {
     const { id, all } = message as { readonly id: number; readonly all: readonly Ran[] };
     answer(begun, id, all);
   });
-  child.on('error', (fault) => lose(begun, `no process can be started: ${fault.message}`));
+  child.on('error', (fault) => lose(begun, notStarted(fault)));
   child.on('exit', (code, signal) => {
     if (begun.open.size > 0) mayCall = false;
     lose(begun, `the process that starts programs ended with ${signal ?? code}`);
@@ -108,7 +110,12 @@ const begin = (): Hand => {
  */
 export const runInTurn = (runs: readonly Run[]): Promise<readonly Ran[]> =>
   new Promise((resolve) => {
-    hand ??= begin();
+    try {
+      hand ??= begin();
+    } catch (fault) {
+      // Node reports a few causes as an event, and throws the others, such as ENOMEM.
+      return resolve([{ how: 'failed', text: notStarted(fault as Error) }]);
+    }
     const now = hand;
     if (now.open.size >= OPEN_MAX) throw new Error(`more than ${OPEN_MAX} programs at once`);
     const id = ++orders;

@@ -11,6 +11,18 @@ import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 
 const { run, runInTurn } = await ownSpawner();
 
+// This test comes first, because it needs a spawner that has no small process yet.
+test('a start that the system refuses at once is a result, and later calls work', async () => {
+  const tooLong = 'x'.repeat(1 << 22);
+  const refused = { how: 'failed', text: expect.stringContaining('E2BIG') };
+  vi.stubEnv('TOO_LONG', tooLong);
+  const first = run(['true']);
+  vi.unstubAllEnvs();
+  expect(await first).toMatchObject(refused);
+  expect(await run(['true', tooLong])).toMatchObject(refused);
+  expect(await run(['true'])).toMatchObject({ how: 'ended', code: 0 });
+});
+
 test('what a program prints, says and ends with comes back, and it reads what it is given', async () => {
   const program = ['sh', '-c', 'cat; echo oh >&2; exit 3'];
   const ran = await run(program, { input: 'in' });
@@ -32,7 +44,12 @@ test('a program that is not there is missing, by the PATH of the moment', async 
 test('a program that takes too long or prints too much is ended', async () => {
   expect(await run(['sleep', '100'], { timeoutMs: 50 })).toMatchObject({ how: 'late' });
   const ran = await run(['yes'], { outputBytesMax: 10_000 });
-  expect(ran).toMatchObject({ how: 'ended', code: null, signal: 'SIGKILL' });
+  expect(ran).toMatchObject({ how: 'failed', text: 'it printed more than 10000 bytes' });
+});
+
+test('output that was cut is no success, although the program has ended with 0', async () => {
+  const ran = await run(['sh', '-c', '(sleep 0.05; echo too much) &'], { outputBytesMax: 3 });
+  expect(ran).toMatchObject({ how: 'failed' });
 });
 
 test('several at once each get their own answer', async () => {
