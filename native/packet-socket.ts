@@ -125,7 +125,10 @@ const openOn = (libc: Bindings, name: string, type: number, bufferBytes: number)
   // With protocol 0, the socket receives nothing until it is bound.
   const fd = libc.socket(AF_PACKET, type | TYPE.nonBlocking, 0) as number;
   if (fd < 0) {
-    throw new Error(`packets of ${name} cannot be read: run as root or give node CAP_NET_RAW`);
+    const code = getSystemErrorName(-koffi.errno());
+    const why =
+      code === 'EPERM' || code === 'EACCES' ? 'run as root or give node CAP_NET_RAW' : code;
+    throw new Error(`packets of ${name} cannot be read: ${why}`);
   }
   const index = indexOf(libc, fd, name);
   if (index === 0) {
@@ -165,6 +168,13 @@ const hearAll = (libc: Bindings, { fd, index }: Opened): boolean => {
   return libc.setsockopt(fd, SOL_PACKET, PACKET_ADD_MEMBERSHIP, request, request.length) === 0;
 };
 
+/** Returns the frames that the kernel has dropped since the last call for this socket. */
+const dropsOf = (libc: Bindings, fd: number): number => {
+  const counts = new Uint8Array(8);
+  libc.getsockopt(fd, SOL_PACKET, PACKET_STATISTICS, counts, [8]);
+  return new DataView(counts.buffer).getUint32(4, true);
+};
+
 export type Listening = { readonly bufferBytes: number; readonly promiscuous: boolean };
 
 /** Opens the type of socket that suits the interface. */
@@ -199,11 +209,14 @@ export const openPacketSocket = (name: string, listening: Listening): PacketSock
   /** The kernel reports that an interface is down ahead of the frames that still wait. These do not show that it is back. */
   let hasOldFrames = false;
   let event: InterfaceEvent | undefined;
+  /** The drops of replaced sockets that have not been reported yet. */
+  let droppedBefore = 0;
 
   const lookAfter = (): void => {
     const now = indexOf(libc, fd, name);
     if (now === 0 || now === boundIndexOf(libc, fd)) return;
     const anew = listen(libc, name, listening);
+    droppedBefore += dropsOf(libc, fd);
     closeSync(fd);
     ({ fd, hardware } = anew);
     hasOldFrames = false;
@@ -237,9 +250,9 @@ export const openPacketSocket = (name: string, listening: Listening): PacketSock
       return seconds * 1e6 + Math.floor(Number(stampView.getBigInt64(8, true)) / 1000);
     },
     dropped: () => {
-      const counts = new Uint8Array(8);
-      libc.getsockopt(fd, SOL_PACKET, PACKET_STATISTICS, counts, [8]);
-      return new DataView(counts.buffer).getUint32(4, true);
+      const all = droppedBefore + dropsOf(libc, fd);
+      droppedBefore = 0;
+      return all;
     },
     watch: () => {
       lookAfter();

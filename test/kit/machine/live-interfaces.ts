@@ -147,6 +147,14 @@ await send(PORT, '10.8.0.2');
 events.push(eventAfterReading());
 behind.close();
 
+const flooded = openPacketSocket('wire0', { bufferBytes: 1, promiscuous: false });
+for (let i = 0; i < 200; i++) await send(PORT, '10.8.0.2');
+ip('link del wire0');
+addWire();
+flooded.watch();
+const dropped = flooded.dropped();
+flooded.close();
+
 /** Whether a socket on wire0 hears the interface of that name after `change`, which comes between two of its looks. */
 const hearsAfter = async (change: (read: () => void) => void): Promise<boolean> => {
   const listening = openPacketSocket('wire0', { bufferBytes: 1 << 20, promiscuous: false });
@@ -197,5 +205,22 @@ for (const [name, more] of Object.entries({ unasked: { promiscuous: false }, mir
   results[name] = await count(bridge, '10.8.0.2', '10.8.0.3');
   bridge.close();
 }
-console.log(JSON.stringify({ results, log, events, heardAfter }));
+
+const refusalOf = (name: string): string => {
+  try {
+    openPacketSocket(name, { bufferBytes: 1 << 20, promiscuous: false }).close();
+    return '';
+  } catch (error) {
+    return (error as Error).message;
+  }
+};
+// The lowest free descriptor becomes the limit, so none is left.
+const free = openSync('/dev/null', 'r');
+closeSync(free);
+const RLIMIT_NOFILE = 7;
+const setrlimit = koffi.load(null).func('int setrlimit(int resource, const uint64_t *limits)');
+const { stdout } = process;
+setrlimit(RLIMIT_NOFILE, [free, free]);
+const crowded = refusalOf('lo');
+stdout.write(JSON.stringify({ results, log, events, heardAfter, dropped, crowded }));
 process.exit(0);
