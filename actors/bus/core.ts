@@ -6,6 +6,7 @@ import { EMPTY } from '#proto/bytes.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Core, MessagesTo, ReplyTo } from '#runtime/actor.ts';
 import type { FetchOutcome, PublishOutcome } from '#runtime/bus/driver.ts';
+import type { Recognition } from '#runtime/bus/last-read.ts';
 import { type BusRecord, encodeRecords } from '#runtime/bus/record.ts';
 import type { BusConfig } from './config.ts';
 import type { bus } from './protocol.ts';
@@ -14,6 +15,7 @@ type Incoming = MessagesTo<typeof bus>;
 type Fetch = Extract<Incoming, { kind: 'fetch' }>;
 type Publish = Extract<Incoming, { kind: 'publish' }>;
 type Ends = Extract<Incoming, { kind: 'ends' }>;
+type Recognize = Extract<Incoming, { kind: 'recognize' }>;
 
 export type Self =
   | Incoming
@@ -29,6 +31,11 @@ export type Self =
       readonly replyTo: Ends['replyTo'];
       readonly ends: readonly number[];
       readonly committed: readonly number[];
+    }
+  | {
+      readonly kind: 'recognized';
+      readonly replyTo: Recognize['replyTo'];
+      readonly outcome: Recognition;
     }
   | { readonly kind: 'pollDue'; readonly id: number }
   /** A producer, possibly in another process, has appended to a topic. */
@@ -50,6 +57,7 @@ export type Commands = {
   fetch: Poll;
   commit: Extract<Incoming, { kind: 'commit' }>;
   ends: Ends;
+  recognize: Recognize;
 };
 
 export type State = {
@@ -175,6 +183,10 @@ export const core: Core<BusConfig, State, Self, Commands> = {
         return fx.io('ends', message);
       case 'endsRead':
         return fx.reply(message.replyTo, { ends: message.ends, committed: message.committed });
+      case 'recognize':
+        return fx.io('recognize', message);
+      case 'recognized':
+        return fx.reply(message.replyTo, { outcome: message.outcome });
       default:
         return unreachable(message);
     }

@@ -1,6 +1,6 @@
 /** Opens the bus driver that the settings select. */
 import { AUDIT_TOPIC, TOPICS } from '#proto/wire/topics.ts';
-import type { Bus } from '#runtime/bus/driver.ts';
+import type { Driver } from '#runtime/bus/driver.ts';
 import { openEmbedded } from '#runtime/bus/embedded.ts';
 import { saslOf, tlsOf } from '#runtime/bus/kafka/credentials.ts';
 import type { KafkaSettings, Say } from '#runtime/bus/kafka/settings.ts';
@@ -44,7 +44,7 @@ export const kafkaSettings = (
   ...{ now, say, appended, ends },
 });
 
-const embedded = (config: EmbeddedConfig, { file, now, say, ends }: Surroundings): Bus =>
+const embedded = (config: EmbeddedConfig, { file, now, say, ends }: Surroundings): Driver =>
   openEmbedded({
     file,
     topics: names(config),
@@ -58,7 +58,7 @@ const embedded = (config: EmbeddedConfig, { file, now, say, ends }: Surroundings
   });
 
 /** Imports the Kafka driver lazily, so that only nodes that use it load it. */
-const kafka = async (settings: KafkaSettings): Promise<Bus> =>
+const kafka = async (settings: KafkaSettings): Promise<Driver> =>
   (await import('#runtime/bus/kafka/driver.ts')).openKafka(settings);
 
 /** Rejects with a readable message if the failure is permanent. */
@@ -66,7 +66,7 @@ export const openDriver = async (
   config: BusConfig,
   surroundings: Surroundings,
   env: NodeJS.ProcessEnv,
-): Promise<Bus> =>
+): Promise<Driver> =>
   config.driver === 'kafka'
     ? kafka(kafkaSettings(config, surroundings, env))
     : embedded(config, surroundings);

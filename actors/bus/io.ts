@@ -4,7 +4,8 @@
  */
 import { join } from 'node:path';
 import type { Io, IoPort } from '#runtime/actor.ts';
-import type { Bus, Publish } from '#runtime/bus/driver.ts';
+import type { Bus, Driver, Publish } from '#runtime/bus/driver.ts';
+import { recognize } from '#runtime/bus/last-read.ts';
 import type { BusConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
 import { EMBEDDED_FILE, openDriver, renamed } from './drivers.ts';
@@ -85,7 +86,7 @@ const hinting = (config: BusConfig, port: IoPort<Self>) => {
   return (topic: string): void => void port.deliver({ kind: 'appended', topic: canonical(topic) });
 };
 
-const open = (config: BusConfig, port: IoPort<Self>, lags: Lags): Promise<Bus> => {
+const open = (config: BusConfig, port: IoPort<Self>, lags: Lags): Promise<Driver> => {
   const canonical = canonicalNames(config);
   return openDriver(
     config,
@@ -122,6 +123,16 @@ export const io: Io<BusConfig, Self, Commands> = async (config, port) => {
       },
       commit: ({ topic, group, positions }) =>
         driver.commit(renamed(config, topic), group, positions),
+      recognize: async ({ topic, partitions, offsets, timestampsMs, replyTo }) => {
+        const lasts = partitions.map((partition, k) => ({
+          partition,
+          offset: offsets[k]!,
+          timestampMs: timestampsMs[k]!,
+        }));
+        const name = renamed(config, topic);
+        const outcome = await recognize(lasts, (place) => driver.recordAt(name, place));
+        deliver(port, { kind: 'recognized', replyTo, outcome });
+      },
       ends: async ({ topic, group, replyTo }) => {
         try {
           const read = await driver.ends(renamed(config, topic), group);

@@ -36,6 +36,7 @@ import {
   expired,
   newRegistry,
 } from './policies/registry.ts';
+import { askWhetherSameTopic, recognized } from './policies/resuming.ts';
 import type { Commands, Fx, Self, State } from './state.ts';
 
 export type { Batch, Commands, Self, State } from './state.ts';
@@ -47,6 +48,9 @@ const showLevels = ({ registry }: State, fx: Fx, atMs: number): void => {
   fx.gauge('active', countActive(registry, atMs).active);
   fx.gauge('held', allHeld(registry, atMs).length);
 };
+
+const resume = (state: State, fx: Fx): void =>
+  state.unconfirmed.length > 0 ? askWhetherSameTopic(state, fx) : pollUpdates(state, fx);
 
 const opened = (
   state: State,
@@ -66,6 +70,7 @@ const opened = (
   // The mark of the consumer group is not used: records before it may be missing here, or another agent of this name
   // may have read them.
   state.updates.positions = message.positions;
+  state.unconfirmed = message.lastRead ?? [];
   const limits = guardrailLimits(
     {
       ...parameters,
@@ -91,7 +96,7 @@ const opened = (
   fx.after(config.tickMs, { kind: 'tick' }, 'tick');
   fx.after(config.reconcileMs, { kind: 'reconcile' }, 'reconcile');
   fx.after(config.surveyMs, { kind: 'survey' }, 'survey');
-  pollUpdates(state, fx);
+  resume(state, fx);
   showLevels(state, fx, atMs);
   fx.signal({ kind: 'ready' });
 };
@@ -150,6 +155,11 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
   switch (message.kind) {
     case 'opened':
       return opened(state, message, fx, atMs);
+    case 'resume':
+      return resume(state, fx);
+    case 'recognized':
+      recognized(state, message.result, fx);
+      return pollUpdates(state, fx);
     case 'poll':
       return pollUpdates(state, fx);
     case 'fetched':
@@ -205,6 +215,7 @@ export const createCore = (crypto: Crypto): Core<EnforcerConfig, State, Self, Co
       group: `enforcer-${config.instance}`,
       maxRecords: RECORDS_MAX,
     }),
+    unconfirmed: [],
     fetchedBatches: [],
     fetchedCount: 0,
     unsavedPolicies: [],

@@ -129,6 +129,7 @@ export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
         const acks = disk.save(work);
         deliver({ kind: 'saved', positions: work.positions, acks });
       },
+      rewind: disk.rewind,
       acked: ({ id }) => {
         disk.acked(id);
       },

@@ -4,9 +4,9 @@ import type { Crypto, KeyPair } from '#proto/crypto.ts';
 import type { Genesis } from '#proto/genesis.ts';
 import type { Result } from '#proto/result.ts';
 import type { Answered, Effects, MessagesTo } from '#runtime/actor.ts';
+import type { StampedPosition } from '#runtime/bus/last-read.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
 import type { Publisher, PublisherMessage } from '#runtime/bus/publisher.ts';
-import type { BusPosition } from '#runtime/bus/record.ts';
 import type { Subscription } from '#runtime/bus/subscription.ts';
 import type { Ack, PostedAck, Signer } from './acks/acks.ts';
 import type { Applied, Brake, Fault, Inspection } from './backends/backend.ts';
@@ -27,7 +27,7 @@ export type Verifications = readonly Result<VerifiedUpdate, Refusal>[];
 /** One fetch of the bus that is not judged yet. */
 export type FetchedBatch = {
   readonly id: number;
-  readonly positions: readonly BusPosition[];
+  readonly positions: readonly StampedPosition[];
   /** undefined while the thread pool is verifying the batch. */
   verifications: Verifications | undefined;
   /** When the agent received the batch, Unix ms. */
@@ -47,7 +47,7 @@ export type Batch = {
   readonly refused: readonly Refusal[];
   /** The admissions of the policies in `apply` that come into force here for the first time. */
   readonly admitted: readonly Admission[];
-  readonly positions: readonly BusPosition[];
+  readonly positions: readonly StampedPosition[];
   /** When the agent learned of these changes, Unix ms. */
   readonly sinceMs: number;
 };
@@ -86,16 +86,20 @@ export type Self =
       readonly host: HostNetwork;
       /** The offsets at which reading of the policy topic resumes, by partition; never empty. */
       readonly positions: readonly number[];
+      /** The records before those offsets. Marks that an older release wrote have none, and are trusted. */
+      readonly lastRead?: readonly StampedPosition[];
       /** When this agent first started, Unix ms. Restarts do not change it. */
       readonly sinceMs: number;
     }
+  | { readonly kind: 'resume' }
+  | { readonly kind: 'recognized'; readonly result: Answered<typeof bus, 'recognize'> }
   | { readonly kind: 'fetched'; readonly result: Answered<typeof bus, 'fetch'> }
   | { readonly kind: 'verified'; readonly id: number; readonly verifications: Verifications }
   | { readonly kind: 'poll' }
   | { readonly kind: 'enforced'; readonly batch: Batch; readonly outcomes: readonly Applied[] }
   | {
       readonly kind: 'saved';
-      readonly positions: readonly BusPosition[];
+      readonly positions: readonly StampedPosition[];
       readonly acks: readonly Ack[];
     }
   | { readonly kind: 'tick' }
@@ -124,8 +128,10 @@ export type Commands = {
     readonly acks: readonly Ack[];
     readonly forgotten: readonly string[];
     readonly admitted: readonly Admission[];
-    readonly positions: readonly BusPosition[];
+    readonly positions: readonly StampedPosition[];
   };
+  /** Forgets how far the topic of policies has been read. */
+  rewind: null;
   acked: { readonly id: string };
   /** Writes all desired policies from scratch. It is sent before any other change to the backend. */
   restore: readonly Entry[];
@@ -153,6 +159,8 @@ export type State = {
   readonly config: EnforcerConfig;
   readonly crypto: Crypto;
   readonly updates: Subscription;
+  /** The records that were read last before the start, until the bus has looked for them. Nothing is fetched before that. */
+  unconfirmed: readonly StampedPosition[];
   /** Batches that are fetched but not yet judged, oldest first. */
   readonly fetchedBatches: FetchedBatch[];
   fetchedCount: number;

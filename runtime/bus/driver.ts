@@ -2,7 +2,7 @@
  * The interface of the drivers behind the bus actor. The same contract tests run on each of them.
  */
 import { BEGINNING } from './protocol.ts';
-import type { BusRecord } from './record.ts';
+import type { BusPosition, BusRecord } from './record.ts';
 
 export type Publish = {
   readonly topic: string;
@@ -23,6 +23,14 @@ export type FetchOutcome =
       readonly positions: readonly number[];
     }
   | { readonly outcome: 'unknown-topic' | 'unavailable' };
+
+export type RecordAt =
+  | { readonly outcome: 'ok'; readonly record: BusRecord }
+  /** Retention or compaction has removed the record. */
+  | { readonly outcome: 'dropped' }
+  /** The topic has no such partition, or the partition ends before the offset. */
+  | { readonly outcome: 'beyond' }
+  | { readonly outcome: 'unavailable' };
 
 /** A fetch stops after the record that brings it to this size. */
 export const FETCH_BYTES_MAX = 4 << 20;
@@ -46,6 +54,12 @@ export type Bus = {
     group: string,
   ): Promise<{ readonly ends: readonly number[]; readonly committed: readonly number[] }>;
   close(): Promise<void>;
+};
+
+/** What a driver offers to its own process. */
+export type Driver = Bus & {
+  /** Looks at one record, without moving any consumer. */
+  readonly recordAt: (topic: string, place: BusPosition) => Promise<RecordAt>;
 };
 
 /**

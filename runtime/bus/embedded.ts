@@ -13,17 +13,18 @@
  */
 import { monotonicMs } from '#native/clock.ts';
 import {
-  type Bus,
+  type Driver,
   FETCH_BYTES_MAX,
   type FetchOutcome,
   type Publish,
   type PublishOutcome,
   partitionOf,
+  type RecordAt,
   startsOf,
 } from './driver.ts';
 import { type EmbeddedLog, openLog } from './embedded-log.ts';
 import { BEGINNING } from './protocol.ts';
-import type { BusRecord } from './record.ts';
+import type { BusPosition, BusRecord } from './record.ts';
 
 export type EmbeddedSettings = {
   readonly file: string;
@@ -247,6 +248,12 @@ const fetch = (
   return { outcome: 'ok', records, positions: after };
 };
 
+const recordAt = ({ next, log }: Book, topic: string, place: BusPosition): RecordAt => {
+  if (place.offset >= (next.get(topic)?.[place.partition] ?? 0)) return { outcome: 'beyond' };
+  const [record] = log.read(topic, [place], 1);
+  return record?.offset === place.offset ? { outcome: 'ok', record } : { outcome: 'dropped' };
+};
+
 const bookOf = (settings: EmbeddedSettings): Book => {
   const log = openLog(settings.file);
   const { topics } = settings;
@@ -276,7 +283,7 @@ const bookOf = (settings: EmbeddedSettings): Book => {
 /**
  * Opens or creates the log. Throws when the file is not a log of this bus, or cannot be written.
  */
-export const openEmbedded = (settings: EmbeddedSettings): Bus => {
+export const openEmbedded = (settings: EmbeddedSettings): Driver => {
   const book = bookOf(settings);
   tellEnds(book, settings.topics);
   let timer: NodeJS.Timeout | undefined;
@@ -289,6 +296,7 @@ export const openEmbedded = (settings: EmbeddedSettings): Bus => {
     publish: async (batch) => publish(book, batch),
     fetch: async (topic, group, positions, recordsMax) =>
       fetch(book, topic, group, positions, recordsMax),
+    recordAt: async (topic, place) => recordAt(book, topic, place),
     commit: async (topic, group, positions) => {
       if (!book.next.has(topic)) return;
       book.present.add(group);

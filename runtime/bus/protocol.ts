@@ -38,4 +38,12 @@ export const bus = address('bus', {
   commit: { topic: atom, group: atom, positions: list(f64) },
   /** The end of each partition and the group's committed mark. Their difference is the lag. */
   ends: question({ topic: atom, group: atom }, { ends: list(f64), committed: list(f64) }),
+  /**
+   * Whether a consumer may go on after the records that it read last, which the three lists describe. The outcome is `other` if the
+   * topic has different records there or ends before them: it is another log, in which the consumer's offsets mean nothing.
+   */
+  recognize: question(
+    { topic: atom, partitions: list(u32), offsets: list(f64), timestampsMs: list(f64) },
+    { outcome: oneOf('same', 'other', 'unavailable') },
+  ),
 });

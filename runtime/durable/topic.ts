@@ -10,7 +10,7 @@ import { pause } from '#native/pause.ts';
 import { unreachable } from '#proto/result.ts';
 import type { IoPort } from '../actor.ts';
 import { blob, f64, list, str, struct } from '../actor.ts';
-import type { KafkaDriver } from '../bus/kafka/driver.ts';
+import type { Driver } from '../bus/driver.ts';
 import type { NewTopics } from '../bus/kafka/settings.ts';
 import { BEGINNING } from '../bus/protocol.ts';
 import type { BusRecord } from '../bus/record.ts';
@@ -88,7 +88,7 @@ const connect = async (
   kafka: KafkaOptions,
   port: IoPort<Self>,
   appended: () => void,
-): Promise<KafkaDriver> => {
+): Promise<Driver> => {
   const { openKafka } = await import('../bus/kafka/driver.ts').catch(
     (fault: NodeJS.ErrnoException) => {
       if (fault.code !== 'ERR_MODULE_NOT_FOUND') throw fault;
@@ -114,7 +114,7 @@ const connect = async (
 
 type TopicContext = {
   readonly topic: string;
-  readonly driver: KafkaDriver;
+  readonly driver: Driver;
   readonly port: IoPort<Self>;
   readonly closing: AbortSignal;
 };

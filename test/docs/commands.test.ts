@@ -122,14 +122,7 @@ const kubectlFault = (words: readonly string[]): string => {
 };
 
 /** Programs of others, of which nothing is known here. */
-const OTHERS = new Set([
-  '(umask',
-  'python3',
-  '../venv/bin/pip',
-  '../venv/bin/python',
-  'systemctl',
-  'sqlite3',
-]);
+const OTHERS = new Set(['(umask', 'python3', '../venv/bin/pip', '../venv/bin/python', 'systemctl']);
 
 /** They install the package, which test/integration/package.test.ts does by the same lines. */
 const INSTALLING = new Set(['mkdir', 'tar', 'cp']);

@@ -39,6 +39,7 @@ const RETRY_MS = 500;
 
 export const pollUpdates = (state: State, fx: Fx): void => {
   if (state.draining || state.fetchedBatches.length >= FETCHED_MAX) return;
+  if (state.unconfirmed.length > 0) return;
   if (unpublishedCount(state.outbox) >= state.config.outboxMax) {
     return fx.after(RETRY_MS, { kind: 'poll' }, 'poll');
   }
@@ -55,7 +56,11 @@ export const fetched = (
   if (retryMs > 0) return fx.after(retryMs, { kind: 'poll' }, 'poll');
   if (records.length === 0) return pollUpdates(state, fx);
   const id = ++state.fetchedCount;
-  const positions = records.map(({ partition, offset }) => ({ partition, offset }));
+  const positions = records.map(({ partition, offset, timestampMs }) => ({
+    partition,
+    offset,
+    timestampMs,
+  }));
   const isForPool = records.length >= POOL_MIN;
   const verify = verifierOf(state.chain!, state.crypto);
   const verifications = isForPool ? undefined : records.map(({ value }) => verify(value));

@@ -7,9 +7,9 @@
  * that may not be made), opening the bus fails with a KafkaRefusal.
  */
 import { pause } from '#native/pause.ts';
-import { type Bus, type FetchOutcome, startsOf } from '../driver.ts';
+import { type Driver, type FetchOutcome, startsOf } from '../driver.ts';
 import { BEGINNING } from '../protocol.ts';
-import { type BusPosition, firstOffsets } from '../record.ts';
+import { firstOffsets } from '../record.ts';
 import { faultOf, KafkaRefusal, kafkaTypeOf } from './faults.ts';
 import { CONNECTION, type Health, openHealth } from './health.ts';
 import { type Link, openLink } from './link.ts';
@@ -17,7 +17,7 @@ import { type Marks, openMarks } from './marks.ts';
 import { EARLIEST, LATEST, offsetsOf, reachableOffsetsOf } from './offsets.ts';
 import { openProducer } from './producer.ts';
 import { openReader } from './reader.ts';
-import { type RecordAt, recordAt } from './record-at.ts';
+import { recordAt } from './record-at.ts';
 import type { KafkaSettings } from './settings.ts';
 import { prepareTopics, topicKeeper } from './topics.ts';
 import { within } from './waiting.ts';
@@ -128,11 +128,7 @@ const openLinks = async (settings: KafkaSettings, health: Health, isClosed: () =
   }
 };
 
-export type KafkaDriver = Bus & {
-  readonly recordAt: (topic: string, place: BusPosition) => Promise<RecordAt>;
-};
-
-export const openKafka = async (settings: KafkaSettings): Promise<KafkaDriver> => {
+export const openKafka = async (settings: KafkaSettings): Promise<Driver> => {
   const told = openHealth(settings.say, settings.now);
   let closed = false;
   const { link, watchLink } = await openLinks(settings, told, () => closed);

@@ -1,17 +1,10 @@
 /** Looks at one record of a topic, without moving any consumer. */
-import type { BusPosition, BusRecord } from '../record.ts';
+import type { RecordAt } from '../driver.ts';
+import type { BusPosition } from '../record.ts';
 import { kafkaTypeOf, NO_LEADER } from './faults.ts';
 import type { Link } from './link.ts';
 import { EARLIEST, LATEST, offsetsOf } from './offsets.ts';
 import { fetchFrom, OUT_OF_RANGE, recordOf } from './reader.ts';
-
-export type RecordAt =
-  | { readonly outcome: 'ok'; readonly record: BusRecord }
-  /** Retention or compaction has removed the record. */
-  | { readonly outcome: 'dropped' }
-  /** The topic has no such partition, or the partition ends before the offset. */
-  | { readonly outcome: 'beyond' }
-  | { readonly outcome: 'unavailable' };
 
 /** A broker sends the first batch whatever its size, and no further one beyond the limit. */
 const ONE_BATCH_BYTES = 1;

@@ -9,6 +9,7 @@ import { crypto } from '#native/crypto.ts';
 import type { Genesis } from '#proto/genesis.ts';
 import { decodeAck, type PolicyAckEvent } from '#proto/wire/ack.ts';
 import type { MessageOf } from '#runtime/actor.ts';
+import type { Recognition } from '#runtime/bus/last-read.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
 import { encodeRecords } from '#runtime/bus/record.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';
@@ -30,6 +31,8 @@ export type Agent = {
   readonly close: () => Promise<void>;
 };
 
+type Question<K> = Extract<MessageOf<(typeof bus)['declaration']>, { kind: K }>;
+
 type AgentOptions = {
   readonly dataDir: string;
   readonly genesis: Genesis;
@@ -37,6 +40,8 @@ type AgentOptions = {
   readonly netns: string;
   readonly now: () => number;
   readonly settings?: z.input<typeof config>;
+  /** Answers the agent's question whether the bus still has its topic. Without this, the answer is `same`. */
+  readonly recognize?: (question: Question<'recognize'>) => Promise<Recognition>;
   /** The agent dies instead of carrying this out: nothing of it happens, and nothing after it. */
   readonly diesBefore?: (one: Recorded) => boolean;
 };
@@ -73,6 +78,10 @@ export const agentIn = async (options: AgentOptions): Promise<Agent> => {
     if (one.effect !== 'ask') return;
     const message = one.message as MessageOf<(typeof bus)['declaration']>;
     if (message.kind === 'fetch') from = message.positions;
+    if (message.kind === 'recognize') {
+      const outcome = (await options.recognize?.(message)) ?? 'same';
+      mailbox.push({ kind: 'recognized', result: { ok: true, value: { outcome } } });
+    }
     if (message.kind !== 'publish') return;
     const ack = decodeAck(message.value);
     if (!ack.ok) throw new Error(ack.error.detail);

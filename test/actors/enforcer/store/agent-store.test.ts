@@ -33,7 +33,7 @@ const ackOf = (id: string): Ack => ({ id, policyId: `policy-${id}`, bytes: utf8(
 const nothing = { entries: [], forgotten: [], admitted: [], positions: [] };
 /** As whoever starts after a crash at this moment would find it. */
 const found = (table = 'outbox'): readonly string[] => {
-  const store = openStore(file(), { migrations: ['', '', '', '', ''] });
+  const store = openStore(file(), { migrations: ['', '', '', '', '', ''] });
   try {
     const rows = store.statement<[], { id: string }>(`SELECT id FROM ${table} ORDER BY seq`);
     return rows.all().map(({ id }) => id);
@@ -119,7 +119,7 @@ test('of what came into force the newest are kept, and all of the last minute', 
 });
 
 const positions = (...all: readonly (readonly [number, number])[]) =>
-  all.map(([partition, offset]) => ({ partition, offset }));
+  all.map(([partition, offset]) => ({ partition, offset, timestampMs: offset }));
 
 test('how far the topic is read is durable with what came of it, and not without', () => {
   const disk = begin();
@@ -132,6 +132,19 @@ test('how far the topic is read is durable with what came of it, and not without
   // A topic that was made anew is shorter.
   disk.save({ ...nothing, acks: [], positions: positions([2, 0]) });
   expect(disk.load(0).positions).toEqual([4, BEGINNING, 1]);
+});
+
+test('offsets that were stored without their last records stay valid', () => {
+  const disk = begin();
+  disk.save({ ...nothing, acks: [], positions: positions([0, 3], [1, 5]) });
+  disk.close();
+  const old = openStore(file(), { migrations: ['', '', '', '', '', ''] });
+  for (const sql of ['DROP TABLE last_read', 'PRAGMA user_version = 5']) old.statement(sql).run();
+  old.close();
+  const next = begin();
+  expect(next.load(0)).toMatchObject({ positions: [4, 6], lastRead: [] });
+  next.save({ ...nothing, acks: [], positions: positions([1, 6], [1, 7]) });
+  expect(next.load(0)).toMatchObject({ positions: [4, 8], lastRead: positions([1, 7]) });
 });
 
 test('when an agent began is known over its restarts', () => {
@@ -178,13 +191,14 @@ test('policies that an agent wrote while ids were the key are read on', () => {
   const disk = begin();
   keep(disk, [entryOf('b', 'applied'), entryOf('a', 'applied')]);
   disk.close();
-  const old = openStore(file(), { migrations: ['', '', '', '', ''] });
+  const old = openStore(file(), { migrations: ['', '', '', '', '', ''] });
   old.transaction(() => {
     for (const sql of [
       'ALTER TABLE policies RENAME TO entries',
       'CREATE TABLE policies (id TEXT PRIMARY KEY, body TEXT NOT NULL, digest TEXT NOT NULL)',
       'INSERT INTO policies SELECT id, body, digest FROM entries ORDER BY seq',
       'DROP TABLE entries',
+      'DROP TABLE last_read',
       'PRAGMA user_version = 4',
     ]) {
       old.statement(sql).run();

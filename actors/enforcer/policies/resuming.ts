@@ -1,0 +1,39 @@
+/** Before it reads on, a restarted agent makes sure that its offsets belong to the topic that the bus has now. */
+import type { Answered } from '#runtime/actor.ts';
+import { BEGINNING, bus } from '#runtime/bus/protocol.ts';
+import type { Fx, State } from '../state.ts';
+
+/** Longer than the Kafka driver waits for a broker, so that one that is down does not hide the answers of the others. */
+const DEADLINE_MS = 5000;
+const RETRY_MS = 500;
+
+export const askWhetherSameTopic = ({ updates, unconfirmed }: State, fx: Fx): void => {
+  const question = {
+    kind: 'recognize',
+    topic: updates.topic,
+    partitions: unconfirmed.map(({ partition }) => partition),
+    offsets: unconfirmed.map(({ offset }) => offset),
+    timestampsMs: unconfirmed.map(({ timestampMs }) => timestampMs),
+  } as const;
+  fx.ask(bus, question, { kind: 'recognized' }, DEADLINE_MS);
+};
+
+export const recognized = (
+  state: State,
+  result: Answered<typeof bus, 'recognize'>,
+  fx: Fx,
+): void => {
+  const outcome = result.ok ? result.value.outcome : 'unavailable';
+  if (outcome === 'unavailable') return fx.after(RETRY_MS, { kind: 'resume' }, 'resume');
+  state.unconfirmed = [];
+  if (outcome === 'same') return;
+  const { topic } = state.updates;
+  fx.log(
+    'warn',
+    'the topic is not the one that this agent read before: it is read from its beginning',
+    { topic },
+  );
+  state.updates.positions = [BEGINNING];
+  // Otherwise a partition that is still empty would keep its old offset, and the next start would begin anew as well.
+  fx.io('rewind', null);
+};
