@@ -99,7 +99,10 @@ test('a decision is added, listed, acknowledged, proven by the API, deleted and 
   expect(deleted.decisions[0]!.height).toBeGreaterThan(one!.height);
   expect((await decided<Listed>('list')).policies).toEqual([]);
   const again = await decide('delete', one!.policyId);
-  expect([again.code, again.err]).toEqual([1, expect.stringMatching(/no-such-policy/)]);
+  expect([again.code, again.err]).toEqual([
+    1,
+    expect.stringMatching(/no-such-policy: the bus holds no .*docs\/recovery.md/),
+  ]);
 });
 
 test('the API gives the same orders for whoever has the token, and says why one is refused', async () => {

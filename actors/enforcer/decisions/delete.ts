@@ -24,6 +24,8 @@ const MS_PER_S = 1000;
 const ID_BYTES_MAX = 128;
 const MOST = 100;
 const OTHERS_SHOWN = 5;
+const IF_LOST =
+  'if an agent still enforces one, have a validator publish the policies again (docs/recovery.md, "The bus has lost records")';
 
 const named = ({ id, target }: ActivePolicy): string =>
   `${id} (${targetNetworks(target).map(formatCidr).join(', ')})`;
@@ -39,8 +41,10 @@ const choose = (
     for (const one of found.chosen) chosen.set(one.id, one);
     if (found.chosen.length > 0) continue;
     const others = found.others.slice(0, OTHERS_SHOWN).map(named);
-    const hint = others.length === 0 ? '' : `; delete by id what holds it: ${others.join(', ')}`;
-    return err(`no-such-policy: no policy in force is called or is for ${word}${hint}`);
+    const hint = others.length === 0 ? IF_LOST : `delete by id what holds it: ${others.join(', ')}`;
+    return err(
+      `no-such-policy: the bus holds no active policy that is called or is for ${word}; ${hint}`,
+    );
   }
   return ok([...chosen.values()]);
 };
