@@ -1,5 +1,6 @@
 /** Before it reads on, a restarted agent makes sure that its offsets belong to the topic that the bus has now. */
 import type { Answered } from '#runtime/actor.ts';
+import type { Recognition } from '#runtime/bus/last-read.ts';
 import { BEGINNING, bus } from '#runtime/bus/protocol.ts';
 import type { Fx, State } from '../state.ts';
 
@@ -18,12 +19,18 @@ export const askWhetherSameTopic = ({ updates, unconfirmed }: State, fx: Fx): vo
   fx.ask(bus, question, { kind: 'recognized' }, DEADLINE_MS);
 };
 
+/** A bus on a node of an older release does not know the question. The offsets are then trusted, or the agent would never read. */
+const outcomeOf = (result: Answered<typeof bus, 'recognize'>): Recognition => {
+  if (result.ok) return result.value.outcome;
+  return result.error === 'no-such-actor' ? 'same' : 'unavailable';
+};
+
 export const recognized = (
   state: State,
   result: Answered<typeof bus, 'recognize'>,
   fx: Fx,
 ): void => {
-  const outcome = result.ok ? result.value.outcome : 'unavailable';
+  const outcome = outcomeOf(result);
   if (outcome === 'unavailable') return fx.after(RETRY_MS, { kind: 'resume' }, 'resume');
   state.unconfirmed = [];
   if (outcome === 'same') return;

@@ -90,6 +90,14 @@ test('an agent reads nothing until the bus has answered', async () => {
   expect(agent.readsFrom()).toEqual([3]);
 });
 
+test('an agent trusts its offsets if the bus runs a release that does not know the question', async () => {
+  await run(await busWith('bus', 3));
+  const agent = await startOn({ recordAt: async () => ({ outcome: 'unavailable' }) });
+  await agent.tell({ kind: 'recognized', result: { ok: false, error: 'no-such-actor' } });
+  await agent.close();
+  expect(agent.readsFrom()).toEqual([3]);
+});
+
 test('the embedded bus tells a record that it has dropped from one that it never had', async () => {
   const bus = await busWith('small', 7, 3 * updateOf(policies[0]!).length);
   const at = async (partition: number, offset: number) =>
