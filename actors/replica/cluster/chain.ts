@@ -16,7 +16,7 @@ import {
 import { err, ok, type Result } from '#proto/result.ts';
 import { keyOf, newChainId, pinFile, QUOTA_PER_MINUTE } from '../genesis-create.ts';
 import type { MemberPlace } from './places.ts';
-import { VALIDATORS } from './plan.ts';
+import { genesisFileIn, VALIDATORS } from './plan.ts';
 
 type FolderOf = (member: string) => string;
 
@@ -58,7 +58,7 @@ export const prepareChain = (
   folder: string,
   places: ReadonlyMap<string, MemberPlace> = new Map(),
 ): Result<{ readonly file: string; readonly sha256: string }, string> => {
-  const file = path.join(folder, 'genesis.json');
+  const file = genesisFileIn(folder);
   const folderOf: FolderOf = (member) => places.get(member)?.dataDir ?? path.join(folder, member);
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });

@@ -4,7 +4,7 @@ import { loadOptionsOf } from '#runtime/cli/options.ts';
 import { loadTopology } from '#runtime/topology/load.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
 import { actorsOf } from '#runtime/topology/view.ts';
-import { type ClusterSettings, type Member, planOf } from './plan.ts';
+import { type ClusterSettings, genesisFileIn, type Member, planOf } from './plan.ts';
 import { topologyFile } from './processes.ts';
 
 export type MemberPlace = Pick<Member, 'dataDir' | 'apiPort' | 'apiHost'>;
@@ -13,7 +13,6 @@ export type MemberPlace = Pick<Member, 'dataDir' | 'apiPort' | 'apiHost'>;
 const NOT_YET = {
   brokers: ['127.0.0.1:9092'],
   database: 'postgres://cybermesh@localhost/postgres',
-  genesis: { file: 'genesis.json', sha256: '0'.repeat(64) },
 } as const;
 
 /** Reads the topology as the process will read it, because a setting can be spelled in several ways. */
@@ -36,10 +35,12 @@ const placeOf = async (member: Member): Promise<Result<MemberPlace, string>> => 
 
 /** Returns the places of the processes that have settings of their own, by name. The error is a message for the user. */
 export const placesOf = async (
-  settings: Omit<ClusterSettings, keyof typeof NOT_YET>,
+  settings: Omit<ClusterSettings, 'genesis' | keyof typeof NOT_YET>,
 ): Promise<Result<ReadonlyMap<string, MemberPlace>, string>> => {
   const places = new Map<string, MemberPlace>();
-  for (const member of planOf({ ...settings, ...NOT_YET })) {
+  // Settings are checked against the limits in the genesis file, if it exists already.
+  const genesis = { file: genesisFileIn(settings.folder), sha256: '0'.repeat(64) };
+  for (const member of planOf({ ...settings, ...NOT_YET, genesis })) {
     if (!settings.set.some((one) => one.member === member.name)) continue;
     const place = await placeOf(member);
     if (!place.ok) return place;

@@ -23,6 +23,8 @@ export type ClusterSettings = {
 /** `line` is `path=value`, as `--set` of `start` takes it. */
 export type MemberSetting = { readonly member: string; readonly line: string };
 
+export const genesisFileIn = (folder: string): string => `${folder}/genesis.json`;
+
 export type Member = {
   readonly name: string;
   /** `config/<topology>.yaml` */
