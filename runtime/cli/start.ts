@@ -8,7 +8,6 @@ import { canRedraw } from '#runtime/live/screen.ts';
 import { openLog } from '#runtime/log.ts';
 import { type Report, reportOf, reportTable } from '#runtime/metrics/report.ts';
 import { actorNodes, type Snapshot } from '#runtime/metrics/snapshot.ts';
-import { letThreadsCollect } from '#runtime/thread/quiet-garbage.ts';
 import { loadTopology } from '#runtime/topology/load.ts';
 import type { Topology } from '#runtime/topology/topology.ts';
 import { readArguments, readDuration } from './arguments.ts';
@@ -36,7 +35,7 @@ import {
 import { onStopSignals } from './stop-signals.ts';
 import { SUMMARIES } from './summaries.ts';
 import { printProblems } from './terminal.ts';
-import { keepTrimming } from './trimming.ts';
+import { keepTrimming, letThreadsCollect } from './trimming.ts';
 import { viewHeader } from './view-header.ts';
 
 /** How long to wait for native calls after a normal shutdown, and after a second Ctrl-C. */

@@ -3,9 +3,12 @@
  * what its start has left behind. The threads of a node therefore collect by themselves. Those of a program that uses the library do not.
  */
 import { getHeapSpaceStatistics } from 'node:v8';
-import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+import { getEnvironmentData } from 'node:worker_threads';
 
-const WANTED = 'cybermesh.quiet-garbage';
+/** The key under which the main thread asks for these collections (cli/trimming.ts). */
+export type CollectingKey = 'cybermesh.quiet-garbage';
+
+const WANTED: CollectingKey = 'cybermesh.quiet-garbage';
 const LOOK_MS = 60_000;
 /** A heap that has not shrunk in this many looks is not being collected by V8. */
 const QUIET_LOOKS = 5;
@@ -57,10 +60,6 @@ export const quietCollector = (heap: Heap): (() => Promise<void>) => {
     fellTo(heap.oldBytes());
   };
 };
-
-/** Applies to threads that start after this call. It needs Node's inspector, which a build may lack and `--permission` forbids. */
-export const letThreadsCollect = (): void =>
-  setEnvironmentData(WANTED, process.features.inspector && process.permission === undefined);
 
 /** Starts the collections of this thread if its process wants them. */
 export const keepCollecting = (): void => {
