@@ -93,14 +93,15 @@ const CASES: readonly Case[] = [
     }),
     probes: [udp('in', 6, PASSES), tcp('in', 6, 'timeout'), tcp('in', 7, 'open')],
   },
-  ...[0, 128].map(
+  // iptables cannot match protocol 0, and refuses it.
+  ...[1, 128].map(
     (first): Case => ({
       title: `a network may be dropped for each of the protocols ${first} to ${first + 127}`,
       wish: (family) => {
         const protocols = Array.from({ length: 128 }, (_, k) => `${first + k}`);
         return { target: { cidrs: [network(family, 2)], direction, protocols } };
       },
-      probes: [udp('in', 5, first === 0 ? 0 : SENT), udp('in', 8, SENT)],
+      probes: [udp('in', 5, first === 1 ? 0 : SENT), udp('in', 8, SENT)],
     }),
   ),
   {

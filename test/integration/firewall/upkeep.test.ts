@@ -179,19 +179,21 @@ for (const { name, has, needs, backend: backendIn, shown } of KINDS) {
       expect(census).toMatchObject({ value: { packets: { drop: 10 } } });
     });
 
-    test.runIf(name === 'iptables')('a failed rewrite counts no packet twice', async () => {
-      await bring(backend, blocked());
-      await heard();
-      const before = await backend.inspect(now());
-      const counted = { value: { packets: before.ok && before.value.packets } };
-      // A set of another type has the name under which the agent fills its own.
-      world.victim.exec('ipset', 'create', 'cybermesh_i4d_net_', 'hash:ip');
-      expect(await backend.restore([network()], now())).toMatchObject([{ ok: false }]);
-      world.victim.exec('ipset', 'destroy', 'cybermesh_i4d_net_');
-      expect(await backend.inspect(now())).toMatchObject(counted);
-      expect(await backend.restore([network()], now())).toMatchObject([{ ok: true }]);
-      expect(await backend.inspect(now())).toMatchObject(counted);
-    });
+    if (name === 'iptables') {
+      test('a failed rewrite counts no packet twice', async () => {
+        await bring(backend, blocked());
+        await heard();
+        const before = await backend.inspect(now());
+        const counted = { value: { packets: before.ok && before.value.packets } };
+        // A set of another type has the name under which the agent fills its own.
+        world.victim.exec('ipset', 'create', 'cybermesh_i4d_net_', 'hash:ip');
+        expect(await backend.restore([network()], now())).toMatchObject([{ ok: false }]);
+        world.victim.exec('ipset', 'destroy', 'cybermesh_i4d_net_');
+        expect(await backend.inspect(now())).toMatchObject(counted);
+        expect(await backend.restore([network()], now())).toMatchObject([{ ok: true }]);
+        expect(await backend.inspect(now())).toMatchObject(counted);
+      });
+    }
 
     test('an agent killed in the midst of its batches leaves what a restart makes equal', async () => {
       const script = path.join(ROOT, 'test/integration/firewall/writer.ts');
