@@ -230,9 +230,20 @@ declare module 'kafkajs/src/network/requestQueue/index.js' {
 
 declare module 'kafkajs/src/network/connection.js' {
   import type { Socket } from 'node:net';
+  import type { SocketRequest } from 'kafkajs/src/cluster/connectionPoolBuilder.js';
   import type RequestQueue from 'kafkajs/src/network/requestQueue/index.js';
 
   export default class Connection {
+    constructor(options: {
+      readonly socketFactory: (request: SocketRequest) => Socket;
+      readonly [option: string]: unknown;
+    });
+    /** The received part of a response, its size, and the size at which it is looked at again. */
+    chunks: Buffer[];
+    bytesBuffered: number;
+    bytesNeeded: number;
+    isConnected(): boolean;
+    send(exchange: { readonly request: object; readonly response: object }): Promise<unknown>;
     socket: Socket | undefined;
     authenticatedAt: unknown;
     connectionStatus: 'connected' | 'disconnecting' | 'disconnected';

@@ -7,6 +7,8 @@
  *   in use was closed with it. Here both requests share one attempt to connect.
  * - A disconnection waited first, and then closed whatever socket the connection had by that time, even a new one. Here it
  *   closes the socket that it was meant for, at once.
+ * - A connection that ended in the middle of a response kept the first part, and took the next socket's bytes for the rest. It then
+ *   understood no response any more. Here each socket starts with an empty buffer.
  * - An answer about a topic was refused as a whole when one of its partitions had no leader. Here that partition has the
  *   leader -1, as the broker says, and the others have theirs.
  * - A question about no topic was sent as a question about all topics of the cluster. Here the answer has only the brokers.
@@ -34,12 +36,20 @@ RequestQueue.prototype.scheduleCheckPendingRequests = function (): void {
   );
 };
 
+/** Each response begins with its size. */
+const SIZE_BYTES = 4;
+
 const attempts = new WeakMap<Connection, Promise<boolean>>();
 const connectAlone = Connection.prototype.connect;
 
 Connection.prototype.connect = function (): Promise<boolean> {
   const open = attempts.get(this);
   if (open !== undefined) return open;
+  if (!this.isConnected()) {
+    this.chunks = [];
+    this.bytesBuffered = 0;
+    this.bytesNeeded = SIZE_BYTES;
+  }
   const attempt = connectAlone.call(this).finally(() => attempts.delete(this));
   attempts.set(this, attempt);
   return attempt;

@@ -1,7 +1,13 @@
 /** What kafkajs asks the cluster and understands of its answer, with the corrections of the driver. */
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { createLogger } from 'kafkajs/src/loggers/index.js';
+import Connection from 'kafkajs/src/network/connection.js';
+import Encoder from 'kafkajs/src/protocol/encoder.js';
 import Metadata from 'kafkajs/src/protocol/requests/metadata/index.js';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import '#runtime/bus/kafka/mends.ts';
+import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const VERSION = 6;
 const LEADER_NOT_AVAILABLE = 5;
@@ -38,4 +44,40 @@ test('a question about no topic asks for none, and not for all of the cluster', 
   // The number of topics, which -1 would make all of them; and whether missing ones are to be made.
   expect(await bytesOf([])).toBe('0000000000');
   expect(await bytesOf(['t'])).toMatch(/^0000000100017401$/);
+});
+
+test('a broker that dies in the middle of a response is understood when it is back', async () => {
+  let isDying = true;
+  const broker = createServer((socket) =>
+    socket.on('data', (request: Buffer) => {
+      // A response is its size, the request's number, and here one byte.
+      const number = request.subarray(8, 12);
+      if (isDying) socket.end(Buffer.concat([Buffer.of(0, 1, 0, 0), number]));
+      else socket.write(Buffer.concat([Buffer.of(0, 0, 0, 5), number, Buffer.of(42)]));
+    }),
+  ).listen(0, '127.0.0.1');
+  await once(broker, 'listening');
+  const { port } = broker.address() as AddressInfo;
+  const connection = new Connection({
+    ...{ host: '127.0.0.1', port, requestTimeout: PATIENCE_MS, connectionTimeout: PATIENCE_MS },
+    logger: createLogger({ level: 0, logCreator: () => () => undefined }),
+    socketFactory: ({ onConnect }) => connect(port, '127.0.0.1', onConnect),
+  });
+  onTestFinished(async () => {
+    await connection.disconnect();
+    broker.close();
+  });
+  const ask = async () => {
+    await connection.connect();
+    return connection.send({
+      request: { apiKey: 18, apiVersion: 0, apiName: 'Test', encode: async () => new Encoder() },
+      response: {
+        decode: async (bytes: Buffer) => bytes,
+        parse: async (bytes: Buffer) => bytes[0],
+      },
+    });
+  };
+  await expect(ask()).rejects.toThrow('Closed connection');
+  isDying = false;
+  expect(await ask()).toBe(42);
 });
