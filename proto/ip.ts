@@ -43,6 +43,12 @@ export const parseCidr = (text: string): Cidr | undefined => {
 /** The network of exactly one address. */
 export const hostCidr = (address: Address): Cidr => ({ address, bits: ADDRESS_BITS });
 
+/** Parses a network, or an address as the network that holds only it. */
+export const parseNetwork = (text: string): Cidr | undefined => {
+  const address = parseIp(text);
+  return address === undefined ? parseCidr(text) : hostCidr(address);
+};
+
 /** Two networks share an address exactly when one holds the other. */
 export const overlaps = (a: Cidr, b: Cidr): boolean => {
   const bits = Math.min(a.bits, b.bits);

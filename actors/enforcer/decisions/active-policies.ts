@@ -3,7 +3,7 @@
  * them.
  */
 import { provenPolicy, verifyCommitProof } from '#proto/commit-proof.ts';
-import { type Cidr, formatCidr, hostCidr, overlaps, parseCidr, parseIp } from '#proto/ip.ts';
+import { type Cidr, formatCidr, overlaps, parseNetwork } from '#proto/ip.ts';
 import { type PolicyTarget, parsePolicyRule, targetNetworks } from '#proto/policy.ts';
 import { rolesBy } from '#proto/roles.ts';
 import { decodeControl, verifyControl } from '#proto/wire/control.ts';
@@ -33,8 +33,7 @@ export type PolicySelector =
   | { readonly kind: 'network'; readonly network: Cidr };
 
 export const selectorOf = (text: string): PolicySelector => {
-  const address = parseIp(text);
-  const network = address === undefined ? parseCidr(text) : hostCidr(address);
+  const network = parseNetwork(text);
   return network === undefined ? { kind: 'id', id: text } : { kind: 'network', network };
 };
 

@@ -1,13 +1,12 @@
 /** Whether an order to block the source of an incident would be refused. */
-import { contains, hostCidr, parseCidr, parseIp } from '#proto/ip.ts';
+import { contains, parseIp, parseNetwork } from '#proto/ip.ts';
 import type { Known } from './known.ts';
 
 const covers = (networks: readonly string[] | undefined, text: string): boolean => {
   const address = parseIp(text);
   if (address === undefined || networks === undefined) return false;
   return networks.some((one) => {
-    const host = parseIp(one);
-    const network = host === undefined ? parseCidr(one) : hostCidr(host);
+    const network = parseNetwork(one);
     return network !== undefined && contains(network, address);
   });
 };

@@ -3,7 +3,7 @@ import { createSocket, type RemoteInfo } from 'node:dgram';
 import type { AddressInfo } from 'node:net';
 import { pause } from '#native/pause.ts';
 import { bytesOf } from '#proto/flow-batch.ts';
-import { type Cidr, contains, formatIp, hostCidr, parseCidr, parseIp } from '#proto/ip.ts';
+import { contains, formatIp, parseIp, parseNetwork } from '#proto/ip.ts';
 import { LATE_MAX_S } from '#proto/late-flows.ts';
 import type { ExporterConfig, TelemetryConfig } from '../config.ts';
 import { codeOf } from '../files.ts';
@@ -20,11 +20,6 @@ import { tellsOneWay } from './sight.ts';
 
 /** The requested size of the socket's receive buffer. The kernel may cap it. */
 const KERNEL_BYTES = 4 << 20;
-
-const networkOf = (text: string): Cidr => {
-  const address = parseIp(text);
-  return address === undefined ? parseCidr(text)! : hostCidr(address);
-};
 
 /** The limit for undecoded packets. It holds a minute and a half at 20,000 flows a second. */
 const INBOX_BYTES_MAX = 64 << 20;
@@ -96,7 +91,7 @@ const SLOW =
 
 /** Keeps packets of the senders that the settings allow. */
 const receiving = (source: ExporterConfig, { inbox, report, now }: Collector) => {
-  const allowed = source.from.map(networkOf);
+  const allowed = source.from.map((text) => parseNetwork(text)!);
   const say = sayingOf(report);
   /** The sender of the previous packet, cached because the next packet usually has the same one. */
   let newest = { text: '', sender: { address: '', port: 0 } };

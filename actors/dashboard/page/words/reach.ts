@@ -1,5 +1,5 @@
 /** Which packets of an attack a policy applies to, by its addresses, direction, ports and protocols. */
-import { type Address, contains, hostCidr, parseCidr, parseIp } from '#proto/ip.ts';
+import { type Address, contains, parseNetwork } from '#proto/ip.ts';
 
 export type Aimed = {
   readonly action: string;
@@ -29,10 +29,7 @@ const EVERY_PROTOCOL = /^(?:all|any|\*)$/i;
 export const reachOf = (policy: Aimed): Reach => {
   const { action, anomaly, targets, direction, ports, protocols } = policy;
   if (action === 'allow') return () => 'none';
-  const networks = targets.flatMap((text) => {
-    const address = parseIp(text);
-    return address === undefined ? (parseCidr(text) ?? []) : hostCidr(address);
-  });
+  const networks = targets.flatMap((text) => parseNetwork(text) ?? []);
   const names = (address: Address | undefined): boolean =>
     address !== undefined && networks.some((one) => contains(one, address));
   const hasAllProtocols =
