@@ -123,12 +123,7 @@ export const io: Io<BusConfig, Self, Commands> = async (config, port) => {
       },
       commit: ({ topic, group, positions }) =>
         driver.commit(renamed(config, topic), group, positions),
-      recognize: async ({ topic, partitions, offsets, timestampsMs, replyTo }) => {
-        const lasts = partitions.map((partition, k) => ({
-          partition,
-          offset: offsets[k]!,
-          timestampMs: timestampsMs[k]!,
-        }));
+      recognize: async ({ topic, lasts, replyTo }) => {
         const name = renamed(config, topic);
         const outcome = await recognize(lasts, (place) => driver.recordAt(name, place));
         deliver(port, { kind: 'recognized', replyTo, outcome });

@@ -4,7 +4,7 @@
  * own positions, so the bus needs to know nothing about a consumer that restarts or is slow.
  * Delivery is at least once.
  */
-import { address, atom, blob, f64, list, oneOf, question, str, u32 } from '../actor.ts';
+import { address, atom, blob, f64, list, oneOf, question, str, struct, u32 } from '../actor.ts';
 
 /** The position that stands for the start of a partition, even after older records have been deleted. */
 export const BEGINNING = -1;
@@ -39,11 +39,11 @@ export const bus = address('bus', {
   /** The end of each partition and the group's committed mark. Their difference is the lag. */
   ends: question({ topic: atom, group: atom }, { ends: list(f64), committed: list(f64) }),
   /**
-   * Whether a consumer may go on after the records that it read last, which the three lists describe. The outcome is `other` if the
+   * Whether a consumer may go on after the records that it read last, one for each partition. The outcome is `other` if the
    * topic has different records there or ends before them: it is another log, in which the consumer's offsets mean nothing.
    */
   recognize: question(
-    { topic: atom, partitions: list(u32), offsets: list(f64), timestampsMs: list(f64) },
+    { topic: atom, lasts: list(struct({ partition: u32, offset: f64, timestampMs: f64 })) },
     { outcome: oneOf('same', 'other', 'unavailable') },
   ),
 });

@@ -9,13 +9,7 @@ const DEADLINE_MS = 5000;
 const RETRY_MS = 500;
 
 export const askWhetherSameTopic = ({ updates, unconfirmed }: State, fx: Fx): void => {
-  const question = {
-    kind: 'recognize',
-    topic: updates.topic,
-    partitions: unconfirmed.map(({ partition }) => partition),
-    offsets: unconfirmed.map(({ offset }) => offset),
-    timestampsMs: unconfirmed.map(({ timestampMs }) => timestampMs),
-  } as const;
+  const question = { kind: 'recognize', topic: updates.topic, lasts: unconfirmed } as const;
   fx.ask(bus, question, { kind: 'recognized' }, DEADLINE_MS);
 };
 

@@ -35,15 +35,7 @@ const startOn = async (bus: Pick<Driver, 'recordAt'>): Promise<Agent> => {
   const agent = await agentIn({
     ...{ dataDir: home.path, genesis, netns: '', now: () => home.nowMs },
     ...{ keyFile: path.join(home.path, 'agent.pem'), settings: { backend: 'noop' } },
-    recognize: ({ partitions, offsets, timestampsMs }) =>
-      recognize(
-        partitions.map((partition, k) => ({
-          partition,
-          offset: offsets[k]!,
-          timestampMs: timestampsMs[k]!,
-        })),
-        (place) => bus.recordAt(topic, place),
-      ),
+    recognize: ({ lasts }) => recognize(lasts, (place) => bus.recordAt(topic, place)),
   });
   return agent;
 };
