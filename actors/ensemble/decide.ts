@@ -367,7 +367,8 @@ export const decide = (deciding: Deciding, batch: Pending): Telling[] => {
   }
   order.sort((a, b) => timesMs[a]! - timesMs[b]! || b - a);
   const tellings: Telling[] = [];
-  const clockMs = clockMsOf(batch, deciding.config.capture.source);
+  // Most batches accuse nobody, and need no pass over their flows.
+  const clockMs = order.length === 0 ? undefined : clockMsOf(batch, deciding.config.capture.source);
   for (const row of order)
     decideSubject(deciding, batch, row, accusations[row]!, clockMs, tellings);
   readReasons(deciding.recall);

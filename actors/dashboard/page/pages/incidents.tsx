@@ -10,8 +10,8 @@ import { UNNAMED_TARGET, unnamedSource } from '../words/ends.ts';
 import { count, inWords, span } from '../words/format.ts';
 import { ATTACK_STATES, threat } from '../words/terms.ts';
 
-const contains = ({ srcIp, dstIp, type }: Attack, words: string): boolean =>
-  searchFor(words)(searchable([srcIp, dstIp, type, threat(type)]));
+const textOf = ({ srcIp, dstIp, type }: Attack): string =>
+  searchable([srcIp, dstIp, type, threat(type)]);
 
 const Row = ({ attack, nowMs }: { attack: Attack; nowMs: number }) => {
   const { id, type, srcIp, dstIp, severity, firstMs, lastMs, state } = attack;
@@ -82,7 +82,8 @@ export const Incidents = () => {
   return (
     <Answer of={anomalies}>
       {({ anomalies: reported, total }) => {
-        const shown = words.trim() === '' ? all : all.filter((one) => contains(one, words.trim()));
+        const isSought = searchFor(words.trim());
+        const shown = words.trim() === '' ? all : all.filter((one) => isSought(textOf(one)));
         const current = all.filter((one) => isUnderWay(one, nowMs)).length;
         return (
           <>
