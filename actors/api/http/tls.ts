@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { Server } from 'node:https';
 import { createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
+import { keyPairFault } from '#native/key-pair.ts';
 import type { TlsSettings } from '../config.ts';
 import { fileStamp } from '../file-stamp.ts';
 
@@ -12,6 +13,8 @@ const VERSION_MIN = 'TLSv1.2';
 const readCertificate = (files: TlsSettings): SecureContextOptions => {
   try {
     const given = { cert: readFileSync(files.cert), key: readFileSync(files.key) };
+    const fault = keyPairFault(given.cert, given.key);
+    if (fault !== undefined) throw new Error(fault);
     const known = files.ca === undefined ? given : { ...given, ca: readFileSync(files.ca) };
     createSecureContext(known);
     return { ...known, minVersion: VERSION_MIN };

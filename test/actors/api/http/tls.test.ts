@@ -1,4 +1,5 @@
 /** HTTPS: who is served, and which certificate they see. */
+import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { copyFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
@@ -72,6 +73,13 @@ test('a changed certificate counts from the next connection on, and a broken one
   copyFileSync(at('other.pem'), tls.cert);
   copyFileSync(at('other.key'), tls.key);
   expect(await ask('other.pem')).toMatchObject({ name: 'other' });
+});
+
+test('a key of another algorithm, written before its certificate, leaves the old pair in use', async () => {
+  const { privateKey } = generateKeyPairSync('ed25519');
+  writeFileSync(tls.key, privateKey.export({ type: 'pkcs8', format: 'pem' }));
+  expect(await ask('other.pem')).toMatchObject({ status: 200, name: 'other' });
+  expect(JSON.stringify(host.log)).toContain('the key does not belong to the certificate');
 });
 
 test('a certificate that cannot even be looked at leaves the old one in use', async () => {
