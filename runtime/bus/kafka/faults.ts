@@ -201,11 +201,13 @@ const ofProtocol = ({ type, message }: Clues): Fault | undefined => {
   }
 };
 
+/** The driver cannot use a file of `sasl` or `tls`, of the bus or of a source. kafkajs adds its own prefix to that message. */
+const OWN_FILE = /(?:\b(?:\w+\.)+(?:sasl|tls)(?:\.\w+)?|tls\.cert and tls\.key): .*/;
+
 export const faultOf = (error: unknown): Fault => {
   if (error instanceof KafkaRefusal) return error.fault;
   const clues = cluesOf(error);
-  // The driver could not read a file of `bus.sasl` or `bus.tls`. kafkajs adds its own prefix to that message.
-  const own = /bus\.(?:sasl|tls)[.:].*/.exec(clues.message);
+  const own = OWN_FILE.exec(clues.message);
   if (own !== null) return passing(own[0], 'correct the file: it is read again automatically');
   if (/SASL/.test(clues.name) || /SASL (?:PLAIN|SCRAM)/.test(clues.message)) {
     // kafkajs reports every failure during authentication as a SASL error, even when the broker shuts down midway.

@@ -5,6 +5,7 @@
 import net from 'node:net';
 import tls from 'node:tls';
 import type { Place, SocketRequest } from 'kafkajs/src/cluster/connectionPoolBuilder.js';
+import { keyPairFault } from '#native/key-pair.ts';
 import { pause } from '#native/pause.ts';
 import type { KafkaSettings, Tls } from './settings.ts';
 
@@ -30,6 +31,8 @@ const PROBE = Uint8Array.of(0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 0, 0xff, 0xff);
 const connect = (given: Tls | undefined, { host, port, onConnect }: SocketRequest): net.Socket => {
   const name = given?.servername ?? (net.isIP(host) === 0 ? host : undefined);
   const { ca, cert, key } = given ?? {};
+  const fault = cert === undefined || key === undefined ? undefined : keyPairFault(cert, key);
+  if (fault !== undefined) throw new Error(`tls.cert and tls.key: ${fault}`);
   const socket =
     given === undefined
       ? net.connect({ host, port }, onConnect)
