@@ -27,7 +27,7 @@ export type RedisLink = {
 export type RedisListener = {
   /** Called after the first connection and after each reconnection. */
   readonly onUp: () => void;
-  /** Called once per outage, with the server, the error and the remedy. */
+  /** Called once for each reason of an outage, with the server, the error and the remedy. */
   readonly onDown: (reason: string) => void;
 };
 
@@ -184,16 +184,18 @@ export const openRedis = async (
   listener: RedisListener,
 ): Promise<RedisLink> => {
   const client = await clientFor(place);
-  let isSaid = false;
+  // An outage begins with a cut connection. What keeps it going, such as a refused password, shows only at the next attempt.
+  const said = new Set<string>();
   let isClosed = false;
   const down = (fault: unknown): void => {
-    if (isSaid || isClosed) return;
-    isSaid = true;
-    listener.onDown(explainRedis(fault, place.url));
+    const reason = explainRedis(fault, place.url);
+    if (said.has(reason) || isClosed) return;
+    said.add(reason);
+    listener.onDown(reason);
   };
   client.on('error', down);
   client.on('ready', () => {
-    isSaid = false;
+    said.clear();
     listener.onUp();
   });
   const connect = (): void => void client.connect().catch(down);

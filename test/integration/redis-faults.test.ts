@@ -248,6 +248,27 @@ test.each([
   expect(said).not.toContain('hunter');
 });
 
+test.skipIf(!hasRedis)(
+  'a password that is refused after a cut connection is named too, once (needs redis-server)',
+  async () => {
+    const server = await redisServer(false);
+    onTestFinished(server.close);
+    await server.send('ACL', 'SETUSER', 'me', 'on', '>old', '+@all');
+    const said: string[] = [];
+    const link = await openRedis({ url: server.url.replace('//', '//me:old@') }, 30_000, {
+      onUp: () => void said.push('up'),
+      onDown: (reason) => void said.push(reason),
+    });
+    onTestFinished(link.close);
+    await expect.poll(link.isUp).toBe(true);
+    await server.send('ACL', 'SETUSER', 'me', 'resetpass', '>new');
+    await server.send('CLIENT', 'KILL', 'USER', 'me');
+    const refusals = async () => /WRONGPASS:count=(\d+)/.exec(String(await server.send('INFO')));
+    await expect.poll(async () => Number((await refusals())?.[1])).toBeGreaterThan(2);
+    expect(said.filter((line) => line.includes('the password is refused'))).toHaveLength(1);
+  },
+);
+
 test.skipIf(!hasRedis || !hasIpv6)(
   'a Redis at an IPv6 address is reached (needs redis-server and IPv6)',
   async () => {
