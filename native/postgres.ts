@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import type pg from 'pg';
 import { textOf } from '#proto/text.ts';
+import { CERTIFICATE_REMEDIES } from './certificate-faults.ts';
 
 export type ServerPlace = {
   /** postgres://user@host:port/database?sslmode=verify-full&sslrootcert=/path */
@@ -82,9 +83,7 @@ const REMEDIES: Remedies = {
     'its certificate is not trusted: name its authority in sslrootcert',
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     'its certificate is not trusted: name its authority in sslrootcert',
-  ERR_TLS_CERT_ALTNAME_INVALID:
-    'its certificate is for another host: use the name in the certificate, or a right one',
-  CERT_HAS_EXPIRED: 'its certificate has expired: renew it',
+  ...CERTIFICATE_REMEDIES,
 };
 
 const WORDS: readonly (readonly [RegExp, string])[] = [

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { createClient } from '@redis/client';
+import { CERTIFICATE_REMEDIES } from './certificate-faults.ts';
 import { passwordIn } from './postgres.ts';
 
 export type RedisPlace = {
@@ -80,7 +81,8 @@ export const explainRedis = (fault: unknown, url: string): string => {
   const text = fault instanceof Error ? fault.message : String(fault);
   const said = text.includes(code) ? text : `${code} ${text}`.trim();
   const found = REMEDIES.find(([pattern]) => pattern.test(said));
-  const remedy = found === CUT && url.startsWith('rediss:') ? CUT_OVER_TLS : found?.[1];
+  const isCutOverTls = found === CUT && url.startsWith('rediss:');
+  const remedy = CERTIFICATE_REMEDIES[code] ?? (isCutOverTls ? CUT_OVER_TLS : found?.[1]);
   return remedy === undefined ? `${placeOf(url)}: ${said}` : `${placeOf(url)}: ${said}; ${remedy}`;
 };
 

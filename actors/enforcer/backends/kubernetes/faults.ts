@@ -1,5 +1,6 @@
 /** Explains a failed call of the Kubernetes API, and says whether it is worth another try. Pure. */
 import { z } from 'zod';
+import { CERTIFICATE_REMEDIES } from '#native/certificate-faults.ts';
 import type { Fault, FaultCode } from '../backend.ts';
 
 export type ApiFault = Fault & {
@@ -79,9 +80,8 @@ const ADVICE: { readonly [code in FaultCode]?: string } = {
   unreachable: 'see that it runs, and that kubernetes.kubeconfig and kubernetes.context name it',
 };
 
-const advised = (code: FaultCode, text: string): Fault => {
+const advised = (code: FaultCode, text: string, advice = ADVICE[code]): Fault => {
   const line = text.replace(/\s+/g, ' ').trim().slice(0, REASON_CHARS_MAX);
-  const advice = ADVICE[code];
   return { code, reason: advice === undefined ? line : `${line}; ${advice}` };
 };
 
@@ -118,8 +118,10 @@ export const connectionFault = (what: string, server: string, error: unknown): A
   if (codes.includes('TimeoutError')) {
     return { ...advised('timed-out', `${server} did not answer in time to ${what}`), ...broken };
   }
-  if (codes.some((code) => certificateFaults.has(code))) {
-    return { ...advised('bad-certificate', `${server}: ${last}`), ...broken };
+  const refused = codes.find((code) => certificateFaults.has(code));
+  if (refused !== undefined) {
+    const advice = CERTIFICATE_REMEDIES[refused];
+    return { ...advised('bad-certificate', `${server}: ${last}`, advice), ...broken };
   }
   const retryMs = codes.some((code) => stale.has(code)) ? BACKOFF_MS : undefined;
   return { ...advised('unreachable', `${server}: ${last} (${what})`), ...broken, retryMs };
