@@ -38,9 +38,16 @@ export const serversOf = (url: string): readonly string[] => {
   return hosts.split(',').map((host) => `${before}${host}${after}`);
 };
 
+/** A password with an unencoded /, ? or # can leave a valid URL, in which parts of the password stand for the host and the database. */
+export const hasStrayAt = (url: string): boolean => {
+  if (!URL.canParse(url)) return false;
+  const { pathname, searchParams, hash } = new URL(url);
+  return [pathname, ...searchParams.keys(), hash].some((part) => part.includes('@'));
+};
+
 /** Returns user@host:port/database, without the parts that the URL lacks. */
 export const placeOf = (url: string): string => {
-  if (!URL.canParse(url)) return 'the database';
+  if (!URL.canParse(url) || hasStrayAt(url)) return 'the database';
   const { username, hostname, port, pathname, searchParams } = new URL(url);
   const host = searchParams.get('host') ?? hostname;
   const user = username === '' ? '' : `${username}@`;
@@ -51,9 +58,10 @@ export const placeOf = (url: string): string => {
 /** Remedies by Node error code or SQLSTATE. */
 export type Remedies = { readonly [code: string]: string };
 
+const ENCODE = 'percent-encode the special characters of a password';
+
 const REMEDIES: Remedies = {
-  ERR_INVALID_URL:
-    'percent-encode the special characters of a password; only database.url may list several hosts',
+  ERR_INVALID_URL: `${ENCODE}; only database.url may list several hosts`,
   ECONNREFUSED: 'nobody listens there: start the server, or correct host and port of the URL',
   ENOENT: 'a file is missing: the password file, a certificate, or the socket of the server',
   EACCES: 'a file may not be read by this user: the password file, a certificate, or the socket',
@@ -119,6 +127,10 @@ export const faultCode = (fault: unknown): string => {
 /** Describes an error in one sentence: the server, the error message and the remedy. Remedies in `own` take precedence. */
 export const explainFault = (fault: unknown, url: string, own: Remedies = {}): string => {
   const code = faultCode(fault);
+  // The message would quote a part of the password as the name of the host.
+  if ((code === 'ENOTFOUND' || code === 'EAI_AGAIN') && hasStrayAt(url)) {
+    return `${placeOf(url)}: its host is not found (${code}); ${ENCODE}`;
+  }
   // The WebAssembly build of PostgreSQL may throw values that are not Errors.
   const text = fault instanceof Error ? fault.message : inspect(fault, { breakLength: Infinity });
   const said = text === '' ? code : text;

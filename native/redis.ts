@@ -7,7 +7,7 @@ import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { createClient } from '@redis/client';
 import { CERTIFICATE_REMEDIES } from './certificate-faults.ts';
-import { passwordIn } from './postgres.ts';
+import { hasStrayAt, passwordIn } from './postgres.ts';
 
 export type RedisPlace = {
   /** redis://host:port/database, or rediss:// for TLS; ?sslrootcert=/path&sslcert=/path&sslkey=/path */
@@ -99,6 +99,9 @@ const contextOf = (named: URLSearchParams): SecureContext =>
     ),
   );
 
+const INVALID =
+  'the URL of Redis is not valid: check host and port, and percent-encode the special characters of a password';
+
 /** The errors of Node and of the client say neither which URL is wrong nor how to mend it. */
 const parsedUrl = (url: string): URL => {
   let place: URL;
@@ -106,10 +109,9 @@ const parsedUrl = (url: string): URL => {
     place = new URL(url);
     decodeURIComponent(`${place.username}:${place.password}`);
   } catch {
-    throw new Error(
-      'the URL of Redis is not valid: check host and port, and percent-encode the special characters of a password',
-    );
+    throw new Error(INVALID);
   }
+  if (hasStrayAt(url)) throw new Error(INVALID);
   if (!Number.isNaN(Number(place.pathname.slice(1)))) return place;
   throw new Error(
     'the URL of Redis is not valid: only the number of a database may follow the port',

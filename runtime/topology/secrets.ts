@@ -15,12 +15,17 @@ const PASSWORD = /(:\/\/[^\s:/?#]*):(?:[^\n/?#]*@|[^\s@]*@(?:[^\s/?#]*@)?|[^\s@]
 /** `?password=...`, which `pg` reads as well. */
 const PARAMETER = /([?&])([^\s?&=#]+)=[^\s&#]+/g;
 
+/** A setting is one URL, so its password is masked up to the last @, whatever it contains. */
+const LEADING_PASSWORD = /^(\w+:\/\/[^\s:/?#]*):\S*@/;
+
+/** Parameters come first, because an @ in one would be taken for the end of a password. */
 const masked = (text: string): string =>
   text
-    .replaceAll(PASSWORD, (all, user: string) => (all.endsWith('@') ? `${user}:${MASK}@` : all))
     .replaceAll(PARAMETER, (all, mark: string, name: string) =>
       isSecret(name) ? `${mark}${name}=${MASK}` : all,
-    );
+    )
+    .replace(LEADING_PASSWORD, `$1:${MASK}@`)
+    .replaceAll(PASSWORD, (all, user: string) => (all.endsWith('@') ? `${user}:${MASK}@` : all));
 
 const DEPTH_MAX = 8;
 const BYTES_SHOWN = 64;

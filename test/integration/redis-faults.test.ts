@@ -241,6 +241,7 @@ test.each([
 test.each([
   ['redis://:hunter/2@127.0.0.1:1', /URL of Redis .*percent-encode/],
   ['redis://:hunter%2@127.0.0.1:1', /URL of Redis .*percent-encode/],
+  ['redis://:a@127.0.0.1#hunter@127.0.0.1:1', /URL of Redis .*percent-encode/],
   ['redis://:hunter2@127.0.0.1:1/db0', /URL of Redis .*number of a database/],
 ])('the URL %s is refused with what to do, and without its password', async (url, remedy) => {
   const said = await nonces({ url }).then(({ close }) => close(), String);
