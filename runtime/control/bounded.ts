@@ -2,7 +2,7 @@
  * Turns any value into plain JSON data for display: bounded in depth, width and size, and without
  * secrets.
  */
-import { isSecret, MASK, redact } from '../topology/secrets.ts';
+import { entriesShown, isSecret, MASK, redact } from '../topology/secrets.ts';
 
 export type Bounds = {
   /** Levels of nesting. */
@@ -91,13 +91,13 @@ function* named(map: ReadonlyMap<unknown, unknown>): Generator<readonly [string,
   for (const [key, value] of map) yield [keyOf(key), value];
 }
 
-const inside = (value: object, walk: Walk): unknown => {
+const inside = (value: object, name: string, walk: Walk): unknown => {
   if (Array.isArray(value)) return list(value, value.length, walk);
   if (value instanceof Set) return list(value, value.size, walk);
   if (value instanceof Map) {
     return record(named(value), value.size, walk);
   }
-  const entries = Object.entries(value);
+  const entries = entriesShown(value, name);
   return record(entries, entries.length, walk);
 };
 
@@ -112,7 +112,7 @@ const show = (value: unknown, name: string, walk: Walk): unknown => {
   if (walk.above.includes(value)) return '[circular]';
   if (walk.above.length >= walk.bounds.depthMax) return Array.isArray(value) ? '[…]' : '{…}';
   walk.above.push(value);
-  const shown = inside(value, walk);
+  const shown = inside(value, name, walk);
   walk.above.pop();
   return shown;
 };

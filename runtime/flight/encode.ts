@@ -4,7 +4,7 @@
  * Functions are replaced by the place where they are, and whoever decodes them has to supply them.
  */
 
-import { isSecret, MASK, redact } from '../topology/secrets.ts';
+import { entriesShown, isSecret, MASK, redact } from '../topology/secrets.ts';
 import { setOwn } from './clone.ts';
 import type { FunctionNames } from './functions.ts';
 
@@ -134,7 +134,7 @@ const encode = (value: unknown, place: string, name: string, to: Writer): Encode
     return { $: 'regexp', text: String(redact(source)), flags, lastIndex };
   }
   if (value instanceof Error) return { $: 'error', text: String(redact(value)) };
-  const entries = Object.entries(value).map(([key, one]) => [key, inner(one, key)] as const);
+  const entries = entriesShown(value, name).map(([key, one]) => [key, inner(one, key)] as const);
   if ('$' in value) return { $: 'object', of: entries };
   return Object.fromEntries(entries);
 };

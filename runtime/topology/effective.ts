@@ -1,7 +1,7 @@
 /** The settings that are in force: as a topology file again, or line by line with their origins. */
 import { get, type Located, plain } from './document.ts';
 import type { SourceLocation } from './problem.ts';
-import { redact } from './secrets.ts';
+import { entriesShown, redact } from './secrets.ts';
 import { ACTOR_SECTIONS } from './sections.ts';
 import type { CheckedLine, Topology } from './topology.ts';
 
@@ -49,15 +49,16 @@ const placeOf = (node: Located | undefined): Pick<EffectiveSetting, 'origin' | '
 };
 
 const leaves = (path: string, value: unknown, node: Located | undefined): EffectiveSetting[] => {
+  const name = path.split('.').at(-1)!;
   if (value !== null && typeof value === 'object' && !Array.isArray(value)) {
-    const entries = Object.entries(value);
+    const entries = entriesShown(value, name);
     if (entries.length > 0) {
       return entries.flatMap(([key, one]) =>
         leaves(path === '' ? key : `${path}.${key}`, one, get(node, key)),
       );
     }
   }
-  return [{ path, value: redact(value, path.split('.').at(-1)), ...placeOf(node) }];
+  return [{ path, value: redact(value, name), ...placeOf(node) }];
 };
 
 const lineSettings = (checked: CheckedLine): EffectiveSetting[] => {

@@ -27,6 +27,25 @@ const masked = (text: string): string =>
     .replace(LEADING_PASSWORD, `$1:${MASK}@`)
     .replaceAll(PASSWORD, (all, user: string) => (all.endsWith('@') ? `${user}:${MASK}@` : all));
 
+const AFTER_HOST = /^(\w+:\/\/[^/?#]*)[/?#].+/s;
+
+/**
+ * The entries of an object with this name. Many receivers of webhooks take a token in the path or the query of their URL, so only the
+ * server is left of it.
+ */
+export const entriesShown = (
+  value: object,
+  name: string,
+): readonly (readonly [string, unknown])[] => {
+  const entries = Object.entries(value);
+  if (name !== 'webhook') return entries;
+  return entries.map(([key, one]) =>
+    key === 'url' && typeof one === 'string'
+      ? [key, masked(one).replace(AFTER_HOST, `$1/${MASK}`)]
+      : [key, one],
+  );
+};
+
 const DEPTH_MAX = 8;
 const BYTES_SHOWN = 64;
 
@@ -44,6 +63,6 @@ export const redact = (value: unknown, name = '', depth = 0): unknown => {
   if (Array.isArray(value)) return value.map((one) => redact(one, '', depth + 1));
   if (value === null || typeof value !== 'object') return value;
   return Object.fromEntries(
-    Object.entries(value).map(([key, one]) => [key, redact(one, key, depth + 1)]),
+    entriesShown(value, name).map(([key, one]) => [key, redact(one, key, depth + 1)]),
   );
 };
