@@ -7,6 +7,7 @@ import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { createClient } from '@redis/client';
 import { CERTIFICATE_REMEDIES } from './certificate-faults.ts';
+import { keyPairFault } from './key-pair.ts';
 import { hasStrayAt, passwordIn } from './postgres.ts';
 
 export type RedisPlace = {
@@ -89,15 +90,17 @@ export const explainRedis = (fault: unknown, url: string): string => {
 /** URL parameters, named as in PostgreSQL, for the PEM files of the CA, the client certificate and its key. */
 const TLS_FILES = { ca: 'sslrootcert', cert: 'sslcert', key: 'sslkey' } as const;
 
-const contextOf = (named: URLSearchParams): SecureContext =>
-  createSecureContext(
-    Object.fromEntries(
-      Object.entries(TLS_FILES).flatMap(([option, name]) => {
-        const file = named.get(name);
-        return file === null ? [] : [[option, readFileSync(file)]];
-      }),
-    ),
+const contextOf = (named: URLSearchParams): SecureContext => {
+  const given = Object.fromEntries(
+    Object.entries(TLS_FILES).flatMap(([option, name]) => {
+      const file = named.get(name);
+      return file === null ? [] : [[option, readFileSync(file)] as const];
+    }),
   );
+  const fault = given.cert && given.key && keyPairFault(given.cert, given.key);
+  if (fault !== undefined) throw new Error(`sslcert and sslkey in the URL of Redis: ${fault}`);
+  return createSecureContext(given);
+};
 
 const INVALID =
   'the URL of Redis is not valid: check host and port, and percent-encode the special characters of a password';

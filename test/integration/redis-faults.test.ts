@@ -249,6 +249,13 @@ test.each([
   expect(said).not.toContain('hunter');
 });
 
+test("a key that is not the certificate's is named with its parameter", async () => {
+  const { keystore, client } = await makeCertificates(freshFolder());
+  const url = `rediss://127.0.0.1:1?sslcert=${keystore}&sslkey=${client.key}`;
+  const said = await nonces({ url }).then(({ close }) => close(), String);
+  expect(said).toMatch(/sslcert and sslkey .* Redis: the key does not belong to the certificate/);
+});
+
 test.skipIf(!hasRedis)(
   'a password that is refused after a cut connection is named too, once (needs redis-server)',
   async () => {
