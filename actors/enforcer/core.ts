@@ -9,6 +9,7 @@ import { unreachable } from '#proto/result.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Core } from '#runtime/actor.ts';
 import { publishAgain } from '#runtime/bus/publisher.ts';
+import { resumeAt } from '#runtime/bus/resuming.ts';
 import { commitMark, done, subscription } from '#runtime/bus/subscription.ts';
 import { ackPublisher, postAcks, published } from './acks/posting.ts';
 import { NO_PACKETS } from './backends/backend.ts';
@@ -17,7 +18,14 @@ import type { EnforcerConfig } from './config.ts';
 import { newHistory } from './guardrails/admission-history.ts';
 import { approved } from './guardrails/held-policies.ts';
 import { NO_HOST } from './guardrails/protected-addresses.ts';
-import { batchSaved, fetched, judgeHeldForHost, pollUpdates, verified } from './policies/intake.ts';
+import {
+  batchSaved,
+  fetched,
+  judgeHeldForHost,
+  pollUpdates,
+  recognized,
+  verified,
+} from './policies/intake.ts';
 import { outlived } from './policies/lifetimes.ts';
 import {
   endProhibited,
@@ -36,7 +44,6 @@ import {
   expired,
   newRegistry,
 } from './policies/registry.ts';
-import { askWhetherSameTopic, recognized } from './policies/resuming.ts';
 import type { Commands, Fx, Self, State } from './state.ts';
 
 export type { Batch, Commands, Self, State } from './state.ts';
@@ -48,9 +55,6 @@ const showLevels = ({ registry }: State, fx: Fx, atMs: number): void => {
   fx.gauge('active', countActive(registry, atMs).active);
   fx.gauge('held', allHeld(registry, atMs).length);
 };
-
-const resume = (state: State, fx: Fx): void =>
-  state.unconfirmed.length > 0 ? askWhetherSameTopic(state, fx) : pollUpdates(state, fx);
 
 const opened = (
   state: State,
@@ -69,8 +73,7 @@ const opened = (
   tellLimitations(message.host, fx);
   // The mark of the consumer group is not used: records before it may be missing here, or another agent of this name
   // may have read them.
-  state.updates.positions = message.positions;
-  state.unconfirmed = message.lastRead ?? [];
+  resumeAt(state.updates, { positions: message.positions, lastRead: message.lastRead ?? [] });
   const limits = guardrailLimits(
     {
       ...parameters,
@@ -96,7 +99,7 @@ const opened = (
   fx.after(config.tickMs, { kind: 'tick' }, 'tick');
   fx.after(config.reconcileMs, { kind: 'reconcile' }, 'reconcile');
   fx.after(config.surveyMs, { kind: 'survey' }, 'survey');
-  resume(state, fx);
+  pollUpdates(state, fx);
   showLevels(state, fx, atMs);
   fx.signal({ kind: 'ready' });
 };
@@ -155,11 +158,8 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
   switch (message.kind) {
     case 'opened':
       return opened(state, message, fx, atMs);
-    case 'resume':
-      return resume(state, fx);
     case 'recognized':
-      recognized(state, message.result, fx);
-      return pollUpdates(state, fx);
+      return recognized(state, message.result, fx);
     case 'poll':
       return pollUpdates(state, fx);
     case 'fetched':
@@ -215,7 +215,6 @@ export const createCore = (crypto: Crypto): Core<EnforcerConfig, State, Self, Co
       group: `enforcer-${config.instance}`,
       maxRecords: RECORDS_MAX,
     }),
-    unconfirmed: [],
     fetchedBatches: [],
     fetchedCount: 0,
     unsavedPolicies: [],

@@ -91,7 +91,6 @@ export type Self =
       /** When this agent first started, Unix ms. Restarts do not change it. */
       readonly sinceMs: number;
     }
-  | { readonly kind: 'resume' }
   | { readonly kind: 'recognized'; readonly result: Answered<typeof bus, 'recognize'> }
   | { readonly kind: 'fetched'; readonly result: Answered<typeof bus, 'fetch'> }
   | { readonly kind: 'verified'; readonly id: number; readonly verifications: Verifications }
@@ -159,8 +158,6 @@ export type State = {
   readonly config: EnforcerConfig;
   readonly crypto: Crypto;
   readonly updates: Subscription;
-  /** The records that were read last before the start, until the bus has looked for them. Nothing is fetched before that. */
-  unconfirmed: readonly StampedPosition[];
   /** Batches that are fetched but not yet judged, oldest first. */
   readonly fetchedBatches: FetchedBatch[];
   fetchedCount: number;

@@ -9,7 +9,8 @@ import { roleBook } from '#proto/roles.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Answered, Core } from '#runtime/actor.ts';
 import { bus } from '#runtime/bus/protocol.ts';
-import { newReading, readOn, received, saved, saveNow } from '#runtime/bus/reading.ts';
+import { newReading, readOn, received, recognized, saved, saveNow } from '#runtime/bus/reading.ts';
+import { resumeAt } from '#runtime/bus/resuming.ts';
 import { completeIfSettled, onProjector, tellOpen } from './completion.ts';
 import type { FeedbackConfig } from './config.ts';
 import { applyDeadlines, ENDS_DEADLINE_MS, onBacklog } from './deadlines.ts';
@@ -58,13 +59,26 @@ const opened = (state: State, message: Opened, fx: Fx, atMs: number): void => {
   recall(state, message.missed, fx, atMs);
   for (const topic of HEARD) {
     // The group's committed offset is not used, because another detector in this group may have read records missing here.
-    state.reading.subs[topic].positions = message.positions[topic];
+    resumeAt(state.reading.subs[topic], message.bookmarks[topic]);
     pollTopic(state, topic, fx);
   }
   fx.after(state.config.sweepMs, { kind: 'sweep' }, 'sweep');
   fx.register(learning);
   showLevels(state, fx);
   fx.signal({ kind: 'ready' });
+};
+
+const fetched = (
+  state: State,
+  message: Extract<Self, { kind: 'fetched' }>,
+  fx: Fx,
+  atMs: number,
+): void => {
+  const { topic } = message;
+  const heard = received(state.reading, message, fx, (record) =>
+    hear(state, topic, record, fx, atMs),
+  );
+  if (heard !== undefined) pollTopic(state, topic, fx);
 };
 
 const save = (state: State, fx: Fx): void => {
@@ -145,16 +159,12 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       return fx.after(0, { kind: 'sweep' }, 'sweep');
     case 'opened':
       return opened(state, message, fx, atMs);
+    case 'recognized':
+      return recognized(state.reading, message, fx);
     case 'poll':
       return pollTopic(state, message.topic, fx);
-    case 'fetched': {
-      const { topic } = message;
-      const heard = received(state.reading, message, fx, (record) =>
-        hear(state, topic, record, fx, atMs),
-      );
-      if (heard !== undefined) pollTopic(state, topic, fx);
-      return;
-    }
+    case 'fetched':
+      return fetched(state, message, fx, atMs);
     case 'saved':
       return onSaved(state, message, fx, atMs);
     case 'save':

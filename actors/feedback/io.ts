@@ -4,7 +4,7 @@ import { readGenesis } from '#native/genesis-file.ts';
 import { openStore, type Store } from '#native/store.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Io } from '#runtime/actor.ts';
-import { type ReadMarks, readMarks } from '#runtime/bus/read-marks.ts';
+import { type Bookmark, type Bookmarks, bookmarks } from '#runtime/bus/read-marks.ts';
 import type { FeedbackConfig } from './config.ts';
 import { type EarlyReports, openEarlyReports } from './early-reports.ts';
 import { type Judgements, openJudgements } from './judging/judgements.ts';
@@ -64,7 +64,7 @@ const policyWriter = (store: Store) => {
   };
 };
 
-const writer = (store: Store, marks: ReadMarks, early: EarlyReports, mirror: LifecycleMirror) => {
+const writer = (store: Store, marks: Bookmarks, early: EarlyReports, mirror: LifecycleMirror) => {
   const anomaly = store.statement<[string, string, number, number, number, string]>(
     `INSERT INTO anomalies VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO UPDATE SET
      state = excluded.state, ended = excluded.ended, body = excluded.body`,
@@ -107,7 +107,7 @@ const writer = (store: Store, marks: ReadMarks, early: EarlyReports, mirror: Lif
 
 const reader = (
   store: Store,
-  marks: ReadMarks,
+  marks: Bookmarks,
   early: EarlyReports,
   listing: Listing,
   config: FeedbackConfig,
@@ -135,9 +135,9 @@ const reader = (
     const oldest = recent.at(-1)?.height ?? 0;
     const older = unanswered.all(oldest, EARLY_MAX).reverse();
     const tracks = parsed<PolicyTrack>([...older, ...policies.all(oldest)]);
-    const positions = HEARD.map((topic) => [topic, marks.positions(TOPICS[topic])] as const);
+    const marked = HEARD.map((topic) => [topic, marks.of(TOPICS[topic])] as const);
     return {
-      positions: Object.fromEntries(positions) as Record<HeardTopic, readonly number[]>,
+      bookmarks: Object.fromEntries(marked) as Record<HeardTopic, Bookmark>,
       open: anomalies,
       missed: { reports: early.missedBy(anomalies), acks: [] },
       finished: finished
@@ -189,7 +189,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
   });
   const genesis = readGenesis(port.node.genesis);
   const mirror = await openMirror(store, config.redis, port);
-  const marks = readMarks(store);
+  const marks = bookmarks(store);
   const early = openEarlyReports(store);
   const save = writer(store, marks, early, mirror);
   const listing = openListing(store);
@@ -210,6 +210,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
   return {
     commands: {
       open: () => deliver({ kind: 'opened', genesis, ...load() }),
+      rewind: marks.rewind,
       save: ({ changes: changed, records }) => {
         const missed = save(changed, records);
         deliver({ kind: 'saved', records, missed });

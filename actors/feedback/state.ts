@@ -4,6 +4,7 @@ import type { Genesis } from '#proto/genesis.ts';
 import type { RoleBook } from '#proto/roles.ts';
 import type { Answered, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
+import type { Bookmark } from '#runtime/bus/read-marks.ts';
 import type { Reading, ReadingSelf, RecordPosition } from '#runtime/bus/reading.ts';
 import type { persistence } from '../persistence/protocol.ts';
 import type { FeedbackConfig } from './config.ts';
@@ -57,8 +58,7 @@ export type Missed = {
 export type Opened = {
   readonly missed: Missed;
   readonly genesis: Genesis;
-  /** The offsets at which each topic resumes, by partition; never empty. */
-  readonly positions: { readonly [T in HeardTopic]: readonly number[] };
+  readonly bookmarks: { readonly [T in HeardTopic]: Bookmark };
   readonly open: readonly Anomaly[];
   readonly heights: readonly HeightWords[];
   readonly policies: readonly PolicyTrack[];
@@ -118,6 +118,7 @@ export type Finished = RecordPosition<HeardTopic>;
 
 export type Commands = {
   open: null;
+  rewind: string;
   save: { readonly changes: Changes; readonly records: readonly Finished[] };
   list: ListQuestion;
   one: OneQuestion;

@@ -1,5 +1,5 @@
 /** The SQLite file of feedback: its name and its tables. */
-import { READ_MARKS_TABLE } from '#runtime/bus/read-marks.ts';
+import { LAST_READ_TABLE, READ_MARKS_TABLE } from '#runtime/bus/read-marks.ts';
 import { EARLY_REPORTS_TABLE } from './early-reports.ts';
 import { JUDGEMENTS_TABLE } from './judging/judgements.ts';
 import { CHANGES_TABLE, HARMS_TABLE } from './learning/changes.ts';
@@ -11,6 +11,7 @@ export const STORE_FILE = 'feedback.sqlite';
 /** The tables that are checked in full at every start. The others grow with the node's history, and so would the check. */
 export const CHECKED_TABLES = [
   'read_marks',
+  'last_read',
   'acks',
   'early_reports',
   'tallies',
@@ -42,4 +43,5 @@ export const MIGRATIONS = [
   EARLY_REPORTS_TABLE,
   TALLIES_TABLE,
   `CREATE INDEX policies_by_height ON policies (acked, ${POLICY_HEIGHT});`,
+  LAST_READ_TABLE,
 ];

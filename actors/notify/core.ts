@@ -8,7 +8,16 @@ import { roleBook } from '#proto/roles.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Answered, Core } from '#runtime/actor.ts';
 import { bus } from '#runtime/bus/protocol.ts';
-import { newReading, readOn, received, saved, saveNow, saveSoon } from '#runtime/bus/reading.ts';
+import {
+  newReading,
+  readOn,
+  received,
+  recognized,
+  saved,
+  saveNow,
+  saveSoon,
+} from '#runtime/bus/reading.ts';
+import { resumeAt } from '#runtime/bus/resuming.ts';
 import { watchAgents } from './agents.ts';
 import { watchQuorum } from './committee.ts';
 import type { NotifyConfig } from './config.ts';
@@ -50,7 +59,7 @@ const steady = (state: State, clockMs: number): number => {
 
 const opened = (
   state: State,
-  { genesis, positions, kept }: Opened,
+  { genesis, bookmarks, kept }: Opened,
   fx: Fx,
   clockMs: number,
 ): void => {
@@ -62,9 +71,10 @@ const opened = (
   state.seq = Math.max(0, ...[...kept.queue.keys()].map(Number));
   state.durableSeq = state.seq;
   for (const topic of HEARD) {
-    if (positions[topic].length === 0) askEnd(state, topic, fx);
+    const bookmark = bookmarks[topic];
+    if (bookmark === undefined) askEnd(state, topic, fx);
     else {
-      state.reading.subs[topic].positions = positions[topic];
+      resumeAt(state.reading.subs[topic], bookmark);
       readOn(state.reading, topic, fx);
     }
   }
@@ -169,6 +179,8 @@ const step = (state: State, message: Self, fx: Fx, clockMs: number): void => {
       return askEnd(state, message.topic, fx);
     case 'ends':
       return onEnds(state, message.topic, message.result, fx);
+    case 'recognized':
+      return recognized(state.reading, message, fx);
     case 'poll':
       return readOn(state.reading, message.topic, fx);
     case 'fetched':

@@ -4,8 +4,12 @@ import { readGenesis } from '#native/genesis-file.ts';
 import { openStore, type Store } from '#native/store.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Io } from '#runtime/actor.ts';
-import { BEGINNING } from '#runtime/bus/protocol.ts';
-import { READ_MARKS_TABLE, type ReadMarks, readMarks } from '#runtime/bus/read-marks.ts';
+import {
+  type Bookmarks,
+  bookmarks,
+  LAST_READ_TABLE,
+  READ_MARKS_TABLE,
+} from '#runtime/bus/read-marks.ts';
 import { openChannels } from './channels/opening.ts';
 import type { NotifyConfig } from './config.ts';
 import {
@@ -13,9 +17,9 @@ import {
   type Commands,
   type Finished,
   HEARD,
-  type HeardTopic,
   type Kept,
   newKept,
+  type Opened,
   type Self,
   type Shelf,
 } from './state.ts';
@@ -25,9 +29,10 @@ const MIGRATIONS = [
   `CREATE TABLE kept (place INTEGER PRIMARY KEY AUTOINCREMENT, shelf TEXT NOT NULL,
      key TEXT NOT NULL, body TEXT NOT NULL, UNIQUE (shelf, key));`,
   READ_MARKS_TABLE,
+  LAST_READ_TABLE,
 ];
 
-const writer = (store: Store, marks: ReadMarks) => {
+const writer = (store: Store, marks: Bookmarks) => {
   const put = store.statement<[string, string, string]>(
     `INSERT INTO kept (shelf, key, body) VALUES (?, ?, ?)
      ON CONFLICT (shelf, key) DO UPDATE SET body = excluded.body`,
@@ -57,18 +62,15 @@ const load = (store: Store): Kept => {
   return kept;
 };
 
-const positionsIn = (marks: ReadMarks) => {
-  const known = HEARD.map((topic) => {
-    const positions = marks.positions(TOPICS[topic]);
-    return [topic, positions.every((one) => one === BEGINNING) ? [] : positions] as const;
-  });
-  return Object.fromEntries(known) as Record<HeardTopic, readonly number[]>;
+const bookmarksIn = (marks: Bookmarks): Opened['bookmarks'] => {
+  const begun = HEARD.filter((topic) => marks.has(TOPICS[topic]));
+  return Object.fromEntries(begun.map((topic) => [topic, marks.of(TOPICS[topic])]));
 };
 
 export const io: Io<NotifyConfig, Self, Commands> = async (config, port) => {
   const store = openStore(join(port.dataDir, 'notify.sqlite'), { migrations: MIGRATIONS });
   const genesis = readGenesis(port.node.genesis);
-  const marks = readMarks(store);
+  const marks = bookmarks(store);
   const save = writer(store, marks);
   const channels = await openChannels(config, { node: port.node.name, now: port.now });
   const end = new AbortController();
@@ -80,8 +82,9 @@ export const io: Io<NotifyConfig, Self, Commands> = async (config, port) => {
   return {
     commands: {
       open: () => {
-        deliver({ kind: 'opened', genesis, positions: positionsIn(marks), kept: load(store) });
+        deliver({ kind: 'opened', genesis, bookmarks: bookmarksIn(marks), kept: load(store) });
       },
+      rewind: marks.rewind,
       save: ({ changes, records, seq }) => {
         save(changes, records);
         deliver({ kind: 'saved', records, seq });

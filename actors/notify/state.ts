@@ -4,6 +4,7 @@ import type { Genesis } from '#proto/genesis.ts';
 import type { RoleBook } from '#proto/roles.ts';
 import type { Answered, Effects } from '#runtime/actor.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
+import type { Bookmark } from '#runtime/bus/read-marks.ts';
 import type { Reading, ReadingSelf, RecordPosition } from '#runtime/bus/reading.ts';
 import type { NotifyConfig } from './config.ts';
 import type { Channel, Facts, Notice, NoticeKind } from './notice.ts';
@@ -95,8 +96,8 @@ export type Change = { readonly shelf: Shelf; readonly key: string; readonly val
 
 export type Opened = {
   readonly genesis: Genesis;
-  /** The offsets at which each topic resumes, by partition; empty for a topic that was never read. */
-  readonly positions: { readonly [T in HeardTopic]: readonly number[] };
+  /** A topic that was never read has none. */
+  readonly bookmarks: { readonly [T in HeardTopic]?: Bookmark };
   readonly kept: Kept;
 };
 
@@ -128,6 +129,7 @@ export type Self =
 
 export type Commands = {
   open: null;
+  rewind: string;
   save: {
     readonly changes: readonly Change[];
     readonly records: readonly Finished[];

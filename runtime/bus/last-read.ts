@@ -2,36 +2,10 @@
  * Tells whether a consumer's own offsets belong to the log that the bus has now. Offsets start at 0 in every log, so the consumer
  * also stores when the last record that it finished in each partition was appended, and has the bus look for those records.
  */
-import type { Store } from '#native/store.ts';
 import type { RecordAt } from './driver.ts';
 import type { BusPosition } from './record.ts';
 
 export type StampedPosition = BusPosition & { readonly timestampMs: number };
-
-export const LAST_READ_TABLE = `
-  CREATE TABLE last_read (topic TEXT NOT NULL, part INTEGER NOT NULL, offset INTEGER NOT NULL,
-    at_ms INTEGER NOT NULL, PRIMARY KEY (topic, part)) WITHOUT ROWID;`;
-
-/** `note` and `forget` must be called within the transaction that changes the read marks. */
-export const lastRead = (store: Store) => {
-  const all = store.statement<[string], StampedPosition>(
-    'SELECT part AS partition, offset, at_ms AS timestampMs FROM last_read WHERE topic = ?',
-  );
-  const put = store.statement<[string, number, number, number]>(
-    'INSERT OR REPLACE INTO last_read VALUES (?, ?, ?, ?)',
-  );
-  const clear = store.statement<[string]>('DELETE FROM last_read WHERE topic = ?');
-  return {
-    all: (topic: string): readonly StampedPosition[] => all.all(topic),
-    /** `places` must be in the order in which they were read. */
-    note: (topic: string, places: readonly StampedPosition[]): void => {
-      for (const last of new Map(places.map((one) => [one.partition, one])).values()) {
-        put.run(topic, last.partition, last.offset, last.timestampMs);
-      }
-    },
-    forget: (topic: string): void => void clear.run(topic),
-  };
-};
 
 export type Recognition = 'same' | 'other' | 'unavailable';
 

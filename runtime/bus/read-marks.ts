@@ -3,6 +3,7 @@
  * these do not move when another consumer of the same group reads.
  */
 import type { Store } from '#native/store.ts';
+import type { StampedPosition } from './last-read.ts';
 import { BEGINNING } from './protocol.ts';
 import type { BusPosition } from './record.ts';
 
@@ -41,4 +42,53 @@ export const readMarks = (store: Store) => {
   };
 };
 
-export type ReadMarks = ReturnType<typeof readMarks>;
+export const LAST_READ_TABLE = `
+  CREATE TABLE last_read (topic TEXT NOT NULL, part INTEGER NOT NULL, offset INTEGER NOT NULL,
+    at_ms INTEGER NOT NULL, PRIMARY KEY (topic, part)) WITHOUT ROWID;`;
+
+/** Where a consumer resumes a topic, and the last records that it read, by which the bus recognizes the topic (resuming.ts). */
+export type Bookmark = {
+  readonly positions: readonly number[];
+  readonly lastRead: readonly StampedPosition[];
+};
+
+/** A finished record. One that was skipped without being read has no time. */
+export type Passed = BusPosition & { readonly timestampMs?: number };
+
+/** Read marks together with their last records. The store needs both tables. */
+export const bookmarks = (store: Store) => {
+  const marks = readMarks(store);
+  const marked = store.statement<[string]>('SELECT 1 FROM read_marks WHERE topic = ?');
+  const lasts = store.statement<[string], StampedPosition>(
+    'SELECT part AS partition, offset, at_ms AS timestampMs FROM last_read WHERE topic = ?',
+  );
+  const note = store.statement<[string, number, number, number]>(
+    'INSERT OR REPLACE INTO last_read VALUES (?, ?, ?, ?)',
+  );
+  const clear = store.statement<[string]>('DELETE FROM last_read WHERE topic = ?');
+  return {
+    of: (topic: string): Bookmark => ({
+      positions: marks.positions(topic),
+      lastRead: lasts.all(topic),
+    }),
+    /** Whether the consumer has ever begun to read the topic. */
+    has: (topic: string): boolean => marked.get(topic) !== undefined,
+    /** Has to be called within a transaction, with the records in the order in which they were read. */
+    move: (topic: string, places: readonly Passed[]): void => {
+      marks.move(topic, places);
+      const newest = new Map(places.map((one) => [one.partition, one]));
+      for (const { partition, offset, timestampMs } of newest.values()) {
+        if (timestampMs !== undefined) note.run(topic, partition, offset, timestampMs);
+      }
+    },
+    /** Sets the topic back to its beginning. One mark stays, so that this differs from a topic that was never read. */
+    rewind: (topic: string): void =>
+      store.transaction(() => {
+        marks.forget(topic);
+        clear.run(topic);
+        marks.move(topic, [{ partition: 0, offset: BEGINNING - 1 }]);
+      }),
+  };
+};
+
+export type Bookmarks = ReturnType<typeof bookmarks>;

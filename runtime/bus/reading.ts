@@ -4,7 +4,9 @@
  */
 import type { Answered, Effects } from '../actor.ts';
 import type { bus } from './protocol.ts';
+import type { Passed } from './read-marks.ts';
 import type { BusRecord } from './record.ts';
+import { askWhetherSame, onRecognized, RECOGNIZE_RETRY_MS, type Recognized } from './resuming.ts';
 import {
   commitMark,
   done,
@@ -16,11 +18,7 @@ import {
 } from './subscription.ts';
 
 /** The position of a record that has been received. */
-export type RecordPosition<T extends string> = {
-  readonly topic: T;
-  readonly partition: number;
-  readonly offset: number;
-};
+export type RecordPosition<T extends string> = Passed & { readonly topic: T };
 
 /** The messages that the core receives for reading, in addition to its io's confirmation of a save. */
 export type ReadingSelf<T extends string = string> =
@@ -29,6 +27,7 @@ export type ReadingSelf<T extends string = string> =
       readonly topic: T;
       readonly result: Answered<typeof bus, 'fetch'>;
     }
+  | { readonly kind: 'recognized'; readonly topic: T; readonly result: Recognized }
   | { readonly kind: 'poll'; readonly topic: T }
   | { readonly kind: 'save' };
 
@@ -67,7 +66,22 @@ export const readOn = <T extends string>(reading: Reading<T>, topic: T, fx: Fx<T
   // The parameter type of `poll` is inferred from the message type, which is not possible while `T` is generic.
   const anyTopic = fx as unknown as Fx<string>;
   const name: string = topic;
-  poll(reading.subs[topic], anyTopic, { kind: 'fetched', topic: name });
+  const sub = reading.subs[topic];
+  if (sub.unconfirmed === undefined) poll(sub, anyTopic, { kind: 'fetched', topic: name });
+  else askWhetherSame(sub, anyTopic, { kind: 'recognized', topic: name });
+};
+
+/** Takes the bus's word on a topic's stored offsets, and reads on. The command `rewind` gets the topic's name on the bus. */
+export const recognized = <T extends string>(
+  reading: Reading<T>,
+  { topic, result }: { readonly topic: T; readonly result: Recognized },
+  fx: Effects<ReadingSelf<T>, { rewind: string }>,
+): void => {
+  const sub = reading.subs[topic];
+  const outcome = onRecognized(sub, result, fx);
+  if (outcome === 'other') fx.io('rewind', sub.topic);
+  if (outcome !== 'unavailable') return readOn(reading, topic, fx);
+  fx.after(RECOGNIZE_RETRY_MS, { kind: 'poll', topic }, `poll-${topic}`);
 };
 
 export const saveSoon = <T extends string>({ saving, saveMs }: Reading<T>, fx: Fx<T>): void => {
@@ -88,7 +102,8 @@ export const received = <T extends string>(
   }
   for (const record of records) {
     follow([record], fx, () => hear(record));
-    reading.unsaved.push({ topic, partition: record.partition, offset: record.offset });
+    const { partition, offset, timestampMs } = record;
+    reading.unsaved.push({ topic, partition, offset, timestampMs });
   }
   if (records.length > 0) saveSoon(reading, fx);
   return records;

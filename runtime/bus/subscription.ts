@@ -5,6 +5,7 @@
  */
 import type { Answered, Effects, IoCommands, Resume as ResumeOf } from '../actor.ts';
 import { bus } from './protocol.ts';
+import type { Bookmark } from './read-marks.ts';
 import { type BusRecord, decodeRecords, firstOffsets } from './record.ts';
 
 export type Subscription = {
@@ -14,6 +15,8 @@ export type Subscription = {
   readonly waitMs: number;
   /** Next offset to fetch, by partition; empty until the first answer. */
   positions: readonly number[];
+  /** Stored offsets that the bus has yet to confirm. See resuming.ts. */
+  unconfirmed?: Bookmark | undefined;
   /** By partition, the offset below which everything is finished. */
   readonly marks: number[];
   /** By partition, records that were received and are not finished, in ascending order. */

@@ -9,6 +9,12 @@ import { ok } from '#proto/result.ts';
 import type { Answered } from '#runtime/actor.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
+import {
+  askWhetherSame,
+  onRecognized,
+  RECOGNIZE_RETRY_MS,
+  type Recognized,
+} from '#runtime/bus/resuming.ts';
 import { followTrace, onFetched, poll, traceOf } from '#runtime/bus/subscription.ts';
 import { type Admission, admissionOf } from '../guardrails/admission.ts';
 import { countLastMinute, recordAdmission } from '../guardrails/admission-history.ts';
@@ -39,11 +45,19 @@ const RETRY_MS = 500;
 
 export const pollUpdates = (state: State, fx: Fx): void => {
   if (state.draining || state.fetchedBatches.length >= FETCHED_MAX) return;
-  if (state.unconfirmed.length > 0) return;
+  const { updates } = state;
+  if (updates.unconfirmed !== undefined) return askWhetherSame(updates, fx, { kind: 'recognized' });
   if (unpublishedCount(state.outbox) >= state.config.outboxMax) {
     return fx.after(RETRY_MS, { kind: 'poll' }, 'poll');
   }
-  poll(state.updates, fx, { kind: 'fetched' });
+  poll(updates, fx, { kind: 'fetched' });
+};
+
+export const recognized = (state: State, result: Recognized, fx: Fx): void => {
+  const outcome = onRecognized(state.updates, result, fx);
+  if (outcome === 'unavailable') return fx.after(RECOGNIZE_RETRY_MS, { kind: 'poll' }, 'poll');
+  if (outcome === 'other') fx.io('rewind', null);
+  pollUpdates(state, fx);
 };
 
 export const fetched = (

@@ -7,8 +7,7 @@ import { crypto } from '#native/crypto.ts';
 import { openStore, type Store } from '#native/store.ts';
 import { hex, utf8Lent } from '#proto/bytes.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
-import { LAST_READ_TABLE, lastRead } from '#runtime/bus/last-read.ts';
-import { READ_MARKS_TABLE, readMarks } from '#runtime/bus/read-marks.ts';
+import { bookmarks, LAST_READ_TABLE, READ_MARKS_TABLE } from '#runtime/bus/read-marks.ts';
 import type { Ack } from '../acks/acks.ts';
 import type { Entry } from '../policies/registry.ts';
 import type { Commands } from '../state.ts';
@@ -102,8 +101,7 @@ export const openDisk = (file: string) => {
     'INSERT INTO outbox (id, policy, body) VALUES (?, ?, ?) ON CONFLICT (id) DO NOTHING',
   );
   const admissions = admissionRows(store);
-  const marks = readMarks(store);
-  const lasts = lastRead(store);
+  const marks = bookmarks(store);
   const sent = store.statement<[string]>('DELETE FROM outbox WHERE id = ?');
   const acked: string[] = [];
   let timer: NodeJS.Timeout | undefined;
@@ -119,8 +117,7 @@ export const openDisk = (file: string) => {
   };
   return {
     load: (nowMs: number) => ({
-      positions: marks.positions(TOPICS.policyUpdates),
-      lastRead: lasts.all(TOPICS.policyUpdates),
+      ...marks.of(TOPICS.policyUpdates),
       sinceMs: beginning(store, nowMs),
       entries: policies.all(),
       acks: outbox.all().map((row): Ack => ({ id: row.id, policyId: row.policy, bytes: row.body })),
@@ -134,18 +131,13 @@ export const openDisk = (file: string) => {
         for (const id of forgotten) policies.drop(id);
         admissions.add(admitted);
         marks.move(TOPICS.policyUpdates, positions);
-        lasts.note(TOPICS.policyUpdates, positions);
         return acks.filter((ack) => enqueue.run(ack.id, ack.policyId, ack.bytes).changes > 0);
       });
       for (const id of forgotten) policies.dropped(id);
       acked.length = 0;
       return fresh;
     },
-    rewind: (): void =>
-      store.transaction(() => {
-        marks.forget(TOPICS.policyUpdates);
-        lasts.forget(TOPICS.policyUpdates);
-      }),
+    rewind: (): void => marks.rewind(TOPICS.policyUpdates),
     /** Schedules a published acknowledgement for deletion from the outbox. After a crash before that, it is sent again. */
     acked: (id: string): void => {
       acked.push(id);

@@ -22,7 +22,8 @@ test('how far each topic is read stands in its own store, whatever others of its
     await adapter.commands.open(null);
     const opened = mailbox.at(-1);
     if (opened?.kind !== 'opened') throw new Error('it did not open');
-    return { adapter, positions: opened.positions };
+    const marked = Object.entries(opened.bookmarks).map(([topic, one]) => [topic, one.positions]);
+    return { adapter, positions: Object.fromEntries(marked) };
   };
   const read = (topic: HeardTopic, partition: number, offset: number) => ({
     ...{ topic, partition, offset },

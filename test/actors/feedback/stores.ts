@@ -3,14 +3,17 @@ import { HEARD, type HeardTopic } from '#actors/feedback/state.ts';
 import { MIGRATIONS, STORE_FILE } from '#actors/feedback/store.ts';
 import { openStore } from '#native/store.ts';
 import { BEGINNING } from '#runtime/bus/protocol.ts';
+import type { Bookmark } from '#runtime/bus/read-marks.ts';
+
+const UNREAD: Bookmark = { positions: [BEGINNING], lastRead: [] };
 
 /** What the store of a feedback says that has heard nothing yet. */
 export const NOTHING_STORED = {
   ...{ open: [], heights: [], policies: [], outcomes: [], finished: [] },
   missed: { reports: [], acks: [] },
-  positions: Object.fromEntries(HEARD.map((topic) => [topic, [BEGINNING]])) as unknown as Record<
+  bookmarks: Object.fromEntries(HEARD.map((topic) => [topic, UNREAD])) as Record<
     HeardTopic,
-    readonly number[]
+    Bookmark
   >,
 };
 

@@ -9,10 +9,11 @@ import type { Commands, Self } from '#actors/notify/state.ts';
 import { crypto } from '#native/crypto.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { openEmbedded } from '#runtime/bus/embedded.ts';
+import { recognize, type StampedPosition } from '#runtime/bus/last-read.ts';
 import { encodeRecords } from '#runtime/bus/record.ts';
 import { type Asked, coreDriver, type Driver } from '#test/kit/actors/core-driver.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
-import { portOf } from '#test/kit/chain/executor-host.ts';
+import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { closeReceivers, httpReceiver, status } from './receivers.ts';
 import { commitBy, detection } from './world.ts';
@@ -23,26 +24,31 @@ writeFileSync(secretFile, 'secret');
 afterEach(closeReceivers);
 afterAll(() => folder.remove());
 
-const busOf = () =>
+let appendedMs = 1;
+const busOf = (name = 'bus') =>
   openEmbedded({
-    ...{ file: path.join(folder.path, 'bus.sqlite'), topics: Object.values(TOPICS), partitions: 3 },
-    ...{ recordBytesMax: 1 << 20, topicBytesMax: 1 << 26, now: () => 1 },
+    ...{
+      file: path.join(folder.path, `${name}.sqlite`),
+      topics: Object.values(TOPICS),
+      partitions: 3,
+    },
+    ...{ recordBytesMax: 1 << 20, topicBytesMax: 1 << 26, now: () => appendedMs++ },
     ...{ failed: () => undefined, recovered: () => undefined },
   });
 type Bus = ReturnType<typeof busOf>;
 
-const commit = async (bus: Bus, source: string): Promise<void> => {
+const commit = async (bus: Bus, source: string, key = ''): Promise<void> => {
   const { id, value } = detection(6, { source });
-  const record = { key: id, headers: {} };
+  const record = { key: key || id, headers: {} };
   const words = [0, 1].map((k) => ({ ...record, topic: TOPICS.commits, value: commitBy(k, [id]) }));
   await bus.publish([{ ...record, topic: TOPICS.anomalies, value }, ...words]);
 };
 
 /** One life of the actor. `pass`: seconds go by, in which the bus answers. */
-const live = async (bus: Bus, url: string) => {
+const live = async (bus: Bus, url: string, dataDir = folder.path) => {
   const settings = config.parse({ webhook: { url, secretFile } });
   const mailbox: Self[] = [];
-  const adapter = await io(settings, portOf<Self>(folder.path, testGenesis(), mailbox));
+  const adapter = await io(settings, portOf<Self>(dataDir, testGenesis(), mailbox));
   const asked: (readonly [Asked, Asked])[] = [];
   const core = createCore(crypto);
   const driver: Driver<Self> = coreDriver(
@@ -60,6 +66,11 @@ const live = async (bus: Bus, url: string) => {
   const answer = async ([message, resume]: readonly [Asked, Asked]): Promise<void> => {
     const [topic, group] = [String(message.topic), String(message.group)];
     if (message.kind === 'ends') return driver.answer(resume, await bus.ends(topic, group));
+    if (message.kind === 'recognize') {
+      const lasts = message.lasts as StampedPosition[];
+      const outcome = await recognize(lasts, (place) => bus.recordAt(topic, place));
+      return driver.answer(resume, { outcome });
+    }
     const read = await bus.fetch(topic, group, message.positions as number[], 256);
     if (read.outcome !== 'ok') throw new Error(read.outcome);
     driver.answer(resume, { ...read, records: encodeRecords(read.records) });
@@ -102,4 +113,32 @@ test('from the log of the bus to a receiver: no history, each incident once, als
   await bus.close();
   const sources = received.map(({ body }) => JSON.parse(body).facts.source);
   expect(sources).toEqual(['203.0.113.2', '203.0.113.3']);
+});
+
+test.for([
+  ['has passed its offsets at the start', false],
+  ['was still empty at one start', true],
+] as const)('the first incident on a new bus that %s is told', async ([name, startsEarly]) => {
+  const { url, received } = await httpReceiver(status(200));
+  const [old, fresh, dataDir] = [busOf(`old ${name}`), busOf(`new ${name}`), freshFolder()];
+  const first = await live(old, url, dataDir);
+  await first.pass(5);
+  await commit(old, '203.0.113.1', 'one partition');
+  await first.pass(20);
+  await first.delivered();
+  await first.pass(5);
+  await first.close();
+  if (startsEarly) {
+    const early = await live(fresh, url, dataDir);
+    await early.pass(5);
+    await early.close();
+  }
+  await commit(fresh, '203.0.113.2', 'one partition');
+  const second = await live(fresh, url, dataDir);
+  await second.pass(20);
+  await second.delivered();
+  await second.close();
+  await Promise.all([old.close(), fresh.close()]);
+  const sources = received.map(({ body }) => JSON.parse(body).facts.source);
+  expect(sources).toEqual(['203.0.113.1', '203.0.113.2']);
 });

@@ -162,14 +162,10 @@ test('what was on the bus before the first start is left there, also by the lag 
   const core = createCore(crypto);
   const state = core.init(config.parse({}));
   const fx = recorder<Self, Commands>();
-  const positions = { commits: [4], anomalies: [4], evidenceRequests: [4], policyUpdates: [4] };
+  const at = { positions: [4], lastRead: [] };
+  const bookmarks = { commits: at, anomalies: at, evidenceRequests: at, policyUpdates: at };
   const opened = { genesis: testGenesis(), kept: newKept() };
-  core.step(
-    state,
-    { kind: 'opened', ...opened, positions: { ...positions, policyAcks: [] } },
-    fx,
-    1,
-  );
+  core.step(state, { kind: 'opened', ...opened, bookmarks }, fx, 1);
   const asked = fx.take().filter(({ effect }) => effect === 'ask');
   const topicOf = ({ message }: Recorded) => (message as { topic: string }).topic;
   const [question, ...others] = asked.filter((one) => topicOf(one) === TOPICS.policyAcks);

@@ -6,8 +6,11 @@ import { config } from '#actors/notify/config.ts';
 import { io } from '#actors/notify/io.ts';
 import type { Notice } from '#actors/notify/notice.ts';
 import type { Self } from '#actors/notify/state.ts';
+import { openStore } from '#native/store.ts';
+import { TOPICS } from '#proto/wire/topics.ts';
+import { READ_MARKS_TABLE } from '#runtime/bus/read-marks.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
-import { portOf } from '#test/kit/chain/executor-host.ts';
+import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { closeReceivers, httpReceiver, silence, status } from './receivers.ts';
@@ -23,10 +26,10 @@ const notice: Notice = {
   ...{ text: 'a scan', facts: {} },
 };
 
-const begin = async (url: string) => {
+const begin = async (url: string, dataDir = folder.path) => {
   const mailbox: Self[] = [];
   const settings = config.parse({ webhook: { url, secretFile } });
-  const adapter = await io(settings, portOf<Self>(folder.path, testGenesis(), mailbox));
+  const adapter = await io(settings, portOf<Self>(dataDir, testGenesis(), mailbox));
   await adapter.commands.open(null);
   const opened = mailbox.shift();
   if (opened?.kind !== 'opened') throw new Error('it did not open');
@@ -36,7 +39,7 @@ const begin = async (url: string) => {
 test('a message that a receiver refused with 500 is on the disk after a restart, and is delivered then', async () => {
   const { url, received } = await httpReceiver(status(500), status(200));
   const first = await begin(url);
-  expect(first.opened.positions.commits).toEqual([]);
+  expect(first.opened.bookmarks.commits).toBeUndefined();
   const queued = { channel: 'webhook', notice, refusals: 0 } as const;
   await first.adapter.commands.save({
     changes: [{ shelf: 'queue', key: '1', value: queued }],
@@ -48,11 +51,24 @@ test('a message that a receiver refused with 500 is on the disk after a restart,
   await first.adapter.close?.();
   const second = await begin(url);
   expect([...second.opened.kept.queue]).toEqual([['1', queued]]);
-  expect(second.opened.positions.commits).toEqual([5]);
+  expect(second.opened.bookmarks.commits?.positions).toEqual([5]);
   await second.adapter.commands.send({ channel: 'webhook', key: '1', notice });
   expect(second.mailbox.at(-1)).toMatchObject({ kind: 'sent', outcome: 'delivered' });
   expect(new Set(received.map(({ headers }) => headers['webhook-id']))).toEqual(new Set(['n1']));
   await second.adapter.close?.();
+});
+
+test('offsets that were stored without their last records stay valid', async () => {
+  const dataDir = freshFolder();
+  const migrations = [
+    `CREATE TABLE kept (place INTEGER PRIMARY KEY AUTOINCREMENT, shelf TEXT NOT NULL,
+       key TEXT NOT NULL, body TEXT NOT NULL, UNIQUE (shelf, key));`,
+    `${READ_MARKS_TABLE} INSERT INTO read_marks VALUES ('${TOPICS.commits}', 0, 5);`,
+  ];
+  openStore(path.join(dataDir, 'notify.sqlite'), { migrations }).close();
+  const { adapter, opened } = await begin('http://127.0.0.1:9/', dataDir);
+  await adapter.close?.();
+  expect(opened.bookmarks).toEqual({ commits: { positions: [5], lastRead: [] } });
 });
 
 test('a stop does not wait for a receiver that never answers', async () => {

@@ -129,8 +129,10 @@ export const notifier = (settings: object = {}, disk: Kept = newKept()) => {
   };
   const io = (command: string, argument: unknown): void => {
     if (command === 'open') {
-      const positions = Object.fromEntries(HEARD.map((topic) => [topic, [0]]));
-      const opened = { genesis: testGenesis(), positions, kept: structuredClone(disk) };
+      const bookmarks = Object.fromEntries(
+        HEARD.map((topic) => [topic, { positions: [0], lastRead: [] }]),
+      );
+      const opened = { genesis: testGenesis(), bookmarks, kept: structuredClone(disk) };
       driver.deliver({ kind: 'opened', ...opened } as unknown as Self);
     }
     if (command === 'save') {

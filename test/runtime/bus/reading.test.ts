@@ -1,15 +1,18 @@
 /** Topics that are read for a core with a disk: nothing is given up before it is saved. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { BEGINNING } from '#runtime/bus/protocol.ts';
 import {
   newReading,
   type ReadingSelf,
   readOn,
   received,
+  recognized,
   saved,
   saveNow,
 } from '#runtime/bus/reading.ts';
 import { encodeRecords } from '#runtime/bus/record.ts';
+import { resumeAt } from '#runtime/bus/resuming.ts';
 import { recorder } from '#runtime/recorder.ts';
 
 type Topic = 'a' | 'b';
@@ -73,4 +76,21 @@ test('a topic that the disk cannot follow is not read on', () => {
   saved(reading, saveNow(reading), fx);
   readOn(reading, 'a', fx);
   expect(fx.take().map(({ effect }) => effect)).toEqual(['ask']);
+});
+
+test('stored offsets count for nothing until the bus has confirmed them', () => {
+  const reading = newReading(TOPICS, { a: 'topic-a', b: 'topic-b' }, 'group', 50);
+  const fx = recorder<ReadingSelf<Topic>, { rewind: string }>();
+  const lastRead = [{ partition: 0, offset: 4, timestampMs: 1 }];
+  resumeAt(reading.subs.a, { positions: [5], lastRead });
+  const after = (outcome: 'same' | 'unavailable') => {
+    readOn(reading, 'a', fx);
+    readOn(reading, 'a', fx);
+    expect(fx.take()).toMatchObject([{ message: { kind: 'recognize', lasts: lastRead } }]);
+    expect(reading.subs.a.positions).toEqual([BEGINNING]);
+    recognized(reading, { topic: 'a', result: { ok: true, value: { outcome } } }, fx);
+    return fx.take();
+  };
+  expect(after('unavailable')).toMatchObject([{ message: { kind: 'poll', topic: 'a' } }]);
+  expect(after('same')).toMatchObject([{ message: { kind: 'fetch', positions: [5] } }]);
 });

@@ -77,7 +77,7 @@ test('an agent reads nothing until the bus has answered', async () => {
   });
   expect(agent.readsFrom()).toEqual([]);
   isAway = false;
-  await agent.tell({ kind: 'resume' });
+  await agent.tell({ kind: 'poll' });
   await agent.close();
   expect(agent.readsFrom()).toEqual([3]);
 });
