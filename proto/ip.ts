@@ -28,6 +28,9 @@ export const parseIp = (text: string): Address | undefined => {
   return parseV6(text);
 };
 
+/** Removes the brackets that an IPv6 address has in a URL. Sockets would take it for a name with them. */
+export const unbracketed = (host: string): string => host.replace(/^\[(.*:.*)\]$/, '$1');
+
 /** Parses `address/prefix` and clears the host bits. An address without a prefix is rejected. */
 export const parseCidr = (text: string): Cidr | undefined => {
   const slash = text.indexOf('/');

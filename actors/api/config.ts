@@ -1,4 +1,6 @@
+import { isIPv6 } from 'node:net';
 import { z } from 'zod';
+import { unbracketed } from '#proto/ip.ts';
 import { ROLES } from './accounts/identity.ts';
 import { isLoopback } from './http/loopback.ts';
 import { isNetwork } from './http/networks.ts';
@@ -104,6 +106,8 @@ const accounts = z.strictObject({
 });
 export type AccountSettings = z.output<typeof accounts>;
 
+const isHost = (text: string): boolean => isIPv6(text) || !/[:/[\]]/.test(text);
+
 const isOrigin = (text: string): boolean => URL.canParse(text) && new URL(text).origin === text;
 
 /** 10.0.0.0/8, 2001:db8::/32, or one address. */
@@ -113,6 +117,8 @@ export const config = z.strictObject({
   host: z
     .string()
     .min(1)
+    .overwrite(unbracketed)
+    .refine(isHost, 'expected an address or a name without a port, as 127.0.0.1 or ::1')
     .default('127.0.0.1')
     .describe(
       'Address to listen on; one that other machines can reach requires `tls` and `accounts`',

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { unbracketed } from '#proto/ip.ts';
 
 const SECOND_MS = 1000;
 const MINUTE_MS = 60 * SECOND_MS;
@@ -47,9 +48,11 @@ const MAIL_ADDRESS =
   /^(?:[\w'+&=-]+\.)*[\w'+&=-]+@(?:[A-Za-z0-9][A-Za-z0-9-]*\.)*[A-Za-z0-9][A-Za-z0-9-]*$/;
 const mailAddress = z.email({ pattern: MAIL_ADDRESS, error: 'not an address of e-mail' }).max(254);
 
+const host = z.string().min(1).max(255).overwrite(unbracketed);
+
 const email = z
   .strictObject({
-    host: z.string().min(1).max(255).describe('Name or address of the SMTP server'),
+    host: host.describe('Name or address of the SMTP server'),
     port: z.int().min(1).max(65_535).default(587).describe('Port of the SMTP server'),
     security: z
       .enum(['starttls', 'tls', 'none'])
@@ -85,7 +88,7 @@ const slack = z.strictObject({
 export type SlackSettings = z.output<typeof slack>;
 
 const syslog = z.strictObject({
-  host: z.string().min(1).max(255).describe('Name or address of the syslog server'),
+  host: host.describe('Name or address of the syslog server'),
   port: z.int().min(1).max(65_535).default(514).describe('Port of the syslog server'),
   transport: z.enum(['udp', 'tcp']).default('udp').describe('Transport protocol'),
   facility: z.int().min(0).max(23).default(16).describe('Syslog facility; 16 is local0'),

@@ -54,6 +54,12 @@ test('an address that others can reach needs TLS and accounts, and is refused wi
   expect(told({ ...shown, tls: { ...TLS, ca: 'a.ca' } })).toEqual([]);
 });
 
+test('a host with a port or a scheme is refused before the start', () => {
+  for (const host of ['127.0.0.1:9441', '[::1]:9441', 'localhost:9441', 'https://node.example']) {
+    expect(config.safeParse({ host }).error?.message, host).toContain('without a port');
+  }
+});
+
 test('networks are addresses with or without a length', () => {
   const isIn = anyOf(['10.0.0.0/8', '192.0.2.7', '2001:db8::/32']);
   const asked = [

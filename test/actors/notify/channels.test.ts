@@ -281,3 +281,12 @@ test('syslog carries the forms of collectors, from which hostile text does not b
   expect(cef).toMatch(/^CEF:0\|CyberMesh\|CyberMesh\|[\d.]+\|incident\|a\\\|b=c\\\\d"}\|8\|rt=/);
   expect(cef).toMatch(/ src=203\.0\.113\.9 note=x\\=y\|z$/);
 });
+
+test('the IPv6 address of a server may be written in brackets', () => {
+  const host = '[::1]';
+  const email = { host, from: 'node@example.org', to: ['ops@example.org'] };
+  expect(config.parse({ email, syslog: { host } })).toMatchObject({
+    email: { host: '::1' },
+    syslog: { host: '::1' },
+  });
+});
