@@ -44,8 +44,9 @@ const cef = ({ id, kind, severity, atMs, change, text, facts }: Notice, node: st
       ['dvchost', node],
       ['act', change],
     ] as const),
-    ['src', isIP(String(source)) === 0 ? '' : source],
-    ['dst', isIP(String(target)) === 0 ? '' : target],
+    // The standard keys hold only single addresses.
+    [isIP(String(source)) === 0 ? 'source' : 'src', source],
+    [isIP(String(target)) === 0 ? 'target' : 'dst', target],
     ['cnt', packets ?? ''],
     ...Object.entries(others),
   ];

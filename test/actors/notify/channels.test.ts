@@ -290,3 +290,9 @@ test('the IPv6 address of a server may be written in brackets', () => {
     syslog: { host: '::1' },
   });
 });
+
+test('CEF names a source or a target that is no single address', () => {
+  const facts = { source: '2001:db8::/64', target: '10.0.0.0/24' };
+  const line = syslogLine({ ...notice, facts }, { ...ORIGIN, format: 'cef' });
+  expect(line).toMatch(/ act=new source=2001:db8::\/64 target=10\.0\.0\.0\/24$/);
+});
