@@ -1,7 +1,10 @@
 /** Whoever has the right to get in does get in, whatever else has happened. */
+
 import { chownSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { Server, Socket } from 'node:net';
 import path from 'node:path';
 import { afterAll, afterEach, expect, test } from 'vitest';
+import { limitConnections } from '#actors/api/accounts/connections.ts';
 import { changeAccounts } from '#actors/api/accounts/file.ts';
 import { FAILURES_MAX } from '#actors/api/accounts/operator-token.ts';
 import { WRONG_MAX } from '#actors/api/accounts/password-check.ts';
@@ -82,4 +85,18 @@ test('a change that would make the accounts unreadable is refused, and everybody
     changeAccounts(one.file, (now) => ({ ...now, tokens: [{ ...token, only }] }));
   expect(change).toThrow(/tokens.0.only/);
   expect((await one.send('/health', { cookie })).status).toBe(200);
+});
+
+test('the addresses of one IPv6 /64 share their allowance of connections', () => {
+  const server = new Server();
+  limitConnections(server, 2, () => false);
+  const isServed = (address: string): boolean => {
+    const socket = Object.defineProperty(new Socket(), 'remoteAddress', { value: address });
+    server.emit('connection', socket);
+    return !socket.destroyed;
+  };
+  const from = ['2001:db8::1', '2001:db8::2', '2001:db8::3', '2001:db8:0:1::1'];
+  expect(from.map(isServed)).toEqual([true, true, false, true]);
+  const mapped = ['::ffff:192.0.2.1', '::ffff:192.0.2.2', '::ffff:192.0.2.3'];
+  expect(mapped.map(isServed)).toEqual([true, true, true]);
 });
