@@ -2,6 +2,7 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { parseJsonObject } from '#proto/json.ts';
+import { newLru, peek, touch } from '#proto/lru.ts';
 import type { Identity } from '../accounts/identity.ts';
 import { READING } from '../http/methods.ts';
 
@@ -10,6 +11,10 @@ const PATH_CHARACTERS_MAX = 256;
 const PROVIDER_LOGIN = '/login/oidc/callback';
 /** The caller is not authenticated, not authorised, or rate-limited. */
 const REFUSALS: ReadonlySet<number> = new Set([401, 403, 429]);
+/** The routes that load balancers and monitors call every few seconds. */
+const POLLED = /^\/api\/v1\/(?:health|ready|metrics)$/;
+const POLL_TOLD_MS = 3_600_000;
+const POLLERS_MAX = 1024;
 
 export type ApiCall = {
   readonly atMs: number;
@@ -63,16 +68,36 @@ const callOf = (
   };
 };
 
+/**
+ * Returns a test of whether a refusal only repeats one of the last hour to a health check without credentials. Those would push
+ * everything else out of the logs. A wrong token may be a guess, so it is never a repeat.
+ */
+const repeatedPolls = (now: () => number) => {
+  const toldMs = newLru<string, number>();
+  return ({ identity, headers, ip, routeOptions }: FastifyRequest, status: number): boolean => {
+    const { url = '' } = routeOptions;
+    const isAnonymous = identity === undefined && headers.authorization === undefined;
+    if (!isAnonymous || !POLLED.test(url)) return false;
+    const key = `${status} ${url} ${ip}`;
+    const lastMs = peek(toldMs, key);
+    if (lastMs !== undefined && Math.abs(now() - lastMs) < POLL_TOLD_MS) return true;
+    touch(toldMs, key, now(), POLLERS_MAX);
+    return false;
+  };
+};
+
 /** Passes each audited call to `tell`, and delays the response until that resolves. `tell` must not reject. */
 export const followCalls = (
   app: FastifyInstance,
   now: () => number,
   tell: (call: ApiCall) => Promise<void>,
 ): void => {
+  const isRepeat = repeatedPolls(now);
   app.addHook('onSend', async (request, reply, answer) => {
     const isRefused = REFUSALS.has(reply.statusCode);
     const isLogin = request.routeOptions.url?.endsWith(PROVIDER_LOGIN) === true;
-    if (READING.has(request.method) && !isRefused && !isLogin) return;
+    const isRead = READING.has(request.method) && !isLogin;
+    if (isRead && (!isRefused || isRepeat(request, reply.statusCode))) return;
     await tell(callOf(request, reply, now(), answer));
   });
 };

@@ -13,7 +13,7 @@ import { audit } from '#actors/audit/protocol.ts';
 import { err, ok } from '#proto/result.ts';
 import { recorder } from '#runtime/recorder.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
-import { openAccounts } from '../accounts/host.ts';
+import { openAccounts, type Sent } from '../accounts/host.ts';
 import { openHttp } from '../http-host.ts';
 
 const TOKEN = 'a-token-of-more-than-32-characters-for-this';
@@ -65,6 +65,23 @@ test('somebody who lacks the role, or logs out, is named', async () => {
     [403, 'viewer'],
     [200, 'viewer'],
   ]);
+});
+
+test('a health check without a token is told once an hour for each address', async () => {
+  let nowMs = 0;
+  const one = await openAccounts({ now: () => nowMs });
+  host = one;
+  const told = async (route: string, sent: Sent = {}): Promise<number> => {
+    for (let k = 0; k < 3; k++) expect((await one.send(route, sent)).status).toBe(401);
+    return one.calls.splice(0).length;
+  };
+  expect([await told('/health'), await told('/ready'), await told('/health')]).toEqual([1, 1, 0]);
+  expect(one.log.filter(({ level }) => level === 'warn')).toHaveLength(2);
+  expect(await told('/health', { from: '198.51.100.3' })).toBe(1);
+  expect(await told('/health', { headers: { authorization: 'Bearer wrong' } })).toBe(3);
+  expect(await told('/policies')).toBe(3);
+  nowMs += 3_600_000;
+  expect(await told('/health')).toBe(1);
 });
 
 const call: ApiCall = {
