@@ -129,6 +129,18 @@ test('a page of another origin can change nothing, whoever looks at it', async (
   expect(one.requests).toHaveLength(2);
 });
 
+test('a login through a proxy that replaces the Host header is told the cause', async () => {
+  const one = await host();
+  const origin = 'http://mesh.example:8080';
+  const refused = await one.logIn('admin', PASSWORD, { headers: { origin } });
+  expect(await refused.json()).toMatchObject({
+    status: 403,
+    detail: expect.stringContaining("a proxy must pass on the browser's Host header"),
+  });
+  const headers = { origin, 'x-forwarded-host': 'mesh.example:8080' };
+  expect(await status(one.logIn('admin', PASSWORD, { headers }))).toBe(200);
+});
+
 test('a page of an origin that is allowed may call with a token, and with nothing else', async () => {
   const origin = 'https://status.example';
   const one = await host({ allowedOrigins: [origin] });
