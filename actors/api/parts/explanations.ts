@@ -9,6 +9,7 @@ import type { Problem } from '../http/problem.ts';
 import { serve } from '../http/serving.ts';
 import type { Request } from '../requests/request.ts';
 import type { AnomalyDetail, IncidentView, PolicyDetail } from '../views.ts';
+import { genesisView } from './genesis.ts';
 import { timelineOf } from './timeline.ts';
 
 type Got = { readonly status: number; readonly body: unknown };
@@ -41,11 +42,22 @@ const requestOf = (path: string): Request | undefined => {
   return path === '/dashboard/overview' ? { kind: 'enforcement' } : undefined;
 };
 
-const incidentOf = async (ask: Ask, id: string, atMs: number): Promise<IncidentView> => {
+type Port = Pick<IoPort<Self>, 'now' | 'node'>;
+
+/** Without the genesis, an explanation lacks only the networks that must never be blocked. */
+const genesisOf = ({ node }: Port): Promise<Got> =>
+  genesisView(node.genesis).then(
+    (body) => ({ status: OK, body }),
+    () => NOT_FOUND,
+  );
+
+const incidentOf = async (port: Port, ask: Ask, id: string): Promise<IncidentView> => {
+  const atMs = port.now();
   let anomaly: AnomalyDetail | undefined;
   let policy: PolicyDetail | undefined;
   let silence: Problem | undefined;
   const get = async (path: string): Promise<Got> => {
+    if (path === '/genesis') return genesisOf(port);
     const request = requestOf(path);
     if (request === undefined) return NOT_FOUND;
     const answer = await ask(request);
@@ -73,14 +85,10 @@ const incidentOf = async (ask: Ask, id: string, atMs: number): Promise<IncidentV
   return { explanation: explained.value, timeline: timelineOf(anomaly, policy, atMs) };
 };
 
-export const addExplanations = (
-  app: FastifyInstance,
-  port: Pick<IoPort<Self>, 'now'>,
-  ask: Ask,
-): void => {
+export const addExplanations = (app: FastifyInstance, port: Port, ask: Ask): void => {
   for (const path of ['/anomalies/:id/explanation', '/policies/:id/trace'] as const) {
     serve(app, path, {
-      GET: { role: 'viewer', answer: ({ params }) => incidentOf(ask, params.id, port.now()) },
+      GET: { role: 'viewer', answer: ({ params }) => incidentOf(port, ask, params.id) },
     });
   }
 };

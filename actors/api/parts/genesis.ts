@@ -7,16 +7,25 @@ import { ProblemError } from '../http/conventions.ts';
 import { addRoute } from '../http/routes.ts';
 import type { GenesisView } from '../views.ts';
 
+/** Rejects if the file cannot be read. */
+export const genesisView = async ({
+  file,
+  sha256,
+}: NodeSettings['genesis']): Promise<GenesisView> => ({
+  sha256,
+  genesis: JSON.parse(await readFile(file, 'utf8')) as JsonObject,
+});
+
 /** `check` rejects unexpected query parameters. */
 export const addGenesis = (
   app: FastifyInstance,
-  { file, sha256 }: NodeSettings['genesis'],
+  place: NodeSettings['genesis'],
   check: (request: { readonly query: unknown }) => void,
 ): void => {
   const genesis = async (request: { readonly query: unknown }): Promise<GenesisView> => {
     check(request);
     try {
-      return { sha256, genesis: JSON.parse(await readFile(file, 'utf8')) as JsonObject };
+      return await genesisView(place);
     } catch (fault) {
       throw new ProblemError(
         'unavailable',

@@ -65,6 +65,7 @@ export type Given = {
   readonly settings?: object;
   /** Of the node; its control socket is there. */
   readonly dataDir?: string;
+  readonly genesis?: IoPort<Self>['node']['genesis'];
   readonly now?: () => number;
   /** Whether the mailbox takes a message. */
   readonly takes?: (message: Self) => boolean;
@@ -106,7 +107,11 @@ export const openHttp = async (given: Given = {}) => {
     deliver,
     log: (level, text, fields = {}) => log.push({ level, text, fields }),
     system: { ...calm, ...given.system },
-    node: { ...fakePort.node, dataDir: given.dataDir ?? '' },
+    node: {
+      ...fakePort.node,
+      dataDir: given.dataDir ?? '',
+      genesis: given.genesis ?? fakePort.node.genesis,
+    },
   };
   adapter = await io(config.parse({ port: 0, ...TESTED, ...given.settings }), port);
   const { hostname, port: portNumber } = new URL(base);

@@ -7,9 +7,10 @@ import type { AnomalyDetail, PolicyDetail } from '#actors/api/views.ts';
 import { decodeAnomaly } from '#proto/wire/anomaly.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { type CommittedChain, committedChain } from '#test/kit/chain/committed-chain.ts';
+import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
 import { anomalyTx } from '#test/kit/chain/messages.ts';
 import { type Answering, agents, anomalyOf, executorAnswers, hostOf, json } from '../core-host.ts';
-import { type HttpHost, openHttp } from '../http-host.ts';
+import { type Given, type HttpHost, openHttp } from '../http-host.ts';
 
 const tx = anomalyTx({}, { counter: 1 });
 const event = decodeAnomaly(tx.bytes);
@@ -35,10 +36,10 @@ const one = (asked: { readonly kind: string; readonly id?: unknown }) => ({
   found: asked.id === id,
   anomaly: json(committed),
 });
-const apiOver = async (over: Answering = {}) => {
+const apiOver = async (over: Answering = {}, given: Given = {}) => {
   const feedback = { 'feedback.one': one, 'feedback.acks': () => ({ acks: json([]) }) };
   const core = hostOf({ ...executorAnswers(chain), ...agents(), ...feedback, ...over });
-  const host = await openHttp({ respond: core.answer });
+  const host = await openHttp({ respond: core.answer, ...given });
   open.push(host);
   return client(host.base);
 };
@@ -70,6 +71,21 @@ test('a repeated report names the policy that answers it, and how to take that b
     'node runtime decisions allow <topology> --for 24h 198.51.100.7',
   ]);
   expect(why.timeline.map(({ event: what }) => what)).not.toContain('policy');
+});
+
+test('no block by hand is suggested for a source that the genesis protects', async () => {
+  const waiting = anomalyOf('waiting', { srcIp: '198.51.100.7' });
+  const feedback = { 'feedback.one': () => ({ found: true, anomaly: json(waiting) }) };
+  const saidWith = async (neverBlock: string[]): Promise<string> => {
+    const { genesis } = portOf(freshFolder(), { ...testGenesis(), neverBlock }, []).node;
+    const api = await apiOver(feedback, { genesis });
+    const params = { id: waiting.id };
+    return JSON.stringify(await api.ask('GET /anomalies/:id/explanation', { params }));
+  };
+  expect(await saidWith(['192.0.2.0/24'])).toContain('--block 198.51.100.7');
+  const said = await saidWith(['198.51.100.0/24']);
+  expect(said).not.toContain('--block');
+  expect(said).toContain('it is in a network that must never be blocked');
 });
 
 test('what nobody knows is 404, and what cannot be told now is 503', async () => {
