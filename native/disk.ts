@@ -189,3 +189,8 @@ export const abandon = (file: string): void => {
     if (code !== 'ENOENT' && code !== DISK_READ_ONLY) throw error;
   }
 };
+
+const SQLITE_CORRUPT = 11;
+
+/** Whether SQLite has met a page that is not what it wrote. */
+export const isBadPage = (error: unknown): boolean => sqliteCode(error) === SQLITE_CORRUPT;

@@ -3,7 +3,7 @@
  * API. A block that this process has written or verified is recognised by its digest, which costs one hash.
  */
 import { crypto } from '#native/crypto.ts';
-import { sqliteCode } from '#native/disk.ts';
+import { isBadPage } from '#native/disk.ts';
 import { equal } from '#proto/bytes.ts';
 import type { Trust } from '#proto/consensus/certificate.ts';
 import { decodeCommitted, encodeCommittedList } from '#proto/consensus/committed.ts';
@@ -13,7 +13,6 @@ import { readHeaders, type Statements } from './chain-store.ts';
 
 const READ_BYTES_MAX = 8 * 1024 * 1024;
 const KNOWN_MAX = 4096;
-const SQLITE_CORRUPT = 11;
 
 /** A stored block that is not the one that was agreed on, or that cannot be read at all. */
 export type Damage = { readonly height: number; readonly reason: string };
@@ -78,7 +77,7 @@ export const readBlocks = (
     }
   } catch (fault) {
     // The table is too large to be checked at the start, so a reader is the first to meet a bad page.
-    if (sqliteCode(fault) !== SQLITE_CORRUPT) throw fault;
+    if (!isBadPage(fault)) throw fault;
     reason = 'unreadable';
   }
   const damage = reason === undefined ? null : { height: job.fromHeight + blocks.length, reason };

@@ -119,6 +119,8 @@ export type Chain = {
   damaged: number;
   /** The key of the damaged value that was reported last; '': none. */
   damagedKey: string;
+  /** Whether a bad page of the file has been reported. */
+  hasBadPage: boolean;
   /** The queue of older versions to rebuild. The first one is in progress, and passes others on its way. */
   readonly older: OlderVersion[];
   /** Requests that wait until the expiries up to their block's time have been read from disk. */

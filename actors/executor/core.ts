@@ -26,6 +26,7 @@ import {
 } from './reads.ts';
 import { rulesOf } from './rules.ts';
 import { answerState, convictionsRead, evidenceRead, undone, valueRead } from './state-reads.ts';
+import { unreadable } from './unreadable.ts';
 import { duesRead } from './upcoming.ts';
 
 export type State = {
@@ -70,6 +71,7 @@ const load = (state: State, message: Extract<Self, { kind: 'loaded' }>, fx: Fx):
     nextRead: 1,
     damaged: 0,
     damagedKey: '',
+    hasBadPage: false,
     older: [],
     early: [],
   };
@@ -142,6 +144,7 @@ export const executorCore = (crypto: Crypto): Core<ExecutorConfig, State, Self, 
       case 'undone':
       case 'dues':
       case 'knownRead':
+      case 'unreadable':
         if (chain !== undefined) fromStore(chain, message, fx);
         return;
       default:
@@ -180,6 +183,8 @@ const fromStore = (
       return;
     case 'knownRead':
       return fx.reply(message.replyTo, { known: [...message.known] });
+    case 'unreadable':
+      return unreadable(chain, message.query, fx);
     default:
       return unreachable(message);
   }

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CHAIN_FILE, CHAIN_MIGRATIONS, CHECKED_TABLES } from '#native/chain-file.ts';
 import { crypto } from '#native/crypto.ts';
+import { isBadPage } from '#native/disk.ts';
 import { openStore, type Store } from '#native/store.ts';
 import { hex } from '#proto/bytes.ts';
 import type { Trust } from '#proto/consensus/certificate.ts';
@@ -27,7 +28,7 @@ import {
   writeState,
 } from './chain-store.ts';
 import type { ExecutorConfig } from './config.ts';
-import type { Self } from './messages.ts';
+import type { Query, Self } from './messages.ts';
 
 const deliver = (port: IoPort<Self>, message: Self): void => {
   if (!port.deliver(message)) throw new Error('the executor does not take what its store read');
@@ -58,6 +59,48 @@ const refuseOtherChain = (
     sql.clear.run();
     sql.clearPages.run();
   });
+};
+
+/** The tables are too large to be checked at the start, so a reader is the first to meet a bad page. */
+const queriesOf = (sql: Statements, port: IoPort<Self>) => {
+  const answer = (query: Query, read: () => Self): void => {
+    try {
+      deliver(port, read());
+    } catch (fault) {
+      if (!isBadPage(fault)) throw fault;
+      deliver(port, { kind: 'unreadable', query });
+    }
+  };
+  return {
+    headers: (ask: Commands['headers']) =>
+      answer(ask, () => ({
+        kind: 'headersRead',
+        replyTo: ask.replyTo,
+        headers: readHeaders(sql, ask),
+      })),
+    convictions: (ask: Commands['convictions']) =>
+      answer(ask, () => ({ kind: 'convictionsRead', ask, rows: readConvictions(sql, ask.limit) })),
+    evidence: (ask: Commands['evidence']) =>
+      answer(ask, () => ({
+        kind: 'evidenceRead',
+        replyTo: ask.replyTo,
+        rows: readEvidence(sql, ask),
+      })),
+    known: (ask: Commands['known']) =>
+      answer(ask, () => ({
+        kind: 'knownRead',
+        replyTo: ask.replyTo,
+        known: readKnown(sql, ask.ids),
+      })),
+    value: (job: Commands['value']) =>
+      answer({ kind: 'value', job }, () => ({
+        kind: 'valueRead',
+        job,
+        value: readValue(sql, job),
+      })),
+    undo: ({ from, to }: Commands['undo']) =>
+      answer({ kind: 'undo', from }, () => ({ kind: 'undone', ...readUndo(sql, from, to) })),
+  };
 };
 
 export const io: Io<ExecutorConfig, Self, Commands> = (config, port) => {
@@ -103,24 +146,11 @@ export const io: Io<ExecutorConfig, Self, Commands> = (config, port) => {
         if (trust === undefined) throw new Error('a read before the chain is loaded');
         deliver(port, { kind: 'readDone', job, ...readBlocks(sql, job, trust, known) });
       },
-      headers: (ask) =>
-        deliver(port, {
-          kind: 'headersRead',
-          replyTo: ask.replyTo,
-          headers: readHeaders(sql, ask),
-        }),
-      convictions: (ask) =>
-        deliver(port, { kind: 'convictionsRead', ask, rows: readConvictions(sql, ask.limit) }),
-      evidence: ({ replyTo, ...page }) =>
-        deliver(port, { kind: 'evidenceRead', replyTo, rows: readEvidence(sql, page) }),
-      value: (job) => deliver(port, { kind: 'valueRead', job, value: readValue(sql, job) }),
-      undo: ({ from, to }) => deliver(port, { kind: 'undone', ...readUndo(sql, from, to) }),
+      ...queriesOf(sql, port),
       dues: ({ fromMs, toMs }) => {
         const { dues, untilMs } = duesOf(sql, fromMs, toMs, ttlMs);
         deliver(port, { kind: 'dues', dues, toMs: untilMs });
       },
-      known: ({ ids, replyTo }) =>
-        deliver(port, { kind: 'knownRead', replyTo, known: readKnown(sql, ids) }),
     },
     close: () => store.close(),
   };

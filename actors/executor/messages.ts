@@ -9,6 +9,15 @@ import type { executor } from './protocol.ts';
 
 export type Question = MessagesTo<typeof executor>;
 
+/** A read that only serves a question, so that the executor can go on if it fails. */
+export type Query =
+  | Ask<'headers'>
+  | Ask<'convictions'>
+  | Ask<'evidence'>
+  | Ask<'known'>
+  | { readonly kind: 'value'; readonly job: ValueJob }
+  | { readonly kind: 'undo'; readonly from: number };
+
 export type Self =
   | Question
   | {
@@ -41,6 +50,8 @@ export type Self =
       readonly replyTo: Ask<'evidence'>['replyTo'];
       readonly rows: readonly StateRow[];
     }
+  /** The read has met a bad page of the file. */
+  | { readonly kind: 'unreadable'; readonly query: Query }
   | { readonly kind: 'readDue'; readonly id: number }
   | {
       readonly kind: 'valueRead';

@@ -7,7 +7,15 @@ import { encodeProof, type MerkleProof } from '#proto/merkle.ts';
 import { prove, rootOf, type Tree, update, valueHashOf } from '#proto/merkle-tree.ts';
 import { EMPTY_ROOT } from '#proto/pair-hash.ts';
 import { decodeState, evidenceKey } from '#proto/state.ts';
-import type { Ask, Chain, KeptEvidence, Lookup, OlderVersion } from './chain.ts';
+import type {
+  Ask,
+  Chain,
+  KeptEvidence,
+  Lookup,
+  OlderVersion,
+  StateRow,
+  ValueJob,
+} from './chain.ts';
 import { convictionOf } from './convictions.ts';
 import type { Fx, Self } from './messages.ts';
 
@@ -119,6 +127,21 @@ const reportDamage = (chain: Chain, key: string, fx: Fx): void => {
   fx.signal({ kind: 'fact', name: 'damaged_value', value: key });
 };
 
+export const answerDamaged = ({ ask, answer: { height } }: ValueJob, fx: Fx): void =>
+  fx.reply(ask.replyTo, { ...NONE, height, damaged: true });
+
+/** Answers with a list of records, and names the damaged row that it lacks, if there is one. */
+const answerList = (
+  chain: Chain,
+  replyTo: Ask<'evidence' | 'convictions'>['replyTo'],
+  list: readonly object[],
+  bad: StateRow | undefined,
+  fx: Fx,
+): void => {
+  if (bad !== undefined) reportDamage(chain, bad.key, fx);
+  fx.reply(replyTo, { json: utf8(JSON.stringify(list)), ...(bad && { damaged: bad.key }) });
+};
+
 /** Answers a state query. `value` is undefined if it is damaged, or if its version has left the horizon in the meantime. */
 export const valueRead = (
   chain: Chain,
@@ -129,7 +152,7 @@ export const valueRead = (
   const { height } = answer;
   if (!isAtHead(chain, ask.key, hash)) return answerNone({ ...ask, height }, fx);
   reportDamage(chain, ask.key, fx);
-  fx.reply(ask.replyTo, { ...NONE, height, damaged: true });
+  answerDamaged({ ask, hash, answer }, fx);
 };
 
 /** Answers with a page of evidence. Records are too many to be verified at the start, so each is verified here. */
@@ -145,10 +168,7 @@ export const evidenceRead = (
     const { contentHash: _, ...facts } = decodeState(evidenceKey(''), value);
     return { id: key.slice(evidenceKey('').length), ...facts };
   });
-  const json = utf8(JSON.stringify(evidence));
-  if (bad === undefined) return fx.reply(replyTo, { json });
-  reportDamage(chain, bad.key, fx);
-  fx.reply(replyTo, { json, damaged: bad.key });
+  answerList(chain, replyTo, evidence, bad, fx);
 };
 
 /** Answers with the newest convictions whose records are the ones that were agreed on. */
@@ -162,9 +182,6 @@ export const convictionsRead = (
   const convictions = sound
     .flatMap(({ key, value }) => convictionOf(key, value, committee) ?? [])
     .sort((a, b) => b.committedMs - a.committedMs);
-  const json = utf8(JSON.stringify(convictions.slice(0, ask.limit)));
   const bad = rows.find((row) => !sound.includes(row));
-  if (bad === undefined) return fx.reply(ask.replyTo, { json });
-  reportDamage(chain, bad.key, fx);
-  fx.reply(ask.replyTo, { json, damaged: bad.key });
+  answerList(chain, ask.replyTo, convictions.slice(0, ask.limit), bad, fx);
 };

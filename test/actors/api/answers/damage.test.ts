@@ -8,7 +8,7 @@ import { CHAIN_FILE } from '#native/chain-file.ts';
 import { anomalyKey, evidenceKey } from '#proto/state.ts';
 import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { committedChain } from '#test/kit/chain/committed-chain.ts';
-import { freshFolder } from '#test/kit/chain/executor-host.ts';
+import { executorHost, freshFolder } from '#test/kit/chain/executor-host.ts';
 import { anomalyTx, evidenceTx, twoVotesTx } from '#test/kit/chain/messages.ts';
 import { executorAnswers, hostOf } from '../core-host.ts';
 
@@ -128,5 +128,40 @@ test.for([
   onTestFinished(host.close);
   const answer = host.ask({ kind: 'convictions', limit: 5 });
   expect(answer?.damaged).toMatch(/^evidence\/double-vote-/);
+  expect(host.effects().filter(({ level }) => level === 'error')).toHaveLength(1);
+});
+
+/** Wipes the first page of a table or an index that is not checked at the start. */
+const wiped = (file: string, name: string): void => {
+  const sql = `SELECT pageno, pgsize FROM dbstat WHERE name = '${name}' AND path = '/'`;
+  const { pageno, pgsize } = rowOf(file, sql) as { pageno: number; pgsize: number };
+  writeFileSync(file, readFileSync(file).fill(0, (pageno - 1) * pgsize, pageno * pgsize));
+};
+
+const NO_ROOT = new Uint8Array(32);
+
+test.for([
+  ['blocks', () => ({ kind: 'headers', fromHeight: 1, count: 2 }), { headers: [] }],
+  ['state_content', () => ({ kind: 'known', ids: [NO_ROOT] }), { known: [false] }],
+  ['state', () => ({ kind: 'state', key: anomalyKey(ids.anomaly), height: 0 }), { damaged: true }],
+  ['state', () => ({ kind: 'convictions', limit: 5 }), { damaged: 'evidence/' }],
+  [
+    'state_committed',
+    () => ({ kind: 'evidence', beforeMs: 0, beforeId: '', limit: 5 }),
+    { damaged: 'evidence/' },
+  ],
+  ['undo', () => ({ kind: 'state', key: 'totals', height: 1 }), { found: false, root: NO_ROOT }],
+] as const)('a read that meets a bad page of %s is answered, and reported once', async (row) => {
+  const [name, question, answer] = row;
+  const folder = freshFolder();
+  const file = join(folder, CHAIN_FILE);
+  copyFileSync(join(original, CHAIN_FILE), file);
+  const host = await executorHost(folder, genesis);
+  onTestFinished(host.close);
+  // A write of another connection makes the executor drop the pages that it has cached.
+  rowOf(file, "INSERT INTO chain VALUES ('touched', '')");
+  rowOf(file, 'PRAGMA wal_checkpoint(TRUNCATE)');
+  wiped(file, name);
+  expect([host.ask(question()), host.ask(question())]).toMatchObject([answer, answer]);
   expect(host.effects().filter(({ level }) => level === 'error')).toHaveLength(1);
 });
