@@ -131,6 +131,10 @@ declare module 'kafkajs/src/broker/index.js' {
       }[];
     }>;
   };
+  export default class ConnectingBroker {
+    /** Opens a connection, asks for the versions of the protocol, and logs in. */
+    connect(): Promise<void>;
+  }
 }
 
 declare module 'kafkajs/src/cluster/brokerPool.js' {

@@ -9,10 +9,13 @@
  *   closes the socket that it was meant for, at once.
  * - A connection that ended in the middle of a response kept the first part, and took the next socket's bytes for the rest. It then
  *   understood no response any more. Here each socket starts with an empty buffer.
+ * - A bootstrap address that accepted each connection and closed it was tried for ever, and the other addresses never. Here it
+ *   is passed over like one that refuses the connection.
  * - An answer about a topic was refused as a whole when one of its partitions had no leader. Here that partition has the
  *   leader -1, as the broker says, and the others have theirs.
  * - A question about no topic was sent as a question about all topics of the cluster. Here the answer has only the brokers.
  */
+import Broker from 'kafkajs/src/broker/index.js';
 import Connection from 'kafkajs/src/network/connection.js';
 import RequestQueue from 'kafkajs/src/network/requestQueue/index.js';
 import Encoder from 'kafkajs/src/protocol/encoder.js';
@@ -67,6 +70,16 @@ Connection.prototype.disconnect = async function (): Promise<boolean> {
   if (socket?.connecting === true) socket.destroy(new Error(CLOSED));
   else socket?.destroy();
   return true;
+};
+
+const greet = Broker.prototype.connect;
+
+Broker.prototype.connect = function (): Promise<void> {
+  return greet.call(this).catch((error: Error) => {
+    // The pool decides by the name of the error, so it overlooks this subclass.
+    if (error.name === 'KafkaJSConnectionClosedError') error.name = 'KafkaJSConnectionError';
+    throw error;
+  });
 };
 
 /** From this API version on, a metadata request can list no topics and can specify whether missing topics are created. */
