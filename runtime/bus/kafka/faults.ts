@@ -211,7 +211,7 @@ export const faultOf = (error: unknown): Fault => {
   if (own !== null) return passing(own[0], 'correct the file: it is read again automatically');
   if (/SASL/.test(clues.name) || /SASL (?:PLAIN|SCRAM)/.test(clues.message)) {
     // kafkajs reports every failure during authentication as a SASL error, even when the broker shuts down midway.
-    const closed = /clos(?:ed|ing)|timed? ?out|Not connected/i.test(clues.message);
+    const closed = /clos(?:ed|ing)|timed? ?out|Not connected|Connection error/i.test(clues.message);
     if (closed) return passing(`${clues.broker} closed the connection`, 'wait for its restart');
     return /not supported by the server/.test(clues.message)
       ? permanent(clues.message, 'choose sasl.mechanism as the broker offers it')

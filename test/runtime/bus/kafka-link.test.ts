@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
+import { faultOf } from '#runtime/bus/kafka/faults.ts';
 import { openLink } from '#runtime/bus/kafka/link.ts';
 import type { KafkaSettings } from '#runtime/bus/kafka/settings.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
@@ -55,3 +56,25 @@ test('a first address that closes each connection, as a proxy without its broker
   const brokers = [await broker({ [VERSIONS]: (socket) => socket.end() }), await broker()];
   expect(await linkWith({ brokers }).place('t')).toEqual([]);
 });
+
+test.each(['plain', 'scram-sha-256'] as const)(
+  'a connection that is reset during a login by %s is not taken for a wrong password',
+  async (mechanism) => {
+    const loginFault = async (breaks: Breaks) => {
+      const sasl = { mechanism, username: 'u', password: 'p' };
+      return await linkWith({ brokers: [await broker(breaks)], sasl })
+        .place('t')
+        .catch(faultOf);
+    };
+    expect(await loginFault({})).toMatchObject({
+      permanent: true,
+      reason: 'the broker refuses user or password',
+    });
+    expect(
+      await loginFault({ [AUTHENTICATE]: (socket) => socket.resetAndDestroy() }),
+    ).toMatchObject({
+      permanent: false,
+      reason: 'the broker closed the connection',
+    });
+  },
+);
