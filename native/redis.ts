@@ -164,6 +164,8 @@ const clientFor = async ({ url, passwordFile }: RedisPlace): Promise<Client> => 
   });
 };
 
+const lateFault = (ms: number): Error => new Error(`no answer in time (${ms} ms)`);
+
 const within = async <T>(
   work: Promise<T>,
   deadlineMs: number,
@@ -172,7 +174,7 @@ const within = async <T>(
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
-      const fault = new Error(`no answer in time (${deadlineMs} ms)`);
+      const fault = lateFault(deadlineMs);
       reject(fault);
       onLate(fault);
     }, deadlineMs);
@@ -200,9 +202,14 @@ export const openRedis = async (
     said.add(reason);
     listener.onDown(reason);
   };
-  client.on('error', down);
+  let greeting: NodeJS.Timeout | undefined;
+  client.on('error', (fault) => {
+    clearTimeout(greeting);
+    down(fault);
+  });
   client.on('ready', () => {
     said.clear();
+    clearTimeout(greeting);
     listener.onUp();
   });
   const connect = (): void => void client.connect().catch(down);
@@ -212,21 +219,27 @@ export const openRedis = async (
    * to give it up. Until then all work would wait for its deadline and pile up in the client.
    */
   const replace = (fault: Error): void => {
-    if (!client.isReady) return;
     client.destroy();
     down(fault);
     pausing = setTimeout(connect, deadlineMs);
   };
+  // The client's own time limit ends when the connection is accepted, which a proxy or a frozen server does without ever answering.
+  client.on('connect', () => {
+    greeting = setTimeout(() => replace(lateFault(CONNECT_MS)), CONNECT_MS);
+  });
   connect();
   return {
     isUp: () => client.isReady,
     run: async (work) => {
       if (!client.isReady) throw new Error('Redis is away');
-      return await within(work(client), deadlineMs, replace);
+      return await within(work(client), deadlineMs, (fault) => {
+        if (client.isReady) replace(fault);
+      });
     },
     close: () => {
       isClosed = true;
       clearTimeout(pausing);
+      clearTimeout(greeting);
       if (client.isOpen) client.destroy();
     },
   };
