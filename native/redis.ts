@@ -225,6 +225,8 @@ export const openRedis = async (
   };
   // The client's own time limit ends when the connection is accepted, which a proxy or a frozen server does without ever answering.
   client.on('connect', () => {
+    // A socket that was still connecting when the link was closed has not been destroyed with the client.
+    if (isClosed) return client.destroy();
     greeting = setTimeout(() => replace(lateFault(CONNECT_MS)), CONNECT_MS);
   });
   connect();

@@ -43,3 +43,10 @@ test('a connection that is accepted and never answered is named and replaced', a
   vi.runOnlyPendingTimers();
   expect(link.isUp()).toBe(true);
 });
+
+test('a link that is closed while it connects leaves no connection behind', async () => {
+  const { link, first } = await linked();
+  link.close();
+  const socket = (await first).resume();
+  await expect.poll(() => socket.closed).toBe(true);
+});
