@@ -8,6 +8,8 @@ import { OTHER_KINDS } from '#actors/enforcer/backends/kubernetes/plugins.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { isRunning } from '#native/processes.ts';
 import type { Asked, Fault } from '#test/kit/kubernetes/server.ts';
+import { resolveNamesTo } from '#test/kit/machine/dual-stack.ts';
+import { freePort } from '#test/kit/machine/ports.ts';
 import { makeCertificates } from '#test/kit/servers/certificates.ts';
 import { rolesIn } from '../../config/manifests.ts';
 import { bring, entryOf, inForce } from '../firewall/backends.ts';
@@ -317,6 +319,15 @@ test('nobody at the address is told with the address', async () => {
   expect(JSON.stringify(probed)).toContain(`127.0.0.1:${port}`);
   expect(await tried(nobody)).toMatchObject({ ok: false, code: 'unreachable' });
   expect(await nobody.inspect(now())).toMatchObject({ ok: false, error: { code: 'unreachable' } });
+});
+
+test('nobody at any address of a name is told with each address', async () => {
+  resolveNamesTo('127.0.0.1', '127.0.0.2');
+  const port = await freePort();
+  const kubeconfig = world.api.kubeconfig(world.folder, { server: `http://api.test:${port}` });
+  expect(JSON.stringify(await world.backend({ kubeconfig }).probe())).toContain(
+    `connect ECONNREFUSED 127.0.0.1:${port}, connect ECONNREFUSED 127.0.0.2:${port}`,
+  );
 });
 
 test('a certificate that the given authority did not sign is refused, one that it signed is not', async () => {

@@ -108,12 +108,16 @@ export const answerFault = (what: string, { status, body, headers }: Answer): Ap
   };
 };
 
+/** If a host has several addresses and all fail, the error itself has no message. */
+const wordsOf = (error: Error): string =>
+  error instanceof AggregateError ? error.errors.map(wordsOf).join(', ') : error.message;
+
 /** Explains an error that fetch has thrown. The underlying reason is in the error's `cause` chain. */
 export const connectionFault = (what: string, server: string, error: unknown): ApiFault => {
   const chain: Error[] = [];
   for (let one = error; one instanceof Error && chain.length < 8; one = one.cause) chain.push(one);
   const codes = chain.flatMap((one) => [one.name, (one as NodeJS.ErrnoException).code ?? '']);
-  const last = chain.at(-1)?.message ?? String(error);
+  const last = chain.length === 0 ? String(error) : wordsOf(chain.at(-1)!);
   const broken = { status: 0, isOwned: false, isBroken: true, retryMs: undefined };
   if (codes.includes('TimeoutError')) {
     return { ...advised('timed-out', `${server} did not answer in time to ${what}`), ...broken };
