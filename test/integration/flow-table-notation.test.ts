@@ -1,5 +1,7 @@
 /** A table that grows may have only a row or two when the node first asks for it. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { PostgresConfig } from '#actors/telemetry/config.ts';
+import { openPages } from '#actors/telemetry/table/pages.ts';
 import { F, FEATURE_COUNT } from '#proto/flow-batch.ts';
 import {
   hasPostgres,
@@ -11,7 +13,7 @@ import { fillFlowTable } from '#test/kit/traffic/flow-table.ts';
 import { logFolder } from '#test/kit/traffic/judged-log.ts';
 import { telemetryReader } from '#test/kit/traffic/telemetry-reader.ts';
 
-describe.skipIf(!hasPostgres)(`the notation of a table of flows ${NEEDS_POSTGRES}`, () => {
+describe.skipIf(!hasPostgres)(`the first page of a table of flows ${NEEDS_POSTGRES}`, () => {
   let server: PostgresServer;
   beforeAll(async () => {
     server = await postgresServer();
@@ -35,5 +37,16 @@ describe.skipIf(!hasPostgres)(`the notation of a table of flows ${NEEDS_POSTGRES
     });
     await reader.adapter.close?.();
     expect(durations).toEqual([0, 2e6, 4e6]);
+  });
+
+  test('a reader that is closed while it connects reads nothing and leaves no session behind', async () => {
+    await fillFlowTable(server, 'unread', 3);
+    const source = { url: server.url, table: 'unread', key: 'id' } as PostgresConfig;
+    const pages = openPages(source, { emit: () => undefined, log: () => undefined });
+    const page = pages.fetch(undefined, 10);
+    pages.close();
+    expect(await page).toBeUndefined();
+    const sessions = "SELECT 1 FROM pg_stat_activity WHERE application_name = 'cybermesh'";
+    await expect.poll(async () => (await server.execute(sessions)).rowCount).toBe(0);
   });
 });

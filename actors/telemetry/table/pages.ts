@@ -121,6 +121,7 @@ export const openPages = (source: PostgresConfig, report: Reporter): Pages => {
   };
   const page = async (after: string | undefined, rowsMax: number): Promise<Page> => {
     open ??= await connect(source, drop);
+    aborted.signal.throwIfAborted();
     const { text, values } = pageOf(source, after, rowsMax);
     const result = await read(open, { text, values: [...values], rowMode: 'array', types: TEXTS });
     const header = headerOf(result.fields);
@@ -138,6 +139,7 @@ export const openPages = (source: PostgresConfig, report: Reporter): Pages => {
           if (!aborted.signal.aborted) await failed(fault);
         }
       }
+      drop(open); // It may have been opened after `close`.
       return undefined;
     },
     close: () => {
