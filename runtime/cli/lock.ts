@@ -1,7 +1,11 @@
-/** Allows only one process per data folder. A lock file names the holder, and is valid until that process ends. */
+/**
+ * Allows only one process per data folder. A lock file names the holder, and is valid until that process ends. The holder also has the
+ * kernel's lock on the folder, because its pid means nothing in another container.
+ */
 import { closeSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { abandon } from '#native/disk.ts';
+import { type Hold, holdFolder } from '#native/folder-hold.ts';
 import { makeFolder } from '#native/folders.ts';
 import { handOver, otherOwnerOf } from '#native/ownership.ts';
 import { bornAt, isRunning } from '#native/processes.ts';
@@ -119,6 +123,21 @@ const copied = (dataDir: string, file: string, { pid }: Holder): string =>
 
 export type Lock = { readonly release: () => void };
 
+const lockOf = (file: string, hold: Hold): Lock => {
+  let isHeld = true;
+  return {
+    release: () => {
+      if (!isHeld) return;
+      isHeld = false;
+      try {
+        abandon(file);
+      } finally {
+        hold.release();
+      }
+    },
+  };
+};
+
 /**
  * Takes `<dataDir>/node.lock`, making the folder if need be. The error is a sentence with the pid of the
  * holder. A lock whose process is dead is taken over. `isServed`: a node answers on the folder's control
@@ -130,17 +149,22 @@ export const takeLock = (
   isServed = false,
 ): Result<Lock, string> => {
   const file = path.join(dataDir, 'node.lock');
+  let unused: Hold | undefined;
   try {
     makeFolder(dataDir);
+    const hold = holdFolder(dataDir);
+    unused = hold;
+    const isTaken = isServed || hold.state === 'taken';
     const { dev, ino } = statSync(dataDir, { bigint: true });
     const folder = `${dev}:${ino}`;
     const own: Holder = { pid: process.pid, bornAt: bornAt(process.pid), sinceMs: nowMs, folder };
     const content = `${JSON.stringify(own)}\n`;
-    if (!isServed && claim(file, content, nowMs)) {
-      return ok({ release: () => abandon(file) });
+    if (!isTaken && claim(file, content, nowMs)) {
+      unused = undefined;
+      return ok(lockOf(file, hold));
     }
     const held = read(file);
-    if (!isServed && held !== undefined && held.folder !== '' && held.folder !== folder) {
+    if (!isTaken && held !== undefined && held.folder !== '' && held.folder !== folder) {
       return err(copied(dataDir, file, held));
     }
     const holder = held === undefined ? 'another process' : `process ${held.pid}`;
@@ -151,5 +175,7 @@ export const takeLock = (
     const reason = REASONS[code ?? ''];
     const why = reason === undefined ? (code ?? message) : `${reason} (${code})`;
     return err(`the data folder ${dataDir} cannot be used: ${why}`);
+  } finally {
+    unused?.release();
   }
 };

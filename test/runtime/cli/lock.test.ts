@@ -38,6 +38,24 @@ test('a second process is refused by name', () => {
   expect(second.ok ? '' : second.error).toContain(`${dataDir} is in use by process ${process.pid}`);
 });
 
+test('a folder is in use while its holder runs in another container, or its lock is removed', () => {
+  const dataDir = folder();
+  const lock = takeLock(dataDir, 0);
+  if (!lock.ok) throw new Error(lock.error);
+  const held = JSON.parse(readFileSync(lockOf(dataDir), 'utf8')) as object;
+  writeFileSync(lockOf(dataDir), JSON.stringify({ ...held, pid: 1, bornAt: 'of another' }));
+  expect(takeLock(dataDir, 1)).toMatchObject({
+    error: expect.stringContaining('in use by process 1,'),
+  });
+  fs.rmSync(lockOf(dataDir));
+  expect(takeLock(dataDir, 1).ok).toBe(false);
+  lock.value.release();
+  expect(takeLock(dataDir, 2).ok).toBe(true);
+  // A forced stop releases twice, which must not free the folder of a successor.
+  lock.value.release();
+  expect(existsSync(lockOf(dataDir))).toBe(true);
+});
+
 test('the copy of a folder in use is refused as a copy, and a moved one as in use', () => {
   const [dataDir, copy] = [folder(), folder()];
   expect(takeLock(dataDir, 0).ok).toBe(true);
@@ -54,7 +72,7 @@ test('the lock of a dead process is taken over', async () => {
   const dataDir = folder();
   const dead = launch(NODE, ['-e', '']);
   await dead.done;
-  expect(takeLock(dataDir, 0).ok).toBe(true);
+  fs.mkdirSync(dataDir);
   const held = { pid: dead.child.pid, bornAt: '1', sinceMs: 0 };
   writeFileSync(lockOf(dataDir), JSON.stringify(held));
   expect(takeLock(dataDir, 1).ok).toBe(true);
@@ -64,7 +82,7 @@ test.runIf(process.platform === 'linux')(
   'so is that of a killed process for which its parent does not ask (needs Linux)',
   async () => {
     const dataDir = folder();
-    expect(takeLock(dataDir, 0).ok).toBe(true);
+    fs.mkdirSync(dataDir);
     // The shell becomes a program that knows nothing of its child.
     const parent = launch('sh', ['-c', 'sleep 900 & echo "child $!"; exec sleep 900']);
     onTestFinished(() => parent.signal('SIGKILL'));
@@ -81,7 +99,7 @@ test.runIf(process.platform === 'linux')(
 
 test('a lock whose process id now belongs to somebody else is taken over', () => {
   const dataDir = folder();
-  expect(takeLock(dataDir, 0).ok).toBe(true);
+  fs.mkdirSync(dataDir);
   const held = { pid: process.pid, bornAt: '1', sinceMs: 0 };
   writeFileSync(lockOf(dataDir), JSON.stringify(held));
   expect(takeLock(dataDir, 1).ok).toBe(process.platform === 'linux');
@@ -89,7 +107,7 @@ test('a lock whose process id now belongs to somebody else is taken over', () =>
 
 test('a torn lock is taken over', () => {
   const dataDir = folder();
-  expect(takeLock(dataDir, 0).ok).toBe(true);
+  fs.mkdirSync(dataDir);
   writeFileSync(lockOf(dataDir), '{"pid":');
   expect(takeLock(dataDir, 1).ok).toBe(true);
 });
@@ -135,7 +153,7 @@ test('a data folder that cannot be made is an error by name', () => {
 
 test('of many processes that start at once over a stale lock, one gets it', async () => {
   const dataDir = folder();
-  expect(takeLock(dataDir, 0).ok).toBe(true);
+  fs.mkdirSync(dataDir);
   writeFileSync(lockOf(dataDir), JSON.stringify({ pid: 2 ** 22 + 1, bornAt: '1', sinceMs: 0 }));
   const module = new URL('../../../runtime/cli/lock.ts', import.meta.url).href;
   const source = `const { takeLock } = await import(${JSON.stringify(module)});
@@ -178,7 +196,7 @@ test.each([
 
 test('an empty lock that a power cut left is taken over at once', () => {
   const dataDir = folder();
-  expect(takeLock(dataDir, 0).ok).toBe(true);
+  fs.mkdirSync(dataDir);
   writeFileSync(lockOf(dataDir), '');
   expect(takeLock(dataDir, 1).ok).toBe(true);
 });
