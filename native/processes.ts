@@ -17,6 +17,15 @@ const fieldsOf = (pid: number): readonly string[] => {
 /** The start time in ticks since boot, or '' if unknown. Pids are reused, but a pid with its start time is unique. */
 export const bornAt = (pid: number): string => fieldsOf(pid)[FIELD.startTime] ?? '';
 
+/** Differs after each boot, when pids and start times begin anew; '' if unknown. */
+export const bootId = (): string => {
+  try {
+    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  } catch {
+    return '';
+  }
+};
+
 /**
  * An exited process keeps its pid as a zombie until its parent reaps it, which the init process of many containers never does. A
  * zombie with several threads counts as running: only its main thread has exited, and the others can still write.

@@ -8,7 +8,7 @@ import { abandon } from '#native/disk.ts';
 import { type Hold, holdFolder } from '#native/folder-hold.ts';
 import { makeFolder } from '#native/folders.ts';
 import { handOver, otherOwnerOf } from '#native/ownership.ts';
-import { bornAt, isRunning } from '#native/processes.ts';
+import { bootId, bornAt, isRunning } from '#native/processes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 
 export type Holder = {
@@ -19,12 +19,22 @@ export type Holder = {
   readonly sinceMs: number;
   /** The device and inode of the folder that was locked; '' in the lock of an older release. */
   readonly folder: string;
+  /** The boot in which the process ran; '' if unknown. */
+  readonly boot: string;
+  /** Whether the process got the kernel's lock on the folder. */
+  readonly hasHold: boolean;
 };
 
 /** Taking the lock takes microseconds, so a guard file older than this was left by a crash. */
 const TAKEOVER_STALE_MS = 10_000;
 
-const isAlive = (holder: Holder): boolean => {
+/**
+ * `own` is this process. The pid is asked last, because it may now be that of another user's process, whose start time a service
+ * cannot read (ProtectProc=invisible).
+ */
+const isAlive = (holder: Holder, own: Holder): boolean => {
+  if (holder.hasHold && own.hasHold && holder.folder === own.folder) return false;
+  if (holder.boot !== '' && own.boot !== '' && holder.boot !== own.boot) return false;
   if (!isRunning(holder.pid)) return false;
   const born = bornAt(holder.pid);
   return born === '' || holder.bornAt === '' || born === holder.bornAt;
@@ -34,8 +44,8 @@ const read = (file: string): Holder | undefined => {
   try {
     const held = JSON.parse(readFileSync(file, 'utf8')) as Partial<Holder>;
     if (typeof held.pid !== 'number') return undefined;
-    const { pid, bornAt = '', sinceMs = 0, folder = '' } = held;
-    return { pid, bornAt, sinceMs, folder };
+    const { pid, bornAt = '', sinceMs = 0, folder = '', boot = '', hasHold = false } = held;
+    return { pid, bornAt, sinceMs, folder, boot, hasHold };
   } catch {
     // The file is empty or incomplete if its writer died between creating and writing it.
     return undefined;
@@ -72,10 +82,10 @@ const ageMs = (file: string, nowMs: number): number => {
 };
 
 /** A guard that names no process may be about to be written, so only its age tells. The clock may have been set back since. */
-const isAbandoned = (guard: string, nowMs: number): boolean => {
-  const [held, age] = [read(guard), ageMs(guard, nowMs)];
+const isAbandoned = (guard: string, own: Holder): boolean => {
+  const [held, age] = [read(guard), ageMs(guard, own.sinceMs)];
   if (held === undefined) return Math.abs(age) > TAKEOVER_STALE_MS;
-  return !isAlive(held) || age > TAKEOVER_STALE_MS;
+  return !isAlive(held, own) || age > TAKEOVER_STALE_MS;
 };
 
 /**
@@ -84,16 +94,17 @@ const isAbandoned = (guard: string, nowMs: number): boolean => {
  * An abandoned guard is passed over for the next name, and removed only once the lock is held. If it were replaced, two processes
  * that both found it could remove each other's new guard.
  */
-const claim = (file: string, content: string, nowMs: number, passed = 0): boolean => {
+const claim = (file: string, own: Holder, passed = 0): boolean => {
+  const content = `${JSON.stringify(own)}\n`;
   const guard = `${file}.takeover${passed === 0 ? '' : passed}`;
   if (!create(guard, content)) {
-    const isTaken = isAbandoned(guard, nowMs) && claim(file, content, nowMs, passed + 1);
+    const isTaken = isAbandoned(guard, own) && claim(file, own, passed + 1);
     if (isTaken) rmSync(guard, { force: true });
     return isTaken;
   }
   try {
     const held = read(file);
-    if (held !== undefined && isAlive(held)) return false;
+    if (held !== undefined && isAlive(held, own)) return false;
     rmSync(file, { force: true });
     return create(file, content);
   } finally {
@@ -157,9 +168,15 @@ export const takeLock = (
     const isTaken = isServed || hold.state === 'taken';
     const { dev, ino } = statSync(dataDir, { bigint: true });
     const folder = `${dev}:${ino}`;
-    const own: Holder = { pid: process.pid, bornAt: bornAt(process.pid), sinceMs: nowMs, folder };
-    const content = `${JSON.stringify(own)}\n`;
-    if (!isTaken && claim(file, content, nowMs)) {
+    const own: Holder = {
+      pid: process.pid,
+      bornAt: bornAt(process.pid),
+      sinceMs: nowMs,
+      folder,
+      boot: bootId(),
+      hasHold: hold.state === 'ours',
+    };
+    if (!isTaken && claim(file, own)) {
       unused = undefined;
       return ok(lockOf(file, hold));
     }

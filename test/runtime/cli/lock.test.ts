@@ -105,6 +105,24 @@ test('a lock whose process id now belongs to somebody else is taken over', () =>
   expect(takeLock(dataDir, 1).ok).toBe(process.platform === 'linux');
 });
 
+test.each([
+  ['in the same boot', {}],
+  ['after a boot that has renumbered the disks', { boot: 'earlier', folder: '1:1' }],
+])('so is one whose process id belongs to a hidden process of another user, %s', (_, changed) => {
+  const dataDir = folder();
+  const lock = takeLock(dataDir, 0);
+  if (!lock.ok) throw new Error(lock.error);
+  const held = JSON.parse(readFileSync(lockOf(dataDir), 'utf8')) as object;
+  lock.value.release();
+  writeFileSync(lockOf(dataDir), JSON.stringify({ ...held, pid: 2 ** 22 + 1, ...changed }));
+  // With ProtectProc=invisible such a process refuses signals, and /proc does not list it.
+  const kill = vi.spyOn(process, 'kill').mockImplementation(() => {
+    throw Object.assign(new Error('kill EPERM'), { code: 'EPERM' });
+  });
+  onTestFinished(() => kill.mockRestore());
+  expect(takeLock(dataDir, 1)).toMatchObject({ ok: true });
+});
+
 test('a torn lock is taken over', () => {
   const dataDir = folder();
   fs.mkdirSync(dataDir);
