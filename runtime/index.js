@@ -6,6 +6,7 @@
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { madeBundle } from './bundle/folder.js';
@@ -74,6 +75,8 @@ const delegate = () => {
     if (signal === null) process.exit(code ?? 1);
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);
+    // The first process of a container ignores its own signals, and would end with 0.
+    process.exit(128 + constants.signals[signal]);
   });
 };
 

@@ -2,8 +2,9 @@ import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { freePort } from '#test/kit/machine/ports.ts';
-import { olderNode } from '#test/kit/machine/programs.ts';
+import { hasPrograms, olderNode } from '#test/kit/machine/programs.ts';
 import { LAUNCHER, launch, NODE, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
+import { isRoot } from '#test/kit/test-run/skips.ts';
 
 const older = olderNode();
 const withOlder = test.skipIf(older === undefined);
@@ -72,6 +73,29 @@ withOlder('a death by signal is passed on (needs an older Node)', async () => {
   );
   expect(await launch(older!, [folder]).done).toMatchObject({ code: null, signal: 'SIGKILL' });
 });
+
+const canContain = isRoot && hasPrograms('unshare');
+/** Runs a program as the first process of a container, which ignores the signals that it sends to itself. */
+const asFirst = (...words: string[]) => launch('unshare', ['--pid', '--kill-child', ...words]);
+
+test.skipIf(!canContain || older === undefined)(
+  'in a container that death is no success (needs root, unshare, an older Node)',
+  async () => {
+    const folder = packageWith('contained', 'process.kill(process.pid, "SIGKILL");');
+    expect((await asFirst(older!, folder).done).code).toBe(137);
+  },
+);
+
+test.skipIf(!canContain)(
+  'the first process of a container ends although a native call does not (needs root, unshare)',
+  async () => {
+    const source = `import { leave } from ${JSON.stringify(`${ROOT}/runtime/cli/leave.ts`)};
+      let times = 0;
+      await leave(1, () => ['sleeper'], 0, () => ++times > 1 && process.exit(2));`;
+    const done = await asFirst(NODE, '--input-type=module', '-e', source).done;
+    expect(done.code).toBe(137);
+  },
+);
 
 withOlder('Ctrl-C reaches parent and child, and counts once (needs an older Node)', async () => {
   const run = launch(older!, [packageWith('both', signalsIn(3000))]);
