@@ -1,6 +1,6 @@
 /** How commands read the HTTP API of a node on this machine. */
 import { once } from 'node:events';
-import { get, type IncomingMessage } from 'node:http';
+import { type ClientRequest, get, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 
@@ -17,22 +17,26 @@ export type ApiAnswer = { readonly status: number; readonly body: unknown };
 /** There is no socket, or only the file that a killed node has left behind, or the path is too long for one. */
 const UNSERVED: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ECONNREFUSED', 'EINVAL']);
 
+const answerTo = async (request: ClientRequest): Promise<ApiAnswer> => {
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  request.on('error', (fault) => response.destroy(fault));
+  return { status: response.statusCode!, body: await json(response) };
+};
+
 /** Asks through the socket where the API has one, and otherwise at the address of `url`. */
 export const readApi = async (
   socketPath: string,
   url: string,
   deadlineMs: number,
 ): Promise<ApiAnswer> => {
-  const signal = AbortSignal.timeout(deadlineMs);
-  const { pathname, search } = new URL(url);
+  // The default agent and `fetch` would go through a proxy that the environment names, which cannot reach this machine's loopback.
+  const direct = { signal: AbortSignal.timeout(deadlineMs), agent: false };
+  const { pathname, search, protocol } = new URL(url);
   try {
-    const request = get({ socketPath, path: pathname + search, signal, agent: false });
-    const [response] = (await once(request, 'response')) as [IncomingMessage];
-    request.on('error', (fault) => response.destroy(fault));
-    return { status: response.statusCode!, body: await json(response) };
+    return await answerTo(get({ socketPath, path: pathname + search, ...direct }));
   } catch (fault) {
     if (!UNSERVED.has((fault as NodeJS.ErrnoException).code)) throw fault;
   }
-  const response = await fetch(url, { signal });
-  return { status: response.status, body: await response.json() };
+  const ask = protocol === 'https:' ? (await import('node:https')).get : get;
+  return answerTo(ask(url, direct));
 };

@@ -4,6 +4,7 @@ import { statSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
+import { freePort } from '#test/kit/machine/ports.ts';
 import { NODE, ROOT } from '#test/kit/node/processes.ts';
 import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 import { openAccounts } from './host.ts';
@@ -26,6 +27,14 @@ test('commands and probes are not held to the rate of an address', async () => {
   const status = async () =>
     (await readApi(apiSocket(other.dataDir), `${other.base}/health`, PATIENCE_MS)).status;
   expect([await status(), await status()]).toEqual([200, 200]);
+});
+
+test('commands ask their own machine directly, whatever proxy the environment names', async () => {
+  const source = `import { readApi } from '#runtime/control/api-socket.ts';
+    console.log((await readApi('${socket}.absent', '${host.base}/metrics', ${PATIENCE_MS})).status);`;
+  const env = { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: `http://127.0.0.1:${await freePort()}` };
+  const words = ['--input-type=module', '-e', source];
+  expect((await promisify(execFile)(NODE, words, { env, cwd: ROOT })).stdout).toBe('401\n');
 });
 
 test('the probe of a container finds that socket', async () => {
