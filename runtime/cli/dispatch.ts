@@ -8,7 +8,7 @@ import { type Command, EXIT } from './command.ts';
 import { domainModules, eachSummaries } from './domain-modules.ts';
 import { runRecorded } from './recording.ts';
 import { SUMMARIES } from './summaries.ts';
-import { delivered, type Streams, terminal } from './terminal.ts';
+import { delivered, despiteOutput, type Streams, terminal } from './terminal.ts';
 
 /** Commands of the runtime; their modules are loaded when they are called. */
 const BUILT_IN: {
@@ -123,7 +123,8 @@ const dispatch = async (
     return EXIT.ok;
   }
   try {
-    return await runRecorded(name, command, args, io, actorsRoot);
+    const run = (): Promise<number> => runRecorded(name, command, args, io, actorsRoot);
+    return await (command.changes?.(args) === undefined ? run() : despiteOutput(streams, run));
   } catch (fault) {
     if ((fault as NodeJS.ErrnoException | undefined)?.syscall === 'uv_cwd') {
       io.err('error: the working folder has been removed; change to one that exists');

@@ -1,12 +1,13 @@
 /** Standard output and error as a command sees them. */
 
 import { Writable } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { err, type Result } from '#proto/result.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
 import { formatProblem, type Problem } from '#runtime/topology/problem.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
-import type { CliIo } from './command.ts';
+import { type CliIo, EXIT } from './command.ts';
 import { domainModules } from './domain-modules.ts';
 import { escaped } from './escaped.ts';
 
@@ -28,6 +29,29 @@ export const delivered = (stream: Streams['out']): Promise<unknown> =>
     stream.removeAllListeners('error').on('error', resolve);
     stream.write('', resolve);
   });
+
+/**
+ * Runs a command to its end even if its output cannot be written, where main.ts would exit halfway. A reader that has left does not
+ * change the exit code. Output that is lost in another way, as on a full disk, is a failure.
+ */
+export const despiteOutput = async (
+  streams: Streams,
+  run: () => Promise<number>,
+): Promise<number> => {
+  let lost: string | undefined;
+  for (const stream of [streams.err, streams.out]) {
+    if (!(stream instanceof Writable)) continue;
+    stream.removeAllListeners('error').on('error', ({ code }: NodeJS.ErrnoException) => {
+      if (stream === streams.out && code !== 'EPIPE') lost ??= code;
+    });
+  }
+  const code = await run();
+  // A stream reports a failed write only after the current turn.
+  await nextTurn();
+  if (lost === undefined) return code;
+  streams.err.write(`error: standard output cannot be written (${lost})\n`);
+  return code === EXIT.ok ? EXIT.failure : code;
+};
 
 /** Problems as `-o json` shows them. */
 export const problemsJson = (problems: readonly Problem[]): readonly object[] =>

@@ -64,6 +64,29 @@ test('a reader that leaves early does not change the exit code', async () => {
   expect(await main(['version', '-o', 'xml'], { out, err: out })).toBe(2);
 });
 
+test.each([
+  ['EPIPE', 0],
+  ['ENOSPC', 1],
+])(
+  'a command that changes something is not cut short by output that fails with %s',
+  async (code, exit) => {
+    const out = new Writable({
+      write: (_chunk, _encoding, done) => done(Object.assign(new Error(code), { code })),
+    });
+    // The entry point ends the process here, for commands that would print for ever.
+    const end = vi.fn();
+    out.on('error', end);
+    let err = '';
+    const streams = { out, err: { write: (text: string) => (err += text) } };
+    const data = temporaryFolder();
+    onTestFinished(data.remove);
+    const words = ['panic', path.join(ROOT, 'config/enforcer.yaml'), '--data', data.path];
+    expect(await main(words, streams)).toBe(exit);
+    expect(end).not.toHaveBeenCalled();
+    expect(err.includes(`standard output cannot be written (${code})`)).toBe(exit === 1);
+  },
+);
+
 test('a working folder that was removed is named as the cause', async () => {
   const commands = [['status'], ['check', path.join(ROOT, 'config/local.yaml')]];
   // The modules are loaded first, because the test runner needs the working folder for that.
