@@ -32,9 +32,10 @@ export const handOver = (descriptor: number, owner: Owner | undefined): void => 
   try {
     fchownSync(descriptor, owner.uid, owner.gid);
   } catch (fault) {
-    // Root in a container may not be allowed to chown. In that case root runs the node, and can read its own files.
+    // Root in a container may not be allowed to chown. In that case root runs the node, and can read its own files. On a disk
+    // that has become read-only nothing can be done.
     const { code } = fault as NodeJS.ErrnoException;
-    if (code !== 'EPERM' && code !== 'EINVAL') throw fault;
+    if (code !== 'EPERM' && code !== 'EINVAL' && code !== 'EROFS') throw fault;
   }
 };
 
@@ -51,11 +52,16 @@ export const appendForOwner = (file: string, text: string, mode: number): void =
   }
 };
 
-/** Errors of entries that are skipped: deleted files, symbolic links and sockets. */
-const PASSED_OVER: ReadonlySet<string | undefined> = new Set(['ENOENT', 'ELOOP', 'ENXIO']);
+/** Errors of entries that are skipped: deleted files, symbolic links, sockets, and what root in a container may not open. */
+const PASSED_OVER: ReadonlySet<string | undefined> = new Set([
+  'ENOENT',
+  'ELOOP',
+  'ENXIO',
+  'EACCES',
+]);
 
-/** Changes the owner of a file, or of a folder and everything in it. */
-export const handOverAll = (path: string, owner: Owner | undefined): void => {
+/** Changes the owner of a file, or of a folder and everything in it. What has not changed since the file time `sinceMs` stays as it is. */
+export const handOverAll = (path: string, owner: Owner | undefined, sinceMs = 0): void => {
   if (owner === undefined) return;
   let descriptor: number;
   try {
@@ -67,9 +73,10 @@ export const handOverAll = (path: string, owner: Owner | undefined): void => {
   try {
     // The descriptor's path refers to the same folder even if something is renamed meanwhile.
     const opened = process.platform === 'linux' ? `/proc/self/fd/${descriptor}` : path;
-    const names = fstatSync(descriptor).isDirectory() ? readdirSync(opened) : [];
-    for (const name of names) handOverAll(`${opened}/${name}`, owner);
-    handOver(descriptor, owner);
+    const found = fstatSync(descriptor);
+    const names = found.isDirectory() ? readdirSync(opened) : [];
+    for (const name of names) handOverAll(`${opened}/${name}`, owner, sinceMs);
+    if (found.ctimeMs >= sinceMs) handOver(descriptor, owner);
   } finally {
     closeSync(descriptor);
   }

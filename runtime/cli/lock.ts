@@ -7,7 +7,7 @@ import path from 'node:path';
 import { abandon } from '#native/disk.ts';
 import { type Hold, holdFolder } from '#native/folder-hold.ts';
 import { makeFolder } from '#native/folders.ts';
-import { handOver, otherOwnerOf } from '#native/ownership.ts';
+import { handOver, handOverAll, otherOwnerOf } from '#native/ownership.ts';
 import { bootId, bornAt, isRunning } from '#native/processes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 
@@ -134,13 +134,18 @@ const copied = (dataDir: string, file: string, { pid }: Holder): string =>
 
 export type Lock = { readonly release: () => void };
 
+/** What root has made in another user's folder while it had the lock goes to that user, whose node could not open it otherwise. */
 const lockOf = (file: string, hold: Hold): Lock => {
+  // The dot leads into a data folder that is a symbolic link.
+  const folder = `${path.dirname(file)}/.`;
+  const sinceMs = statSync(file).ctimeMs;
   let isHeld = true;
   return {
     release: () => {
       if (!isHeld) return;
       isHeld = false;
       try {
+        handOverAll(folder, otherOwnerOf(folder), sinceMs);
         abandon(file);
       } finally {
         hold.release();
@@ -177,8 +182,9 @@ export const takeLock = (
       hasHold: hold.state === 'ours',
     };
     if (!isTaken && claim(file, own)) {
+      const lock = lockOf(file, hold);
       unused = undefined;
-      return ok(lockOf(file, hold));
+      return ok(lock);
     }
     const held = read(file);
     if (!isTaken && held !== undefined && held.folder !== '' && held.folder !== folder) {

@@ -7,11 +7,13 @@ import {
   readdirSync,
   readFileSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
+import { writeKeyPair } from '#native/crypto.ts';
 import { writeWhole } from '#native/disk.ts';
 import { appendForOwner, handOverAll, otherOwnerOf } from '#native/ownership.ts';
 import { takeLock } from '#runtime/cli/lock.ts';
@@ -41,6 +43,26 @@ describe.skipIf(!isRoot)("in another user's data folder (needs root)", () => {
     const expected = ['panic.json', 'panic.log', 'approvals.json', 'node.lock', 'audit/inbox'];
     expect(names).toEqual(expect.arrayContaining(expected));
     expect(names.filter((name) => lstatSync(join(folder, name)).uid !== USER)).toEqual([]);
+  });
+
+  test('what root makes while it has the lock belongs to that user afterwards', async () => {
+    const folder = dataFolder();
+    const [before, link] = [join(folder, 'before'), join(folder, '../link')];
+    writeFileSync(before, '');
+    symlinkSync(folder, link);
+    // File times advance in ticks of the kernel.
+    const changedMs = (file: string): number => lstatSync(file).ctimeMs;
+    const touched = (): number => {
+      utimesSync(folder, 0, 0);
+      return changedMs(folder);
+    };
+    await expect.poll(touched).toBeGreaterThan(changedMs(before));
+    const lock = takeLock(link, 1);
+    if (!lock.ok) throw new Error(lock.error);
+    writeKeyPair(join(folder, 'keys', 'v1.pem'));
+    lock.value.release();
+    const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+    expect(names.filter((name) => lstatSync(join(folder, name)).uid !== USER)).toEqual(['before']);
   });
 
   test("links there do not make root change or give away a file of root's", () => {
