@@ -13,6 +13,7 @@ import type { Core } from '#runtime/actor.ts';
 import { commitMark, poll } from '#runtime/bus/subscription.ts';
 import { askKnown, batchKnown, batchVerified, fetched, forwarded, retryHeld } from './batches.ts';
 import type { IngestConfig } from './config.ts';
+import { catchingUp } from './lateness.ts';
 import { housekeep, included, rechecked, refused, take, tellOthers } from './lifecycle.ts';
 import { again, published } from './posting.ts';
 import { postReports, signReports } from './reports.ts';
@@ -74,6 +75,8 @@ const handle = (state: State, message: Self, fx: Fx, atMs: number): void => {
       return take(state, message, fx);
     case 'included':
       return included(state, message, fx, atMs);
+    case 'catchingUp':
+      return catchingUp(state);
     case 'refused':
       return refused(state, message, fx, atMs);
     case 'rechecked':

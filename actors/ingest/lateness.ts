@@ -85,6 +85,14 @@ export const admitted = (
 };
 
 /**
+ * Only our copy of the chain has stood still, and the others have probably committed the late messages. They hold back no clock, so they
+ * do not count against `lateMax`. The size of the mempool bounds them.
+ */
+export const catchingUp = ({ lateness }: Pick<State, 'lateness'>): void => {
+  lateness.admitted = 0;
+};
+
+/**
  * Updates the lateness every second and at each commit. While blocks are committed on time, an old
  * message does not hold back the clock, because it has only been outranked by more urgent ones.
  */

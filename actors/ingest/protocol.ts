@@ -21,4 +21,6 @@ export const ingest = address('ingest', {
    * The replica sends transactions that the peer `from` has admitted. They are verified here again.
    */
   forwarded: { transactions: blob, from: str },
+  /** The replica sends this with each heartbeat while it fetches blocks that the others have committed without it. */
+  catchingUp: {},
 });

@@ -16,6 +16,7 @@ import { unreachable } from '#proto/result.ts';
 import type { Core } from '#runtime/actor.ts';
 import { executor } from '../executor/protocol.ts';
 import { genesisSummary, openCeremony, tellCeremony } from './attesting.ts';
+import { checkCatchingUp } from './catching-up.ts';
 import type { CeremonyEvent } from './ceremony.ts';
 import type { ReplicaConfig } from './config.ts';
 import { carryOut, EXECUTE_DEADLINE_MS, SYNC_BYTES_MAX, send, toAnchor } from './effects.ts';
@@ -305,6 +306,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       return persisted(state, message.seq, fx, atMs);
     case 'timer':
       checkClock(state, fx, atMs);
+      if (message.id === 'heartbeat') checkCatchingUp(state, fx);
       return tell(state, { kind: 'timer', id: message.id, view: message.view }, fx, atMs);
     case 'pending':
       state.pending = { count: message.count, latestMs: message.latestMs };

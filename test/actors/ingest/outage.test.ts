@@ -1,7 +1,8 @@
 /** Hours without a quorum, by a clock that the test moves: the real mempool and the real executor, one leader. */
 import { expect, test } from 'vitest';
 import { headerTime } from '#actors/replica/machine/proposing.ts';
-import type { Transaction } from '#proto/consensus/transaction.ts';
+import { crypto } from '#native/crypto.ts';
+import { type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import {
   build,
@@ -14,7 +15,7 @@ import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { type ExecutorHost, executorHost, freshFolder } from '#test/kit/chain/executor-host.ts';
 import { type IngestHost, ingestHost, letters } from '#test/kit/chain/ingest-host.ts';
 import { anomalyOf, anomalyTx, evidenceTx } from '#test/kit/chain/messages.ts';
-import { recordsIn } from '#test/kit/chain/test-bus.ts';
+import { appendTo, recordsIn } from '#test/kit/chain/test-bus.ts';
 
 const MINUTE_MS = 60_000;
 const genesis = testGenesis({ blockTxMax: 4 });
@@ -131,4 +132,26 @@ test('more than the mempool holds may wait for a quorum, in several topics', asy
   }
   expect([carried, letters(node.ingest)]).toEqual([20, []]);
   node.executor.close();
+});
+
+test('a validator that returns writes no dead letters for what the others have committed meanwhile', async () => {
+  const others = await start();
+  const blocks = numbers.slice(0, 9).map((n) => {
+    const tx = message(others, n);
+    const timeMs = others.ingest.driver.nowMs;
+    others.ingest.message(tx);
+    others.ingest.advance(10 * MINUTE_MS);
+    return { kind: 'included', height: n, timeMs, ids: [txIdBytes(tx, crypto)] } as const;
+  });
+  const ingest = ingestHost({ lateMax: 5 }, genesis);
+  ingest.advance(others.ingest.driver.nowMs - ingest.driver.nowMs);
+  for (const [at, record] of recordsIn(others.ingest.bus, TOPICS.anomalies).entries()) {
+    appendTo(ingest.bus, TOPICS.anomalies, record);
+    ingest.redeliver(TOPICS.anomalies, at);
+    // It reads the bus ahead of its chain.
+    if (at >= 2) ingest.send(blocks[at - 2]!);
+    if (at % 3 === 2) ingest.send({ kind: 'catchingUp' });
+  }
+  expect(letters(ingest)).toEqual([]);
+  others.executor.close();
 });

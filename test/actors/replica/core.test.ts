@@ -345,3 +345,22 @@ test('the height is a metric before any block is committed, so that an alert see
   const read = { kind: 'headRead', result: { ok: true, value: { blocks, head: 1 } } } as const;
   expect(heightsAfter(opened(genesisCertificateBy([a, b, c])), read)).toEqual([1]);
 });
+
+test('ingest is told when the others have gone on without this validator, but not when it lacks only the newest block', () => {
+  const { core, state, tell } = replica();
+  tell(opened(genesisCertificateBy([a, b, c])));
+  const none = new Uint8Array();
+  const value = { height: 0, hash: none, stateRoot: none, proof: none };
+  tell({ kind: 'headKnown', result: { ok: true, value } });
+  const isToldAt = (view: number): boolean => {
+    const highQc = qcBy([a, b, c], blockOn(genesis, [], { view }).header);
+    const message = { kind: 'incarnations', known: [], highQc } as const;
+    tell({ kind: 'heard', from: idOfKey(b), message });
+    const fx = recorder<Self, Commands>();
+    core.step(state, { kind: 'timer', id: 'heartbeat', view: 1 }, fx, genesis.timeMs);
+    return fx
+      .take()
+      .some((one) => (one.message as Self | undefined)?.kind === ('catchingUp' as string));
+  };
+  expect([2, 1000].map(isToldAt)).toEqual([false, true]);
+});
