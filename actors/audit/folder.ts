@@ -1,5 +1,5 @@
 /** Locates the audit log from a command's argument. */
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, globSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { err, ok, type Result } from '#proto/result.ts';
 import { type CliIo, EXIT } from '#runtime/cli/command.ts';
@@ -26,6 +26,17 @@ export const fail = (io: CliIo, reason: string): number => {
 
 export const noLog = (io: CliIo, log: string): number =>
   fail(io, `there is no audit log in ${log}`);
+
+/** The folder of an actor follows its path in the tree, so a validator or a site keeps its log in the folder of its branch. */
+const logsIn = (folder: string): readonly string[] => {
+  const inside = join(folder, 'audit');
+  if (isFolder(inside)) return [inside];
+  const found = globSync(['*/audit', '*/*/audit'], { cwd: folder });
+  return found
+    .map((one) => join(folder, one))
+    .filter(isFolder)
+    .sort();
+};
 
 const ofTopology = async (
   io: CliIo,
@@ -59,6 +70,9 @@ export const placeOf = async (
   if (!isFolder(folder)) {
     return err(fail(io, `${folder} is a file: give a data folder, that of a log, or a topology`));
   }
-  const inside = join(folder, 'audit');
-  return ok({ folder, log: isFolder(inside) ? inside : folder });
+  const logs = logsIn(folder);
+  if (logs.length > 1) {
+    return err(fail(io, `${folder} has several audit logs: name one of ${logs.join(', ')}`));
+  }
+  return ok({ folder, log: logs[0] ?? folder });
 };

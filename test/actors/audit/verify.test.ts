@@ -1,8 +1,8 @@
 /** A log on a real disk, and what somebody without the node's key may do to it. */
-import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import fc from 'fast-check';
-import { afterAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { entryOf, opened, sealed } from '#actors/audit/entry.ts';
 import { crypto } from '#native/crypto.ts';
 import { encodeGenesis } from '#proto/genesis.ts';
@@ -165,4 +165,20 @@ test('a topology stands for its data folder, and any other file is refused by it
 test('a log to compare with that is not there is no proof', async () => {
   const { code, err } = await verify('--against', path.join(data.path, 'elsewhere'));
   expect([code, err]).toEqual([1, expect.stringContaining('there is no audit log in')]);
+});
+
+test('the log is found in the data folder of a validator or a site, which keep it in a branch', async () => {
+  const inBranch = (name: string): string => path.join(data.path, name, 'audit');
+  onTestFinished(() => {
+    for (const name of ['validator', 'north'])
+      rmSync(path.join(data.path, name), { recursive: true, force: true });
+  });
+  cpSync(folder, inBranch('validator'), { recursive: true });
+  rmSync(folder, { recursive: true });
+  expect((await verify()).out).toContain(`${COUNT} entries are whole`);
+  const exported = await commandLine('audit', 'export', data.path);
+  expect(exported.out.trim().split('\n')).toHaveLength(COUNT);
+  cpSync(inBranch('validator'), inBranch('north'), { recursive: true });
+  const { code, err } = await commandLine('audit', 'list', data.path);
+  expect([code, err]).toEqual([1, expect.stringContaining(inBranch('north'))]);
 });
