@@ -12,7 +12,7 @@ import { prepareChain } from './chain.ts';
 import { placesOf } from './places.ts';
 import { type Member, type MemberSetting, memberNames, memberSetting, planOf } from './plan.ts';
 import { FINISHED, startProcesses } from './processes.ts';
-import { apiUrl, awaitReady, restartOne } from './readiness.ts';
+import { awaitReady, restartOne } from './readiness.ts';
 import { type Service, startBroker, startDatabase } from './services.ts';
 
 const OPTIONS = {
@@ -173,9 +173,9 @@ const runMembers = async (
   const stopWish = new Promise<string>((resolve) => {
     wish.addEventListener('abort', () => resolve(wish.reason));
   });
-  const told = (name: string): void => {
+  const told = (name: string, url: string): void => {
     ready.add(name);
-    tell(name, `ready: ${apiUrl(members.find((one) => one.name === name)!)}`);
+    tell(name, `ready: ${url}`);
   };
   void awaitReady(members, told, () => isOver).then((late) => {
     if (isOver) return;

@@ -2,7 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { err, ok, type Result } from '#proto/result.ts';
 import { apiSocket, hostAndPort, readApi } from '#runtime/control/api-socket.ts';
-import { connectControl } from '#runtime/control/control.ts';
+import { type ControlClient, connectControl } from '#runtime/control/control.ts';
+import { actorNodes } from '#runtime/metrics/snapshot.ts';
 import type { MemberPlace } from './places.ts';
 import type { Member } from './plan.ts';
 
@@ -17,10 +18,33 @@ type RunningMember = Pick<Member, 'name' | 'topology'> & MemberPlace;
 export const apiUrl = ({ apiHost = '127.0.0.1', apiPort }: MemberPlace): string =>
   `http://${hostAndPort(apiHost, apiPort)}/api/v1`;
 
+/** Asks the node on this data folder. Returns undefined if no node answers. */
+const fromNode = async <T>(
+  dataDir: string,
+  ask: (node: ControlClient) => Promise<T>,
+): Promise<T | undefined> => {
+  try {
+    const node = await connectControl(dataDir);
+    try {
+      return await ask(node);
+    } finally {
+      node.close();
+    }
+  } catch {
+    return undefined; // The node has stopped or is still starting.
+  }
+};
+
+/** Returns the address that the process reports, because only it knows its scheme and a port that it has picked. */
+const reportedUrl = async (place: MemberPlace): Promise<string> => {
+  const actors = await fromNode(place.dataDir, async (node) => actorNodes(await node.tree()));
+  return actors?.find(({ actor }) => actor === 'api')?.facts?.url ?? apiUrl(place);
+};
+
 /** The body of a 200; undefined for anything else. */
 const get = async (place: MemberPlace, route: string): Promise<unknown> => {
   try {
-    const url = `${apiUrl(place)}/${route}`;
+    const url = `${place.apiPort === 0 ? await reportedUrl(place) : apiUrl(place)}/${route}`;
     const { status, body } = await readApi(apiSocket(place.dataDir), url, ANSWER_MS);
     if (status === 200) return body;
   } catch {
@@ -61,7 +85,7 @@ const untilTrue = async (look: () => Promise<boolean>, withinMs: number): Promis
  */
 export const awaitReady = async (
   places: readonly RunningMember[],
-  told: (name: string) => void,
+  told: (name: string, url: string) => void,
   isOver: () => boolean,
   withinMs = READY_MS,
 ): Promise<readonly string[]> => {
@@ -71,7 +95,7 @@ export const awaitReady = async (
       let ready = false;
       const look = async () => {
         ready = await isReady(place);
-        if (ready) told(place.name);
+        if (ready) told(place.name, await reportedUrl(place));
         return ready || isOver();
       };
       await untilTrue(look, withinMs);
@@ -84,18 +108,8 @@ export const awaitReady = async (
 };
 
 /** Returns the process id of the node on this data folder, or undefined if no node answers. */
-export const pidOf = async (dataDir: string): Promise<number | undefined> => {
-  try {
-    const node = await connectControl(dataDir);
-    try {
-      return (await node.status()).pid;
-    } finally {
-      node.close();
-    }
-  } catch {
-    return undefined; // The node has stopped or is still starting.
-  }
-};
+export const pidOf = (dataDir: string): Promise<number | undefined> =>
+  fromNode(dataDir, async (node) => (await node.status()).pid);
 
 /** Returns the validators without which `place` must not stop. One that is not ready itself is not needed for a quorum. */
 const missingBeside = async (

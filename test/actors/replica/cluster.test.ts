@@ -18,6 +18,10 @@ import { memberNames, memberSetting, planOf } from '#actors/replica/cluster/plan
 import { readable } from '#actors/replica/cluster/processes.ts';
 import { apiUrl, awaitReady } from '#actors/replica/cluster/readiness.ts';
 import { terminal } from '#runtime/cli/terminal.ts';
+import { apiSocket } from '#runtime/control/api-socket.ts';
+import { controlPath } from '#runtime/control/control.ts';
+import { serveCalls } from '#runtime/control/local-calls.ts';
+import { listenForOwner } from '#runtime/control/owner-socket.ts';
 import { loadTopology } from '#runtime/topology/load.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
 import { actorsOf } from '#runtime/topology/view.ts';
@@ -174,3 +178,29 @@ test('a process that gets ready after it was reported as late still counts as re
   status = 200;
   await expect.poll(() => ready).toEqual(['v1']);
 });
+
+test.each(['http', 'https'])(
+  'a process with a port of its own choice gets ready, and its %s address is told',
+  async (scheme) => {
+    const folder = temporaryFolder('cybermesh-free-');
+    onTestFinished(folder.remove);
+    const api = createServer((_request, response) => response.end('{}'));
+    // With TLS the command asks through the socket in the data folder.
+    if (scheme === 'https') await listenForOwner(api, apiSocket(folder.path));
+    else await once(api.listen(0, '127.0.0.1'), 'listening');
+    const url = `${scheme}://127.0.0.1:${(api.address() as AddressInfo).port ?? 9500}/api/v1`;
+    const tree = { kind: 'actor', actor: 'api', facts: { url }, children: [] };
+    const control = await serveCalls(controlPath(folder.path), { tree: async () => tree });
+    let isOver = false;
+    onTestFinished(async () => {
+      isOver = true;
+      api.close();
+      await control.close();
+    });
+    const place = { name: 'v1', topology: 'validator', dataDir: folder.path, apiPort: 0 } as const;
+    const ready: unknown[] = [];
+    const told = (...words: string[]): void => void ready.push(words);
+    await awaitReady([place], told, () => isOver, 1000);
+    expect(ready).toEqual([['v1', url]]);
+  },
+);
