@@ -31,7 +31,7 @@ export const brakeReader = (
       : 'until somebody ends it';
     return {
       code: 'panic',
-      reason: `panic by ${by} ${until}: ${panic.reason}`,
+      reason: `panic by ${by} ${until}${panic.reason === '' ? '' : `: ${panic.reason}`}`,
       ...{ said: panic.reason, by },
       sinceMs: isBounded ? atMs : null,
       untilMs: isBounded ? panic.untilMs : null,

@@ -159,3 +159,9 @@ test('an allowance that an agent refuses is no success, brake or not', async () 
   });
   expect([code, out]).toEqual([1, expect.stringContaining('failed (not-canary')]);
 });
+
+test('a brake that was pulled without a reason is described without one', async () => {
+  const { agent, order } = await site();
+  await agent.tell({ ...PULL, reason: '' });
+  expect((await order(block('198.51.100.7'))).out).toMatch(/panic by anna until \S+Z\)/);
+});
