@@ -91,6 +91,17 @@ const runVerb = async (session: Session, line: string): Promise<boolean> => {
   }
 };
 
+/**
+ * Handles Ctrl-Z, which a terminal in raw mode passes on as a key. Node's readline would stop only this process, while the shell waits
+ * for its launcher, and would not read again after `fg`.
+ */
+const stopJob = ({ input }: Keyboard): void => {
+  input.setRawMode(false);
+  // The signal goes to the whole process group, as it would from the terminal. The call returns when the job continues.
+  process.kill(0, 'SIGTSTP');
+  input.setRawMode(true);
+};
+
 /** Lines as they are typed; undefined at the end of the input. */
 const lineReader = (session: Session) => {
   const waiting: string[] = [];
@@ -122,6 +133,10 @@ const lineReader = (session: Session) => {
       keyboard?.output.write('\n');
       own.write(null, { ctrl: true, name: 'u' });
       own.prompt();
+    });
+    own.on('SIGTSTP', () => {
+      stopJob(keyboard!);
+      if (session.running === undefined) own.prompt(true);
     });
     own.on('close', () => {
       if (own !== reader) return;

@@ -196,6 +196,23 @@ test.skipIf(!hasScript)(
   },
 );
 
+test.skipIf(!hasScript)(
+  'Ctrl-Z stops the console with what has launched it, and after fg it reads on (needs script)',
+  async () => {
+    // The inner shell stands for npx, or for the launcher under an older Node.
+    const job = `sh -c "${NODE} ${LAUNCHER} console --data ${dataDir}; true"`;
+    const line = `TERM=xterm exec bash -mc '${job}; echo job $?; fg'`;
+    const console = launch('script', ['-qefc', line, '/dev/null'], { input: true });
+    await console.saw(/cybermesh> /);
+    console.type('lett\u001a');
+    await console.saw(/job 148.*cybermesh> lett/s);
+    console.type('ers\r');
+    await console.saw(/\d+ dead letters/);
+    console.type('exit\r');
+    expect((await console.done).code).toBe(0);
+  },
+);
+
 test.skipIf(!hasScript)('on a dumb terminal top is printed once (needs script)', async () => {
   const line = `TERM=dumb exec ${NODE} ${LAUNCHER} top --every 100ms --data ${dataDir}`;
   const run = launch('script', ['-qefc', line, '/dev/null'], { input: true });
