@@ -141,7 +141,8 @@ const lineReader = (session: Session) => {
     own.on('close', () => {
       if (own !== reader) return;
       ended = true;
-      session.running?.abort();
+      // Ctrl-D means to leave now. The end of a pipe only means that no more lines follow.
+      if (keyboard !== undefined) session.running?.abort();
       wake?.();
     });
   };

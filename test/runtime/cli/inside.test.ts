@@ -159,6 +159,14 @@ test('the console carries out lines of a pipe, and its exit code says whether on
   expect(failed.stdout).toContain('Usage: top [--sort');
 });
 
+test('the end of a pipe does not cut short the line that is being carried out', async () => {
+  const console = launchCybermesh(['console', '--data', dataDir], { input: true });
+  console.type('trace --kind tick --rate 1 --max 2\n');
+  await console.saw(/-> ticker/);
+  console.child.stdin!.end();
+  expect((await console.done).stdout).toContain('2 messages shown');
+});
+
 test.skipIf(!hasScript)(
   'on a terminal the console completes, remembers, draws top and stops a trace at Ctrl-C (needs script)',
   async () => {
