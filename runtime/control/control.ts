@@ -2,6 +2,7 @@
  * The control plane of a running node: calls over a Unix socket in its dataDir, which only its
  * owner can open.
  */
+import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Remote } from 'comlink';
 import type { NodeSettings, SystemView, TreeNode } from '../actor.ts';
@@ -44,6 +45,25 @@ export type Shown = {
 
 export type ControlServer = OwnerSocket;
 
+/** Live traces end with the connection that opened them, because a command that is killed or loses its reader cannot close them. */
+const tapCalls = (inside: Inside, socket: Socket): Pick<Inside, 'openTap' | 'closeTap'> => {
+  const open = new Set<number>();
+  socket.once('close', () => {
+    for (const id of open) void inside.closeTap(id);
+  });
+  return {
+    openTap: async (wish) => {
+      const id = await inside.openTap(wish);
+      open.add(id);
+      return id;
+    },
+    closeTap: (id) => {
+      open.delete(id);
+      return inside.closeTap(id);
+    },
+  };
+};
+
 /**
  * Serves a system's control socket, replacing a stale socket file. The caller must hold the lock on dataDir. Each call that changes
  * something is passed to `record` before it is answered.
@@ -68,7 +88,7 @@ export const serveControl = (
       deadLetters: system.deadLetters(),
     }),
   };
-  return serveCalls(controlPath(dataDir), calls);
+  return serveCalls(controlPath(dataDir), calls, (socket) => tapCalls(system.inside, socket));
 };
 
 /** Looking into actors may take longer than the status. */

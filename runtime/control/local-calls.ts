@@ -64,10 +64,14 @@ const socketEndpoint = (socket: Socket): Endpoint => {
   };
 };
 
-/** Serves an object of async functions. */
-export const serveCalls = (path: string, calls: object): Promise<OwnerSocket> =>
+/** Serves an object of async functions. `ownCalls` adds calls that keep something for as long as their connection lasts. */
+export const serveCalls = (
+  path: string,
+  calls: object,
+  ownCalls?: (socket: Socket) => object,
+): Promise<OwnerSocket> =>
   listenForOwner(
-    createServer((socket) => expose(calls, socketEndpoint(socket))),
+    createServer((socket) => expose({ ...calls, ...ownCalls?.(socket) }, socketEndpoint(socket))),
     path,
   );
 

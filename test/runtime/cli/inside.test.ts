@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { completions, wordsOf } from '#runtime/cli/console-line.ts';
+import { connectControl } from '#runtime/control/control.ts';
 import type { CrashReport } from '#runtime/flight/report.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
@@ -60,6 +61,20 @@ test('trace shows messages as they pass, within a count, and says what it left o
   // Of several nodes each path says whose it is; here both are the same one.
   const both = await ask('trace', '--max', '1', '--kind', 'tick', '--data', dataDir);
   expect(both.stdout).toMatch(/\(timer\) -> tick:ticker {2}tick/);
+});
+
+test('a live trace ends with its connection, as when its command is killed or feeds head', async () => {
+  const [gone, next] = [await connectControl(dataDir), await connectControl(dataDir)];
+  const taps: number[] = [];
+  for (let k = 0; k < 8; k++) taps.push(await gone.openTap({ perSecondMax: 1 }));
+  gone.close();
+  // Reading keeps them from ending for lack of a reader.
+  await until(async () => {
+    const readings = await Promise.allSettled(taps.map((tap) => next.readTap(tap)));
+    return readings.every(({ status }) => status === 'rejected');
+  });
+  next.close();
+  expect((await ask('trace', '--max', '1')).code).toBe(0);
 });
 
 test('trace <id> needs a recording, which is switched on for a time; then it is one tree', async () => {
