@@ -13,7 +13,9 @@ const NAME_BYTES = 40;
 const HEADER_WORDS = 16;
 const WRITTEN = 0;
 const NAMED = 1;
+/** The first of TAPS_MAX counters, one for each live trace. */
 const UNSHOWN = 2;
+export const TAPS_MAX = 8;
 const NAMES_AT = HEADER_WORDS * 4;
 const SLOTS_AT = NAMES_AT + NAMES_MAX * NAME_BYTES;
 
@@ -94,8 +96,8 @@ export class SpanWriter {
   }
 
   /** Counts a message that matched a live trace and was not shown because of its rate. */
-  unshown(): void {
-    Atomics.add(this.words, UNSHOWN, 1);
+  unshown(counter: number): void {
+    Atomics.add(this.words, UNSHOWN + counter, 1);
   }
 
   private idOf(kind: string): number {
@@ -139,8 +141,8 @@ export type RawSpan = {
 };
 
 /** How many messages matched a live trace and were not shown because of its rate. */
-export const unshownIn = (memory: SharedArrayBuffer): number =>
-  Atomics.load(new Int32Array(memory), UNSHOWN) >>> 0;
+export const unshownIn = (memory: SharedArrayBuffer, counter: number): number =>
+  Atomics.load(new Int32Array(memory), UNSHOWN + counter) >>> 0;
 
 /** How many spans have ever been written, modulo 2^32. */
 export const writtenIn = (memory: SharedArrayBuffer): number =>

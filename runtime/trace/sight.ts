@@ -188,7 +188,7 @@ export class Sight {
       const { index, out } = mailbox;
       if (!tap.wants(index, out.from, kind, out)) continue;
       if (tap.allows(mailbox.atMs)) lines.push(tap.line(mailbox, message, kind));
-      else this.ring.unshown();
+      else this.ring.unshown(tap.counter);
     }
     return lines;
   }

@@ -10,13 +10,20 @@ import { noActor } from '../control/actor-names.ts';
 import type { TraceSettings } from '../spec.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import { spanIdOf, traceIdOf } from './context.ts';
-import { type Cause, type RawSpan, readSpans, ringBytes, unshownIn, writtenIn } from './ring.ts';
+import {
+  type Cause,
+  type RawSpan,
+  readSpans,
+  ringBytes,
+  TAPS_MAX,
+  unshownIn,
+  writtenIn,
+} from './ring.ts';
 import { controlBytes, RECORDING, type SightMemory, SWITCHES, TAPPED, THRESHOLD } from './sight.ts';
 import { RATE_MAX, type TapLine, type TapSpec } from './tap.ts';
 import { Tenants } from './tenants.ts';
 
 const LINES_MAX = 1000;
-const TAPS_MAX = 8;
 /** A live trace ends when it has not been read for this long. */
 const LEASE_MS = 10_000;
 /** Spans that one answer may have. */
@@ -80,8 +87,8 @@ type Tap = {
   spec: TapSpec;
   lines: Shown[];
   leftOut: number;
-  /** What the threads' own counters showed when the live trace began. */
-  readonly unshownBefore: number;
+  /** What the threads' own counters showed at the last reading. */
+  unshownBefore: number;
   second: number;
   inSecond: number;
   lease: NodeJS.Timeout;
@@ -101,7 +108,6 @@ export class Sightings {
   private readonly taps = new Map<number, Tap>();
   private readonly tenants = new Tenants();
   private nextTap = 1;
-  private unshownInAll = 0;
   private ratio: number;
   private cancelEnd: (() => void) | undefined;
 
@@ -214,6 +220,7 @@ export class Sightings {
     const id = this.nextTap++;
     const spec: TapSpec = {
       id,
+      counter: this.freeCounter(id),
       ...this.placesOf(wish),
       kinds: wish.kinds,
       trace: wish.trace,
@@ -224,7 +231,7 @@ export class Sightings {
       spec,
       lines: [],
       leftOut: 0,
-      unshownBefore: this.unshown(),
+      unshownBefore: this.unshown(spec),
       second: 0,
       inSecond: 0,
       lease: this.lease(id),
@@ -243,9 +250,11 @@ export class Sightings {
     // Threads send their lines when they have time, so the lines are sorted.
     const lines = tap.lines.sort((a, b) => a.atMs - b.atMs);
     tap.lines = [];
-    // With several live traces open, the threads' counters include all of them, so this is an upper
-    // bound.
-    return { lines, leftOut: tap.leftOut + this.unshown() - tap.unshownBefore };
+    // The threads count in 32 bits, which a live trace of a busy actor outlasts, so only their growth is used.
+    const unshown = this.unshown(tap.spec);
+    tap.leftOut += (unshown - tap.unshownBefore) >>> 0;
+    tap.unshownBefore = unshown;
+    return { lines, leftOut: tap.leftOut };
   }
 
   closeTap(id: number): void {
@@ -292,11 +301,16 @@ export class Sightings {
     return setTimeout(() => this.closeTap(id), LEASE_MS).unref();
   }
 
-  /** The threads count in 32 bits, which a live trace of a busy actor outlasts, so only their growth is used. */
-  private unshown(): number {
-    const counted = this.rings.reduce((sum, ring) => sum + unshownIn(ring), 0);
-    this.unshownInAll += (counted - this.unshownInAll) >>> 0;
-    return this.unshownInAll;
+  /** Counters are taken in turn, because a busy thread may still count for a live trace that has just ended. */
+  private freeCounter(id: number): number {
+    const taken = this.specs().map(({ counter }) => counter);
+    let counter = (id - 1) % TAPS_MAX;
+    while (taken.includes(counter)) counter = (counter + 1) % TAPS_MAX;
+    return counter;
+  }
+
+  private unshown({ counter }: TapSpec): number {
+    return this.rings.reduce((sum, ring) => sum + unshownIn(ring, counter), 0);
   }
 
   private renew(): void {

@@ -16,6 +16,8 @@ const BOUNDS: Bounds = { depthMax: 3, entriesMax: 8, textMax: 80, valuesMax: 100
 /** What a live trace shows. All given parts have to match. */
 export type TapSpec = {
   readonly id: number;
+  /** Which of a ring's counters has the messages that it leaves out. */
+  readonly counter: number;
   /** Indices of actors that send or receive the message. */
   readonly actors: readonly number[] | undefined;
   readonly from: readonly number[] | undefined;
@@ -67,6 +69,7 @@ export const textOf = (message: Message): string => {
 };
 
 export type Tap = {
+  readonly counter: number;
   wants(to: number, from: number, kind: string, context: SpanContext): boolean;
   /** True when one more message may be shown in this second. */
   allows(atMs: number): boolean;
@@ -81,6 +84,7 @@ const tapOf = (spec: TapSpec): Tap => {
   let second = 0;
   let shown = 0;
   return {
+    counter: spec.counter,
     wants: (receiver, sender, kind, context) =>
       (actors === undefined || actors.includes(receiver) || actors.includes(sender)) &&
       (from === undefined || from.includes(sender)) &&

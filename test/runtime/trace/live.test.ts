@@ -93,6 +93,7 @@ test('of a trace every message is shown and of others none, by the beginning of 
 
 test('under a flood no more than the rate is shown, and what is left out is counted', async () => {
   await start();
+  const other = await tap({ kinds: ['never'] });
   const live = await tap({ kinds: ['note'], perSecondMax: 5 });
   await until(async () => {
     driver.run({ do: 'tell', to: '', message: { kind: 'note' }, times: 200 });
@@ -110,6 +111,8 @@ test('under a flood no more than the rate is shown, and what is left out is coun
   const times = live.lines.map(({ atMs }) => atMs);
   const seconds = (Math.max(...times) - Math.min(...times)) / 1000;
   expect(live.lines.length).toBeLessThanOrEqual(5 * (Math.ceil(seconds) + 1));
+  await other.read();
+  expect(other.leftOut()).toBe(0);
 });
 
 test('at most eight are open; one that is closed feeds nobody, and reading it says so', async () => {

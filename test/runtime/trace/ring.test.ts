@@ -82,8 +82,8 @@ test('more kinds than names have room are shown as ?, long ones cut', () => {
   const other = memory();
   write(new SpanWriter(other), 1, 'x'.repeat(60));
   expect(readSpans(other).spans[0]!.kind).toBe('x'.repeat(40));
-  writer.unshown();
-  expect(unshownIn(ring)).toBe(1);
+  writer.unshown(7);
+  expect(unshownIn(ring, 7)).toBe(1);
 });
 
 test('no span is torn while another thread writes as fast as it can', async () => {
