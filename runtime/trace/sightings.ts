@@ -108,6 +108,7 @@ export class Sightings {
   private readonly taps = new Map<number, Tap>();
   private readonly tenants = new Tenants();
   private nextTap = 1;
+  private offsetMs = performance.timeOrigin + performance.now() - monotonicMs();
   private ratio: number;
   private cancelEnd: (() => void) | undefined;
 
@@ -180,7 +181,7 @@ export class Sightings {
         else known.push(span);
       }
     }
-    const offsetMs = unixMs() - monotonicMs();
+    const offsetMs = this.unixOffsetMs();
     return [...byTrace.values()]
       .map((spans) => ({ spans, actors: new Set(spans.map((span) => span.actor)).size }))
       .sort((a, b) => b.actors - a.actors || b.spans[0]!.startMs - a.spans[0]!.startMs)
@@ -297,6 +298,16 @@ export class Sightings {
     };
   }
 
+  /**
+   * What turns a monotonic time into a Unix time. The Unix clock tells whole milliseconds and most steps are shorter, so a new
+   * difference at each reading would put effects before their causes. It is corrected only as far as the clock contradicts it.
+   */
+  private unixOffsetMs(): number {
+    const [beforeMs, nowMs, afterMs] = [monotonicMs(), unixMs(), monotonicMs()];
+    this.offsetMs = Math.min(Math.max(this.offsetMs, nowMs - afterMs), nowMs + 1 - beforeMs);
+    return this.offsetMs;
+  }
+
   private lease(id: number): NodeJS.Timeout {
     return setTimeout(() => this.closeTap(id), LEASE_MS).unref();
   }
@@ -342,7 +353,7 @@ export class Sightings {
   }
 
   private named(spans: readonly RawSpan[]): readonly Span[] {
-    const offsetMs = unixMs() - monotonicMs();
+    const offsetMs = this.unixOffsetMs();
     return spans
       .map(
         (raw): Span => ({

@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   type RawSpan,
   readSpans,
@@ -130,4 +130,25 @@ test('a live trace counts what it leaves out beyond the 32 bits in which a threa
   });
   sightings.closeTap(tap);
   expect(counts).toEqual([2e9, 4e9, 6e9]);
+});
+
+test('a step has the same time whenever it is read, until the clock is set', () => {
+  let nowMs = Math.ceil(performance.now());
+  let originMs = performance.timeOrigin;
+  vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+  vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(originMs + nowMs));
+  onTestFinished(() => void vi.restoreAllMocks());
+  const sightings = new Sightings([], { carried: true, ratio: 1 }, () => {});
+  write(new SpanWriter(sightings.memoryOf(0).ring), 1);
+  const timeOf = (): number => sightings.spansOf('')[0]!.startMs;
+  const first = timeOf();
+  for (let k = 0; k < 10; k++) {
+    nowMs += 0.3;
+    expect(timeOf()).toBeCloseTo(first, 2);
+  }
+  for (const stepMs of [60_000, -120_000]) {
+    const before = timeOf();
+    originMs += stepMs;
+    expect(Math.abs(timeOf() - before - stepMs)).toBeLessThan(2);
+  }
 });
