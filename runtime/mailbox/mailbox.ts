@@ -245,8 +245,10 @@ export class Mailbox implements ActorContext {
     this.out.newTrace();
     this.out.nextSpan();
     this.kind = kind;
-    if (kind === 'start' || kind === 'drain') this.flight.keepPhase(kind, this.state, this.atMs);
-    part();
+    if (kind === 'start' || kind === 'drain') {
+      this.flight.keepPhase(kind, this.state, this.atMs);
+      this.host.sight.phase(this, kind, part);
+    } else part();
     this.steps.end();
   }
 

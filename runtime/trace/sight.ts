@@ -112,6 +112,20 @@ export class Sight {
     }
   }
 
+  /** Runs `start` or `drain`. It needs a span although it handles no message, because the steps that it causes name it as their parent. */
+  phase(mailbox: ActorContext, kind: 'start' | 'drain', body: () => void): void {
+    const { out } = mailbox;
+    if (!this.isRecorded(out.trace3)) return body();
+    out.cause = kind === 'start' ? CAUSE.start : CAUSE.own;
+    out.from = -1;
+    const startMs = monotonicMs();
+    try {
+      body();
+    } finally {
+      this.record(mailbox, kind, startMs);
+    }
+  }
+
   /**
    * Runs an io command. Messages that it delivers belong to the current step until its promise has
    * settled.

@@ -76,7 +76,7 @@ test('a node tells its recorded steps and all its numbers as OTLP, under its nam
   await driver.heard('up');
   driver.run({ do: 'ask', to: '', message: { kind: 'say', text: 'x' }, tag: 'said' });
   await driver.heard('said');
-  const spans = await until(() => sent().length >= 3 && sent());
+  const spans = await until(() => sent().some(({ name }) => name === 'driver came') && sent());
   const say = spans.find((one) => one.name === 'echo say');
   const asked = spans.find((one) => one.name === 'driver orders')!;
   expect(say).toMatchObject({

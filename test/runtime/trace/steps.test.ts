@@ -58,6 +58,14 @@ test('a question, its answer and what follows are one trace, each step caused by
   expect(Math.abs(first.startMs - Date.now())).toBeLessThan(60_000);
 });
 
+test('what an actor does when it starts has that start as its cause', async () => {
+  const greeter = actor('greeter', new URL('./fixtures/greeter.ts', import.meta.url));
+  driver = openDriver();
+  system = await testSystem([actor('echo', fixture('echo')), greeter, driver.spec], RECORDED);
+  const spans = await traceOf(({ from }) => from === 'greeter', 1);
+  expect(chainOf(spans)).toEqual(['greeter start start', 'echo note message']);
+});
+
 test('what io delivers while a command is under way belongs to the trace of its step, later things do not', async () => {
   await start(RECORDED);
   driver.run({ do: 'tell', to: 'worker', message: { kind: 'work', text: 'x' } });
