@@ -25,6 +25,6 @@ export const noActor = (
   also: 'branches' | 'actors alone',
 ): RangeError => {
   const branches = also === 'branches' ? paths.flatMap(branchesOf) : [];
-  const near = closest(name, [...new Set([...paths.flatMap(endsOf), ...branches])]);
+  const near = closest(name, [...new Set([...paths, ...branches].flatMap(endsOf))]);
   return new RangeError(`no actor ${name}${near === undefined ? '' : `; did you mean ${near}?`}`);
 };

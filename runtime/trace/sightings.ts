@@ -342,8 +342,7 @@ export class Sightings {
   private indicesOf(name: string | undefined): readonly number[] | undefined {
     if (name === undefined) return undefined;
     const found = this.places.filter(
-      ({ path, actor }) =>
-        path === name || actor === name || path.startsWith(`${name}.`) || path.endsWith(`.${name}`),
+      ({ path, actor }) => actor === name || `.${path}.`.includes(`.${name}.`),
     );
     return found.map((place) => place.index);
   }

@@ -1,5 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { ActorPlace } from '#runtime/system/directory.ts';
 import {
   type RawSpan,
   readSpans,
@@ -151,4 +152,14 @@ test('a step has the same time whenever it is read, until the clock is set', () 
     originMs += stepMs;
     expect(Math.abs(timeOf() - before - stepMs)).toBeLessThan(2);
   }
+});
+
+test('a live trace finds a branch, such as a pool, by the end of its path', () => {
+  const paths = ['main.engines.rules', 'main.engines.math', 'main.more-engines.ml', 'main.signer'];
+  const places = paths.map((path, index) => ({ path, index, actor: 'any' }) as ActorPlace);
+  const sightings = new Sightings(places, { carried: true, ratio: 0 }, () => {});
+  onTestFinished(() => sightings.close());
+  sightings.openTap({ actor: 'engines', perSecondMax: 1 });
+  expect(sightings.specs()).toMatchObject([{ actors: [0, 1] }]);
+  expect(() => sightings.openTap({ to: 'engins', perSecondMax: 1 })).toThrow('mean engines?');
 });
