@@ -162,7 +162,8 @@ const list = async (asking: Asking): Promise<number> => {
 
 const record = async ({ nodes, io }: Asking, forMs: number, ratio: number): Promise<number> => {
   await Promise.all(nodes.map((node) => node.record(ratio, forMs)));
-  const text = ratio === 0 ? 'nothing is recorded' : `${ratio * 100} % of all traces are recorded`;
+  const percent = Number((ratio * 100).toPrecision(12));
+  const text = ratio === 0 ? 'nothing is recorded' : `${percent} % of all traces are recorded`;
   if (io.json) io.out(JSON.stringify({ ok: true, ratio, forMs }));
   else io.out(`${text} for ${forMs / 1000} s`);
   return EXIT.ok;

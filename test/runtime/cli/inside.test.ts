@@ -80,6 +80,8 @@ test('a live trace ends with its connection, as when its command is killed or fe
 test('trace <id> needs a recording, which is switched on for a time; then it is one tree', async () => {
   const none = await ask('trace', 'abcdef');
   expect(none).toMatchObject({ code: 1, stderr: expect.stringContaining('trace --record 60s') });
+  const some = await ask('trace', '--record', '60s', '--ratio', '0.07');
+  expect(some.stdout).toBe('7 % of all traces are recorded for 60 s\n');
   const on = await ask('trace', '--record', '60s');
   expect(on.stdout).toBe('100 % of all traces are recorded for 60 s\n');
   const trace = await until(async () => {
