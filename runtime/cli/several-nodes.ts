@@ -1,6 +1,7 @@
 /** Merges the traces of running nodes. With more than one node, paths are prefixed with the node's name: `n1:bus`. */
 import type { ControlClient } from '#runtime/control/control.ts';
 import type { Span, TapReading, TapWish, TraceSummary } from '#runtime/trace/sightings.ts';
+import { type TraceTree, traceTrees } from '#runtime/trace/tree.ts';
 
 type Node = Pick<ControlClient, 'openTap' | 'readTap' | 'closeTap' | 'traces' | 'spansOf'>;
 
@@ -74,22 +75,38 @@ const joined = (first: TraceSummary, later: TraceSummary): TraceSummary => ({
   actors: first.actors + later.actors,
 });
 
-/** Merges the summaries of a trace across nodes. Traces with the most actors come first, then the newest. */
+/** Merges the summaries of each trace. Traces with the most actors come first, then the newest. */
+const merged = (parts: readonly TraceSummary[]): TraceSummary[] => {
+  const byTrace = new Map<string, TraceSummary>();
+  for (const one of parts.toSorted((a, b) => a.startMs - b.startMs)) {
+    const known = byTrace.get(one.trace);
+    byTrace.set(one.trace, known === undefined ? one : joined(known, one));
+  }
+  return [...byTrace.values()].sort((a, b) => b.actors - a.actors || b.startMs - a.startMs);
+};
+
+const summaryOf = ({ roots, ...figures }: TraceTree): TraceSummary => {
+  const { actor, kind } = roots[0]!.span;
+  return { ...figures, actor, kind };
+};
+
+/** Lists the largest traces of the nodes, each with its steps on all of them. */
 export const tracesOf = async (
   nodes: readonly Named[],
   most: number,
 ): Promise<readonly TraceSummary[]> => {
-  const all = await Promise.all(
+  const lists = await Promise.all(
     nodes.map(async ({ node, label }) =>
       (await node.traces(most)).map((one) => ({ ...one, actor: labelled(label, one.actor) })),
     ),
   );
-  const byTrace = new Map<string, TraceSummary>();
-  for (const one of all.flat().sort((a, b) => a.startMs - b.startMs)) {
-    const known = byTrace.get(one.trace);
-    byTrace.set(one.trace, known === undefined ? one : joined(known, one));
+  const listed = merged(lists.flat()).slice(0, most);
+  const rest: TraceSummary[] = [];
+  // A trace that is large on one node may be too small on another to be in its list.
+  for (const { trace } of listed) {
+    const silent = nodes.filter((_, k) => !lists[k]!.some((one) => one.trace === trace));
+    const trees = traceTrees(await spansOf(silent, trace));
+    rest.push(...trees.filter(({ roots }) => roots.length > 0).map(summaryOf));
   }
-  return [...byTrace.values()]
-    .sort((a, b) => b.actors - a.actors || b.startMs - a.startMs)
-    .slice(0, most);
+  return merged([...listed, ...rest]);
 };

@@ -86,6 +86,15 @@ test('a trace that two nodes saw is listed once, from its first step to its last
   expect(await tracesOf([one, two], 1)).toHaveLength(1);
 });
 
+test('a listed trace includes its steps on a node where it is not among the largest', async () => {
+  const one = named('n1:', { traces: [summary(ID, 100, 50)] });
+  const spans = [span('2', '1', 'rules', 140), span('3', '2', 'rules', 169)];
+  const two = named('n2:', { traces: [summary('b', 90, 20)], spans });
+  expect(await tracesOf([one, two], 1)).toEqual([
+    { ...summary(ID, 100, 70), actor: 'n1:replica', spans: 5, actors: 3 },
+  ]);
+});
+
 test('a live trace of two nodes is one stream in the order of the steps', async () => {
   const one = named('n1:', { lines: [line(5), line(9)] });
   const two = named('n2:', { lines: [line(7)] });
