@@ -46,10 +46,12 @@ export type TapLine = {
 
 /**
  * The kind of a message. For a message that carries the message of another actor, both kinds:
- * `heard.heartbeat`.
+ * `heard.heartbeat`. The runtime's own kinds begin with a zero byte, which would end the name in a
+ * ring, and are shown in parentheses instead.
  */
 export const innerKind = (message: Message): string => {
   const { kind, message: inner } = message as Message & { readonly message?: unknown };
+  if (kind.charCodeAt(0) === 0) return `(${kind.slice(1)})`;
   if (typeof inner !== 'object' || inner === null) return kind;
   const { kind: second } = inner as { readonly kind?: unknown };
   return typeof second === 'string' ? `${kind}.${second}` : kind;

@@ -36,3 +36,14 @@ test('steps one after the other take one reading of the clock each, and one more
     else expect(startMs).toBeGreaterThanOrEqual(spans[k]!.endMs);
   });
 });
+
+test('a step in which a stand-in passes on a message of another node has a name', () => {
+  const control = new SharedArrayBuffer(controlBytes());
+  const ring = new SharedArrayBuffer(ringBytes());
+  new Int32Array(control).set([RECORDING, -1]);
+  const mailbox = {
+    ...{ index: 0, actor: { core: { step: () => {} } }, out: new OutEnvelope(1, () => 1) },
+  } as unknown as Mailbox;
+  new Sight({ control, ring, carried: true }, () => {}).step(mailbox, { kind: '\0records' });
+  expect(readSpans(ring).spans).toMatchObject([{ kind: '(records)' }]);
+});
