@@ -14,7 +14,7 @@ const fetchesOpenMax = z
   .int()
   .min(1)
   .default(1024)
-  .describe('Long polls that can wait at once; further ones are answered immediately');
+  .describe('Long polls that can wait at once; further ones are answered after 100 ms');
 const topics = z
   .record(z.string(), z.string())
   .default({})

@@ -72,6 +72,8 @@ export type State = {
 };
 
 const RECORDS_MAX = 4096;
+/** A poll that has no room to wait is answered after this pause. Its consumer asks again at once, which would be a busy loop. */
+const CROWDED_MS = 100;
 /** The largest size of a `blob` field. */
 const BLOB_BYTES_MAX = 32 << 20;
 type Fx = Parameters<NonNullable<Core<BusConfig, State, Self, Commands>['step']>>[2];
@@ -119,7 +121,10 @@ const fetched = (state: State, poll: Poll, outcome: FetchOutcome, fx: Fx, atMs: 
   if (!isEmpty || atMs >= poll.dueMs) return answer(state, poll, outcome, fx);
   const raced = (state.appends.get(poll.topic) ?? 0) !== state.seen.get(poll.id);
   if (raced) return read(state, poll, fx);
-  if (state.parked.size >= state.openMax) return answer(state, poll, outcome, fx);
+  if (state.parked.size >= state.openMax) {
+    const over = { kind: 'fetched', poll: { ...poll, dueMs: 0 }, outcome } as const;
+    return fx.after(Math.min(CROWDED_MS, poll.dueMs - atMs), over);
+  }
   // The positions are kept, so that even an empty answer tells a new consumer its committed offsets.
   state.parked.set(poll.id, { ...poll, positions: outcome.positions });
   fx.after(poll.dueMs - atMs, { kind: 'pollDue', id: poll.id }, `poll-${poll.id}`);

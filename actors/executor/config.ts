@@ -24,7 +24,9 @@ export const config = z.strictObject({
     .min(1)
     .max(4096)
     .default(64)
-    .describe('Long polls of the chain that can wait at once'),
+    .describe(
+      'Long polls of the chain that can wait at once; further ones are answered after 100 ms',
+    ),
 });
 
 export type ExecutorConfig = ReturnType<typeof config.parse>;

@@ -23,6 +23,7 @@ import {
   answerRead,
   readDone,
   readDue,
+  readOrWait,
 } from './reads.ts';
 import { rulesOf } from './rules.ts';
 import { answerState, convictionsRead, evidenceRead, undone, valueRead } from './state-reads.ts';
@@ -137,6 +138,7 @@ export const executorCore = (crypto: Crypto): Core<ExecutorConfig, State, Self, 
       case 'appended':
       case 'readDone':
       case 'readDue':
+      case 'readAgain':
       case 'headersRead':
       case 'convictionsRead':
       case 'evidenceRead':
@@ -168,6 +170,8 @@ const fromStore = (
       return readDone(chain, message, fx);
     case 'readDue':
       return readDue(chain, message.id, fx);
+    case 'readAgain':
+      return readOrWait(chain, message.job, fx);
     case 'headersRead':
       return fx.reply(message.replyTo, { headers: message.headers });
     case 'convictionsRead':

@@ -53,6 +53,7 @@ export type Self =
   /** The read has met a bad page of the file. */
   | { readonly kind: 'unreadable'; readonly query: Query }
   | { readonly kind: 'readDue'; readonly id: number }
+  | { readonly kind: 'readAgain'; readonly job: ReadJob }
   | {
       readonly kind: 'valueRead';
       readonly job: ValueJob;

@@ -10,6 +10,8 @@ import { policiesOn } from './policy-index.ts';
 
 const NO_BLOCKS = encodeCommittedList([]);
 const WAIT_MS_MAX = 60_000;
+/** A poll that has no room to wait is answered after this pause. Its reader asks again at once, which would be a busy loop. */
+const CROWDED_MS = 100;
 
 /** Returns the head's values of these keys, up to the first that does not fit. Records are not among them, since they are on disk. */
 const entriesOf = (
@@ -84,13 +86,17 @@ const keep = (chain: Chain, job: ReadJob): number => {
   return id;
 };
 
-const readOrWait = (chain: Chain, job: ReadJob, fx: Fx): void => {
+export const readOrWait = (chain: Chain, job: ReadJob, fx: Fx): void => {
   if (job.fromHeight <= chain.ledger.head.header.height) return fx.io('read', job);
   wait(chain, job, fx);
 };
 
 const wait = (chain: Chain, job: ReadJob, fx: Fx): void => {
-  if (job.waitMs === 0 || isFull(chain)) return answerNone(chain, job, fx);
+  if (job.waitMs === 0) return answerNone(chain, job, fx);
+  if (isFull(chain)) {
+    const last = { ...job, waitMs: 0 };
+    return fx.after(Math.min(job.waitMs, CROWDED_MS), { kind: 'readAgain', job: last });
+  }
   const id = keep(chain, job);
   fx.after(Math.min(job.waitMs, WAIT_MS_MAX), { kind: 'readDue', id }, dueKey(id));
 };

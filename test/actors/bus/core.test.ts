@@ -92,7 +92,7 @@ test('a long poll ends empty at its deadline, with its own positions', () => {
   expect(state.parked.size + state.seen.size).toBe(0);
 });
 
-test('polls beyond the bound are answered at once instead of waiting', () => {
+test('a poll beyond the bound is answered after a pause, because its consumer asks again at once', () => {
   const state = core.init(config.parse({ fetchesOpenMax: 1 }));
   const fx = recorder<Self, Commands>();
   const empty = { outcome: 'ok', records: [], positions: [0] } as const;
@@ -101,8 +101,11 @@ test('polls beyond the bound are answered at once instead of waiting', () => {
     const poll = pollOf(fx.take());
     core.step(state, { kind: 'fetched', poll, outcome: empty }, fx, 1);
   }
+  const effects = fx.take();
+  expect(effects).toMatchObject([{ effect: 'after', delayMs: 100 }]);
+  core.step(state, effects[0]!.message as Self, fx, 101);
   expect(fx.take().map((e) => e.effect)).toContain('reply');
-  expect(state.parked.size).toBe(1);
+  expect([state.parked.size, state.seen.size]).toEqual([1, 1]);
 });
 
 test('a record that no message can carry is delivered without its content, and the log says so', () => {

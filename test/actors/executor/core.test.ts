@@ -103,6 +103,23 @@ test('who reads without hurry gets what comes within the time in one answer, and
   host.close();
 });
 
+test('a poll beyond readsMax is answered after a pause, because its reader asks again at once', async () => {
+  const host = await executorHost(freshFolder(), genesis, { readsMax: 1 });
+  const first = build(host, genesisParent(host), []);
+  const second = build(host, parentIn(first), []);
+  const read = { kind: 'read', fromHeight: 1, maxBlocks: 10, maxBytes: 1e6, waitMs: 5000 };
+  host.ask({ ...read, fromHeight: 9 });
+  host.effects();
+  expect(host.ask(read)).toBeUndefined();
+  expect(host.ask({ ...read, fromHeight: 2 })).toBeUndefined();
+  const timers = host.effects().filter((one) => one.effect === 'after');
+  expect(timers).toMatchObject([{ delayMs: 100 }, { delayMs: 100 }]);
+  commit(host, first, second);
+  for (const { message } of timers) host.tell(message as Self);
+  expect(heightsIn(host.later())).toEqual([[1], []]);
+  host.close();
+});
+
 test('an invalid block is refused, whoever proposes it', async () => {
   const host = await executorHost(freshFolder(), genesis);
   expect(build(host, { ...genesisParent(host), hash: new Uint8Array(32) }, [])).toMatchObject({
