@@ -17,6 +17,7 @@ import { peerIdFromPublicKey } from '@libp2p/peer-id';
 import { lpStream } from '@libp2p/utils';
 import { multiaddr } from '@multiformats/multiaddr';
 import { keyPairFromSeed } from '#native/crypto.ts';
+import { TIMER_MS_MAX } from '#native/long-timer.ts';
 import { CONTEXT_BYTES } from '../trace/context.ts';
 import { frameReader, isBadFrame } from './frame-reader.ts';
 import { createNode, DIAL_LAST_MS, type HostSettings, type Stranger } from './host.ts';
@@ -37,7 +38,7 @@ export type NetworkSettings = HostSettings & {
   readonly frameBytesMax: number;
   readonly queueFramesMax: number;
   readonly queueBytesMax: number;
-  /** A peer that sends nothing for this long is considered disconnected and is dialled again. */
+  /** A peer that sends nothing for this long is considered disconnected and is dialled again. It is capped at 24.8 days. */
   readonly silenceMs: number;
   /**
    * How long the peer with the higher key waits for the other to dial (default 1 s). Without this delay, two peers that start
@@ -326,7 +327,8 @@ const receive = async (
 };
 
 /** Listens and begins to dial; throws when the address cannot be listened on (its error names it). */
-export const openNetwork = async (settings: NetworkSettings): Promise<Network> => {
+export const openNetwork = async (given: NetworkSettings): Promise<Network> => {
+  const settings = { ...given, silenceMs: Math.min(given.silenceMs, TIMER_MS_MAX) };
   const closing = new AbortController();
   const { seed, headStartMs = HEAD_START_MS } = settings;
   const { publicKey } = keyPairFromSeed(seed);

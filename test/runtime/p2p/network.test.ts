@@ -336,6 +336,18 @@ test('a connection may be idle for as long as its peer may be silent', async () 
   for (const { timeout } of sockets) expect(timeout).toBeGreaterThanOrEqual(patient.silenceMs);
 });
 
+test('a peer may be silent for longer than a timer of Node can wait', async () => {
+  using warnings = vi.spyOn(process, 'emitWarning');
+  const [a, b] = await Promise.all([identity('a'), identity('b')]);
+  const frames: string[] = [];
+  const network = await open(a, [b.peer], [], [], { silenceMs: 1e12 });
+  await open(b, [a.peer], [], frames);
+  network.send('b', Uint8Array.of(7));
+  await until(() => frames.length > 0);
+  // Node warns of a timer that is too long, and lets it fire after one millisecond.
+  expect(warnings.mock.calls).toEqual([]);
+});
+
 test('a connection that carries nothing is given up, although the peer speaks again on a new one', async () => {
   const nodes = [await identity('a'), await identity('b')];
   const portOf = ({ peer }: Node): number => Number(peer.address.split('/').at(-1));
