@@ -205,11 +205,15 @@ const linked = (state: State, message: Extract<Self, { kind: 'linked' }>, fx: Fx
   const { to, fromHeight, selection, result } = message;
   // Headers are missing while the executor is still committing up to the anchor. The peer will ask again.
   if (!result.ok || result.value.headers.length < selection.linkCount) return;
-  const links = result.value.headers.map((bytes) => {
+  const links = result.value.headers.flatMap((bytes) => {
     const header = decodeHeader(bytes);
-    if (!header.ok) throw new Error(`our own executor's header does not decode: ${header.error}`);
-    return header.value;
+    return header.ok ? [header.value] : [];
   });
+  if (links.length < selection.linkCount) {
+    // The peer will ask another validator.
+    const fields = { above: selection.blocks.at(-1)?.header.height };
+    return fx.log('error', 'a stored header is damaged, and is not served', fields);
+  }
   send(state, to, syncReplyOf(fromHeight, selection, links), undefined, fx);
 };
 

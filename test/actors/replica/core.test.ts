@@ -229,6 +229,8 @@ test('a block is sent with the headers up to its anchor, although the blocks the
     result: { ok: true, value: { headers } },
   });
   expect(tell(linked([]))).toEqual([]);
+  // The disk has altered the stored header.
+  expect(tell(linked([encodeHeader(second.header).subarray(1)]))).toEqual([]);
   expect(tell(linked([encodeHeader(second.header)]))).toEqual(['send sync-reply of 1 block']);
 });
 
