@@ -70,3 +70,18 @@ test('config/schema.json is what the schemas of the actors say (node runtime sch
   const committed = readFileSync(path.join(ROOT, 'config', 'schema.json'), 'utf8');
   expect(committed).toBe(await schemaText());
 });
+
+test('an address on which a validator cannot listen is refused by the name of the setting', async () => {
+  const problemsOf = async (addresses: readonly string[]): Promise<string[]> => {
+    const set = addresses.map((one, k) => `v${k + 1}.replica.config.listen=${one}`);
+    const result = await loadTopology('config/local.yaml', { cwd: ROOT, env: {}, set });
+    return result.ok ? [] : result.error.map(({ path }) => path);
+  };
+  const all = [1, 2, 3, 4].map((k) => `v${k}.replica.config.listen`);
+  const hosts = ['/ip6/[::1]/tcp/7002', '/ip4/localhost/tcp/7001', '/ip4/::1/tcp/1', 'v4:7001'];
+  const ports = ['/ip4/0.0.0.0', '/ip4/0.0.0.0/udp/1', '/ip6/::/tcp/70001', '/dns4/v1:7001'];
+  const good = ['/ip6/::/tcp/0', '/dns/v2/tcp/65535', '/ip4/0.0.0.0/tcp/7001/', '/unix/v4.sock'];
+  expect(await problemsOf(hosts)).toEqual(all);
+  expect(await problemsOf(ports)).toEqual(all);
+  expect(await problemsOf(good)).toEqual([]);
+});
