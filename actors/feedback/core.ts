@@ -39,12 +39,18 @@ const pollTopic = (state: State, topic: HeardTopic, fx: Fx): void => {
   readOn(state.reading, topic, fx);
 };
 
-const showLevels = ({ ledger, config }: State, fx: Fx): void => {
+/** The acceptance rate, or null while too few anomalies have finished. A full window is always enough, because it holds no more. */
+const acceptanceOf = ({ ledger: { outcomes }, config }: State): number | null =>
+  outcomes.length < Math.min(config.acceptanceSamplesMin, config.acceptanceWindow)
+    ? null
+    : outcomes.filter(Boolean).length / outcomes.length;
+
+const showLevels = (state: State, fx: Fx): void => {
+  const { ledger } = state;
   fx.gauge('open_anomalies', ledger.open.size);
   fx.gauge('open_policies', unacked(ledger));
-  if (ledger.outcomes.length < config.acceptanceSamplesMin) return;
-  const committed = ledger.outcomes.filter(Boolean).length;
-  fx.gauge('acceptance', committed / ledger.outcomes.length);
+  const acceptance = acceptanceOf(state);
+  if (acceptance !== null) fx.gauge('acceptance', acceptance);
 };
 
 const opened = (state: State, message: Opened, fx: Fx, atMs: number): void => {
@@ -131,14 +137,12 @@ const onEnds = (state: State, result: Answered<typeof bus, 'ends'>, fx: Fx, atMs
 
 const summary = (state: State, counts: { readonly [state: string]: number }): Uint8Array => {
   const { outcomes } = state.ledger;
-  const enough = outcomes.length >= state.config.acceptanceSamplesMin;
-  const committed = outcomes.filter(Boolean).length;
   return encoder.encode(
     JSON.stringify({
       counts,
       open: state.ledger.open.size,
       openPolicies: unacked(state.ledger),
-      acceptance: enough ? committed / outcomes.length : null,
+      acceptance: acceptanceOf(state),
       acceptanceSamples: outcomes.length,
     }),
   );

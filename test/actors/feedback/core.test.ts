@@ -342,3 +342,10 @@ test('what a validator says of evidence changes nothing, and costs no signature'
   hear('evidenceRequests', [verdict(0, true)]);
   expect(verify).toHaveBeenCalledOnce();
 });
+
+test('a full window shows the acceptance rate, although it is shorter than acceptanceSamplesMin', () => {
+  const short = core.init(config.parse({ acceptanceWindow: 10 }));
+  const outcomes = Array.from({ length: 10 }, (_, n) => n < 8);
+  core.step(short, { kind: 'opened', genesis, ...NOTHING_STORED, outcomes }, fx, 0);
+  expect(fx.take()).toContainEqual({ effect: 'gauge', name: 'acceptance', value: 0.8 });
+});
