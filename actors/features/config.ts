@@ -10,7 +10,9 @@ const windows = z.strictObject({
     .min(16)
     .max(65_536)
     .default(WINDOW_DEFAULTS.hostsMax)
-    .describe('Hosts to track as sources, at 20 KiB each, and as destinations, at 10 KiB each'),
+    .describe(
+      'Hosts to track as sources, at 20 KiB each, and as destinations, at 10 KiB each; node.threads.offHeapMb must have room for them',
+    ),
   connectionsMax: z
     .int()
     .min(1_024)
@@ -100,7 +102,7 @@ export const config = z.strictObject({
     .max(4_194_304)
     .default(65_536)
     .describe(
-      'Flows that can be open at once; above that, the least recently used one is finished',
+      'Flows that can be open at once; above that, the least recently used one is finished. Each takes 1 KiB of node.threads.offHeapMb, and twice that while the table grows',
     ),
   windows: windows.prefault({}).describe('Counters of each source and each destination'),
 });
