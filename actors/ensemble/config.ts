@@ -45,10 +45,6 @@ export const config = z.strictObject({
       rules: fraction.default(0.3),
       math: fraction.default(0.2),
     })
-    .refine(
-      ({ ml, rules, math }) => ml + rules + math > 0,
-      'at least one weight must be above 0, or nothing is ever detected',
-    )
     .prefault({})
     .describe(
       'Weight of each engine in the vote; the weights of those that did not abstain are normalised',

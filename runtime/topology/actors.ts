@@ -6,7 +6,7 @@ import { err, ok, type Result } from '#proto/result.ts';
 import { bundledEntries, importable } from '../own-modules.ts';
 import { didYouMean } from './nearest.ts';
 import type { Shape } from './shape.ts';
-import type { TopologyCheck, TopologyNote } from './view.ts';
+import type { TopologyCheck, TopologyNote, TopologyWarn } from './view.ts';
 
 /** The folder of the actors of this package. */
 export const ACTORS_ROOT = new URL('../../actors/', import.meta.url);
@@ -18,6 +18,7 @@ export type KnownActor = {
   readonly schema: z.ZodType;
   readonly shape: Shape;
   readonly check?: TopologyCheck;
+  readonly warn?: TopologyWarn;
   readonly note?: TopologyNote;
 };
 
@@ -66,7 +67,7 @@ export const loadActor = async (root: URL, name: string): Promise<Result<KnownAc
     if (!isSchema(schema)) return err(`the actor ${name} exports no configuration schema`);
     const checkFile = partOf(root, name, 'check');
     const checks = (checkFile && (await import(importable(checkFile)))) as
-      | Pick<KnownActor, 'check' | 'note'>
+      | Pick<KnownActor, 'check' | 'warn' | 'note'>
       | undefined;
     return ok({
       name,
@@ -76,6 +77,7 @@ export const loadActor = async (root: URL, name: string): Promise<Result<KnownAc
         return shapeOf(schema);
       },
       ...(checks?.check === undefined ? {} : { check: checks.check }),
+      ...(checks?.warn === undefined ? {} : { warn: checks.warn }),
       ...(checks?.note === undefined ? {} : { note: checks.note }),
     });
   } catch (fault) {

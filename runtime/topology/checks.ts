@@ -8,7 +8,7 @@ import { didYouMean } from './nearest.ts';
 import type { Problem } from './problem.ts';
 import { SECTION_NAMES, THREADS_MAX } from './sections.ts';
 import { type Line, linesOf } from './tree.ts';
-import type { TopologyView } from './view.ts';
+import type { CheckMessage } from './view.ts';
 
 const threadOf = (line: Line): string => text(get(line.settings, 'thread')) ?? 'own';
 
@@ -176,16 +176,13 @@ export const nodeAt = (tree: Line, document: Located, path: string): Located => 
   return nearest(line.settings, segments.slice(used));
 };
 
-/** Runs the checks that the actors bring (`actors/<actor>/check.ts`), each once. */
+/** Runs a check that the actors bring (`actors/<actor>/check.ts`), once for each, and finds the places of what it reports. */
 export const checkActors = (
-  view: TopologyView,
+  run: (actor: KnownActor) => readonly CheckMessage[] | undefined,
   tree: Line,
   document: Located,
   actors: ReadonlyMap<string, Result<KnownActor, string>>,
 ): Problem[] =>
-  [...actors.values()].flatMap((known) => {
-    if (!known.ok || known.value.check === undefined) return [];
-    return known.value
-      .check(view)
-      .map(({ path, message }) => ({ at: nodeAt(tree, document, path).at, path, message }));
-  });
+  [...actors.values()]
+    .flatMap((known) => (known.ok && run(known.value)) || [])
+    .map(({ path, message }) => ({ at: nodeAt(tree, document, path).at, path, message }));

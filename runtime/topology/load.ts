@@ -215,12 +215,15 @@ export const loadText = async (
   if (places.length > 0) return err(sortProblems(places));
   const whole = viewOf(file, options.cwd ?? process.cwd(), sections, document, checked);
   const views = viewsOfNodes(whole, sections);
-  const late = views.flatMap((one) => checkActors(one, tree, document, actors));
+  const late = views.flatMap((one) =>
+    checkActors(({ check }) => check?.(one), tree, document, actors),
+  );
   if (late.length > 0) return err(sortProblems(late));
   const view = views.length === 1 ? views[0]! : whole;
-  const { logLevel } = sections.node;
+  const { logLevel, threads } = sections.node;
+  const warnings = checkActors(({ warn }) => warn?.(view, threads), tree, document, actors);
   const notes = [...actors.values()].flatMap((one) => (one.ok && one.value.note?.(view)) || []);
-  return ok({ view, logLevel, root: checked, notes, sections, document });
+  return ok({ view, logLevel, root: checked, warnings, notes, sections, document });
 };
 
 /** Some sections belong to an actor. */

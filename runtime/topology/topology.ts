@@ -1,5 +1,6 @@
 import type { z } from 'zod';
 import type { Located } from './document.ts';
+import type { Problem } from './problem.ts';
 import type { actorLine, groupLine, superviseSection } from './schema.ts';
 import type { SECTIONS } from './sections.ts';
 import type { Line } from './tree.ts';
@@ -39,6 +40,8 @@ export type Topology = {
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
   readonly root: CheckedLine & { readonly kind: 'group' };
   readonly sections: Sections;
+  /** Settings of its actors that are allowed but probably unintended. */
+  readonly warnings: readonly Problem[];
   /** Remarks of its actors, such as how many votes decide. */
   readonly notes: readonly string[];
   /** The sections as written, and where their values came from. Used by `config show`. */

@@ -52,6 +52,12 @@ export type CheckMessage = { readonly path: string; readonly message: string };
  */
 export type TopologyCheck = (topology: TopologyView) => readonly CheckMessage[];
 
+/** `check.ts` may also export `warn: TopologyWarn`, for settings that are allowed but probably unintended. */
+export type TopologyWarn = (
+  topology: TopologyView,
+  threads: { readonly offHeapMb: number },
+) => readonly CheckMessage[];
+
 /**
  * `check.ts` may also export `note: TopologyNote`: something worth knowing about a topology without
  * errors.

@@ -86,10 +86,3 @@ test('an engine that agrees never hides what another one would report alone, and
   expect(voicesOf(0.5)).toEqual(['math']);
   expect(voicesOf(0.4)).toBe(false);
 });
-
-test('weights that are all 0 are refused, because nothing would ever be reported', () => {
-  const issuesOf = (math: number) =>
-    config.safeParse({ weights: { ml: 0, rules: 0, math } }).error?.issues;
-  expect(issuesOf(0)).toMatchObject([{ path: ['weights'] }]);
-  expect(issuesOf(0.1)).toBeUndefined();
-});

@@ -95,3 +95,17 @@ test('--source is that of the node that --node names, and of no other', async ()
     '--source synthetic: no actor telemetry runs on this node, but on north, south: say which one this is with --node',
   );
 });
+
+test.each([
+  ['ensemble', '{ weights: { ml: 0, rules: 0, math: 0 } }', 'all weights are 0'],
+  ['features', '{ flowsMax: 1000000 }', 'to 2018 MiB, and the thread is ended at 1024'],
+  ['features', '{ windows: { hostsMax: 65536 } }', 'raise node.threads.offHeapMb'],
+])('check warns of %s with %s, and not of its defaults', async (actor, config, words) => {
+  const line = (given: string) =>
+    `genesis: { create: true }\nsupervise:\n  children:\n    - { name: one, actor: ${actor}, config: ${given} }\n`;
+  const { code, err } = await check(false, line(config));
+  expect(code).toBe(0);
+  expect(err).toMatch(/deep\.yaml:4:\d+ one\.config\S*: warning: /);
+  expect(err).toContain(words);
+  expect(await check(false, line('{}'))).toMatchObject({ code: 0, err: '' });
+});
