@@ -6,6 +6,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { writeWhole } from '#native/disk.ts';
+import { lockFile } from '#native/file-lock.ts';
+import { appendForOwner } from '#native/ownership.ts';
 import { audit } from '../brake/file.ts';
 
 const approvals = z.record(z.string(), z.object({ by: z.string(), untilMs: z.number() }));
@@ -31,6 +33,16 @@ export type Approved = {
   readonly held: string;
 };
 
+/** Keeps other commands and the API from changing the approvals until the returned function is called. */
+const lockApprovals = (dataDir: string): (() => void) => {
+  const lock = join(dataDir, 'approvals.lock');
+  // The node must be able to open a lock that root has made.
+  appendForOwner(lock, '', PRIVATE);
+  const release = lockFile(lock);
+  if (release === undefined) throw new Error('another command is approving; try again');
+  return release;
+};
+
 /** Writes the audit log first, then saves the approvals. Approvals of expired policies are dropped. */
 export const approve = (
   dataDir: string,
@@ -39,11 +51,16 @@ export const approve = (
   reason: string,
   atMs: number,
 ): void => {
-  for (const { id, held } of policies)
-    audit(dataDir, 'approve', { atMs, policy: id, held, by, reason });
-  const kept = Object.entries(readApprovals(dataDir)).filter(([, one]) => one.untilMs > atMs);
-  const added = policies.map(({ id, untilMs }) => [id, { by, untilMs }] as const);
-  const file = fileOf(dataDir);
-  const text = JSON.stringify(Object.fromEntries([...kept, ...added]));
-  writeWhole(file, `${text}\n`, PRIVATE);
+  const release = lockApprovals(dataDir);
+  try {
+    for (const { id, held } of policies)
+      audit(dataDir, 'approve', { atMs, policy: id, held, by, reason });
+    const kept = Object.entries(readApprovals(dataDir)).filter(([, one]) => one.untilMs > atMs);
+    const added = policies.map(({ id, untilMs }) => [id, { by, untilMs }] as const);
+    const file = fileOf(dataDir);
+    const text = JSON.stringify(Object.fromEntries([...kept, ...added]));
+    writeWhole(file, `${text}\n`, PRIVATE);
+  } finally {
+    release();
+  }
 };
