@@ -83,6 +83,17 @@ const pull = (io: CliIo, dataDir: string, order: BrakeFile): boolean => {
   }
 };
 
+/** Returns true if the topology itself keeps an agent from enforcing, which no command can end. */
+const warnOfKillSwitch = (io: CliIo, topology: TopologyView): boolean => {
+  const stopped = actorsOf(topology, 'enforcer').filter((actor) => configOf(actor).killSwitch);
+  for (const { path } of stopped) {
+    io.err(
+      `${path} still enforces nothing: killSwitch is set in the topology; start it without that`,
+    );
+  }
+  return stopped.length > 0;
+};
+
 const panic: Command = {
   summary: summaries.panic,
   usage: `panic <topology.yaml> [--for 1h] [--reason text] [--end] [--data folder] [--node name] [--set path=value]
@@ -122,6 +133,7 @@ Those that have not expired come into force when the brake ends.
     if (options.end === true) {
       tellUnsaid(io, releaseBrake(dataDir, operatorName(), atMs));
       if (warnOfNoAgent(io, topology)) return EXIT.ok;
+      if (warnOfKillSwitch(io, topology)) return EXIT.failure;
       io.out('enforcing again; a running agent restores what is committed within seconds');
       await tellReach(io, topology, false);
       return EXIT.ok;

@@ -105,3 +105,10 @@ test('the brake waits until the agent of a running node has seen it', async () =
   const { out, err } = await commandLine('panic', ...south);
   expect([out, err, asked]).toEqual([expect.stringContaining('has seen the brake'), '', 2]);
 });
+
+test('the end of the brake does not claim enforcement where the topology forbids it', async () => {
+  const stopped = ['--data', made.path, '--set', 'enforcer.config.killSwitch=true'];
+  const { code, out, err } = await commandLine('panic', AGENT, '--end', ...stopped);
+  expect(out).not.toContain('enforcing again');
+  expect([code, err]).toEqual([1, expect.stringContaining('killSwitch is set')]);
+});
