@@ -28,3 +28,9 @@ export const enforcer = address('enforcer', {
   /** Releases the brake early, so that the committed policies come into force again. */
   release: question({ by: str }, { outcome: HANDLED, text: str }),
 });
+
+/** For the audit log: why an order may take effect although it was not reported as a success, by its `fate`. */
+export const UNFINISHED = {
+  unanswered: 'no answer in time, it may yet be committed',
+  committed: 'committed, but an agent holds it or has failed',
+} as const;

@@ -3,8 +3,11 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { parseJsonObject } from '#proto/json.ts';
 import { newLru, peek, touch } from '#proto/lru.ts';
+import { UNFINISHED } from '../../enforcer/protocol.ts';
 import type { Identity } from '../accounts/identity.ts';
 import { READING } from '../http/methods.ts';
+import { TARGETS_MAX } from '../requests/bodies.ts';
+import type { OrderOutcome } from '../views.ts';
 
 const PATH_CHARACTERS_MAX = 256;
 /** Begins a session, although its method is GET. */
@@ -28,6 +31,8 @@ export type ApiCall = {
   readonly route: string;
   /** The requested path, without the query. */
   readonly path: string;
+  /** The addresses and networks that the body of an order names. */
+  readonly targets?: readonly string[];
   readonly outcome: 'done' | 'refused' | 'failed';
   readonly status: number;
   /** The reason that the client gave, or the error that it received. */
@@ -39,12 +44,20 @@ const outcomeOf = ({ statusCode }: FastifyReply): ApiCall['outcome'] => {
   return statusCode < 400 ? 'done' : 'failed';
 };
 
-/** Returns a string field of a JSON object, or '' if there is none. */
-const textIn = (json: unknown, name: string): string => {
+/** Returns no fields for anything but a JSON object. */
+const fieldsOf = (json: unknown): { readonly [name: string]: unknown } => {
   const bytes = typeof json === 'string' ? new TextEncoder().encode(json) : json;
   const parsed = bytes instanceof Uint8Array ? parseJsonObject(bytes) : undefined;
-  const value = parsed?.ok === true ? parsed.value[name] : undefined;
-  return typeof value === 'string' ? value : '';
+  return parsed?.ok === true ? parsed.value : {};
+};
+
+const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');
+
+/** An order gets the status 200 as soon as it is published, so only the response says that it is not in force. */
+const unfinishedOf = ({ ok, decisions = [] }: Partial<OrderOutcome>): string => {
+  if (ok !== false) return '';
+  const isOpen = decisions.some(({ fate }) => fate !== 'committed');
+  return isOpen ? UNFINISHED.unanswered : UNFINISHED.committed;
 };
 
 const callOf = (
@@ -54,6 +67,8 @@ const callOf = (
   answer: unknown,
 ): ApiCall => {
   const outcome = outcomeOf(reply);
+  const [{ reason, targets }, said] = [fieldsOf(request.body), fieldsOf(answer)];
+  const reasons = outcome === 'done' ? [unfinishedOf(said), textOf(reason)] : [textOf(said.detail)];
   return {
     atMs,
     requestId: request.id,
@@ -62,9 +77,10 @@ const callOf = (
     method: request.method,
     route: request.routeOptions.url ?? '',
     path: request.url.split('?')[0]!.slice(0, PATH_CHARACTERS_MAX),
+    ...(Array.isArray(targets) && { targets: targets.slice(0, TARGETS_MAX).map(textOf) }),
     outcome,
     status: reply.statusCode,
-    reason: outcome === 'done' ? textIn(request.body, 'reason') : textIn(answer, 'detail'),
+    reason: reasons.filter((one) => one !== '').join('; '),
   };
 };
 

@@ -38,10 +38,11 @@ const viaOf = ({ identity }: ApiCall): Via =>
 const deedOf = (call: ApiCall) => {
   const { atMs, identity, address, method, route, path, outcome, reason, requestId } = call;
   const short = (url: string): string => (url.startsWith(PREFIX) ? url.slice(PREFIX.length) : url);
+  const target = [short(path), ...(call.targets ?? [])].join(' ');
   return {
     ...({ kind: 'record', atMs, who: identity?.name ?? '', role: identity?.role ?? '' } as const),
     ...{ via: viaOf(call), from: address, action: `${method} ${short(route)}`.trim() },
-    ...{ target: short(path), outcome, reason, request: requestId },
+    ...{ target, outcome, reason, request: requestId },
   };
 };
 

@@ -22,7 +22,7 @@ const brakeOrder = z
   })
   .meta({ id: 'BrakeOrder' });
 
-const TARGETS_MAX = 100;
+export const TARGETS_MAX = 100;
 const targets = z
   .array(z.string().min(1).max(64), 'expected a list of addresses and networks')
   .min(1)

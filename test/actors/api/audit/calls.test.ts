@@ -1,8 +1,9 @@
 /** What the audit log hears of the API, and when. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { fastify } from 'fastify';
 import { afterAll, afterEach, expect, test } from 'vitest';
-import type { ApiCall } from '#actors/api/audit/calls.ts';
+import { type ApiCall, followCalls } from '#actors/api/audit/calls.ts';
 import {
   isRecording,
   type RecordingCommands,
@@ -111,4 +112,34 @@ test('a call is told again when the log has died with it, and not when it waits 
   expect(ends(err('timeout'))).toBe(0);
   expect(ends(ok({ seq: 4 }))).toBe(0);
   expect(isRecording({ kind: 'request' })).toBe(false);
+});
+
+/** The entry for a block of two targets to which the API responds with `answer`. */
+const entryOfOrder = async (answer: object) => {
+  const app = fastify();
+  app.removeAllContentTypeParsers();
+  app.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, body, done) => done(null, body));
+  const fx = recorder<RecordingSelf, RecordingCommands>();
+  followCalls(app, Date.now, async (told) =>
+    stepRecording({ auditor: audit, kept: [] }, { kind: 'called', id: 1, call: told }, fx),
+  );
+  app.post('/api/v1/orders/block', async () => answer);
+  const payload = { targets: ['198.51.100.7', '203.0.113.0/24'], reason: 'a scan' };
+  await app.inject({ method: 'POST', url: '/api/v1/orders/block', payload });
+  await app.close();
+  return fx.take()[0];
+};
+
+test('the entry of an order says which addresses it is for', async () => {
+  expect(await entryOfOrder({ ok: true })).toMatchObject({
+    message: { target: '/orders/block 198.51.100.7 203.0.113.0/24', reason: 'a scan' },
+  });
+});
+
+test.each([
+  ['unanswered', 'no answer in time, it may yet be committed; a scan'],
+  ['committed', 'committed, but an agent holds it or has failed; a scan'],
+])('the entry of an order that is not in force says so: %s', async (fate, reason) => {
+  const entry = await entryOfOrder({ ok: false, decisions: [{ fate }] });
+  expect(entry).toMatchObject({ message: { reason } });
 });
