@@ -21,6 +21,11 @@ export type CliIo = {
   readonly topology: (file: string, set?: readonly string[]) => Promise<TopologyView | undefined>;
   /** Opens the bus of a topology: Kafka directly, or an embedded bus through the node that runs it. Close it after use. */
   readonly bus: OpenBus;
+  /**
+   * Says what the command has begun that can take effect even if it fails or is interrupted; '' if there is no longer any such thing.
+   * The text is printed on Ctrl-C, and goes into the audit log with a failure. Only commands that define `changes` have this.
+   */
+  readonly underWay?: (text: string) => void;
 };
 
 /** The error message says how to fix the problem. */

@@ -52,6 +52,27 @@ const telling = (begun: Intervention, io: CliIo, actorsRoot: URL) => {
   return { tell, topology };
 };
 
+const INTERRUPTIONS = ['SIGINT', 'SIGTERM'] as const;
+
+/** Keeps the text of `CliIo.underWay`. Signals are caught only while there is one, and they still end the process. */
+const following = (io: CliIo) => {
+  let left = '';
+  const interrupted = (signal: NodeJS.Signals): void => {
+    io.err(`interrupted, but nothing is taken back; ${left}`);
+    stop();
+    process.kill(process.pid, signal);
+  };
+  const stop = (): void => {
+    for (const signal of INTERRUPTIONS) process.off(signal, interrupted);
+  };
+  const underWay = (text: string): void => {
+    left = text;
+    stop();
+    if (text !== '') for (const signal of INTERRUPTIONS) process.on(signal, interrupted);
+  };
+  return { underWay, stop, left: (): string => left };
+};
+
 export const runRecorded = async (
   name: string,
   command: Command,
@@ -65,13 +86,16 @@ export const runRecorded = async (
   const about = { who: operatorName(), action: `${name} ${word}`.trim(), target };
   const begun = newIntervention(about, Date.now());
   const { tell, topology } = telling(begun, io, actorsRoot);
+  const { underWay, stop, left } = following(io);
   let code: number = EXIT.failure;
   try {
-    code = await command.run(args, { ...io, topology });
+    code = await command.run(args, { ...io, topology, underWay });
     return code;
   } finally {
+    stop();
     const isDone = code === EXIT.ok;
-    const reason = isDone ? '' : `it ended with exit code ${code}`;
+    const rest = left() === '' ? '' : `; ${left()}`;
+    const reason = isDone ? '' : `it ended with exit code ${code}${rest}`;
     tell({ ...begun, outcome: isDone ? 'done' : 'failed', reason });
   }
 };

@@ -1,5 +1,6 @@
 /** Prints the outcome of an operator's orders. */
 import { type CliIo, EXIT } from '#runtime/cli/command.ts';
+import { UNFINISHED } from '../protocol.ts';
 import { type Holding, holdingOf } from './holding.ts';
 import { type Acknowledged, type Verdict, verdictOf } from './outcome.ts';
 import type { TrackedOrder } from './tracking.ts';
@@ -64,6 +65,14 @@ const passesAnyway = ({ allows }: Outcome, { heldBy }: Holding): boolean =>
 const isDone = (one: Outcome): boolean =>
   one.fate === 'committed' &&
   one.acks.every((ack) => ack.result === 'applied' || passesAnyway(one, ack));
+
+/** Names the orders that are no success and may take effect nevertheless; '' if there are none. */
+export const unfinishedOf = (outcomes: readonly Outcome[]): string =>
+  outcomes
+    .flatMap((one) =>
+      one.fate === 'refused' || isDone(one) ? [] : [`${UNFINISHED[one.fate]}: ${one.policyId}`],
+    )
+    .join('; ');
 
 const linesOf = (one: Outcome, validators: number): readonly string[] => {
   const name = `${one.action === 'add' ? 'policy' : 'removal of'} ${one.policyId}`;

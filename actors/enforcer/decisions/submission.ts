@@ -3,7 +3,7 @@ import type { PolicyRule } from '#proto/policy.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { type CliIo, EXIT } from '#runtime/cli/command.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
-import { failure, type LeftInForce, outcomeOf, reportOutcomes } from './report.ts';
+import { failure, type LeftInForce, outcomeOf, reportOutcomes, unfinishedOf } from './report.ts';
 import { type Operator, signOrders } from './signing.ts';
 import { publishAndTrack } from './tracking.ts';
 
@@ -52,12 +52,11 @@ export const submitOrders = async (
   const validators = genesis.validators.length;
   const patience = { waitMs, enforcers: enforcers.size };
   const signed = signOrders(rules, key, Date.now());
+  const ids = signed.map(({ policyId }) => policyId);
+  io.underWay?.(`the order may yet be committed: ${ids.join(', ')}`);
   const followed = await publishAndTrack(bus, signed, chainTrust, patience);
+  const outcomes = followed.ok ? followed.value.map((one) => outcomeOf(one, enforcers)) : [];
+  io.underWay?.(unfinishedOf(outcomes));
   if (!followed.ok) return failure(io, followed.error);
-  return reportOutcomes(
-    io,
-    followed.value.map((one) => outcomeOf(one, enforcers)),
-    validators,
-    left,
-  );
+  return reportOutcomes(io, outcomes, validators, left);
 };
