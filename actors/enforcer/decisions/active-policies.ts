@@ -9,6 +9,7 @@ import { rolesBy } from '#proto/roles.ts';
 import { decodeControl, verifyControl } from '#proto/wire/control.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
+import type { BusRecord } from '#runtime/bus/record.ts';
 import type { ChainTrust } from './outcome.ts';
 import { endsOf, GROUP } from './tracking.ts';
 
@@ -40,7 +41,7 @@ export const selectorOf = (text: string): PolicySelector => {
 const overlapsAny = (target: PolicyTarget, networks: readonly Cidr[]): boolean =>
   targetNetworks(target).some((one) => networks.some((other) => overlaps(one, other)));
 
-const touches = (wanted: PolicySelector, id: string, target: PolicyTarget): boolean =>
+export const touches = (wanted: PolicySelector, id: string, target: PolicyTarget): boolean =>
   wanted.kind === 'id' ? wanted.id === id : overlapsAny(target, [wanted.network]);
 
 /** Returns the policy state that an update proves; undefined if the update is forged, malformed or not selected. */
@@ -68,13 +69,13 @@ const provenBy = (value: Uint8Array, wanted: readonly PolicySelector[], chainTru
 const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
 
 /** Yields all records that a topic holds now, oldest first within a partition. Throws if the bus does not answer. */
-const recordsOf = async function* (bus: Bus, topic: string): AsyncGenerator<Uint8Array> {
+export const recordsOf = async function* (bus: Bus, topic: string): AsyncGenerator<BusRecord> {
   const ends = await endsOf(bus, topic);
   let positions: readonly number[] = [];
   for (let silent = 0; ; ) {
     const page = await bus.fetch(topic, GROUP, positions, PAGE_RECORDS);
     if (page.outcome === 'ok') {
-      for (const { value } of page.records) yield value;
+      yield* page.records;
       positions = page.positions;
       if (ends.every((end, part) => (positions[part] ?? 0) >= end)) return;
     }
@@ -92,7 +93,7 @@ export const activePolicies = async (
   nowMs: number,
 ): Promise<readonly ActivePolicy[]> => {
   const newest = new Map<string, { readonly standing: ActivePolicy; readonly isOver: boolean }>();
-  for await (const value of recordsOf(bus, TOPICS.policyUpdates)) {
+  for await (const { value } of recordsOf(bus, TOPICS.policyUpdates)) {
     const proven = provenBy(value, wanted, chainTrust);
     if (proven === undefined) continue;
     const { id, height } = proven.standing;

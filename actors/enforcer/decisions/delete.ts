@@ -5,6 +5,7 @@
 import { formatCidr } from '#proto/ip.ts';
 import { type PolicyRule, targetNetworks } from '#proto/policy.ts';
 import { err, ok, type Result } from '#proto/result.ts';
+import type { Bus } from '#runtime/bus/driver.ts';
 import { readArguments, readDuration } from '#runtime/cli/arguments.ts';
 import { type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import {
@@ -19,6 +20,7 @@ import { KEY_DEFAULT, ORDER_OPTIONS, WAIT_DEFAULT } from './request.ts';
 import { removal } from './rule.ts';
 import { freshStamp, operatorOf } from './signing.ts';
 import { showRules, submitOrders, withBus } from './submission.ts';
+import { type WaitingOrder, waitingOrders } from './waiting-orders.ts';
 
 const MS_PER_S = 1000;
 const ID_BYTES_MAX = 128;
@@ -27,21 +29,40 @@ const OTHERS_SHOWN = 5;
 const IF_LOST =
   'if an agent still enforces one, have a validator publish the policies again (docs/recovery.md, "The bus has lost records")';
 
-const named = ({ id, target }: ActivePolicy): string =>
+const named = ({ id, target }: ActivePolicy | WaitingOrder): string =>
   `${id} (${targetNetworks(target).map(formatCidr).join(', ')})`;
 
+/** Says what to do about a word that selects nothing. `others` are the policies in force that overlap it. */
+const hintFor = async (
+  bus: Bus,
+  word: string,
+  others: readonly ActivePolicy[],
+  nowMs: number,
+): Promise<string> => {
+  const wanted = selectorOf(word);
+  // A broker may let an operator write orders without letting them read any.
+  const waiting = await waitingOrders(bus, wanted, nowMs).catch(() => []);
+  if (waiting.length > 0) {
+    const orders = waiting.slice(0, OTHERS_SHOWN).map(named).join(', ');
+    return `${orders} waits for the validators and may yet come into force: delete it once it is committed`;
+  }
+  if (others.length === 0) return IF_LOST;
+  return `delete by id what holds it: ${others.slice(0, OTHERS_SHOWN).map(named).join(', ')}`;
+};
+
 /** Every argument must select at least one policy. Otherwise this returns an error and nothing is removed. */
-const choose = (
+const choose = async (
+  bus: Bus,
   words: readonly string[],
   standing: readonly ActivePolicy[],
-): Result<readonly ActivePolicy[], string> => {
+  nowMs: number,
+): Promise<Result<readonly ActivePolicy[], string>> => {
   const chosen = new Map<string, ActivePolicy>();
   for (const word of words) {
     const found = matching(selectorOf(word), standing);
     for (const one of found.chosen) chosen.set(one.id, one);
     if (found.chosen.length > 0) continue;
-    const others = found.others.slice(0, OTHERS_SHOWN).map(named);
-    const hint = others.length === 0 ? IF_LOST : `delete by id what holds it: ${others.join(', ')}`;
+    const hint = await hintFor(bus, word, found.others, nowMs);
     return err(
       `no-such-policy: the bus holds no active policy that is called or is for ${word}; ${hint}`,
     );
@@ -99,7 +120,7 @@ Detectors may block it again. Prevent that for a while with decisions allow, or 
       const nowMs = Date.now();
       const { chainTrust } = operator.value;
       const standing = await activePolicies(bus, words.map(selectorOf), chainTrust, nowMs);
-      const chosen = choose(words, standing);
+      const chosen = await choose(bus, words, standing, nowMs);
       if (!chosen.ok) return failure(io, chosen.error, { code: 'no-such-policy' });
       const rules = rulesOf(chosen.value, options.reason, nowMs);
       if (!rules.ok) return failure(io, rules.error);

@@ -1,0 +1,84 @@
+/** What `decisions delete` says when orders were repeated, or are still on their way. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { remove } from '#actors/enforcer/decisions/delete.ts';
+import type { PolicyRule } from '#proto/policy.ts';
+import { ok } from '#proto/result.ts';
+import { DLQ_HEADERS, TOPICS } from '#proto/wire/topics.ts';
+import { openEmbedded } from '#runtime/bus/embedded.ts';
+import type { TopologyView } from '#runtime/topology/view.ts';
+import { chainOf } from '#test/kit/chain/chain.ts';
+import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
+import { writeKeyFile } from '#test/kit/chain/key-files.ts';
+import { policyTx } from '#test/kit/chain/messages.ts';
+import { genesis, provenBlock, updateOf } from './policies.ts';
+
+const OPERATOR_SEED = 12;
+const ADDRESS = '198.51.100.7';
+
+/** A bus on which the test decides which orders are committed. */
+const site = () => {
+  vi.useFakeTimers({ toFake: ['Date'], now: genesis.timeMs + 2000 });
+  const bus = openEmbedded({
+    ...{ file: ':memory:', topics: Object.values(TOPICS), partitions: 1 },
+    ...{ recordBytesMax: 1 << 20, topicBytesMax: 1 << 24, now: () => 0 },
+    ...{ failed: () => undefined, recovered: () => undefined },
+  });
+  onTestFinished(async () => {
+    vi.useRealTimers();
+    await bus.close();
+  });
+  const folder = freshFolder();
+  const { node } = portOf(folder, genesis, []);
+  const key = writeKeyFile(folder, 'operator', OPERATOR_SEED);
+  const chain = chainOf(genesis);
+  let counter = 0;
+  const put = (topic: string, value: Uint8Array, headers = {}) =>
+    bus.publish([{ topic, key: '', value, headers }]);
+  const order = async (id: string, action: PolicyRule['action'], isCommitted = true) => {
+    const rule = { policy_id: id, action, target: { ips: [ADDRESS] } };
+    const tx = policyTx(rule, { counter: ++counter });
+    await put(TOPICS.policy, tx.bytes);
+    if (!isCommitted) return;
+    const update = { action: action === 'remove' ? 'remove' : 'add' } as const;
+    await put(TOPICS.policyUpdates, updateOf(provenBlock(chain, tx), update));
+  };
+  const deleting = async (word: string, json = false): Promise<string> => {
+    const lines: string[] = [];
+    const print = (text: string): void => void lines.push(text);
+    await remove.run(['t.yaml', word, '--key', key, '--wait', '100ms'], {
+      ...{ json, out: print, err: print },
+      topology: async () => ({ node, genesis: node.genesis }) as unknown as TopologyView,
+      bus: async () => ok({ ...bus, close: async () => undefined }),
+    });
+    return lines.join('\n');
+  };
+  return { put, order, deleting };
+};
+
+test('an order that waits for a quorum is named, because it comes into force after the delete', async () => {
+  const { order, deleting } = site();
+  await order('early', 'drop', false);
+  for (const word of [ADDRESS, 'early']) {
+    const said = await deleting(word);
+    expect(said).toMatch(/no-such-policy: .*early \(198.51.100.7\/32\) .*may yet come into force/);
+    expect(said).not.toContain('lost records');
+  }
+  expect(await deleting('198.51.100.8')).not.toContain('early');
+});
+
+test('an order that was refused, removed or has run out does not wait', async () => {
+  const { put, order, deleting } = site();
+  await order('refused', 'drop', false);
+  const { topic, partition, offset } = DLQ_HEADERS;
+  await put(TOPICS.dlq, new Uint8Array(1), {
+    [topic]: TOPICS.policy,
+    [partition]: '0',
+    [offset]: '0',
+  });
+  await order('removed', 'drop');
+  await order('removed', 'remove');
+  expect(await deleting(ADDRESS)).toContain('lost records');
+  await order('old', 'drop', false);
+  vi.setSystemTime(genesis.timeMs + 30 * 86_400_000);
+  expect(await deleting(ADDRESS)).toContain('lost records');
+});
