@@ -28,6 +28,10 @@ const MOST = 100;
 const OTHERS_SHOWN = 5;
 const IF_LOST =
   'if an agent still enforces one, have a validator publish the policies again (docs/recovery.md, "The bus has lost records")';
+/** The ids that the committee and these commands make. Other programs may choose any id. */
+const USUAL_ID = /^(?:op-)?[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
+const NO_ADDRESS =
+  'that is not an address or a network: write one like 198.51.100.7, or the whole id of a policy';
 
 const named = ({ id, target }: ActivePolicy | WaitingOrder): string =>
   `${id} (${targetNetworks(target).map(formatCidr).join(', ')})`;
@@ -46,6 +50,7 @@ const hintFor = async (
     const orders = waiting.slice(0, OTHERS_SHOWN).map(named).join(', ');
     return `${orders} waits for the validators and may yet come into force: delete it once it is committed`;
   }
+  if (wanted.kind === 'id' && !USUAL_ID.test(word)) return `${NO_ADDRESS}; ${IF_LOST}`;
   if (others.length === 0) return IF_LOST;
   return `delete by id what holds it: ${others.slice(0, OTHERS_SHOWN).map(named).join(', ')}`;
 };

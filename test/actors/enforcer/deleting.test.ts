@@ -82,3 +82,15 @@ test('an order that was refused, removed or has run out does not wait', async ()
   vi.setSystemTime(genesis.timeMs + 30 * 86_400_000);
   expect(await deleting(ADDRESS)).toContain('lost records');
 });
+
+test.each([
+  '198.51.100.7:443',
+  '198.51.100[.]7',
+  '198.051.100.7',
+  `${ADDRESS}\u00a0`,
+  'op-2001085c',
+])('a word that is no address and no whole id is not blamed on the bus: %s', async (word) => {
+  const { order, deleting } = site();
+  await order('op-2001085c-5657-4cbb-af45-ac460ce52c8f', 'drop');
+  expect(await deleting(word)).toMatch(/no-such-policy: .*not an address or a network.*whole id/);
+});
