@@ -2,6 +2,12 @@
 import { z } from 'zod';
 import { count, height } from './values.ts';
 
+const others = z
+  .array(
+    z.strictObject({ policyId: z.string(), action: z.string(), networks: z.array(z.string()) }),
+  )
+  .optional();
+
 export const orderOutcome = z
   .strictObject({
     ok: z
@@ -37,15 +43,9 @@ export const orderOutcome = z
         silent: z.array(z.string()).describe('The agents that have not acknowledged it yet'),
       }),
     ),
-    stillInForce: z
-      .array(
-        z.strictObject({
-          policyId: z.string(),
-          action: z.string(),
-          networks: z.array(z.string()),
-        }),
-      )
-      .optional()
-      .describe('Other policies that still block the same addresses'),
+    stillInForce: others.describe('Other policies that still block the same addresses'),
+    stillAllowed: others.describe(
+      'Other allowances that still cover addresses of a removed allowance',
+    ),
   })
   .meta({ id: 'OrderOutcome' });

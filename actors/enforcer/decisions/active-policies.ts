@@ -104,6 +104,9 @@ export const activePolicies = async (
   );
 };
 
+const allowedBy = (policies: readonly ActivePolicy[]): readonly Cidr[] =>
+  policies.flatMap(({ action, target }) => (action === 'allow' ? targetNetworks(target) : []));
+
 /**
  * Returns the policies that still block addresses of `chosen` after `chosen` is removed. Policies that overlap an allowance are left
  * out: the chain still has them, but the agents have removed them permanently.
@@ -114,11 +117,21 @@ export const stillBlocking = (
 ): readonly ActivePolicy[] => {
   const freed = chosen.flatMap(({ target }) => targetNetworks(target));
   const ids = new Set(chosen.map(({ id }) => id));
-  const allowed = standing.flatMap(({ action, target }) =>
-    action === 'allow' ? targetNetworks(target) : [],
-  );
+  const allowed = allowedBy(standing);
   return standing.filter(
     ({ id, target }) => !ids.has(id) && overlapsAny(target, freed) && !overlapsAny(target, allowed),
+  );
+};
+
+/** Returns the allowances that still cover addresses of the allowances in `chosen` after those are removed. */
+export const stillAllowing = (
+  chosen: readonly ActivePolicy[],
+  standing: readonly ActivePolicy[],
+): readonly ActivePolicy[] => {
+  const exposed = allowedBy(chosen);
+  const ids = new Set(chosen.map(({ id }) => id));
+  return standing.filter(
+    ({ id, action, target }) => action === 'allow' && !ids.has(id) && overlapsAny(target, exposed),
   );
 };
 

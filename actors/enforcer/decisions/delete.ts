@@ -13,6 +13,7 @@ import {
   activePolicies,
   matching,
   selectorOf,
+  stillAllowing,
   stillBlocking,
 } from './active-policies.ts';
 import { failure } from './report.ts';
@@ -96,7 +97,7 @@ export const remove: Command = {
 
 Signs the removal of active policies with an operator's key and submits it to the validators. Every agent then
 removes them from its firewall. An address or network selects each policy whose only target it is; other
-policies that still block the same addresses are listed.
+policies that still block the same addresses, or still allow them, are listed.
 Detectors may block it again. Prevent that for a while with decisions allow, or permanently with the never-block list.
   --reason text   is stored in the removal on the chain
   --key file      key of the operator: a name under <data folder>/keys (operator.pem), or a path
@@ -133,7 +134,11 @@ Detectors may block it again. Prevent that for a while with decisions allow, or 
       const freed = chosen.value.flatMap(({ target }) => targetNetworks(target));
       const touching = freed.map((network) => ({ kind: 'network', network }) as const);
       const around = await activePolicies(bus, touching, chainTrust, nowMs);
-      const left = stillBlocking(chosen.value, around).map(({ id, action, target }) => ({
+      const others = [
+        ...stillBlocking(chosen.value, around),
+        ...stillAllowing(chosen.value, around),
+      ];
+      const left = others.map(({ id, action, target }) => ({
         ...{ policyId: id, action, networks: targetNetworks(target).map(formatCidr) },
       }));
       return submitOrders(io, bus, operator.value, rules.value, wait.value, left);

@@ -97,7 +97,7 @@ const linesOf = (one: Outcome, validators: number): readonly string[] => {
   return [`${name}: committed at height ${one.height}`, ...acks, ...silent];
 };
 
-/** A policy that still blocks some addresses of a removed policy. */
+/** A policy that still blocks some addresses of a removed policy, or still allows some of a removed allowance. */
 export type LeftInForce = {
   readonly policyId: string;
   readonly action: string;
@@ -113,7 +113,10 @@ export const reportOutcomes = (
 ): number => {
   const ok = outcomes.every(isDone);
   if (io.json) {
-    const still = left.length === 0 ? {} : { stillInForce: left };
+    // Programs take each policy in `stillInForce` for a block.
+    const still = Object.groupBy(left, ({ action }) =>
+      action === 'allow' ? 'stillAllowed' : 'stillInForce',
+    );
     io.out(JSON.stringify({ ok, decisions: outcomes, ...still }));
   } else {
     for (const one of outcomes) for (const line of linesOf(one, validators)) io.out(line);

@@ -1,5 +1,7 @@
 /** What `decisions delete` says when orders were repeated, or are still on their way. */
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { orderOutcome } from '#actors/api/schemas/orders.ts';
+import { outcomeSays } from '#actors/dashboard/page/words/outcome.ts';
 import { remove } from '#actors/enforcer/decisions/delete.ts';
 import type { PolicyRule } from '#proto/policy.ts';
 import { ok } from '#proto/result.ts';
@@ -93,4 +95,21 @@ test.each([
   const { order, deleting } = site();
   await order('op-2001085c-5657-4cbb-af45-ac460ce52c8f', 'drop');
   expect(await deleting(word)).toMatch(/no-such-policy: .*not an address or a network.*whole id/);
+});
+
+test('the removal of an allowance names the others that still let the address through', async () => {
+  const { order, deleting } = site();
+  await order('block', 'drop');
+  await order('first', 'allow');
+  await order('again', 'allow');
+  expect(await deleting('first')).toContain('still in force: again (allow 198.51.100.7/32)');
+  const { stillAllowed, stillInForce } = orderOutcome.parse(
+    JSON.parse(await deleting('first', true)),
+  );
+  expect([stillAllowed?.map(({ policyId }) => policyId), stillInForce]).toEqual([
+    ['again'],
+    undefined,
+  ]);
+  expect(outcomeSays({ ok: true, stillAllowed })).toContain('still lets 198.51.100.7/32 through');
+  for (const word of ['block', ADDRESS]) expect(await deleting(word)).not.toContain('still');
 });

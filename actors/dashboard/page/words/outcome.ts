@@ -5,7 +5,7 @@ import { answerOf } from './waiting.ts';
 type Decision = OrderOutcome['decisions'][number];
 
 /** Orders that no validator has to agree on have none of these fields. */
-export type Outcome = Partial<Pick<OrderOutcome, 'ok' | 'stillInForce'>> & {
+export type Outcome = Partial<Pick<OrderOutcome, 'ok' | 'stillInForce' | 'stillAllowed'>> & {
   readonly decisions?: readonly Pick<Decision, 'fate' | 'code' | 'acks'>[];
 };
 
@@ -20,10 +20,13 @@ const troubleOf = ({ decisions = [] }: Outcome): string => {
   return `It is agreed on, but not in force at ${ack.agent} (${text}: ${why}).`;
 };
 
+const networksOf = (policies: Outcome['stillInForce']): string =>
+  [...new Set(policies?.flatMap(({ networks }) => networks))].join(', ');
+
 export const outcomeSays = (outcome: Outcome): string => {
-  const said = outcome.ok === false ? troubleOf(outcome) : 'Done.';
-  const blocked = new Set(outcome.stillInForce?.flatMap(({ networks }) => networks));
-  return blocked.size === 0
-    ? said
-    : `${said} Another policy still blocks ${[...blocked].join(', ')}.`;
+  const said = [outcome.ok === false ? troubleOf(outcome) : 'Done.'];
+  const [blocked, allowed] = [networksOf(outcome.stillInForce), networksOf(outcome.stillAllowed)];
+  if (blocked !== '') said.push(`Another policy still blocks ${blocked}.`);
+  if (allowed !== '') said.push(`Another policy still lets ${allowed} through.`);
+  return said.join(' ');
 };
