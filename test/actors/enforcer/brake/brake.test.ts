@@ -1,7 +1,8 @@
 /** A hand on the brake from outside: the agent lets go at once, says so, and takes hold again. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import fs, { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { brakeCommands } from '#actors/enforcer/brake/commands.ts';
 import { auditFile, engageBrake, readBrake } from '#actors/enforcer/brake/file.ts';
 import { config } from '#actors/enforcer/config.ts';
@@ -168,4 +169,22 @@ test('a brake file that nobody can read holds until somebody ends it, and is sho
   expect(agent.replies()).toEqual([{ outcome: 'done', text: '' }]);
   expect(await shown(agent)).toMatchObject({ brake: null });
   await agent.close();
+});
+
+test('two who pull the brake at the same moment both succeed, and it has the end that one gave', () => {
+  const orderOf = (by: string) => ({ atMs: nowMs, untilMs: nowMs + 1000, by, reason: '' });
+  // The second pulls while the first waits for the disk.
+  const sync = vi.spyOn(fs, 'fsyncSync').mockImplementationOnce(() => {
+    engageBrake(folder.path, orderOf('bob'));
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    sync.mockRestore();
+    syncBuiltinESMExports();
+  });
+  engageBrake(folder.path, orderOf('anna'));
+  expect(readBrake(folder.path, nowMs)).toEqual(orderOf('anna'));
+  expect(fs.readdirSync(folder.path).filter((name) => name.startsWith('panic.json'))).toHaveLength(
+    1,
+  );
 });
