@@ -132,8 +132,7 @@ Those that have not expired come into force when the brake ends.
     const atMs = Date.now();
     if (options.end === true) {
       tellUnsaid(io, releaseBrake(dataDir, operatorName(), atMs));
-      if (warnOfNoAgent(io, topology)) return EXIT.ok;
-      if (warnOfKillSwitch(io, topology)) return EXIT.failure;
+      if (warnOfNoAgent(io, topology) || warnOfKillSwitch(io, topology)) return EXIT.ok;
       io.out('enforcing again; a running agent restores what is committed within seconds');
       await tellReach(io, topology, false);
       return EXIT.ok;

@@ -110,5 +110,5 @@ test('the end of the brake does not claim enforcement where the topology forbids
   const stopped = ['--data', made.path, '--set', 'enforcer.config.killSwitch=true'];
   const { code, out, err } = await commandLine('panic', AGENT, '--end', ...stopped);
   expect(out).not.toContain('enforcing again');
-  expect([code, err]).toEqual([1, expect.stringContaining('killSwitch is set')]);
+  expect([code, err]).toEqual([0, expect.stringContaining('killSwitch is set')]);
 });
