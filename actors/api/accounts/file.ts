@@ -3,8 +3,8 @@ import { closeSync, fstatSync, openSync, readFileSync, rmSync, statSync } from '
 import path from 'node:path';
 import { z } from 'zod';
 import { syncFolderOf, writeWhole } from '#native/disk.ts';
+import { fileStamp } from '#native/file-stamp.ts';
 import { makeFolder } from '#native/folders.ts';
-import { fileStamp } from '../file-stamp.ts';
 import { ROLES } from './identity.ts';
 import { KEPT_PASSWORD } from './passwords.ts';
 

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import type { Server } from 'node:https';
 import { createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
+import { fileStamp } from '#native/file-stamp.ts';
 import { keyPairFault } from '#native/key-pair.ts';
 import type { TlsSettings } from '../config.ts';
-import { fileStamp } from '../file-stamp.ts';
 
 /** Older versions are insecure, and no current browser supports them. */
 const VERSION_MIN = 'TLSv1.2';

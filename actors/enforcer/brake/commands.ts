@@ -8,7 +8,7 @@ import type { EnforcerConfig } from '../config.ts';
 import type { Self } from '../core.ts';
 import { readApprovals } from '../guardrails/approvals.ts';
 import type { BrakeAnswer, BrakeOrder, Commands } from '../state.ts';
-import { auditFault, engageBrake, readBrake, releaseBrake } from './file.ts';
+import { auditFault, engageBrake, releaseBrake, standingBrake } from './file.ts';
 
 const IN_TOPOLOGY: Brake = {
   ...{ code: 'kill-switch', reason: 'killSwitch is set in the topology' },
@@ -21,8 +21,9 @@ export const brakeReader = (
   port: Pick<IoPort<Self>, 'node' | 'now'>,
 ): (() => Brake | undefined) => {
   if (config.killSwitch) return () => IN_TOPOLOGY;
+  const brakeAt = standingBrake(port.node.dataDir);
   return () => {
-    const panic = readBrake(port.node.dataDir, port.now());
+    const panic = brakeAt(port.now());
     if (panic === undefined) return undefined;
     const { by, atMs } = panic;
     const isBounded = Number.isFinite(panic.untilMs);

@@ -7,6 +7,7 @@ import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { z } from 'zod';
 import { abandon, DiskFullError, diskFault, syncFolderOf, writeWhole } from '#native/disk.ts';
+import { fileStamp } from '#native/file-stamp.ts';
 import { appendForOwner } from '#native/ownership.ts';
 
 const panic = z.object({
@@ -30,18 +31,29 @@ const BROKEN: BrakeFile = {
   reason: 'the brake file cannot be read',
 };
 
-/** Returns undefined if the brake is not engaged. */
-export const readBrake = (dataDir: string, nowMs: number): BrakeFile | undefined => {
-  let text: string;
-  try {
-    text = readFileSync(fileOf(dataDir), 'utf8');
-  } catch (fault) {
-    return (fault as NodeJS.ErrnoException).code === 'ENOENT' ? undefined : BROKEN;
-  }
-  const parsed = panic.safeParse(jsonOf(text));
-  const found = parsed.success ? parsed.data : BROKEN;
-  return found.untilMs > nowMs ? found : undefined;
+/**
+ * Returns a function that gives the brake, or undefined if it is not engaged. A process that has no file descriptor left cannot open
+ * the file, whether or not there is one. So `stat`, which needs none, decides whether it is missing or still the one that was read.
+ */
+export const standingBrake = (dataDir: string): ((nowMs: number) => BrakeFile | undefined) => {
+  const file = fileOf(dataDir);
+  let known = { stamp: '', found: BROKEN };
+  return (nowMs) => {
+    const stamp = fileStamp(file);
+    if (stamp === 'ENOENT') return undefined;
+    try {
+      known = { stamp, found: panic.safeParse(jsonOf(readFileSync(file, 'utf8'))).data ?? BROKEN };
+    } catch (fault) {
+      if ((fault as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+      if (stamp !== known.stamp) return BROKEN;
+    }
+    return known.found.untilMs > nowMs ? known.found : undefined;
+  };
 };
+
+/** Returns undefined if the brake is not engaged. */
+export const readBrake = (dataDir: string, nowMs: number): BrakeFile | undefined =>
+  standingBrake(dataDir)(nowMs);
 
 const jsonOf = (text: string): unknown => {
   try {

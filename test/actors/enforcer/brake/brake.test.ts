@@ -10,6 +10,7 @@ import { NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
 import type { Self } from '#actors/enforcer/state.ts';
 import { writeKeyPair } from '#native/crypto.ts';
 import { parseIp } from '#proto/ip.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Agent, agentIn } from '../../../integration/firewall/agent.ts';
 import { committedPolicy, genesis, updateOf } from '../policies.ts';
@@ -187,4 +188,23 @@ test('two who pull the brake at the same moment both succeed, and it has the end
   expect(fs.readdirSync(folder.path).filter((name) => name.startsWith('panic.json'))).toHaveLength(
     1,
   );
+});
+
+test.each([
+  ['no brake file', () => {}],
+  [
+    'the file of a brake that is over',
+    () => engageBrake(folder.path, { atMs: 0, untilMs: nowMs, by: 'root', reason: '' }),
+  ],
+])('an agent that can open no file goes on enforcing, with %s', async (_, prepare) => {
+  prepare();
+  const agent = await begin();
+  await agent.receive(updateOf(policy));
+  await shortOfFiles(folder.path, () => agent.tell({ kind: 'tick' }));
+  expect(agent.acks()).toEqual(['applied']);
+  // A brake that is pulled meanwhile holds, although its file cannot be read.
+  engageBrake(folder.path, { atMs: nowMs, untilMs: nowMs + 5000, by: 'root', reason: '' });
+  await shortOfFiles(folder.path, () => agent.tell({ kind: 'tick' }));
+  expect(agent.acks()).toEqual(['failed panic']);
+  await agent.close();
 });
