@@ -2,26 +2,33 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isShortage } from '#native/shortage.ts';
+
+/** A shortage says nothing about the file, so it must not pass for a host without name servers or sessions. */
+const unseen = (fault: unknown): undefined => {
+  if (isShortage(fault)) throw fault;
+  return undefined;
+};
 
 /** Undefined where the file is not there or may not be read. */
 export const textOf = (...file: readonly string[]): string | undefined => {
   try {
     return readFileSync(join(...file), 'utf8');
-  } catch {
-    return undefined;
+  } catch (fault) {
+    return unseen(fault);
   }
 };
 
 /** Like `textOf`, for a file that the kernel may take seconds to write. */
 export const longTextOf = (...file: readonly string[]): Promise<string | undefined> =>
-  readFile(join(...file), 'latin1').catch(() => undefined);
+  readFile(join(...file), 'latin1').catch(unseen);
 
 /** Undefined where the folder is not there or may not be read. */
 export const namesIn = (...folder: readonly string[]): readonly string[] | undefined => {
   try {
     return readdirSync(join(...folder));
-  } catch {
-    return undefined;
+  } catch (fault) {
+    return unseen(fault);
   }
 };
 

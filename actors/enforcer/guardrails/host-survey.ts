@@ -4,8 +4,9 @@
  */
 import { readlinkSync } from 'node:fs';
 import { z } from 'zod';
+import { isShortage } from '#native/shortage.ts';
 import { type Address, type Cidr, formatIp, hostCidr, parseIp } from '#proto/ip.ts';
-import { ok, type Result } from '#proto/result.ts';
+import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backends/backend.ts';
 import { program } from '../backends/program.ts';
 import { parseSockets, type Sockets, servicesOf } from './connections.ts';
@@ -93,6 +94,15 @@ const hiddenResolvers = (resolvers: readonly Address[]): readonly string[] => {
   ];
 };
 
+/** A survey that could not open the host's files has failed. Its empty lists must not replace those of the one before. */
+const failingInShortage =
+  (survey: Surveyor): Surveyor =>
+  () =>
+    survey().catch((fault: unknown) => {
+      if (!isShortage(fault)) throw fault;
+      return err({ code: 'rejected', reason: (fault as Error).message });
+    });
+
 export const surveyor = (options: SurveyOptions): Surveyor => {
   const { netns, sshConnection, now, root = '/' } = options;
   const { pidNamespace = readlinkSync('/proc/self/ns/pid') } = options;
@@ -111,7 +121,7 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
     const [tcp, tcp6 = ''] = await Promise.all(CONNECTIONS.map((file) => longTextOf(root, file)));
     return tcp === undefined ? undefined : `${tcp}\n${tcp6}`;
   };
-  return async () => {
+  return failingInShortage(async () => {
     const [own, ...defaults] = await Promise.all([
       ip(['-j', 'addr', 'show']),
       // A second uplink or a VPN has its default route in a table of its own.
@@ -145,5 +155,5 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
       peers: peersOf(sockets.peers),
       limitations,
     });
-  };
+  });
 };

@@ -7,6 +7,7 @@ import { surveyor } from '#actors/enforcer/guardrails/host-survey.ts';
 import { formatCidr } from '#proto/ip.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
 const ADMIN = '198.51.100.7/32';
@@ -142,6 +143,20 @@ describe.skipIf(!hasPrograms('ip'))('on a host (needs ip)', () => {
     const { limitations } = await looking()();
     expect(limitations).toMatch(/connections of this host cannot be read.*are not protected/);
   });
+
+  test.each(['proc/net/tcp', 'etc/resolv.conf', 'run/systemd/sessions'])(
+    'a survey that finds no file descriptor for %s fails, so that the one before stays valid',
+    async (file) => {
+      write('run/systemd/sessions/7', 'STATE=active\nREMOTE_HOST=198.51.100.7\n');
+      const survey = surveyor({
+        netns: '',
+        sshConnection: '',
+        now: () => nowMs,
+        root: folder.path,
+      });
+      expect(await shortOfFiles(path.join(folder.path, file), survey)).toMatchObject({ ok: false });
+    },
+  );
 
   test.each([
     'run/systemd/resolve/resolv.conf',
