@@ -3,7 +3,7 @@ import { closeSync, fstatSync, openSync, readFileSync, rmSync, statSync } from '
 import path from 'node:path';
 import { z } from 'zod';
 import { syncFolderOf, writeWhole } from '#native/disk.ts';
-import { fileStamp } from '#native/file-stamp.ts';
+import { fileStamp, whenChanged } from '#native/file-stamp.ts';
 import { makeFolder } from '#native/folders.ts';
 import { ROLES } from './identity.ts';
 import { KEPT_PASSWORD } from './passwords.ts';
@@ -47,7 +47,8 @@ export const accountsFile = (dataDir: string, configured: string | undefined): s
 
 /** A missing file means that there are no accounts. Other faults throw an error that names the file and the remedy. */
 export const readAccounts = (file: string): Accounts => {
-  const fault = (why: string): Error => new Error(`the accounts in ${file} ${why}`);
+  const fault = (why: string, options?: ErrorOptions): Error =>
+    new Error(`the accounts in ${file} ${why}`, options);
   let text: string;
   try {
     const handle = openSync(file, 'r');
@@ -63,7 +64,7 @@ export const readAccounts = (file: string): Accounts => {
     const { code } = cause as NodeJS.ErrnoException;
     if (code === undefined) throw cause;
     if (code === 'ENOENT') return NONE;
-    throw fault(`cannot be read (${code})`);
+    throw fault(`cannot be read (${code})`, { cause });
   }
   let json: unknown;
   try {
@@ -117,16 +118,14 @@ export const changeAccounts = (file: string, change: (now: Accounts) => Accounts
 
 /** Returns a getter for the current accounts, which rereads the file when it changes. An unusable file yields no accounts. */
 export const standingAccounts = (file: string, say: (fault: string) => void): (() => Accounts) => {
-  let known = { stamp: '', accounts: NONE };
+  let known = NONE;
+  const read = (): void => {
+    known = NONE;
+    known = readAccounts(file);
+  };
+  const refresh = whenChanged(() => fileStamp(file), read, say);
   return () => {
-    const stamp = fileStamp(file);
-    if (stamp === known.stamp) return known.accounts;
-    known = { stamp, accounts: NONE };
-    try {
-      known = { stamp, accounts: readAccounts(file) };
-    } catch (fault) {
-      say((fault as Error).message);
-    }
-    return known.accounts;
+    refresh();
+    return known;
   };
 };

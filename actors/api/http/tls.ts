@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { Server } from 'node:https';
 import { createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
-import { fileStamp } from '#native/file-stamp.ts';
+import { fileStamp, whenChanged } from '#native/file-stamp.ts';
 import { keyPairFault } from '#native/key-pair.ts';
 import type { TlsSettings } from '../config.ts';
 
@@ -43,15 +43,7 @@ export const renewCertificate = (
   settings: TlsSettings,
   say: (fault: string) => void,
 ): void => {
-  let stamp = stampOf(settings);
-  server.prependListener('connection', () => {
-    const now = stampOf(settings);
-    if (now === stamp) return;
-    stamp = now;
-    try {
-      server.setSecureContext(readCertificate(settings));
-    } catch (fault) {
-      say((fault as Error).message);
-    }
-  });
+  const renew = (): void => server.setSecureContext(readCertificate(settings));
+  const stampNow = (): string => stampOf(settings);
+  server.prependListener('connection', whenChanged(stampNow, renew, say, stampNow()));
 };

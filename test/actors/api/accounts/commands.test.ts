@@ -7,6 +7,7 @@ import { changeAccounts, readAccounts, standingAccounts } from '#actors/api/acco
 import { isPassword } from '#actors/api/accounts/passwords.ts';
 import { readSecret } from '#actors/api/accounts/secret-input.ts';
 import { hashOf } from '#actors/api/accounts/tokens.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
 import { launchCybermesh, temporaryFolder } from '#test/kit/node/processes.ts';
 
@@ -128,4 +129,18 @@ test('of two commands that change the accounts at a time one is refused', () => 
     }),
   ).not.toThrow();
   expect(change).not.toThrow();
+});
+
+test('accounts that could not be read for want of a file descriptor are read when there is one again', async () => {
+  const own = path.join(folder.path, 'short.json');
+  const token = { name: 'ci', role: 'viewer', madeAtMs: 0, untilMs: 0 } as const;
+  changeAccounts(own, () => ({
+    users: [],
+    tokens: [{ ...token, only: [], hash: '0'.repeat(64) }],
+  }));
+  const faults: string[] = [];
+  const standing = standingAccounts(own, (fault) => faults.push(fault));
+  await shortOfFiles(own, () => [standing(), standing()]);
+  expect(faults).toEqual([expect.stringContaining('EMFILE')]);
+  expect(standing().tokens).toHaveLength(1);
 });

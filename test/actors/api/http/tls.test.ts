@@ -9,6 +9,7 @@ import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
 import { hasIpv6, resolveNamesTo } from '#test/kit/machine/dual-stack.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { makeCertificates } from '#test/kit/servers/certificates.ts';
 import { type HttpHost, openHttp } from '../http-host.ts';
@@ -72,6 +73,18 @@ test('a changed certificate counts from the next connection on, and a broken one
   expect(host.log.filter((line) => line.level === 'error')).toHaveLength(1);
   copyFileSync(at('other.pem'), tls.cert);
   copyFileSync(at('other.key'), tls.key);
+  expect(await ask('other.pem')).toMatchObject({ name: 'other' });
+});
+
+test('a new certificate that finds no file descriptor is read at a later connection', async () => {
+  const renew = (cert: string, key: string): void => {
+    copyFileSync(at(cert), tls.cert);
+    copyFileSync(at(key), tls.key);
+  };
+  renew('server.crt', 'server.key');
+  expect(await shortOfFiles(tls.cert, () => ask('other.pem'))).toMatchObject({ name: 'other' });
+  expect(await ask('ca.pem')).toMatchObject({ name: 'localhost' });
+  renew('other.pem', 'other.key');
   expect(await ask('other.pem')).toMatchObject({ name: 'other' });
 });
 
