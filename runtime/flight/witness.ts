@@ -59,10 +59,15 @@ export const openWitness = (
   const lines = new Map<string, LogEntry[]>();
   let written = 0;
   let missed = 0;
-  const write = async (report: CrashReport): Promise<void> => {
+  const write = async (report: Omit<CrashReport, 'version' | 'cybermesh'>): Promise<void> => {
     const { path } = report;
     try {
-      const file = await files.write(report);
+      // The version is read from a file, which fails if the actor has crashed for want of a file descriptor.
+      const file = await files.write({
+        version: REPORT_VERSION,
+        cybermesh: packageVersion(),
+        ...report,
+      });
       if (file === undefined) {
         missed++;
         return;
@@ -87,8 +92,6 @@ export const openWitness = (
     crashed: (crash, dump, atMs) => {
       const { path, kind, trace } = crash;
       void write({
-        version: REPORT_VERSION,
-        cybermesh: packageVersion(),
         node: node.name,
         path,
         atMs,

@@ -6,6 +6,7 @@ import { crashFolder, REPORTS_MAX } from '#runtime/flight/crash-files.ts';
 import { parseReport, replayDump } from '#runtime/flight/replay.ts';
 import type { CrashReport, Dump } from '#runtime/flight/report.ts';
 import { openWitness, replayOf, type Told } from '#runtime/flight/witness.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import fragile from './fixtures/fragile.ts';
 
@@ -120,4 +121,12 @@ test('the newest report is kept after the clock was set back', async () => {
   await one.settled();
   expect(readdirSync(folder)).toHaveLength(REPORTS_MAX);
   expect(readdirSync(folder)).toContainEqual(expect.stringMatching(/replica\.json$/));
+});
+
+test('a crash while no file can be opened costs its report, and not the node', async () => {
+  const one = witness(made.path);
+  await shortOfFiles('package.json', () => one.crashed(crash, undefined, 1000));
+  await one.settled();
+  expect(one.told).toMatchObject([{ level: 'error', text: expect.stringContaining('EMFILE') }]);
+  expect(one.missed()).toBe(1);
 });
