@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { writeWhole } from '#native/disk.ts';
 import { handOverAll, otherOwnerOf } from '#native/ownership.ts';
 import { bornAt, isRunning } from '#native/processes.ts';
+import { isShortage } from '#native/shortage.ts';
 import type { Intervention } from '#runtime/intervention.ts';
 import type { Deed } from './entry.ts';
 
@@ -54,7 +55,9 @@ const letterIn = (inbox: string, name: string, nowMs: number): Letter | undefine
   let value: unknown;
   try {
     value = JSON.parse(readFileSync(join(inbox, name), 'utf8'));
-  } catch {
+  } catch (fault) {
+    // A file that is recorded as unreadable is then deleted, and this one is sound.
+    if (isShortage(fault)) throw fault;
     value = undefined;
   }
   const parsed = posted.safeParse(value);

@@ -1,6 +1,7 @@
 /** The files in the inbox. Each is delivered once, and kept until it is in the log. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { isShortage } from '#native/shortage.ts';
 import type { Letter } from './inbox.ts';
 import { newest } from './reading.ts';
 
@@ -25,21 +26,29 @@ export const openInbox = (folder: string, now: () => number): Inbox => {
       taken.delete(name);
     }
   };
+  const recentRequests = async (): Promise<ReadonlySet<string>> => {
+    const entries = await newest(folder, { ...EVERYTHING, via: 'command', limit: RECENT_MAX });
+    return new Set(entries.map(({ request }) => request));
+  };
   return {
     discard,
     take: async () => {
       // Most nodes never receive a command, and need not load the code that reads the inbox.
       if (!existsSync(join(folder, 'inbox'))) return [];
-      const { lettersIn } = await import('./inbox.ts');
-      const letters = lettersIn(folder, (name) => taken.has(name), now());
-      if (letters.length === 0) return [];
-      // Mark the files first, because searching a long log can outlast the polling interval.
-      for (const { name } of letters) taken.add(name);
-      written ??= new Set(
-        (await newest(folder, { ...EVERYTHING, via: 'command', limit: RECENT_MAX })).map(
-          ({ request }) => request,
-        ),
-      );
+      let letters: readonly Letter[] = [];
+      try {
+        const { lettersIn } = await import('./inbox.ts');
+        letters = lettersIn(folder, (name) => taken.has(name), now());
+        if (letters.length === 0) return [];
+        // Mark the files first, because searching a long log can outlast the polling interval.
+        for (const { name } of letters) taken.add(name);
+        written ??= await recentRequests();
+      } catch (fault) {
+        // The files wait for a later poll. A crashed actor could not open its log again, and would end the node.
+        if (!isShortage(fault)) throw fault;
+        for (const { name } of letters) taken.delete(name);
+        return [];
+      }
       const old = letters.filter(({ deed }) => written!.has(deed.request));
       await discard(old.map(({ name }) => name));
       return letters.filter((letter) => !old.includes(letter));

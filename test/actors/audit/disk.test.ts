@@ -17,6 +17,7 @@ import { crypto } from '#native/crypto.ts';
 import { newIntervention } from '#runtime/intervention.ts';
 import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { portOf } from '#test/kit/chain/executor-host.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { openLog, writeEntries } from './deeds.ts';
 
@@ -41,14 +42,18 @@ test('a damaged line in an old file does not keep the log from rotating', async 
   expect(await log.surplus()).toEqual({ seq: next!.firstSeq - 1, hash });
 });
 
-test('a head of another node that the disk refuses does not end the actor, whose entries wait in memory', async () => {
+const adapterOf = (mailbox: Self[]) => {
   mkdirSync(folder);
   const key = path.join(folder, 'key.pem');
   const pem = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' });
   writeFileSync(key, pem, { mode: 0o600 });
-  writeFileSync(path.join(folder, 'held'), 'a file in the place of the folder');
+  return io(config.parse({ key }), portOf<Self>(folder, testGenesis(), mailbox));
+};
+
+test('a head of another node that the disk refuses does not end the actor, whose entries wait in memory', async () => {
   const mailbox: Self[] = [];
-  const adapter = await io(config.parse({ key }), portOf<Self>(folder, testGenesis(), mailbox));
+  const adapter = await adapterOf(mailbox);
+  writeFileSync(path.join(folder, 'held'), 'a file in the place of the folder');
   const lines = [signedLine('audit.head.v1', { seq: 1 }, keys.detector)];
   await adapter.commands.hold({ lines, places: [{ partition: 0, offset: 0 }] });
   await adapter.close?.();
@@ -79,3 +84,22 @@ test('the newest entries are found in a file with more of them than a call takes
   writeFileSync(path.join(folder, '000000000001.jsonl'), `${line}\n`.repeat(150_000));
   expect(await newest(folder, { ...all, before: 0, limit: 3 })).toHaveLength(3);
 });
+
+test.each([
+  ['the inbox', 'inbox'],
+  ['the file of a command', 'inbox/'],
+  ['the log', '.jsonl'],
+])(
+  'while %s cannot be opened the actor goes on, and records the command afterwards',
+  async (_, below) => {
+    const mailbox: Self[] = [];
+    const adapter = await adapterOf(mailbox);
+    post(made.path, folder, { ...begun(), outcome: 'done' });
+    writeFileSync(path.join(folder, '000000000001.jsonl'), '');
+    await shortOfFiles(below, () => adapter.commands.look(null));
+    expect(mailbox).toEqual([]);
+    await adapter.commands.look(null);
+    await adapter.close?.();
+    expect(mailbox).toMatchObject([{ letters: [{ deed: { who: 'ada', action: 'panic' } }] }]);
+  },
+);
