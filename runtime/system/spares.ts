@@ -2,6 +2,7 @@
  * Spare threads that are ready to replace a dead one. Each has imported its modules (those of the foreground actors, or none), has
  * warmed up, and sleeps. Spares cost memory (docs/recovery.md) but no processor time.
  */
+import { isShortage } from '#native/shortage.ts';
 import { onPosts } from '../thread/posts.ts';
 import { inLull } from './lull.ts';
 import { type Blank, bootThread } from './threads.ts';
@@ -10,6 +11,12 @@ import { type Blank, bootThread } from './threads.ts';
 const LULL = { quietMs: 2000, patienceMs: 20_000 };
 /** After this many spares have exited unexpectedly, no more are started. */
 const FAILURES_MAX = 3;
+/** The pause after a start for which the system had no thread or no file descriptor. */
+const SHORTAGE_MS = 30_000;
+
+/** Node throws this error if it gets no thread, and emits it if the thread gets no file descriptor. */
+const isUnstarted = (fault: unknown): boolean =>
+  (fault as NodeJS.ErrnoException | undefined)?.code === 'ERR_WORKER_INIT_FAILED';
 
 type Spare = {
   readonly blank: Blank;
@@ -39,9 +46,7 @@ export class Spares {
     this.callOff();
     if (this.count === 0) return;
     if (afterMs === 0) {
-      this.callOff = inLull(LULL, () => {
-        while (!this.closed && this.starting.size + this.ready.length < this.count) this.add();
-      });
+      this.callOff = inLull(LULL, () => this.addMissing());
       return;
     }
     const timer = setTimeout(() => this.fill(), afterMs).unref();
@@ -72,6 +77,15 @@ export class Spares {
     );
   }
 
+  private addMissing(): void {
+    try {
+      while (!this.closed && this.starting.size + this.ready.length < this.count) this.add();
+    } catch (fault) {
+      if (!isUnstarted(fault)) throw fault;
+      this.fill(SHORTAGE_MS);
+    }
+  }
+
   private add(): void {
     const blank = this.boot();
     const { worker } = blank;
@@ -87,6 +101,7 @@ export class Spares {
       this.starting.delete(spare);
       const at = this.ready.indexOf(spare);
       if (at >= 0) this.ready.splice(at, 1);
+      if (isUnstarted(error) || isShortage(error)) return this.fill(SHORTAGE_MS);
       if (++this.failures < FAILURES_MAX) return this.fill();
       this.closed = true;
       this.broken(error);

@@ -78,6 +78,33 @@ test('after a start they come later; who asks for one before that gets it at onc
   }
 });
 
+test.each(['thrown', 'emitted'])(
+  'a spare that the system has no thread or file for is started later, if the error is %s',
+  (how) => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
+    const fault = Object.assign(new Error('EAGAIN'), { code: 'ERR_WORKER_INIT_FAILED' });
+    let isShort = true;
+    let started = 0;
+    const boot = (): Blank => {
+      if (isShort && how === 'thrown') throw fault;
+      const worker = new EventEmitter();
+      if (isShort) setTimeout(() => worker.emit('error', fault) && worker.emit('exit', 1));
+      else started++;
+      return { worker } as unknown as Blank;
+    };
+    try {
+      const broken = vi.fn();
+      new Spares(1, boot, broken).fill();
+      vi.advanceTimersByTime(300_000);
+      isShort = false;
+      vi.advanceTimersByTime(60_000);
+      expect([started, broken.mock.calls]).toEqual([1, []]);
+    } finally {
+      vi.useRealTimers();
+    }
+  },
+);
+
 test.concurrent('when more threads die than there are spares, the others start cold', async (context) => {
   const s = await start(context, 1);
   await s.until(() => ready(s) === 1);
