@@ -4,6 +4,7 @@
  */
 import { isShortage } from '#native/shortage.ts';
 import { onPosts } from '../thread/posts.ts';
+import { asError } from './as-error.ts';
 import { inLull } from './lull.ts';
 import { type Blank, bootThread } from './threads.ts';
 
@@ -94,8 +95,8 @@ export class Spares {
       this.starting.delete(spare);
       this.ready.push(spare);
     };
-    const hasThrown = (thrown: Error): void => {
-      error = thrown;
+    const hasThrown = (thrown: unknown): void => {
+      error = asError(thrown);
     };
     const hasEnded = (): void => {
       this.starting.delete(spare);

@@ -21,6 +21,7 @@ import { heapLimits } from '../thread/heaps.ts';
 import { crashReason } from '../thread/host.ts';
 import { withDeadline } from '../thread/port.ts';
 import { onPosts } from '../thread/posts.ts';
+import { asError } from './as-error.ts';
 import type { MainControl, Remote, ThreadControl, ThreadEvent, ThreadSetup } from './thread.ts';
 import { firstStack } from './whereabouts.ts';
 
@@ -156,6 +157,15 @@ const namingSources = (event: ThreadEvent): ThreadEvent => {
   return { ...event, crash, dump: { ...dump, error } };
 };
 
+/** Describes what a thread has thrown without catching it. */
+const failureOf = (fault: unknown): Omit<ThreadExit, 'why'> => {
+  const { code, name, message, stack = '' } = asError(fault);
+  // Of a DOMException, such as the timeout of a `fetch`, Node passes on only the stack.
+  const isBare = message === '' && stack !== '';
+  const error = isBare ? stack.split('\n')[0]! : `${code ?? name}: ${message}`;
+  return { error, stack: inSources(stack), reason: crashReason(fault) };
+};
+
 /** Sends a blank thread its setup, and returns a handle on the thread. */
 export const spawnThread = (
   { worker, control, calls }: Blank,
@@ -204,12 +214,8 @@ export const spawnThread = (
     },
   };
   onPosts(worker, (event: ThreadEvent) => on.event(namingSources(event)));
-  worker.on('error', (error: Error & { code?: string }) => {
-    failure = {
-      error: `${error.code ?? error.name}: ${error.message}`,
-      stack: inSources(error.stack ?? ''),
-      reason: crashReason(error),
-    };
+  worker.on('error', (fault: unknown) => {
+    failure = failureOf(fault);
   });
   worker.on('exit', (code) => {
     alive = false;
@@ -246,6 +252,8 @@ export const whileAlive = async <T>(
   });
   try {
     return await Promise.race([work, given]);
+  } catch (fault) {
+    throw asError(fault);
   } finally {
     clearInterval(timer);
   }

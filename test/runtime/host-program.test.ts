@@ -1,0 +1,64 @@
+/** What a program that has a life of its own gets from its actors: their errors, their output, and the closing of their io. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import {
+  address,
+  type RuntimeEvent,
+  type System,
+  type SystemOptions,
+  startSystem,
+} from '#runtime/library.ts';
+import { until } from '#test/kit/actors/system.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
+
+const folder = temporaryFolder('host-program-');
+afterAll(folder.remove);
+
+const a = address('a', { go: {} });
+
+/** Saves the module of an actor `a`. `parts` replace those of an actor that does nothing. */
+const moduleOf = (name: string, parts = '', head = ''): string => {
+  const file = path.join(folder.path, `${name}.mjs`);
+  const idle = `self: ${JSON.stringify(a)}, sends: [], core: { init: () => null, step: () => {} }`;
+  writeFileSync(file, `${head}\nexport default { ${idle}, ${parts} };`);
+  return file;
+};
+
+const start = async (options: SystemOptions, seen: RuntimeEvent[] = []): Promise<System> => {
+  const given = { dataDir: folder.path, spares: 0, ...options };
+  const system = await startSystem(given, (event) => void seen.push(event));
+  onTestFinished(async () => void (await system.stop()));
+  return system;
+};
+
+const crashesIn = (seen: readonly RuntimeEvent[]): string[] =>
+  seen.flatMap((event) => (event.kind === 'crash' ? event.crash.error : []));
+
+test('a start that throws something other than an Error fails with that as its reason', async () => {
+  const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] });
+  const reasonOf = async (name: string, parts: string, head = ''): Promise<unknown> => {
+    const module = moduleOf(name, parts, head);
+    const started = await system.start(a, { name, module, thread: '.a' });
+    return started.ok || started.reason;
+  };
+  expect(await reasonOf('text', '', "throw 'no licence';")).toBe('no licence');
+  expect(await reasonOf('null', '', 'throw null;')).toBe('null');
+  expect(await reasonOf('object', 'io: () => Promise.reject({ status: 503 })')).toBe(
+    '{ status: 503 }',
+  );
+  expect(await reasonOf('nothing', 'io: () => Promise.reject()')).toBe('undefined');
+});
+
+test.each([
+  ['null', 'throw null', 'Error: null'],
+  ['text', "throw 'no licence'", 'Error: no licence'],
+  ['abort', 'AbortSignal.abort().throwIfAborted()', 'AbortError: This operation was aborted'],
+])('what a timer throws is named, and ends only its thread: %s', async (name, code, said) => {
+  const core = `core: { init: () => null, step: () => void setTimeout(() => { ${code}; }) }`;
+  const module = moduleOf(`timer-${name}`, core);
+  const seen: RuntimeEvent[] = [];
+  const system = await start({ children: [{ name: 'a', module, restart: 'temporary' }] }, seen);
+  await system.tell(a, { kind: 'go' });
+  expect(await until(() => crashesIn(seen)[0])).toBe(said);
+});
