@@ -8,7 +8,7 @@ import { PHASE_DEFAULT, type ShutdownPhase } from '../spec.ts';
 import { withDeadline } from '../thread/port.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
-import { closeActor } from './stopping.ts';
+import { closeActor, closedAfterCrash } from './stopping.ts';
 import { whileAlive } from './threads.ts';
 
 export type ShutdownTimes = {
@@ -140,11 +140,14 @@ export const shutDown = async (
   const untilMs = drainedMs + stopMs * (1 - RESERVE_PART);
   const endings: Promise<void>[] = [];
   for (const member of [...population.members].reverse()) {
+    const mayMs = Math.max(1, shareOf(untilMs - performance.now(), member.place.index));
     if (member.state === 'running') {
-      const mayMs = Math.max(1, shareOf(untilMs - performance.now(), member.place.index));
       const stopped = withDeadline(closeActor(population, member), mayMs, member.place.path);
       if (!(await stopped.catch(() => false))) late.add(member.place.path);
       order.push(member.place.path);
+    } else if (member.state === 'failed') {
+      const closed = closedAfterCrash(population, member);
+      await withDeadline(closed, mayMs, member.place.path).catch(() => {});
     }
     member.state = 'stopped';
     population.end(member, true);

@@ -41,6 +41,19 @@ export const stopActor = async (
   return thread.terminate('killed', `${member.place.path} did not stop within its time limit`);
 };
 
+/**
+ * A crash is reported at once, while the actor's thread is still closing its io. Resolves when that is over or the actor's shutdownMs
+ * has passed, so that the thread may be ended.
+ */
+export const closedAfterCrash = async (population: Population, member: Member): Promise<void> => {
+  const thread = population.thread(member);
+  const { shutdownMs } = member.spec;
+  if (member.state !== 'failed' || shutdownMs === 'brutal_kill' || !thread?.alive()) return;
+  const { index, path } = member.place;
+  // The thread answers this call after the closing that it has begun. If that fails, the thread reports it.
+  await whileAlive(thread, thread.control.close(index), path, shutdownMs).catch(() => {});
+};
+
 /** Ends the threads of `members` on which no actor is alive or due to start. Returns one actor of each thread that is stuck. */
 export const endEmptyThreads = async (
   population: Population,
@@ -50,8 +63,12 @@ export const endEmptyThreads = async (
   const stuck: Member[] = [];
   for (const thread of new Set(members.map((m) => population.thread(m)))) {
     if (thread === undefined || !thread.alive()) continue;
+    const isNeeded = (): boolean =>
+      population.residents(thread.index).some((m) => isAlive(m) || isDue(m));
+    if (isNeeded()) continue;
     const inside = population.residents(thread.index);
-    if (inside.some((m) => isAlive(m) || isDue(m))) continue;
+    await Promise.all(inside.map((m) => closedAfterCrash(population, m)));
+    if (isNeeded()) continue; // A child may have been started on this thread meanwhile.
     if (!(await thread.terminate('asked'))) stuck.push(inside[0]!);
   }
   return stuck;

@@ -1,5 +1,5 @@
 /** What a program that has a life of its own gets from its actors: their errors, their output, and the closing of their io. */
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import {
@@ -61,4 +61,27 @@ test.each([
   const system = await start({ children: [{ name: 'a', module, restart: 'temporary' }] }, seen);
   await system.tell(a, { kind: 'go' });
   expect(await until(() => crashesIn(seen)[0])).toBe(said);
+});
+
+test('the io of a crashed actor has its time to close, although nobody needs its thread any more', async () => {
+  // The io closes only after the main thread has heard of the crash, and has answered two calls.
+  const io = `io: (_, { system, dataDir }) => ({
+    commands: {},
+    close: async () => {
+      while ((await system.tree()).children.find((one) => dataDir.endsWith(one.path)).state === 'running');
+      for (let k = 0; k < 2; k++) await system.tree();
+      writeFileSync(dataDir + '/closed', '');
+    },
+  })`;
+  const fail = "() => { throw new Error('out of luck'); }";
+  const core = `core: { init: () => null, step: ${fail}, drain: ${fail} }`;
+  const module = moduleOf('closing', `${core}, ${io}`, "import { writeFileSync } from 'node:fs';");
+  const line = { actor: 'a', module, restart: 'temporary' } as const;
+  const seen: RuntimeEvent[] = [];
+  const names = ['in-step', 'in-drain'];
+  const system = await start({ children: names.map((name) => ({ name, ...line })) }, seen);
+  await system.tell({ ...a, branch: '.in-step' }, { kind: 'go' });
+  await until(() => seen.some(({ kind }) => kind === 'ended'));
+  await system.stop();
+  expect(names.filter((name) => existsSync(path.join(folder.path, name, 'closed')))).toEqual(names);
 });
