@@ -9,6 +9,7 @@ import { endpoint } from '../control/endpoint.ts';
 import type { MainControl, ThreadSetup } from '../system/thread.ts';
 import type { Boot } from '../system/threads.ts';
 import { loadAll, preload, sendingsOfAll } from './loading.ts';
+import { outputFlusher } from './output.ts';
 import { marked } from './posts.ts';
 import { keepCollecting } from './quiet-garbage.ts';
 import { Residence } from './residence.ts';
@@ -27,6 +28,8 @@ type Data = {
   readonly asked: Boot['asked'];
 };
 const { control, main, modules, rehearses, asked } = workerData as Data;
+// Any event or answer may make the main thread end this one, so what the actors have printed goes first.
+const flushOutput = outputFlusher();
 
 // Import sequentially, for the reason given in `loadAll` (loading.ts).
 for (const url of modules) await preload(url);
@@ -41,9 +44,19 @@ keepCollecting();
 parentPort!.once('message', (setup: ThreadSetup) => {
   const thread = new Residence(setup, {
     main: wrap<MainControl>(endpoint(main)),
-    post: (event) => parentPort!.postMessage(marked(event)),
+    post: (event) => {
+      flushOutput();
+      parentPort!.postMessage(marked(event));
+    },
     exit: () => process.exit(1),
   });
-  expose(thread, endpoint(control));
+  const calls = endpoint(control);
+  expose(thread, {
+    ...calls,
+    postMessage: (answer, transfer) => {
+      flushOutput();
+      calls.postMessage(answer, transfer);
+    },
+  });
   setTimeout(flushCompileCache, LOADED_MS).unref();
 });

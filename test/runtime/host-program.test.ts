@@ -1,7 +1,7 @@
 /** What a program that has a life of its own gets from its actors: their errors, their output, and the closing of their io. */
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import {
   address,
   type RuntimeEvent,
@@ -84,4 +84,26 @@ test('the io of a crashed actor has its time to close, although nobody needs its
   await until(() => seen.some(({ kind }) => kind === 'ended'));
   await system.stop();
   expect(names.filter((name) => existsSync(path.join(folder.path, name, 'closed')))).toEqual(names);
+});
+
+test('what an actor prints in its last moments is not lost with its thread', async () => {
+  const printed: string[] = [];
+  for (const stream of [process.stdout, process.stderr]) {
+    const spy = vi.spyOn(stream, 'write').mockImplementation((text) => {
+      printed.push(String(text).trim());
+      return true;
+    });
+    onTestFinished(() => spy.mockRestore());
+  }
+  // The thread is busy from its answer until it is ended, as it is when it gets no processor.
+  const close = `() => {
+    for (const n of [1, 2, 3]) console.log('out ' + n), console.error('err ' + n);
+    process.nextTick(async () => {
+      for (let k = 0; k < 100; k++) await null;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+    });
+  }`;
+  const module = moduleOf('printing', `io: () => ({ commands: {}, close: ${close} })`);
+  await (await start({ children: [{ name: 'a', module }] })).stop();
+  expect(printed.sort()).toEqual(['err 1', 'err 2', 'err 3', 'out 1', 'out 2', 'out 3']);
 });
