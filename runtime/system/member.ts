@@ -10,12 +10,17 @@ export type Member = {
   readonly metrics: SharedArrayBuffer;
   state: 'starting' | 'running' | 'stopping' | 'stopped' | 'failed';
   restarts: number;
+  /** The layouts of its messages (sendings.ts), once its first thread has reported them. */
+  layouts?: string;
 };
 
 /** The time limit for closing the io of a `brutal_kill` actor, which has no limit of its own. */
 const CLOSE_MS = 1000;
 
-export const residentOf = ({ place, spec, metrics }: Member, dataDir: string): Resident => ({
+export const residentOf = (
+  { place, spec, metrics, layouts }: Member,
+  dataDir: string,
+): Resident => ({
   index: place.index,
   module: spec.module,
   config: spec.config,
@@ -27,4 +32,5 @@ export const residentOf = ({ place, spec, metrics }: Member, dataDir: string): R
   attempts: spec.mailbox.attempts ?? ATTEMPTS_DEFAULT,
   passivateMs: spec.passivateMs,
   keeps: spec.keeps,
+  layouts,
 });

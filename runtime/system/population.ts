@@ -173,7 +173,10 @@ export class Population {
 
   private async ask(thread: Thread, members: readonly Member[]): Promise<void> {
     const protocols = await thread.control.protocols(members.map((m) => m.place.index));
-    for (const [index, declaration] of protocols) this.protocols.set(index, declaration);
+    for (const [k, { index, declaration, layouts }] of protocols.entries()) {
+      this.protocols.set(index, declaration);
+      members[k]!.layouts = layouts;
+    }
   }
 
   /** Resets the places of actors added at run time, and announces them to every thread. */

@@ -42,6 +42,10 @@ export const addresseesOf = (actor: Actor, config: unknown): ReadonlySet<Declara
   return new Set([...sends, ...answers, ...told]);
 };
 
+/** A text that differs between two versions of an actor if they lay out any message that it receives or sends differently. */
+export const layoutsOf = (actor: Actor, config: unknown): string =>
+  JSON.stringify([actor.self, ...sendsOf(actor, config)].map(({ declaration }) => declaration));
+
 const ways = (declaration: Declaration): Pick<Sending, 'answers' | 'delivers'> => ({
   answers: Object.values(declaration).some(isQuestion),
   delivers: Object.values(declaration).some(isDelivery),

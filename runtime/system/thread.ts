@@ -56,6 +56,16 @@ export type Resident = {
   readonly passivateMs: number | undefined;
   /** Set if this actor stores the durable mailbox of the actor that `module` exports. */
   readonly keeps?: Keeping | undefined;
+  /** The actor's message layouts on its first thread, which its module must still have. */
+  readonly layouts?: string | undefined;
+};
+
+/** What a thread has found in the module of an actor. */
+export type Protocol = {
+  readonly index: number;
+  readonly declaration: Declaration;
+  /** See `layoutsOf` (sendings.ts). */
+  readonly layouts: string;
 };
 
 /** Four random 32-bit words. */
@@ -160,7 +170,7 @@ export type ThreadControl = {
   /** Imports the modules, and returns the sendings that the actors declare. */
   load(): Promise<readonly Sending[]>;
   /** Returns the protocols of these actors, which are needed to decode the message that a dead thread was handling. */
-  protocols(actors: readonly number[]): readonly (readonly [number, Declaration])[];
+  protocols(actors: readonly number[]): readonly Protocol[];
   connect(links: readonly Link[], services: ServiceTable): void;
   /** Updates the places of actors that were added or removed at run time. */
   admit(places: readonly ActorPlace[]): void;

@@ -4,8 +4,8 @@ import type { Actor } from '../actor.ts';
 import { type MetricsWriter, writeMetrics } from '../metrics/metrics.ts';
 import { placed } from '../own-place.ts';
 import { type ActorPlace, ownPlaceOf } from '../system/directory.ts';
-import { sendingsOf } from '../system/sendings.ts';
-import type { Resident, Sending } from '../system/thread.ts';
+import { layoutsOf, sendingsOf } from '../system/sendings.ts';
+import type { Protocol, Resident, Sending } from '../system/thread.ts';
 import { defaultOf, explained } from './importing.ts';
 
 export type Loaded = {
@@ -49,10 +49,21 @@ const load = async (given: Resident, places: readonly ActorPlace[]): Promise<Loa
     ? (await import('../durable/actor.ts')).keeperOf(module, keeps, places)
     : module;
   const config = given.rawConfig ? await checked(actor, given.config, path) : given.config;
+  // A new thread reads the module from the disk again. Its peers and the messages in its lanes still have the old layouts.
+  if (given.layouts !== undefined && given.layouts !== layoutsOf(actor, config)) {
+    const change = `the messages that ${given.module} receives or sends have changed on disk`;
+    throw new TypeError(`${path}: ${change} since the actor first started; restart the program`);
+  }
   const metrics = writeMetrics(given.metrics);
   for (const name of actor.counters ?? []) metrics.count(name, 0);
   return { resident: { ...given, config }, actor: placed(actor, ownPlaceOf(place)), metrics };
 };
+
+export const protocolOf = ({ resident, actor }: Loaded): Protocol => ({
+  index: resident.index,
+  declaration: actor.self.declaration,
+  layouts: layoutsOf(actor, resident.config),
+});
 
 /** The sendings that the loaded actors declare. */
 export const sendingsOfAll = (

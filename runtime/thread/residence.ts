@@ -39,7 +39,7 @@ import type { TapSpec } from '../trace/tap.ts';
 import { mailboxOf } from './birth.ts';
 import { beginDrain, isDraining } from './draining.ts';
 import { crashReason, type Fall, hostOf, thrown } from './host.ts';
-import { type Loaded, loadAll, sendingsOfAll } from './loading.ts';
+import { type Loaded, loadAll, protocolOf, sendingsOfAll } from './loading.ts';
 import { type Passivation, passivate } from './passivation.ts';
 import { closeIo, portOf, withDeadline } from './port.ts';
 import { type Machine, Shell } from './shell.ts';
@@ -111,8 +111,8 @@ export class Residence implements ThreadControl {
     return loading;
   }
 
-  protocols(actors: readonly number[]): readonly (readonly [number, Declaration])[] {
-    return actors.map((index) => [index, this.loaded.get(index)!.actor.self.declaration]);
+  protocols(actors: readonly number[]): ReturnType<ThreadControl['protocols']> {
+    return actors.map((index) => protocolOf(this.loaded.get(index)!));
   }
 
   connect(links: readonly Link[], table: ServiceTable): void {

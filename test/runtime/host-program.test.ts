@@ -8,6 +8,7 @@ import {
   type System,
   type SystemOptions,
   startSystem,
+  u32,
 } from '#runtime/library.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -106,4 +107,16 @@ test('what an actor prints in its last moments is not lost with its thread', asy
   const module = moduleOf('printing', `io: () => ({ commands: {}, close: ${close} })`);
   await (await start({ children: [{ name: 'a', module }] })).stop();
   expect(printed.sort()).toEqual(['err 1', 'err 2', 'err 3', 'out 1', 'out 2', 'out 3']);
+});
+
+test('an actor whose messages have changed on disk is not restarted, because others would misread them', async () => {
+  const to = (fields: object) => JSON.stringify(address('b', { pay: fields as never }));
+  const sending = (fields: object) => moduleOf('changing', `sends: [${to(fields)}]`);
+  const children = [{ name: 'a', module: sending({ account: u32, cents: u32 }) }];
+  const seen: RuntimeEvent[] = [];
+  const system = await start({ children, intensity: { restarts: 1 } }, seen);
+  sending({ cents: u32, account: u32 });
+  await system.kill('a');
+  await until(() => crashesIn(seen).length > 1 || seen.some(({ kind }) => kind === 'restarted'));
+  expect(crashesIn(seen).at(-1)).toMatch(/^a: .*changing\.mjs.* changed .*restart the program/);
 });

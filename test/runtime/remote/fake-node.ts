@@ -135,7 +135,9 @@ export const startNode = async (
     register.begin(actor);
   }
   const declarations = new Map<number, Declaration>(
-    thread.protocols(own.filter((index) => places[index]!.origin === undefined)),
+    thread
+      .protocols(own.filter((index) => places[index]!.origin === undefined))
+      .map(({ index, declaration }) => [index, declaration] as const),
   );
   await openLines(thread as unknown as Ground, nodes, declarations, network);
   return {
