@@ -201,8 +201,11 @@ class Running {
       inside: this.inside,
       kill: (path) => this.kill(path),
       held: () => this.held(),
+      // As the handler of a signal, `stop` is called with the signal's name.
       stop: ((child?: Address) =>
-        child ? this.children.stop(child.branch) : this.stop('asked')) as System['stop'],
+        !child || /^SIG[A-Z\d]+$/.test(String(child))
+          ? this.stop('asked')
+          : this.children.stop(child.branch)) as System['stop'],
       start: (of, child) => this.children.startFor(of, child),
       whenServing: this.supervision.first.inForeground,
       whenStarted: this.supervision.first.whole,

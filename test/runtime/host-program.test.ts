@@ -120,3 +120,9 @@ test('an actor whose messages have changed on disk is not restarted, because oth
   await until(() => crashesIn(seen).length > 1 || seen.some(({ kind }) => kind === 'restarted'));
   expect(crashesIn(seen).at(-1)).toMatch(/^a: .*changing\.mjs.* changed .*restart the program/);
 });
+
+test('`stop` as the handler of a signal, which is called with its name, stops the system', async () => {
+  const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] });
+  const handler: NodeJS.SignalsListener = system.stop;
+  expect(await handler('SIGINT')).toMatchObject({ reason: 'asked' });
+});
