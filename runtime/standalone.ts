@@ -2,6 +2,7 @@
 import path from 'node:path';
 import type { GroupOptions } from './child-options.ts';
 import { checkAlone, checkNotImporting, checkPhases, groupOf, parsed } from './child-spec.ts';
+import { connectControl, controlPath } from './control/control.ts';
 import { kafkaOptions } from './durable/kafka-options.ts';
 import { withMailboxes } from './durable/lines.ts';
 import type { RuntimeEvent } from './events.ts';
@@ -83,6 +84,14 @@ export const specOf = (options: SystemOptions): SystemSpec => {
   };
 };
 
+/** A system has no lock on its folder, as a node has, so it would replace the socket of one that runs, and delete it at its stop. */
+const checkSocketFree = async (dataDir: string): Promise<void> => {
+  const other = await connectControl(dataDir).catch(() => undefined);
+  if (other === undefined) return;
+  other.close();
+  throw new Error(`another system serves ${controlPath(dataDir)}: give each its own dataDir`);
+};
+
 /**
  * Starts the actors in order, each on its thread. Rejects when one does not start; nothing is left running then. `watch` gets
  * every event from the first on. Without it, problems are printed on standard error (unwatched.ts). `importing` are the
@@ -95,6 +104,7 @@ export const startSystem = async (
 ): Promise<System> => {
   const alone = specOf(options);
   checkNotImporting(alone.root, importing);
+  if (alone.controlSocket) await checkSocketFree(alone.node.dataDir);
   // The networking code is loaded only for a system that has other nodes.
   if (options.nodes === undefined) checkAlone(alone.root);
   const spec = options.nodes ? (await import('./remote/nodes.ts')).onNodes(alone, options) : alone;

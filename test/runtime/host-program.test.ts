@@ -2,6 +2,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { connectControl } from '#runtime/control/control.ts';
 import {
   address,
   type RuntimeEvent,
@@ -125,4 +126,12 @@ test('`stop` as the handler of a signal, which is called with its name, stops th
   const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] });
   const handler: NodeJS.SignalsListener = system.stop;
   expect(await handler('SIGINT')).toMatchObject({ reason: 'asked' });
+});
+
+test('a second system does not take the control socket of one that runs', async () => {
+  const options = { controlSocket: true, children: [{ name: 'a', module: moduleOf('idle') }] };
+  await start({ ...options, name: 'first' });
+  await expect(start({ ...options, name: 'second' })).rejects.toThrow('its own dataDir');
+  const client = await connectControl(folder.path);
+  expect(await client.status().finally(client.close)).toMatchObject({ node: 'first' });
 });
