@@ -14,7 +14,7 @@ import { withOwnMailboxes } from '../durable/lines.ts';
 import { type ChildSpec, SHUTDOWN_PHASES, type SystemSpec } from '../spec.ts';
 import { Refusal } from './census.ts';
 import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
-import type { Member } from './member.ts';
+import { dropFolders, type Member } from './member.ts';
 import type { Population } from './population.ts';
 import { drainOne } from './shutdown.ts';
 import type { Supervision } from './supervision.ts';
@@ -199,6 +199,7 @@ export class Children {
     await this.supervision.remove(members);
     // The system's shutdown stops all actors that are still in the tree, and their threads.
     if (this.supervision.halted) return;
+    dropFolders(this.spec.node.dataDir, path, members);
     this.on.removed(this.population.census.remove(path));
     this.supervision.forget(members);
     this.left(members);

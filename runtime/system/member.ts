@@ -1,7 +1,8 @@
 /** One actor of the system, and the description of it that its thread receives. */
+import { rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ActorSpec, ATTEMPTS_DEFAULT, STASH_DEFAULT } from '../spec.ts';
-import type { ActorPlace } from './directory.ts';
+import { type ActorPlace, isAtOrBelow, parentOf } from './directory.ts';
 import type { Resident } from './thread.ts';
 
 export type Member = {
@@ -17,6 +18,21 @@ export type Member = {
 /** The time limit for closing the io of a `brutal_kill` actor, which has no limit of its own. */
 const CLOSE_MS = 1000;
 
+const folderAt = (dataDir: string, path: string): string => join(dataDir, ...path.split('.'));
+
+/** Removes the folders of the child at `path` that are empty. Every actor with an io gets one, and names may never repeat. */
+export const dropFolders = (dataDir: string, path: string, members: readonly Member[]): void => {
+  for (const { place } of members) {
+    for (let at = place.path; isAtOrBelow(path, at); at = parentOf(at)) {
+      try {
+        rmdirSync(folderAt(dataDir, at));
+      } catch {
+        // There is no such folder, or it holds data for the next actor of this name.
+      }
+    }
+  }
+};
+
 export const residentOf = (
   { place, spec, metrics, layouts }: Member,
   dataDir: string,
@@ -26,7 +42,7 @@ export const residentOf = (
   config: spec.config,
   rawConfig: spec.rawConfig === true,
   metrics,
-  dataDir: join(dataDir, ...place.path.split('.')),
+  dataDir: folderAt(dataDir, place.path),
   closeMs: spec.shutdownMs === 'brutal_kill' ? CLOSE_MS : spec.shutdownMs,
   stashMax: spec.mailbox.stash ?? STASH_DEFAULT,
   attempts: spec.mailbox.attempts ?? ATTEMPTS_DEFAULT,

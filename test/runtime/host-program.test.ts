@@ -135,3 +135,22 @@ test('a second system does not take the control socket of one that runs', async 
   const client = await connectControl(folder.path);
   expect(await client.status().finally(client.close)).toMatchObject({ node: 'first' });
 });
+
+test('a child leaves its folder behind only if it has put something into it', async () => {
+  const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] });
+  const module = moduleOf('with-io', 'io: () => ({ commands: {} })');
+  const member = { name: 'a', module, thread: '.a' };
+  const lines = [
+    { ...member, name: 'empty' },
+    { ...member, name: 'filled' },
+    { name: 'group', children: [{ name: 'inner', children: [member] }] },
+  ];
+  for (const line of lines) {
+    const started = await system.start(a, line);
+    if (!started.ok) throw new Error(started.reason);
+    if (line.name === 'filled') writeFileSync(path.join(folder.path, 'filled', 'state'), '');
+    await system.stop(started.value);
+  }
+  const left = lines.filter(({ name }) => existsSync(path.join(folder.path, name)));
+  expect(left).toMatchObject([{ name: 'filled' }]);
+});
