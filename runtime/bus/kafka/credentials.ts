@@ -55,7 +55,7 @@ export const saslOf = (
     const password =
       passwordFile === undefined
         ? (env[passwordEnv] ?? '')
-        : readText(`${at}.sasl.passwordFile`, passwordFile).replace(/\n$/, '');
+        : readText(`${at}.sasl.passwordFile`, passwordFile).split('\n', 1)[0]!;
     if (password !== '') return password;
     const where =
       passwordFile === undefined ? `the variable ${passwordEnv} is` : `${passwordFile} is`;

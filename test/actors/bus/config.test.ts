@@ -56,6 +56,8 @@ test('a password comes from a file or a variable, and an empty one is refused by
   const read = (given: object, env: NodeJS.ProcessEnv) =>
     kafkaSettings(kafka({ sasl: { ...sasl, ...given } }), surroundings, env).sasl?.password;
   expect(read({ passwordFile: file }, { KAFKA_PASSWORD: 'no' })).toBe('from-file');
+  writeFileSync(file, 'before-a-blank-line\r\n\r\n');
+  expect(read({ passwordFile: file }, {})).toBe('before-a-blank-line');
   expect(read({}, { KAFKA_PASSWORD: 'from-env' })).toBe('from-env');
   expect(read({ passwordEnv: 'OURS' }, { OURS: 'other' })).toBe('other');
   expect(() => read({}, {})).toThrow(/variable KAFKA_PASSWORD is empty/);
