@@ -116,9 +116,7 @@ const newApp = (config: ApiConfig, port: IoPort<Self>): FastifyInstance => {
       : { https: { ...http, ...secured(tls), handshakeTimeout: config.requestMs } }),
   }) as FastifyInstance;
   if (tls !== undefined && app.server instanceof TlsServer) {
-    renewCertificate(app.server, tls, (fault) =>
-      port.log('error', 'the new certificate is not used', { fault }),
-    );
+    renewCertificate(app.server, tls, (what, fault) => port.log('error', what, { fault }));
   }
   if (trustedProxies.length > 0) {
     dropForwardedPorts(app);

@@ -1,4 +1,5 @@
 /** The certificate of the API, read again when its files have changed. */
+import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Server } from 'node:https';
 import { createSecureContext, type SecureContextOptions, type TlsOptions } from 'node:tls';
@@ -25,6 +26,16 @@ const readCertificate = (files: TlsSettings): SecureContextOptions => {
   }
 };
 
+/** Returns why clients refuse the certificate in `file` now, or undefined. */
+const expiryOf = (file: string, endsAt: Date): string | undefined =>
+  Date.now() > endsAt.getTime()
+    ? `the certificate ${file} expired at ${endsAt.toISOString()}: renew it`
+    : undefined;
+
+/** Of a chain, this reads the first certificate, which is the server's. */
+const endOf = ({ cert }: SecureContextOptions): Date =>
+  new X509Certificate(String(cert)).validToDate;
+
 /** A client without a certificate, or with one from another authority, may still log in. */
 export const secured = (files: TlsSettings): TlsOptions => ({
   ...readCertificate(files),
@@ -36,14 +47,31 @@ const stampOf = ({ cert, key, ca = key }: TlsSettings): string =>
 
 /**
  * Checks the files for changes on each connection, which is cheap compared with a handshake. If the new files are unusable, the old
- * certificate stays in use.
+ * certificate stays in use. An expired one stays in use too, because a client may still accept it, and is reported once.
  */
 export const renewCertificate = (
   server: Server,
   settings: TlsSettings,
-  say: (fault: string) => void,
+  say: (what: string, fault: string) => void,
 ): void => {
-  const renew = (): void => server.setSecureContext(readCertificate(settings));
+  let unreportedEnd: Date | undefined = endOf(readCertificate(settings));
+  const renew = (): void => {
+    const certificate = readCertificate(settings);
+    server.setSecureContext(certificate);
+    unreportedEnd = endOf(certificate);
+  };
   const stampNow = (): string => stampOf(settings);
-  server.prependListener('connection', whenChanged(stampNow, renew, say, stampNow()));
+  const refuse = (fault: string): void => say('the new certificate is not used', fault);
+  const renewIfChanged = whenChanged(stampNow, renew, refuse, stampNow());
+  const reportExpiry = (): void => {
+    const fault = unreportedEnd && expiryOf(settings.cert, unreportedEnd);
+    if (fault === undefined) return;
+    unreportedEnd = undefined;
+    say('clients refuse the certificate', fault);
+  };
+  reportExpiry();
+  server.prependListener('connection', () => {
+    renewIfChanged();
+    reportExpiry();
+  });
 };

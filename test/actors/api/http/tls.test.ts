@@ -6,7 +6,7 @@ import { Agent, request } from 'node:https';
 import { connect } from 'node:net';
 import path from 'node:path';
 import type { TLSSocket } from 'node:tls';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { apiSocket, readApi } from '#runtime/control/api-socket.ts';
 import { hasIpv6, resolveNamesTo } from '#test/kit/machine/dual-stack.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
@@ -14,6 +14,7 @@ import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { makeCertificates } from '#test/kit/servers/certificates.ts';
 import { type HttpHost, openHttp } from '../http-host.ts';
 
+const YEAR_MS = 365 * 86_400_000;
 const folder = temporaryFolder();
 const at = (name: string): string => path.join(folder.path, name);
 const tls = { cert: at('api.crt'), key: at('api.key'), ca: at('ca.pem') };
@@ -114,6 +115,28 @@ test('files that are no certificate end the start by name', async () => {
   await expect(openHttp({ settings })).rejects.toThrow(
     /api.tls \(.*\) one cannot be used: ENOENT.*absent.key/,
   );
+});
+
+test('a certificate that expires while it is served is logged once, and so is the next one', async () => {
+  const files = { cert: at('dated.crt'), key: at('dated.key') };
+  copyFileSync(at('server.crt'), files.cert);
+  copyFileSync(at('server.key'), files.key);
+  const dated = await openHttp({ settings: { tls: files } });
+  onTestFinished(dated.close);
+  const visit = async (trusted: string): Promise<string[]> => {
+    const trust = { ca: readFileSync(at(trusted)), checkServerIdentity: () => undefined };
+    const asked = request(`${dated.base}/health`, { agent: false, ...trust }).end();
+    (await once(asked, 'response'))[0].resume();
+    return dated.log.filter(({ level }) => level === 'error').map((one) => JSON.stringify(one));
+  };
+  expect(await visit('ca.pem')).toEqual([]);
+  vi.setSystemTime(Date.now() + YEAR_MS);
+  onTestFinished(() => void vi.useRealTimers());
+  await visit('ca.pem');
+  expect(await visit('ca.pem')).toEqual([expect.stringMatching(/dated.crt expired at .*renew it/)]);
+  copyFileSync(at('other.pem'), files.cert);
+  copyFileSync(at('other.key'), files.key);
+  expect(await visit('other.pem')).toHaveLength(2);
 });
 
 test('commands of this machine read it, although they do not trust its certificate', async () => {
