@@ -1,7 +1,13 @@
 /** Validates the API's settings before the node starts. */
-import { actorsOf, type TopologyCheck, type TopologyView } from '#runtime/topology/view.ts';
+import {
+  actorsOf,
+  type TopologyCheck,
+  type TopologyView,
+  type TopologyWarn,
+} from '#runtime/topology/view.ts';
 import { type ApiConfig, config } from './config.ts';
 import { isLoopback } from './http/loopback.ts';
+import { certificateFault } from './http/tls.ts';
 
 /** Names of the branches that hold such an actor. */
 const branchesWith = (topology: TopologyView, actor: string): readonly string[] =>
@@ -50,3 +56,13 @@ export const check: TopologyCheck = (topology) =>
   actorsOf(topology, 'api').flatMap((actor) =>
     problemsOf(topology, actor.path, config.parse(actor.config)),
   );
+
+/** These are no errors, because commands such as `panic` and `users` read the topology too, and need no certificate. */
+export const warn: TopologyWarn = (topology) =>
+  actorsOf(topology, 'api').flatMap((actor) => {
+    // The files of another node are on another machine.
+    if (actor.at !== undefined && actor.at !== topology.node.name) return [];
+    const { tls } = config.parse(actor.config);
+    const message = tls && certificateFault(tls);
+    return message === undefined ? [] : [{ path: `${actor.path}.config.tls`, message }];
+  });

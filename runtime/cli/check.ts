@@ -31,7 +31,7 @@ ${TOPOLOGY_USAGE}`,
       return EXIT.configuration;
     }
     const { view, root, notes } = topology.value;
-    const warnings = [...warningsOf(root), ...topology.value.warnings];
+    const warnings = [...warningsOf(root), ...topology.value.warnings()];
     const actors = view.actors.length;
     const threads = new Set(view.actors.map((one) => one.thread)).size;
     const nodes = new Set(view.actors.flatMap((one) => one.at ?? [])).size;

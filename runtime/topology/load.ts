@@ -221,7 +221,8 @@ export const loadText = async (
   if (late.length > 0) return err(sortProblems(late));
   const view = views.length === 1 ? views[0]! : whole;
   const { logLevel, threads } = sections.node;
-  const warnings = checkActors(({ warn }) => warn?.(view, threads), tree, document, actors);
+  const warnings = (): readonly Problem[] =>
+    checkActors(({ warn }) => warn?.(view, threads), tree, document, actors);
   const notes = [...actors.values()].flatMap((one) => (one.ok && one.value.note?.(view)) || []);
   return ok({ view, logLevel, root: checked, warnings, notes, sections, document });
 };

@@ -40,8 +40,8 @@ export type Topology = {
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
   readonly root: CheckedLine & { readonly kind: 'group' };
   readonly sections: Sections;
-  /** Settings of its actors that are allowed but probably unintended. */
-  readonly warnings: readonly Problem[];
+  /** Asks its actors for settings that are allowed but probably unintended. They may read files for that. */
+  readonly warnings: () => readonly Problem[];
   /** Remarks of its actors, such as how many votes decide. */
   readonly notes: readonly string[];
   /** The sections as written, and where their values came from. Used by `config show`. */

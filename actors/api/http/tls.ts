@@ -36,6 +36,15 @@ const expiryOf = (file: string, endsAt: Date): string | undefined =>
 const endOf = ({ cert }: SecureContextOptions): Date =>
   new X509Certificate(String(cert)).validToDate;
 
+/** Returns why the files cannot be served, or why clients would refuse them; otherwise undefined. */
+export const certificateFault = (files: TlsSettings): string | undefined => {
+  try {
+    return expiryOf(files.cert, endOf(readCertificate(files)));
+  } catch (fault) {
+    return (fault as Error).message;
+  }
+};
+
 /** A client without a certificate, or with one from another authority, may still log in. */
 export const secured = (files: TlsSettings): TlsOptions => ({
   ...readCertificate(files),

@@ -51,6 +51,19 @@ test('check warns of intensities that multiply on standard error, and is content
   expect(err).toMatch(/deep\.yaml:6:\d+ group\.intensity\.restarts: warning: intensities multiply/);
 });
 
+test('a certificate of the API that cannot be used is a warning, because other commands do not need it', async () => {
+  const { code, err } = await check(
+    false,
+    `genesis: { create: true }
+supervise:
+  children:
+    - { name: api, actor: api, config: { tls: { cert: absent.crt, key: absent.key } } }
+`,
+  );
+  expect(err).toMatch(/deep\.yaml:4:\d+ api\.config\.tls: warning: .*ENOENT.*absent\.crt/);
+  expect(code).toBe(0);
+});
+
 test('of validators check says how many votes decide', async () => {
   expect((await check(false, seven)).out).toContain('quorum 5 of 7 votes');
   expect(JSON.parse((await check(true, seven)).out).notes).toEqual(['quorum 5 of 7 votes']);
