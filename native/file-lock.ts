@@ -1,5 +1,5 @@
 /** A lock that is released when its process or thread ends. It is an open SQLite transaction on an empty file. */
-import { DatabaseSync } from 'node:sqlite';
+import { DatabaseSync } from './sqlite.ts';
 
 const SQLITE_BUSY = 5;
 /** How long to wait for the lock, because its holder may be about to exit. */

@@ -1,7 +1,8 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { DatabaseSync, type StatementSync } from 'node:sqlite';
+import type { StatementSync } from 'node:sqlite';
 import { DiskReadOnlyError, DiskRefusal, diskFault, isDiskReadOnly, isReadOnly } from './disk.ts';
+import { DatabaseSync } from './sqlite.ts';
 
 /** The value of a column. Reading an integer beyond 2^53 as a number throws. */
 export type StoreValue = null | number | bigint | string | Uint8Array;

@@ -1,7 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { loadSqlite } from '#native/sqlite.ts';
 import { openStore, StoreError } from '#native/store.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'cybermesh-store-'));
@@ -80,4 +81,17 @@ test('a damaged file, a newer schema and a broken migration are errors with name
   openStore(path, { migrations, checked: ['of a later schema'] }).close();
   writeFileSync(path, 'this is no database, whatever its name says'.repeat(100));
   expect(codeOf(() => openStore(path, { migrations: [] }))).toBe('damaged');
+});
+
+test('a Node that calls SQLite experimental is not heard, and later warnings are', () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const sqlite = loadSqlite();
+  vi.spyOn(process, 'getBuiltinModule').mockImplementationOnce(() => {
+    process.emitWarning('SQLite is an experimental feature', 'ExperimentalWarning');
+    return sqlite;
+  });
+  expect(loadSqlite()).toBe(sqlite);
+  process.emitWarning('later');
+  expect(warn.mock.calls).toEqual([['later']]);
 });

@@ -1,7 +1,7 @@
 /** `decisions list`: the policies of this node's agents. It reads their stores, so the node need not be running. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { DatabaseSync } from 'node:sqlite';
+import { DatabaseSync } from '#native/sqlite.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { type ActorView, actorsOf } from '#runtime/topology/view.ts';
