@@ -1,11 +1,15 @@
 /** File writes that report a full or read-only disk as such (disk-refusal.ts). */
+import { randomUUID } from 'node:crypto';
 import {
   accessSync,
   closeSync,
   constants,
   existsSync,
+  fstatSync,
   fsyncSync,
+  lstatSync,
   openSync,
+  readdirSync,
   renameSync,
   rmSync,
   statfsSync,
@@ -149,9 +153,29 @@ export const syncTree = async (folder: string, signal?: AbortSignal): Promise<vo
   syncFolder(folder);
 };
 
+const UNFINISHED = /\.unfinished-[\da-f-]{36}$/;
+/** No write takes this long. A process id would not tell whether the writer lives, because it may be in another container. */
+const UNFINISHED_MS = 600_000;
+
+/** Removes the temporary files that killed writers have left beside `file`. `nowMs` is a time of the file system's clock. */
+const clearUnfinished = (file: string, nowMs: number): void => {
+  const folder = dirname(file);
+  // Earlier releases used this name.
+  const earlier = `${basename(file)}.new`;
+  try {
+    for (const name of readdirSync(folder)) {
+      if (name !== earlier && !UNFINISHED.test(name)) continue;
+      const left = join(folder, name);
+      if (Math.abs(nowMs - lstatSync(left).mtimeMs) > UNFINISHED_MS) unlinkSync(left);
+    }
+  } catch {
+    // Another writer was faster, or this user may not read the folder. Neither hinders the write.
+  }
+};
+
 /**
- * Writes a file atomically and durably: neither a crash nor a full disk leaves a partial file. A file written by root is given to the
- * owner of the folder. Throws DiskRefusal or the errors of writeFileSync.
+ * Writes a file atomically and durably: neither a crash nor a full disk leaves a partial file. Of several writers at a time, the last
+ * one wins. A file written by root is given to the owner of the folder. Throws DiskRefusal or the errors of writeFileSync.
  */
 export const writeWhole = (
   file: string,
@@ -159,11 +183,11 @@ export const writeWhole = (
   mode = 0o644,
   owner = otherOwnerOf(dirname(file)),
 ): void => {
-  const made = `${file}.new`;
+  const made = `${file}.unfinished-${randomUUID()}`;
   try {
-    if (owner !== undefined) rmSync(made, { force: true });
-    const descriptor = openSync(made, owner === undefined ? 'w' : 'wx', mode);
+    const descriptor = openSync(made, 'wx', mode);
     try {
+      clearUnfinished(file, fstatSync(descriptor).mtimeMs);
       handOver(descriptor, owner);
       writeFileSync(descriptor, bytes);
       fsyncSync(descriptor);

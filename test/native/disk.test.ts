@@ -1,10 +1,12 @@
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import fs, { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { readPrivateKey, writeKeyPair } from '#native/crypto.ts';
 import { DiskFullError, DiskReadOnlyError, isDiskRefusal, writeWhole } from '#native/disk.ts';
 import { openStore } from '#native/store.ts';
 import { canMount, NEEDS_ROOT, type SmallDisk, smallDisk } from '#test/kit/machine/small-disk.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
 
 const MIGRATIONS = ['CREATE TABLE entry (key INTEGER PRIMARY KEY, value BLOB NOT NULL) STRICT'];
 const DISK_BYTES = 1 << 20;
@@ -116,6 +118,40 @@ describe.skipIf(!canMount)(`a full disk ${NEEDS_ROOT}`, () => {
     readPrivateKey(key);
     writeWhole(file, 'after');
     expect(readFileSync(file, 'utf8')).toBe('after');
-    expect(existsSync(`${file}.new`)).toBe(false);
+    expect(readdirSync(disk.path).filter((name) => name.startsWith('holder'))).toHaveLength(1);
   });
+});
+
+/** Returns a new folder. `meanwhile` is called while the next write waits for the disk. */
+const slowFolder = (meanwhile: () => void): string => {
+  const folder = temporaryFolder();
+  const sync = vi.spyOn(fs, 'fsyncSync').mockImplementationOnce(meanwhile);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    sync.mockRestore();
+    syncBuiltinESMExports();
+    folder.remove();
+  });
+  return folder.path;
+};
+
+test('two who write a file at the same moment both succeed, and it has the whole text of one', () => {
+  const folder = slowFolder(() => writeWhole(file, 'the longer text of the second'));
+  const file = path.join(folder, 'shared');
+  writeWhole(file, 'first');
+  expect([readdirSync(folder), readFileSync(file, 'utf8')]).toEqual([['shared'], 'first']);
+});
+
+test('a later write to the folder removes what killed writers have left, and nothing else', () => {
+  let unfinished = '';
+  const folder = slowFolder(() => {
+    unfinished = readdirSync(folder)[0]!;
+  });
+  writeWhole(path.join(folder, 'once'), '');
+  for (const name of [unfinished, 'later.new', 'foreign.new']) {
+    writeFileSync(path.join(folder, name), 'half');
+    utimesSync(path.join(folder, name), 0, 0);
+  }
+  writeWhole(path.join(folder, 'later'), '');
+  expect(readdirSync(folder).toSorted()).toEqual(['foreign.new', 'later', 'once']);
 });

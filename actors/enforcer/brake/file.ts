@@ -2,11 +2,10 @@
  * The brake file, `panic.json` in the data folder of a node: while it is there and its time is not over, no agent of
  * the node enforces anything. Each use of the brake is written to `panic.log`.
  */
-import { randomUUID } from 'node:crypto';
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { abandon, DiskFullError, diskFault, syncFolderOf, writeWhole } from '#native/disk.ts';
+import { DiskFullError, diskFault, syncFolderOf, writeWhole } from '#native/disk.ts';
 import { fileStamp } from '#native/file-stamp.ts';
 import { appendForOwner } from '#native/ownership.ts';
 
@@ -63,26 +62,13 @@ const jsonOf = (text: string): unknown => {
   }
 };
 
-/** Each writer has a temporary file of its own, because several may pull the brake at once, and none must wait for a lock. */
-const replace = (file: string, text: string): void => {
-  const own = `${file}.${randomUUID()}`;
-  writeWhole(own, text, PRIVATE);
-  try {
-    renameSync(own, file);
-  } catch (cause) {
-    abandon(own);
-    throw diskFault(cause, file);
-  }
-  syncFolderOf(file);
-};
-
 /**
  * Writes the brake file. On a full disk it writes an empty file, which needs no space and counts as a brake that holds until it is
  * released. Throws if even that fails.
  */
 const pull = (file: string, found: BrakeFile): void => {
   try {
-    replace(file, `${JSON.stringify(found)}\n`);
+    writeWhole(file, `${JSON.stringify(found)}\n`, PRIVATE);
   } catch (fault) {
     if (!(fault instanceof DiskFullError)) throw fault;
     writeFileSync(file, '', { mode: PRIVATE });

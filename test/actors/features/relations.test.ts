@@ -134,8 +134,8 @@ test.each([
 
 test('a disk that refuses them stops nothing', async () => {
   const folder = newFolder();
-  mkdirSync(`${fileIn(folder)}.new`);
   const sensor = await live(folder);
+  mkdirSync(fileIn(folder));
   sensor.hear(1, 0);
   sensor.advance(1_200_000);
   expect(sensor.warnings).toEqual(Array(2).fill(expect.stringMatching(/cannot be saved/)));
