@@ -5,7 +5,7 @@ import { type CliIo, EXIT } from '#runtime/cli/command.ts';
 import type { TopologyView } from '#runtime/topology/view.ts';
 import { failure, type LeftInForce, outcomeOf, reportOutcomes, unfinishedOf } from './report.ts';
 import { type Operator, signOrders } from './signing.ts';
-import { publishAndTrack } from './tracking.ts';
+import { publishAndTrack, type Untracked, wentAway } from './tracking.ts';
 
 /** Opens the bus, runs `work` and closes the bus. A failure of the bus or of `work` is printed as an error message. */
 export const withBus = async (
@@ -18,8 +18,7 @@ export const withBus = async (
   try {
     return await work(opened.value);
   } catch (fault) {
-    const why = fault instanceof Error ? fault.message : String(fault);
-    return failure(io, `the bus went away: ${why}; what was published may yet be carried out`);
+    return failure(io, `${wentAway(fault)}; nothing was published`);
   } finally {
     await opened.value.close();
   }
@@ -33,6 +32,16 @@ export const showRules = (io: CliIo, rules: readonly PolicyRule[]): number => {
     io.out(`${rules.length} would be signed and published`);
   }
   return EXIT.ok;
+};
+
+const onItsWay = (ids: readonly string[]): string =>
+  `the order may yet be committed: ${ids.join(', ')}`;
+
+const untracked = (io: CliIo, { why, open }: Untracked): number => {
+  io.underWay?.(open.length === 0 ? '' : onItsWay(open));
+  if (open.length === 0) return failure(io, why);
+  const remedy = 'look with `decisions list` when the bus is back, before you repeat it';
+  return failure(io, `${why}; ${onItsWay(open)}; ${remedy}`);
 };
 
 export const submitOrders = async (
@@ -53,10 +62,10 @@ export const submitOrders = async (
   const patience = { waitMs, enforcers: enforcers.size };
   const signed = signOrders(rules, key, Date.now());
   const ids = signed.map(({ policyId }) => policyId);
-  io.underWay?.(`the order may yet be committed: ${ids.join(', ')}`);
-  const followed = await publishAndTrack(bus, signed, chainTrust, patience);
-  const outcomes = followed.ok ? followed.value.map((one) => outcomeOf(one, enforcers)) : [];
+  const publishing = (): void => io.underWay?.(onItsWay(ids));
+  const followed = await publishAndTrack(bus, signed, chainTrust, patience, publishing);
+  if (!followed.ok) return untracked(io, followed.error);
+  const outcomes = followed.value.map((one) => outcomeOf(one, enforcers));
   io.underWay?.(unfinishedOf(outcomes));
-  if (!followed.ok) return failure(io, followed.error);
   return reportOutcomes(io, outcomes, validators, left);
 };

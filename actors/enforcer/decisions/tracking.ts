@@ -64,13 +64,23 @@ const SAYINGS: { readonly [outcome in PublishOutcome['outcome']]: string } = {
   ok: '',
   'too-large': 'the order is larger than the bus carries: split it',
   'unknown-topic': `the bus has no topic ${TOPICS.policy}: start a node that makes it`,
-  unavailable: 'the bus does not take it: its disk is full, or no broker answers; try again',
+  unavailable: 'the bus has not confirmed it: its disk is full, or no broker answers',
 };
+
+/** Why the outcome of the orders cannot be told, and the ids of those that may be on the bus nevertheless. */
+export type Untracked = { readonly why: string; readonly open: readonly string[] };
+
+export const wentAway = (fault: unknown): string =>
+  `the bus went away: ${fault instanceof Error ? fault.message : String(fault)}`;
+
+/** A broker may have written a record although its answer did not arrive in time. */
+const mayBeWritten = ({ outcome }: PublishOutcome): boolean =>
+  outcome === 'ok' || outcome === 'unavailable';
 
 const publish = async (
   bus: Bus,
   orders: readonly Signed[],
-): Promise<Result<TrackedOrder[], string>> => {
+): Promise<Result<TrackedOrder[], Untracked>> => {
   const outcomes = await bus.publish(
     orders.map(({ policyId, bytes }) => ({
       topic: TOPICS.policy,
@@ -83,8 +93,8 @@ const publish = async (
   for (const [k, signed] of orders.entries()) {
     const outcome = outcomes[k]!;
     if (outcome.outcome !== 'ok') {
-      const others = orders.length === 1 ? '' : '; others of this command may be carried out';
-      return err(`${signed.policyId}: ${SAYINGS[outcome.outcome]}${others}`);
+      const open = orders.filter((_, at) => mayBeWritten(outcomes[at]!)).map((one) => one.policyId);
+      return err({ why: `${signed.policyId}: ${SAYINGS[outcome.outcome]}`, open });
     }
     const { partition, offset } = outcome;
     const { policyId, action, ruleHash } = signed;
@@ -112,18 +122,13 @@ const deadlineOf = (
   return latest;
 };
 
-/** Rejects if the connection to the bus is lost. The orders may still be carried out in that case. */
-export const publishAndTrack = async (
+const track = async (
   bus: Bus,
-  orders: readonly Signed[],
+  readers: readonly Reader[],
+  followed: readonly TrackedOrder[],
   chainTrust: ChainTrust,
   { waitMs, enforcers }: AnswerLimits,
-): Promise<Result<readonly TrackedOrder[], string>> => {
-  const readers: Reader[] = [];
-  for (const topic of OUTCOME_TOPICS) readers.push({ topic, positions: await endsOf(bus, topic) });
-  const published = await publish(bus, orders);
-  if (!published.ok) return published;
-  const followed = published.value;
+): Promise<void> => {
   const states = followed.map((one) => one.state);
   const endMs = performance.now() + waitMs;
   const sinceMs = new Map<OrderState, number>();
@@ -136,7 +141,27 @@ export const publishAndTrack = async (
     }
     const open = states.filter((state) => !isSettled(state, enforcers));
     const nowMs = performance.now();
-    if (open.length === 0 || nowMs >= deadlineOf(open, endMs, sinceMs, nowMs)) return published;
+    if (open.length === 0 || nowMs >= deadlineOf(open, endMs, sinceMs, nowMs)) return;
     await pause(POLL_MS);
+  }
+};
+
+/** Rejects only if the bus is away before anything is published. */
+export const publishAndTrack = async (
+  bus: Bus,
+  orders: readonly Signed[],
+  chainTrust: ChainTrust,
+  limits: AnswerLimits,
+  publishing: () => void = () => undefined,
+): Promise<Result<readonly TrackedOrder[], Untracked>> => {
+  const readers: Reader[] = [];
+  for (const topic of OUTCOME_TOPICS) readers.push({ topic, positions: await endsOf(bus, topic) });
+  publishing();
+  try {
+    const published = await publish(bus, orders);
+    if (published.ok) await track(bus, readers, published.value, chainTrust, limits);
+    return published;
+  } catch (fault) {
+    return err({ why: wentAway(fault), open: orders.map(({ policyId }) => policyId) });
   }
 };

@@ -18,7 +18,7 @@ import { genesis } from './policies.ts';
 const OPERATOR_SEED = 12;
 
 /** Runs `decisions add` on a bus that no validator reads. `meanwhile` is called when the order is published. */
-const unanswered = async (meanwhile: () => void) => {
+const unanswered = async (meanwhile: () => void, faulty: Partial<Bus> = {}) => {
   const dataDir = freshFolder();
   const { node } = portOf(dataDir, genesis, []);
   const key = writeKeyFile(dataDir, 'operator', OPERATOR_SEED);
@@ -34,7 +34,7 @@ const unanswered = async (meanwhile: () => void) => {
   const io: CliIo = {
     ...{ json: false, out: () => undefined, err: (text) => void errors.push(text) },
     topology: async () => view as unknown as TopologyView,
-    bus: async () => ok({ ...bus, publish }),
+    bus: async () => ok({ ...bus, publish, ...faulty }),
   };
   const args = ['add', 't.yaml', '--block', '198.51.100.7', '--key', key, '--wait', '100ms'];
   await runRecorded('decisions', decisions, args, io, ACTORS_ROOT);
@@ -64,4 +64,26 @@ test('the audit log says that an order without an answer may yet be committed', 
       reason: expect.stringMatching(/exit code 1.*may yet be committed: op-/),
     },
   });
+});
+
+const away = () => Promise.reject(new Error('the node closed the connection'));
+
+test.each<[string, Partial<Bus>]>([
+  ['does not confirm', { publish: async () => [{ outcome: 'unavailable' }] }],
+  ['goes away at', { publish: away }],
+  ['goes away after', { fetch: away }],
+])('an order that the bus %s is named, and may yet be committed', async (_, faulty) => {
+  const { errors, deed } = await unanswered(() => undefined, faulty);
+  expect(errors).toEqual([expect.stringMatching(/may yet be committed: op-.*decisions list/)]);
+  expect(errors[0]).not.toContain('try again');
+  expect(deed?.reason).toMatch(/exit code 1.*may yet be committed: op-/);
+});
+
+test.each<[string, Partial<Bus>]>([
+  ['was away before', { ends: away }],
+  ['has refused for good', { publish: async () => [{ outcome: 'too-large' }] }],
+])('an order is not said to be on its way if the bus %s', async (_, faulty) => {
+  const { errors, deed } = await unanswered(() => undefined, faulty);
+  expect([...errors, deed?.reason].join()).not.toContain('may yet');
+  expect(deed?.reason).toContain('exit code 1');
 });
