@@ -1,4 +1,5 @@
 /** Prints the outcome of an operator's orders. */
+import { lookupTable } from '#proto/lookup-table.ts';
 import { type CliIo, EXIT } from '#runtime/cli/command.ts';
 import { UNFINISHED } from '../protocol.ts';
 import { type Holding, holdingOf } from './holding.ts';
@@ -7,6 +8,16 @@ import type { TrackedOrder } from './tracking.ts';
 
 const LATER = 'it may yet be committed: look with `decisions list`, and at `dlq list`';
 const STANDS = 'the allowance stands: this agent blocks nobody while its brake is on';
+
+/** These refusals depend on the state or the time of the chain, so the check before signing cannot foresee them. */
+const REMEDIES = lookupTable<string>({
+  'guardrail-allowed':
+    'an operator has allowed an address in it: find the allowance with `decisions list`, and remove it with `decisions delete`',
+  'guardrail-too-many-active':
+    'the chain allows no more policies in force: wait, or remove some with `decisions delete`',
+  'guardrail-too-many-a-minute': 'the chain takes no more policies in this minute: wait a minute',
+  timestamp: 'the clock of this machine is off, or the order has waited too long for a quorum',
+});
 
 export const failure = (io: CliIo, error: string, more: object = {}): number => {
   if (io.json) io.out(JSON.stringify({ ok: false, error, ...more }));
@@ -83,6 +94,7 @@ const linesOf = (one: Outcome, validators: number): readonly string[] => {
     return [
       `${name}: refused by ${one.refusedBy} of ${validators}: ${one.code}${detail}`,
       ...doubt,
+      `  ${REMEDIES[one.code] ?? 'docs/error-codes.md has the remedy'}`,
     ];
   }
   const acks = one.acks.flatMap((ack) => {

@@ -16,15 +16,19 @@ const WAIT_MS = 30_000;
 const trust = { committee: genesisCommittee(genesis, crypto), crypto };
 const chainTrust = { trust, roles: roleBook(genesis) };
 const operator = { genesis, chainTrust, key: keys.operator, keyFile: '' };
-const headers = {
-  [DLQ_HEADERS.code]: 'timestamp',
+const place = {
   [DLQ_HEADERS.topic]: TOPICS.policy,
   [DLQ_HEADERS.partition]: '0',
   [DLQ_HEADERS.offset]: '0',
 };
 
 /** What is printed of an order that gets so many dead letters, and perhaps a commit two seconds later. */
-const printed = async (letters: number, commits: boolean): Promise<string> => {
+const printed = async (
+  letters: number,
+  commits: boolean,
+  why: object = { [DLQ_HEADERS.code]: 'timestamp' },
+): Promise<string> => {
+  const headers = { ...place, ...why };
   vi.useFakeTimers({ now: genesis.timeMs });
   const bus = openEmbedded({
     ...{ file: ':memory:', topics: Object.values(TOPICS), partitions: 1 },
@@ -57,9 +61,15 @@ test('no number of dead letters ends the wait for the proof of a commit', async 
 });
 
 test('an order is not refused by more validators than there are', async () => {
-  expect(await printed(9, false)).toMatch(/refused by 4 of 4: timestamp$/);
+  expect(await printed(9, false)).toMatch(/refused by 4 of 4: timestamp$/m);
 });
 
 test('an order that only some validators have refused may yet be committed', async () => {
   expect(await printed(1, false)).toMatch(/refused by 1 of 4: timestamp\n.*may yet be committed/);
+});
+
+test('a refusal says what to do', async () => {
+  const why = { [DLQ_HEADERS.code]: 'guardrail', [DLQ_HEADERS.detail]: 'guardrail-allowed' };
+  expect(await printed(4, false, why)).toMatch(/4 of 4: guardrail-allowed\n.*decisions delete/);
+  expect(await printed(4, false, { [DLQ_HEADERS.code]: 'signature' })).toContain('error-codes.md');
 });
