@@ -16,7 +16,8 @@ import {
   stillAllowing,
   stillBlocking,
 } from './active-policies.ts';
-import { failure } from './report.ts';
+import type { ChainTrust } from './outcome.ts';
+import { failure, type LeftInForce } from './report.ts';
 import { KEY_DEFAULT, ORDER_OPTIONS, WAIT_DEFAULT } from './request.ts';
 import { removal } from './rule.ts';
 import { freshStamp, operatorOf } from './signing.ts';
@@ -91,6 +92,27 @@ const rulesOf = (
   return ok(rules);
 };
 
+const leftAfter = async (
+  bus: Bus,
+  chosen: readonly ActivePolicy[],
+  chainTrust: ChainTrust,
+  nowMs: number,
+): Promise<readonly LeftInForce[]> => {
+  const around = (policies: readonly ActivePolicy[]): Promise<readonly ActivePolicy[]> => {
+    const networks = policies.flatMap(({ target }) => targetNetworks(target));
+    const touching = networks.map((network) => ({ kind: 'network', network }) as const);
+    return activePolicies(bus, touching, chainTrust, nowMs);
+  };
+  const near = await around(chosen);
+  const blocks = stillBlocking(chosen, near);
+  // An allowance anywhere in a block has removed all of it, so the search must cover the whole of each.
+  const wider = blocks.length === 0 ? near : await around([...chosen, ...blocks]);
+  const others = [...stillBlocking(chosen, wider), ...stillAllowing(chosen, near)];
+  return others.map(({ id, action, target }) => ({
+    ...{ policyId: id, action, networks: targetNetworks(target).map(formatCidr) },
+  }));
+};
+
 export const remove: Command = {
   summary: 'remove a policy before it expires',
   usage: `decisions delete <topology> <policy id or address>... [options] [-o json]
@@ -131,16 +153,7 @@ Detectors may block it again. Prevent that for a while with decisions allow, or 
       const rules = rulesOf(chosen.value, options.reason, nowMs);
       if (!rules.ok) return failure(io, rules.error);
       if (options['dry-run'] === true) return showRules(io, rules.value);
-      const freed = chosen.value.flatMap(({ target }) => targetNetworks(target));
-      const touching = freed.map((network) => ({ kind: 'network', network }) as const);
-      const around = await activePolicies(bus, touching, chainTrust, nowMs);
-      const others = [
-        ...stillBlocking(chosen.value, around),
-        ...stillAllowing(chosen.value, around),
-      ];
-      const left = others.map(({ id, action, target }) => ({
-        ...{ policyId: id, action, networks: targetNetworks(target).map(formatCidr) },
-      }));
+      const left = await leftAfter(bus, chosen.value, chainTrust, nowMs);
       return submitOrders(io, bus, operator.value, rules.value, wait.value, left);
     });
   },

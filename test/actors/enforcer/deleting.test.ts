@@ -36,8 +36,13 @@ const site = () => {
   let counter = 0;
   const put = (topic: string, value: Uint8Array, headers = {}) =>
     bus.publish([{ topic, key: '', value, headers }]);
-  const order = async (id: string, action: PolicyRule['action'], isCommitted = true) => {
-    const rule = { policy_id: id, action, target: { ips: [ADDRESS] } };
+  const order = async (
+    id: string,
+    action: PolicyRule['action'],
+    isCommitted = true,
+    target: PolicyRule['target'] = { ips: [ADDRESS] },
+  ) => {
+    const rule = { policy_id: id, action, target };
     const tx = policyTx(rule, { counter: ++counter });
     await put(TOPICS.policy, tx.bytes);
     if (!isCommitted) return;
@@ -112,4 +117,13 @@ test('the removal of an allowance names the others that still let the address th
   ]);
   expect(outcomeSays({ ok: true, stillAllowed })).toContain('still lets 198.51.100.7/32 through');
   for (const word of ['block', ADDRESS]) expect(await deleting(word)).not.toContain('still');
+});
+
+test('a block of a network that an allowance of another address has removed is not said to remain', async () => {
+  const { order, deleting } = site();
+  await order('block', 'drop');
+  await order('network', 'drop', true, { cidrs: ['198.51.100.0/24'] });
+  expect(await deleting('block')).toContain('still in force: network');
+  await order('neighbour', 'allow', true, { ips: ['198.51.100.8'] });
+  expect(await deleting('block')).not.toContain('still in force');
 });
