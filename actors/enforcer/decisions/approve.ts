@@ -3,6 +3,7 @@
  * limits.
  */
 import { existsSync } from 'node:fs';
+import { HOST_UNSEEN } from '#proto/ack-codes.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
@@ -31,6 +32,21 @@ const heldOf = (topology: TopologyView, nowMs: number): ReadonlyMap<string, Appr
     }
   }
   return held;
+};
+
+const UNSEEN = 'it stays held until the agent can see its host: install iproute2';
+const NEXT =
+  'a running agent judges it within seconds, and still refuses what is protected: look with `decisions list`';
+
+/** The command only saves the approvals. What becomes of the policies is for the agents to decide. */
+const linesOf = (chosen: readonly Approved[]): readonly string[] => {
+  if (chosen.length === 0) return ['this node holds no policy, so nothing is approved'];
+  const isUnseen = ({ held }: Approved): boolean => held.startsWith(HOST_UNSEEN);
+  const lines = chosen.flatMap((one) => [
+    `${one.id}: approved (was held: ${one.held})`,
+    ...(isUnseen(one) ? [`  ${UNSEEN}`] : []),
+  ]);
+  return chosen.every(isUnseen) ? lines : [...lines, NEXT];
 };
 
 export const approval: Command = {
@@ -66,7 +82,7 @@ rest of its time. Protected addresses are still never blocked. Approvals are wri
       return failure(io, `the approval cannot be written: ${(fault as Error).message}`);
     }
     if (io.json) io.out(JSON.stringify({ ok: true, approved: chosen.map((one) => one.id) }));
-    else for (const one of chosen) io.out(`${one.id}: approved (was held: ${one.held})`);
+    else for (const line of linesOf(chosen)) io.out(line);
     return EXIT.ok;
   },
 };

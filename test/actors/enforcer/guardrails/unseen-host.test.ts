@@ -1,8 +1,11 @@
 /** An agent that has never seen its host blocks nothing there, says why, and makes up for it as soon as it has. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { approval } from '#actors/enforcer/decisions/approve.ts';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
 import { type HostNetwork, NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
 import { hostCidr, parseIp } from '#proto/ip.ts';
+import type { CliIo } from '#runtime/cli/command.ts';
+import type { TopologyView } from '#runtime/topology/view.ts';
 import type { Agent } from '../../../integration/firewall/agent.ts';
 import { agentHome, viewsOf } from '../agents.ts';
 import { committedPolicy, orderedPolicy, updateOf } from '../policies.ts';
@@ -85,4 +88,24 @@ test('removals and dry runs wait for nothing, and what is in force stays', async
   await agent.receive(watched.removal);
   expect(agent.acks()).toEqual(['applied', 'applied', 'applied']);
   expect(await statusOf(agent)).toContain('applied noop');
+});
+
+const approving = async (): Promise<string> => {
+  const lines: string[] = [];
+  const print = (text: string): void => void lines.push(text);
+  const actors = [{ actor: 'enforcer', path: 'enforcer', config: {} }];
+  const view = { node: { dataDir: home.path }, actors } as unknown as TopologyView;
+  const io = { json: false, out: print, err: print, topology: async () => view };
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(home.nowMs);
+  onTestFinished(() => clock.mockRestore());
+  expect(await approval.run(['t.yaml', '--all'], io as unknown as CliIo)).toBe(0);
+  return lines.join('\n');
+};
+
+test('approve says when nothing is held, and that a policy goes on waiting for the host', async () => {
+  const agent = await begin();
+  expect.soft(await approving()).toContain('holds no policy');
+  await look(agent, unseen);
+  await agent.receive(updateOf(policy));
+  expect(await approving()).toMatch(/approved \(was held: host-unseen.*\n.*stays held.*iproute2/);
 });
