@@ -32,8 +32,12 @@ const isDamaged = (bytes: Buffer): boolean => {
   return !bytes.subarray(-SUM_BYTES).equals(crypto.sha256(bytes.subarray(0, end)));
 };
 
-/** Returns undefined if there is no file, or it was saved with a newer version or other settings. */
-const read = (file: string, settings: string): Habits | undefined => {
+/** Returns undefined if there is no file. If it was saved with a newer version or other settings, `reset` is also told why. */
+const read = (
+  file: string,
+  settings: string,
+  reset: (why: string, fields: Record<string, string>) => void,
+): Habits | undefined => {
   let bytes: Buffer;
   try {
     bytes = readFileSync(file);
@@ -43,9 +47,12 @@ const read = (file: string, settings: string): Habits | undefined => {
   }
   if (isDamaged(bytes)) throw new Error(`${file} does not match its checksum`);
   const saved = deserialize(bytes) as Partial<Saved> | undefined;
-  const isOurs =
-    saved?.version !== undefined && saved.version <= VERSION && saved.settings === settings;
-  return isOurs ? saved.habits : undefined;
+  if (saved?.version === undefined || saved.version > VERSION) {
+    reset('another release has saved them', { file });
+  } else if (saved.settings !== settings) {
+    reset('the settings of math have changed', { before: saved.settings ?? '', now: settings });
+  } else return saved.habits;
+  return undefined;
 };
 
 export const io: Io<MathConfig, Self, Commands> = (config, port) => {
@@ -57,7 +64,9 @@ export const io: Io<MathConfig, Self, Commands> = (config, port) => {
       recall: () => {
         let habits: Habits | undefined;
         try {
-          habits = read(file, settings);
+          habits = read(file, settings, (why, fields) =>
+            port.log('warn', `the habits of hosts are learnt anew, because ${why}`, fields),
+          );
         } catch (cause) {
           port.log('warn', 'the habits of hosts cannot be read and are learnt anew', {
             reason: said(cause),

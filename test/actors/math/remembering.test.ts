@@ -122,6 +122,14 @@ test('a recording of another time, and other settings, begin without habits', as
   expect(other.accused(calls(10, 60, {}, 100_900))).toBe(0);
 });
 
+test('the log says when other settings reset the habits', async () => {
+  const folder = temporaryFolder();
+  (await live(folder)).end();
+  expect((await live(folder)).warnings).toEqual([]);
+  const { warnings } = await live(folder, { ...settings, sumLimit: 11 });
+  expect(warnings).toEqual([expect.stringMatching(/learnt anew.*settings/)]);
+});
+
 test('habits that cannot be read are learnt anew, and the log says so', async () => {
   const folder = temporaryFolder();
   writeFileSync(join(folder, 'habits'), 'no habits');
