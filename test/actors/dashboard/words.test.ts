@@ -1,6 +1,7 @@
 /** What the page says, computed from facts. */
 import { expect, test } from 'vitest';
 import { type Answering, attacksOf, type Reported } from '#actors/dashboard/page/words/attacks.ts';
+import { deed } from '#actors/dashboard/page/words/deeds.ts';
 import { ago, bytes, clockOf, figure, percent, span } from '#actors/dashboard/page/words/format.ts';
 import { inForceSays } from '#actors/dashboard/page/words/in-force.ts';
 import { newsOf } from '#actors/dashboard/page/words/news.ts';
@@ -341,4 +342,14 @@ test('on a node without an agent, policies are asked for again after a new block
   });
   const first = newsOf(newsOf(undefined, frame(1)), frame(2));
   expect(newsOf(first, frame(3)).policies).not.toBe(first.policies);
+});
+
+test.each([
+  ['panic', 'node.yaml --for 1h', 'Pull the brake'],
+  ['panic', 'node.yaml --end', 'Release the brake'],
+  ['panic', '--end node.yaml', 'Release the brake'],
+  ['decisions add', 'node.yaml --block 198.51.100.7', 'Block addresses'],
+  ['decisions add', 'node.yaml --block 198.51.100.7 --observe', 'Observe addresses'],
+])('the audit log calls `%s %s` "%s"', (action, target, words) => {
+  expect(deed(action, target)).toBe(words);
 });

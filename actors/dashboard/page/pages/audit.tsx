@@ -47,8 +47,8 @@ const Table = ({ entries }: { entries: Entries }) => (
               </small>
             </td>
             <td className="broad">
-              {deed(action)}
-              {deed(action) !== undefined && <br />}
+              {deed(action, target)}
+              {deed(action, target) !== undefined && <br />}
               <small>
                 <code>{action}</code>
               </small>

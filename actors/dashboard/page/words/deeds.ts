@@ -25,6 +25,11 @@ const DEEDS = lookupTable<string>({
   'decisions delete': 'Take a policy back',
   'decisions approve': 'Approve a policy',
   panic: 'Pull the brake',
+  judge: 'Say whether an incident was right',
+  'detection accept': 'Accept a change of a threshold',
+  'detection revert': 'Undo a change of a threshold',
+  'dlq replay': 'Send refused messages again',
+  'rebuild-sql': 'Rebuild the SQL database',
   'users add': 'Add a user',
   'users remove': 'Remove a user',
   'users password': 'Change a password',
@@ -36,4 +41,14 @@ const DEEDS = lookupTable<string>({
   kill: 'End an actor',
 });
 
-export const deed = (action: string): string | undefined => DEEDS[action];
+/** These options make a command do something else than its name says. The log has them in the entry's target. */
+const TURNED = lookupTable<{ readonly option: string; readonly words: string }>({
+  panic: { option: '--end', words: 'Release the brake' },
+  'decisions add': { option: '--observe', words: 'Observe addresses' },
+});
+
+export const deed = (action: string, target: string): string | undefined => {
+  const turned = TURNED[action];
+  const isTurned = turned !== undefined && target.split(' ').includes(turned.option);
+  return isTurned ? turned.words : DEEDS[action];
+};
