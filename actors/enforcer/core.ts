@@ -86,7 +86,13 @@ const opened = (
   );
   const { peersShareMax, canaryScopes } = config;
   const { sinceMs } = message;
-  state.agentRules = { limits, peersShareMax, canaryScopes: new Set(canaryScopes), sinceMs };
+  state.agentRules = {
+    limits,
+    peersShareMax,
+    canaryScopes: new Set(canaryScopes),
+    sinceMs,
+    genesisMs: genesis.timeMs,
+  };
   state.chain = { genesis, committee };
   const prohibited = endProhibited(state, atMs);
   // Policies from before a restart are in force again before the first new policy is read.

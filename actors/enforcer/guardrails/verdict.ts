@@ -29,6 +29,8 @@ export type AgentRules = {
   readonly canaryScopes: ReadonlySet<string>;
   /** When this agent first started, Unix ms. */
   readonly sinceMs: number;
+  /** The time of the genesis, Unix ms. Every block of its chain is later. */
+  readonly genesisMs: number;
 };
 
 /** The state of the agent against which a policy is judged. */
@@ -99,6 +101,12 @@ const canaryProblem = (
   return { code: NOT_CANARY, reason: `for canaries of ${scope}; this agent is one ${here}` };
 };
 
+/** A data folder may still hold the policies of the chain before this one. No order on this chain could remove them. */
+export const EARLIER_CHAIN: Prohibition = {
+  code: 'proof-chain',
+  reason: 'it is older than the genesis, so it belongs to an earlier chain',
+};
+
 export type Allowance = Pick<Entry, 'id' | 'rule' | 'height'>;
 
 /** Newer policies are not checked against an allowance, because the chain itself honours the allowance from its block onwards. */
@@ -120,11 +128,12 @@ const allowedBy = (
  * since, and never-block lists, canary scopes and the host itself may have changed.
  */
 export const prohibitionOf = (
-  { rule, height }: Pick<Entry, 'rule' | 'height'>,
+  { rule, height, committedMs }: Pick<Entry, 'rule' | 'height' | 'committedMs'>,
   agentRules: AgentRules,
   host: HostNetwork,
   allowed: readonly Allowance[],
 ): Prohibition | undefined => {
+  if (committedMs < agentRules.genesisMs) return EARLIER_CHAIN;
   const elsewhere = canaryProblem(rule, agentRules);
   if (elsewhere !== undefined || rule.action === 'allow') return elsewhere;
   for (const network of targetNetworks(rule.target)) {

@@ -7,7 +7,7 @@ import { type Applied, PACKET_COUNTS } from '../backends/backend.ts';
 import type { Reconciled } from '../backends/reconciliation.ts';
 import { heldForHost } from '../guardrails/held-policies.ts';
 import type { HostNetwork } from '../guardrails/protected-addresses.ts';
-import { type Allowance, prohibitionOf } from '../guardrails/verdict.ts';
+import { type Allowance, EARLIER_CHAIN, prohibitionOf } from '../guardrails/verdict.ts';
 import type { Refusal } from '../proof/verification.ts';
 import type { Batch, Fx, Self, State } from '../state.ts';
 import {
@@ -275,7 +275,7 @@ export const endProhibited = (
     // A failed survey removes nothing, because the policies in force passed this check after the last successful survey.
     if (why === undefined || why.code === HOST_UNSEEN) continue;
     // A held policy is checked again when it is approved, but an allowance may be over by then.
-    if (entry.status === 'held' && why.code !== 'allowed') continue;
+    if (entry.status === 'held' && why.code !== 'allowed' && why !== EARLIER_CHAIN) continue;
     entry.status = 'removed';
     entry.endedAtMs = atMs;
     remove.push(entry);

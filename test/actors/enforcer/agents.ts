@@ -4,6 +4,7 @@ import { afterEach, beforeEach } from 'vitest';
 import type { EnforcerConfig } from '#actors/enforcer/config.ts';
 import type { PolicyView } from '#actors/enforcer/policies/registry.ts';
 import { writeKeyPair } from '#native/crypto.ts';
+import type { Genesis } from '#proto/genesis.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Agent, agentIn } from '../../integration/firewall/agent.ts';
 import { genesis } from './policies.ts';
@@ -14,7 +15,11 @@ export type Home = {
   /** What agents take for now, Unix ms; a test moves it on. */
   nowMs: number;
   /** Starts one, in the folder of the test unless it gives another one. */
-  readonly begin: (settings?: Partial<EnforcerConfig>, dataDir?: string) => Promise<Agent>;
+  readonly begin: (
+    settings?: Partial<EnforcerConfig>,
+    dataDir?: string,
+    on?: Genesis,
+  ) => Promise<Agent>;
   /** Stops all that run, in order. */
   readonly end: () => Promise<void>;
 };
@@ -28,10 +33,10 @@ export const agentHome = (startMs: number): Home => {
       return folder.path;
     },
     nowMs: startMs,
-    begin: async (settings = {}, dataDir = folder.path) => {
+    begin: async (settings = {}, dataDir = folder.path, on = genesis) => {
       const agent = await agentIn({
         dataDir,
-        genesis,
+        genesis: on,
         keyFile: path.join(folder.path, 'agent.pem'),
         netns: '',
         now: () => home.nowMs,
