@@ -2,9 +2,12 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { PGlite } from '@electric-sql/pglite';
-import { syncFolderOf, syncTree } from '#native/disk.ts';
+import { DiskFullError, hasRoom, syncFolderOf, syncTree } from '#native/disk.ts';
 import { isRunning } from '#native/processes.ts';
 import { START_PARAMETERS } from './embedded-settings.ts';
+
+/** With less free space after a failure, the disk is its cause. PGlite itself reports only a number. */
+const ROOM_BYTES = 1 << 20;
 
 const folder = process.argv[2]!;
 const halfOf = (pid: number | string): string => `${folder}.${pid}`;
@@ -37,7 +40,9 @@ try {
   renameSync(half, folder);
   syncFolderOf(folder);
 } catch (error) {
-  if (!existsSync(folder)) throw error; // If the folder exists, another node created it first.
+  // If the folder exists, another node created it first.
+  if (!existsSync(folder))
+    throw hasRoom(folder, ROOM_BYTES) ? error : new DiskFullError(folder, error);
 } finally {
   rmSync(half, { recursive: true, force: true });
 }

@@ -20,21 +20,34 @@ export const pgliteVersion = (): string => {
   return JSON.parse(readFileSync(manifest, 'utf8')).version;
 };
 
+const SAID_CHARACTERS_MAX = 16_384;
+
+/** Node prints an uncaught error between the line of source that threw it and its stack. */
+const causeIn = (stderr: string): string => {
+  const line = /^(?:\w*Error|FATAL)\b.*/m.exec(stderr)?.[0];
+  return line === undefined ? '' : `: ${line}`;
+};
+
 /** Runs the child process that creates a database in `folder`. Rejects if it fails or `signal` aborts. */
 const make = (folder: string, signal: AbortSignal): Promise<void> =>
   new Promise((resolve, reject) => {
     const child = fork(MAKER, [folder], {
       execArgv: ['--disable-warning=ExperimentalWarning', ...COMPILED_ONCE],
-      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       killSignal: 'SIGKILL',
       signal,
     });
     // The child inherits our priority. If that is lower already, only root could raise it.
     if (child.pid !== undefined && getPriority() < NICE) setPriority(child.pid, NICE);
     child.once('error', reject);
-    child.once('exit', (code) => {
+    let said = '';
+    child.stderr?.on('data', (chunk: Buffer) => {
+      said = `${said}${chunk}`.slice(-SAID_CHARACTERS_MAX);
+    });
+    child.once('close', (code, killedBy) => {
       if (code === 0) resolve();
-      else reject(new Error(`no new database: initdb ended with ${code}`));
+      else
+        reject(new Error(`no new database: initdb ended with ${code ?? killedBy}${causeIn(said)}`));
     });
   });
 

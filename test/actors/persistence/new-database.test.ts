@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { layNewDatabase, pgliteVersion } from '#actors/persistence/new-database.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 
@@ -70,4 +70,18 @@ test('a node with a low priority, which it may not raise, can begin a new databa
     encoding: 'utf8',
   });
   expect(stderr).toContain('initdb ended with 1');
+});
+
+test.each([
+  ['echo "Error: the cause" >&2; exit 1', 'initdb ended with 1: Error: the cause'],
+  ['kill -KILL $$', 'initdb ended with SIGKILL'],
+])('an initdb that fails says why: %s', async (script, why) => {
+  const { execPath } = process;
+  onTestFinished(() => {
+    process.execPath = execPath;
+  });
+  process.execPath = path.join(made.path, 'initdb');
+  writeFileSync(process.execPath, `#!/bin/sh\n${script}`, { mode: 0o700 });
+  const laid = layNewDatabase(path.join(made.path, 'no'), new AbortController().signal, made.path);
+  await expect(laid).rejects.toThrow(why);
 });
