@@ -7,7 +7,7 @@ import { type PolicyRule, targetNetworks } from '#proto/policy.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { readArguments, readDuration } from '#runtime/cli/arguments.ts';
-import { type Command, EXIT, refuse } from '#runtime/cli/command.ts';
+import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import {
   type ActivePolicy,
   activePolicies,
@@ -92,6 +92,20 @@ const rulesOf = (
   return ok(rules);
 };
 
+/** Who deletes by address usually means a block, and may not know that somebody has allowed the address. */
+const noteAllowances = (
+  io: CliIo,
+  chosen: readonly ActivePolicy[],
+  words: readonly string[],
+): void => {
+  for (const one of chosen) {
+    if (one.action !== 'allow' || words.includes(one.id)) continue;
+    io.err(
+      `note: this includes the allowance ${named(one)}; without it the address can be blocked again`,
+    );
+  }
+};
+
 const leftAfter = async (
   bus: Bus,
   chosen: readonly ActivePolicy[],
@@ -152,6 +166,7 @@ Detectors may block it again. Prevent that for a while with decisions allow, or 
       if (!chosen.ok) return failure(io, chosen.error, { code: 'no-such-policy' });
       const rules = rulesOf(chosen.value, options.reason, nowMs);
       if (!rules.ok) return failure(io, rules.error);
+      noteAllowances(io, chosen.value, words);
       if (options['dry-run'] === true) return showRules(io, rules.value);
       const left = await leftAfter(bus, chosen.value, chainTrust, nowMs);
       return submitOrders(io, bus, operator.value, rules.value, wait.value, left);

@@ -127,3 +127,12 @@ test('a block of a network that an allowance of another address has removed is n
   await order('neighbour', 'allow', true, { ips: ['198.51.100.8'] });
   expect(await deleting('block')).not.toContain('still in force');
 });
+
+test('an allowance that is removed by its address is said to be one', async () => {
+  const { order, deleting } = site();
+  await order('block', 'drop');
+  expect(await deleting(ADDRESS)).not.toContain('allowance');
+  await order('colleague', 'allow');
+  const said = await deleting(ADDRESS);
+  expect(said.match(/^.*allowance.*$/gm)).toEqual([expect.stringMatching(/colleague \(198.51/)]);
+});
