@@ -74,6 +74,7 @@ type Deliver = (message: Self) => void;
 /** Decodes and delivers a frame. Returns false if the mailbox does not accept the message. */
 const hear = (
   port: IoPort<Self>,
+  peers: readonly NamedPeer[],
   from: string,
   bytes: Uint8Array,
   traceparent: string,
@@ -81,7 +82,12 @@ const hear = (
   const message = decodeMessage(bytes);
   if (message.ok) return port.deliver({ kind: 'heard', from, message: message.value }, traceparent);
   port.emit('frames_refused', 1);
-  port.log('warn', 'a peer sent what is no message', { peer: from, reason: message.error });
+  const validator = peers.find(({ id }) => id === from)?.name ?? '';
+  port.log('warn', 'a peer sent what is no message', {
+    validator,
+    peer: from,
+    reason: message.error,
+  });
   return true;
 };
 
@@ -120,7 +126,7 @@ const peerNetwork = async (
     queueBytesMax: config.queueBytesMax,
     silenceMs,
     onFrame: (from, bytes, traceparent) =>
-      shares.within(from, bytes.length, () => hear(port, from, bytes, traceparent)),
+      shares.within(from, bytes.length, () => hear(port, self.peers, from, bytes, traceparent)),
     onPeer: (id, connected) => {
       absences.onPeer(id, connected);
       deliver({ kind: 'peer', id, connected });

@@ -1,5 +1,8 @@
 /** Turns the machine's notes into counters, gauges and log lines. */
 
+import { validatorOf } from '#proto/consensus/committee.ts';
+import type { HashHex } from '#proto/consensus/shape.ts';
+import type { LogFields } from '#runtime/actor.ts';
 import type { Note, Standing } from './machine/events.ts';
 import type { Fx, State } from './messages.ts';
 
@@ -38,6 +41,12 @@ const noteStanding = (standing: Standing, fx: Fx): void => {
   });
 };
 
+/** Operators know a validator by its name, which is what `status` and the topology show. */
+const peerFields = ({ opened }: State, peer: HashHex): LogFields => ({
+  validator: validatorOf(opened!.committee, peer)?.name ?? '',
+  peer,
+});
+
 export const noteEffect = (state: State, note: Note, fx: Fx, atMs: number): void => {
   switch (note.name) {
     case 'proposed':
@@ -69,13 +78,13 @@ export const noteEffect = (state: State, note: Note, fx: Fx, atMs: number): void
     case 'standing':
       return noteStanding(note.standing, fx);
     case 'suspected':
-      return fx.log('warn', 'a peer is silent', { peer: note.peer });
+      return fx.log('warn', 'a peer is silent', peerFields(state, note.peer));
     case 'heard-again':
-      return fx.log('info', 'a peer responds again', { peer: note.peer });
+      return fx.log('info', 'a peer responds again', peerFields(state, note.peer));
     case 'rejected':
       fx.emit('messages_rejected', 1);
       return fx.log('warn', 'a peer sent a message that fails verification', {
-        peer: note.from,
+        ...peerFields(state, note.from),
         reason: note.reason,
       });
   }

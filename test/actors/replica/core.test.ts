@@ -9,6 +9,7 @@ import { encodeRecord } from '#actors/replica/machine/record.ts';
 import { RULES } from '#actors/replica/machine/rules.ts';
 import { verifySyncReply } from '#actors/replica/machine/sync-reply.ts';
 import type { Commands, Opened, Self } from '#actors/replica/messages.ts';
+import { noteEffect } from '#actors/replica/notes.ts';
 import { openReplicaStore } from '#actors/replica/store.ts';
 import { type AnchorProof, decodeAnchor, encodeAnchor } from '#proto/consensus/anchor.ts';
 import { encodeBlock } from '#proto/consensus/block.ts';
@@ -365,4 +366,16 @@ test('ingest is told when the others have gone on without this validator, but no
       .some((one) => (one.message as Self | undefined)?.kind === ('catchingUp' as string));
   };
   expect([2, 1000].map(isToldAt)).toEqual([false, true]);
+});
+
+test('what is logged of a peer has its name beside its id', () => {
+  const { state, tell } = replica();
+  tell(opened(genesisCertificateBy([a, b, c])));
+  const { id: peer, name } = committee.validators[1]!;
+  const fx = recorder<Self, Commands>(true);
+  noteEffect(state, { name: 'suspected', peer }, fx, 0);
+  noteEffect(state, { name: 'heard-again', peer }, fx, 0);
+  noteEffect(state, { name: 'rejected', from: peer, reason: 'bad-signature' }, fx, 0);
+  const logged = fx.take().filter(({ effect }) => effect === 'log');
+  expect(logged).toMatchObject(Array(3).fill({ fields: { peer, validator: name } }));
 });
