@@ -17,13 +17,18 @@ const branchesOf = (path: string): string[] => {
 
 /**
  * The error for a name that matches none of these paths. It suggests the name that was probably
- * meant.
+ * meant, or lists the actors of a group where one actor is needed.
  */
 export const noActor = (
   name: string,
   paths: readonly string[],
   also: 'branches' | 'actors alone',
 ): RangeError => {
+  const isInGroup = (path: string): boolean => branchesOf(path).flatMap(endsOf).includes(name);
+  const members = also === 'actors alone' ? paths.filter(isInGroup) : [];
+  if (members.length > 0) {
+    return new RangeError(`${name} is a group; name one of its actors: ${members.join(', ')}`);
+  }
   const branches = also === 'branches' ? paths.flatMap(branchesOf) : [];
   const near = closest(name, [...new Set([...paths, ...branches].flatMap(endsOf))]);
   return new RangeError(`no actor ${name}${near === undefined ? '' : `; did you mean ${near}?`}`);

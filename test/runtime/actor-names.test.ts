@@ -22,3 +22,10 @@ test('what is near nothing is just said to be unknown', () => {
   expect(noActor('kafka', PATHS, 'branches').message).toBe('no actor kafka');
   expect(noActor('kafka', [], 'branches').message).toBe('no actor kafka');
 });
+
+test('a group is called a group, with the actors that it has', () => {
+  expect(noActor('v1', PATHS, 'actors alone').message).toBe(
+    'v1 is a group; name one of its actors: v1.replica, v1.executor',
+  );
+  expect(noActor('engines', PATHS, 'actors alone').message).toMatch(/: detection\.engines\.ml$/);
+});
