@@ -1,4 +1,5 @@
 /** Merges the traces of running nodes. With more than one node, paths are prefixed with the node's name: `n1:bus`. */
+import { isNoActor } from '#runtime/control/actor-names.ts';
 import type { ControlClient } from '#runtime/control/control.ts';
 import type { Span, TapReading, TapWish, TraceSummary } from '#runtime/trace/sightings.ts';
 import { type TraceTree, traceTrees } from '#runtime/trace/tree.ts';
@@ -18,6 +19,8 @@ export const namedNodes = async (nodes: readonly ControlClient[]): Promise<reado
 const labelled = (label: string, path: string): string => (path === '' ? '' : label + path);
 
 export type Taps = {
+  /** Why nodes are not followed, except for those that lack the requested actors. */
+  readonly refusals: readonly string[];
   /** Returns the messages since the last read, in time order. */
   readonly read: () => Promise<TapReading>;
   readonly close: () => Promise<void>;
@@ -29,7 +32,12 @@ export const openTaps = async (nodes: readonly Named[], wish: TapWish): Promise<
   const taps = opened.flatMap((one, k) =>
     one.status === 'fulfilled' ? [{ ...nodes[k]!, id: one.value }] : [],
   );
-  if (taps.length === 0) throw (opened[0] as PromiseRejectedResult).reason;
+  const refused = opened.flatMap((one, k) =>
+    one.status === 'rejected' && !isNoActor(one.reason)
+      ? [{ label: nodes[k]!.label, fault: one.reason as Error }]
+      : [],
+  );
+  if (taps.length === 0) throw refused[0]?.fault ?? (opened[0] as PromiseRejectedResult).reason;
   const readOne = async ({ node, label, id }: (typeof taps)[number]): Promise<TapReading> => {
     const { lines, leftOut } = await node.readTap(id);
     const shown = lines.map((line) => ({
@@ -40,6 +48,7 @@ export const openTaps = async (nodes: readonly Named[], wish: TapWish): Promise<
     return { lines: shown, leftOut };
   };
   return {
+    refusals: refused.map(({ label, fault }) => `${label} ${fault.message}`),
     read: async () => {
       const readings = await Promise.all(taps.map(readOne));
       const lines = readings.flatMap((one) => one.lines).sort((a, b) => a.atMs - b.atMs);

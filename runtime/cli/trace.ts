@@ -100,6 +100,7 @@ const follow = async (asking: Asking, { wish, max, forMs }: Wanted): Promise<num
   const { io, signal } = asking;
   const untilMs = performance.now() + forMs;
   const taps = await openTaps(await namedNodes(asking.nodes), wish);
+  for (const refusal of taps.refusals) io.err(`warning: not following ${refusal}`);
   const kept: Shown[] = [];
   let shown = 0;
   let leftOut = 0;

@@ -33,3 +33,6 @@ export const noActor = (
   const near = closest(name, [...new Set([...paths, ...branches].flatMap(endsOf))]);
   return new RangeError(`no actor ${name}${near === undefined ? '' : `; did you mean ${near}?`}`);
 };
+
+/** Whether a node has refused a call because it has no such actor. Only the name and the text of an error cross the socket. */
+export const isNoActor = ({ message }: Error): boolean => message.startsWith('no actor ');

@@ -119,3 +119,14 @@ test('an actor that only one of the nodes has is followed there; one that none h
     'no actor on n1:',
   );
 });
+
+test('a node that refuses a live trace for another reason than an unknown actor is named', async () => {
+  const [one, two] = [named('n1:', { knows: false }), named('n2:', {})];
+  const openTap = () => Promise.reject(new RangeError('8 live traces are open already'));
+  const full = { label: 'n3:', node: { ...two.node, openTap } };
+  const taps = await openTaps([one, two, full], { actor: 'replica', perSecondMax: 10 });
+  expect(taps.refusals).toEqual(['n3: 8 live traces are open already']);
+  await expect(openTaps([one, full], { actor: 'replica', perSecondMax: 10 })).rejects.toThrow(
+    'open already',
+  );
+});
