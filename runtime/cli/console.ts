@@ -43,7 +43,7 @@ type Session = {
 
 /** Returns the connection to the node, and reconnects if it was lost. */
 const nodeOf = async (session: Session): Promise<ControlClient | undefined> => {
-  if (session.node !== undefined) return session.node;
+  if (session.node?.isOpen()) return session.node;
   const node = await connectNode(session.dataDir);
   if (!node.ok) {
     session.io.err(`error: ${node.error}`);

@@ -106,7 +106,7 @@ const insideCalls = (remote: Remote<ControlCalls>, call: Deadline, who: string):
   return Object.fromEntries(calls) as unknown as Inside;
 };
 
-export type ControlClient = ControlCalls & { close(): void };
+export type ControlClient = ControlCalls & { isOpen(): boolean; close(): void };
 
 /**
  * Connects to the node that runs on `dataDir`, and rejects if there is none. Calls time out after 5,000 ms, or 10,000 ms if they look
@@ -116,7 +116,7 @@ export const connectControl = async (
   dataDir: string,
   who: string = operatorName(),
 ): Promise<ControlClient> => {
-  const { remote, within, close } = await connectCalls<ControlCalls>(controlPath(dataDir));
+  const { remote, within, isOpen, close } = await connectCalls<ControlCalls>(controlPath(dataDir));
   const call: Deadline = (work, what, deadlineMs = CALL_DEADLINE_MS) =>
     within(work, deadlineMs, what);
   return {
@@ -125,6 +125,7 @@ export const connectControl = async (
     notices: () => call(remote.notices(), 'notices'),
     status: () => call(remote.status(), 'status'),
     ...insideCalls(remote, call, who),
+    isOpen,
     close,
   };
 };

@@ -79,6 +79,7 @@ export type CallClient<Calls> = {
   readonly remote: Remote<Calls>;
   /** Rejects after `deadlineMs`, or when the connection is gone. */
   readonly within: <T>(work: Promise<T>, deadlineMs: number, what: string) => Promise<T>;
+  readonly isOpen: () => boolean;
   readonly close: () => void;
 };
 
@@ -110,6 +111,7 @@ export const connectCalls = async <Calls extends object>(
       const answer = withDeadline(Promise.race([work, gone]), deadlineMs, what);
       return answer.finally(() => open.delete(fail));
     },
+    isOpen: () => lost === undefined,
     close: () => socket.destroy(),
   };
 };

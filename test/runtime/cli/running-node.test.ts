@@ -1,7 +1,9 @@
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { type Shown, serveControl } from '#runtime/control/control.ts';
+import { PassThrough } from 'node:stream';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { main } from '#runtime/cli/dispatch.ts';
+import { connectControl, type Shown, serveControl } from '#runtime/control/control.ts';
 import { actorNode } from '#test/kit/actors/snapshots.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
@@ -111,4 +113,34 @@ test('the end of the brake does not claim enforcement where the topology forbids
   const { code, out, err } = await commandLine('panic', AGENT, '--end', ...stopped);
   expect(out).not.toContain('enforcing again');
   expect([code, err]).toEqual([0, expect.stringContaining('killSwitch is set')]);
+});
+
+test('the first command of a console after a restart of its node reaches the new node', async () => {
+  const dataDir = path.join(made.path, 'again');
+  mkdirSync(dataDir);
+  const serve = (name: string) =>
+    serveControl({ name, dataDir }, { tree: () => actorNode(name), inside: {} } as Shown);
+  const input = new PassThrough();
+  const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as never);
+  onTestFinished(() => stdin.mockRestore());
+  const first = await serve('first');
+  const printed: string[] = [];
+  const answered = Promise.withResolvers<void>();
+  const write = (text: string): void => {
+    printed.push(text);
+    answered.resolve();
+  };
+  const done = main(['console', '--data', dataDir], { out: { write }, err: { write } });
+  input.write('tree\n');
+  await answered.promise;
+  await first.close();
+  const second = await serve('second');
+  onTestFinished(() => second.close());
+  // By the time that the new node has answered somebody, the end of the old connection has arrived.
+  const other = await connectControl(dataDir);
+  await other.tree();
+  other.close();
+  input.end('tree\n');
+  const code = await done;
+  expect([code, printed.at(-1)]).toEqual([0, expect.stringContaining('second')]);
 });
