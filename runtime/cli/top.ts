@@ -122,7 +122,8 @@ export const top = verb({
 
 On a terminal, the table refreshes every second; the keys listed under it sort it, and q quits. Elsewhere, and with --once
 or -o json, it is printed once. Rates and handling times cover the time between two readings, or the time since the start
-if no message was handled. Memory and lag belong to the thread, so actors that share one show the same values.`,
+if no message was handled. Memory and lag belong to the thread, so actors that share one show the same values.
+A narrow terminal shows fewer columns, but always the one that is sorted by.`,
   options: OPTIONS,
   positionals: [],
   optional: 0,

@@ -113,6 +113,29 @@ const cellsOf = (row: TopRow): string[] => [
   row.memoryBytes === null ? '-' : mebibytes(row.memoryBytes),
 ];
 
+/** The columns that a narrow table does without, in this order, each with the key that sorts by it. */
+const SPARED: readonly (readonly [head: string, key?: SortKey])[] = [
+  ['max'],
+  ['thread'],
+  ['p50 ms', 'p50'],
+  ['lag ms', 'lag'],
+  ['MiB', 'memory'],
+  ['p99 ms', 'p99'],
+  ['restarts', 'restarts'],
+  ['depth', 'depth'],
+];
+const GAP = '  ';
+
+/** The indices of the columns that fit. The one that is sorted by always stays. */
+const fitting = (widths: readonly number[], sort: SortKey, columns: number): readonly number[] => {
+  let shown = HEAD.map((_, k) => k);
+  for (const [head, key] of SPARED) {
+    if (shown.reduce((sum, k) => sum + widths[k]! + GAP.length, -GAP.length) <= columns) break;
+    if (key !== sort) shown = shown.filter((k) => HEAD[k] !== head);
+  }
+  return shown;
+};
+
 /** Renders the table, truncated to `size`. */
 export const topLines = (
   now: Numbers,
@@ -124,8 +147,11 @@ export const topLines = (
   const total = rows.reduce((sum, row) => sum + row.perSecond, 0);
   const cells = [HEAD, ...rows.map(cellsOf)];
   const widths = HEAD.map((_, k) => Math.max(...cells.map((row) => row[k]!.length)));
+  const columns = fitting(widths, sort, size.columns);
   const table = cells.map((row) =>
-    row.map((cell, k) => (k < 2 ? cell.padEnd(widths[k]!) : cell.padStart(widths[k]!))).join('  '),
+    columns
+      .map((k) => (k < 2 ? row[k]!.padEnd(widths[k]!) : row[k]!.padStart(widths[k]!)))
+      .join(GAP),
   );
   const threads = new Set(rows.map((row) => row.thread)).size;
   const head = `${counted(rows.length, 'actor')} on ${counted(threads, 'thread')}   ${rate(total)} msg/s   ${mebibytes(now.residentBytes)} MiB resident   by ${sort}`;

@@ -95,3 +95,13 @@ test('a thread that has not told yet how it is has no lag and no memory', () => 
   expect(lines[0]).toMatch(/^2 actors on 2 threads /);
   expect(lines[3]).toMatch(/ +1 +- +-$/);
 });
+
+test('on 80 columns the column that is sorted by is shown, and no figure is cut', () => {
+  const now = numbers(1, [actor('detection.engines.rules', { handling: handling(0.001) })]);
+  const heads = { lag: 'lag ms', memory: 'MiB', p50: 'p50 ms', restarts: 'restarts' } as const;
+  for (const [sort, head] of Object.entries(heads)) {
+    const lines = topLines(now, undefined, sort as keyof typeof heads, { columns: 80, rows: 24 });
+    expect.soft(lines[1]).toContain(head);
+    expect.soft(lines.join()).not.toContain('…');
+  }
+});
