@@ -53,7 +53,9 @@ export const policyList = z
   .strictObject({
     height: height.describe('The block height of the state against which the list was checked'),
     policies: z.array(policy).describe('Newest first'),
-    activeInState: count.describe("The number of active policies according to the chain's state"),
+    activeInState: count.describe(
+      "The number of active policies according to the chain's state, which counts an expired one until the next block",
+    ),
     next,
   })
   .meta({ id: 'PolicyList' });

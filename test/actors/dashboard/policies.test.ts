@@ -33,6 +33,8 @@ test.for(['removed', 'expired'])(
       await page.clock.fastForward(2 * policy.ttlS * 1000);
     }
     await page.getByText('0 policies shown.').waitFor();
+    // The state counts an expired policy until the next block, which a quiet chain does not make.
+    expect(await page.getByText('The committee has agreed').textContent()).toContain('0 policies');
   },
 );
 

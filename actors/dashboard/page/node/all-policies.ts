@@ -70,6 +70,10 @@ export const useAllPolicies = (nowMs: number) => {
     [data, first, nowMs],
   );
   const isKnown = data !== undefined;
-  const inForce = (first ?? data?.pages[0])?.activeInState;
-  return { policies, inForce, isWhole: isKnown && !hasNextPage, error, isKnown };
+  const isWhole = isKnown && !hasNextPage;
+  // The state counts an expired policy until the next block, which a quiet chain does not make.
+  const inForce = isWhole
+    ? policies.filter(({ active }) => active).length
+    : (first ?? data?.pages[0])?.activeInState;
+  return { policies, inForce, isWhole, error, isKnown };
 };
