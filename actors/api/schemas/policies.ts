@@ -39,7 +39,9 @@ const policyFields = {
   ),
   anomaly: z.string().describe("The id of the anomaly that caused it, or ''"),
   height,
-  committedMs: timeMs,
+  committedMs: timeMs.describe(
+    'Unix ms. For a removed policy, this, `height` and `ttlS` count from its removal',
+  ),
   expiresMs: timeMs,
   enforcement: agentPolicy
     .nullable()

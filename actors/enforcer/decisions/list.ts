@@ -35,7 +35,8 @@ export const stored = (dataDir: string, actor: ActorView): readonly Entry[] | un
 };
 
 const line = (view: PolicyView, nowMs: number): string => {
-  const leftS = Math.max(0, Math.round((view.expiresMs - nowMs) / MS_PER_S));
+  const leftMs = view.status === 'removed' ? 0 : view.expiresMs - nowMs;
+  const leftS = Math.max(0, Math.round(leftMs / MS_PER_S));
   const how = view.reason === '' ? '' : ` (${view.reason})`;
   const targets = view.targets.join(', ');
   const cost =

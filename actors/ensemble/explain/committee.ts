@@ -37,25 +37,34 @@ const fateOf = ({ state, transitions, chain }: KnownAnomaly): string => {
 };
 
 type Decided = Pick<KnownPolicy, 'id' | 'action' | 'targets' | 'offence'> &
-  Pick<KnownPolicy, 'committedMs' | 'expiresMs'>;
+  Pick<KnownPolicy, 'committedMs' | 'expiresMs'> &
+  Partial<Pick<KnownPolicy, 'status'>>;
 
 const policyText = (policy: Decided): string => {
   const { id, action, targets, offence, committedMs, expiresMs } = policy;
+  // The chain overwrites the start of a removed policy, so its duration is not known.
+  if (policy.status === 'removed') {
+    return `Policy ${id}: ${action} ${targets.join(', ')}, meant to last until ${moment(expiresMs)}.`;
+  }
   const again = offence > 1 ? `, offence number ${offence} for this target` : '';
   const time = `until ${moment(expiresMs)} (${lasting(expiresMs - committedMs)}${again})`;
   return `Policy ${id}: ${action} ${targets.join(', ')} ${time}.`;
 };
 
 /** Describes an operator's order, with the reason that its rule carries. */
-const orderOf = ({ rule, height }: KnownPolicy): string => {
+const orderOf = ({ rule, height, status }: KnownPolicy): string => {
+  // The rule and the height of a removed policy are those of its removal.
+  if (status === 'removed') return 'An operator ordered it.';
   const parsed = parsePolicyRule(utf8(rule));
   const reason = parsed.ok ? parsed.value.audit?.reason_code : undefined;
   return `An operator ordered it${reason === undefined ? '' : ` (reason: ${reason})`}; committed in block ${height}.`;
 };
 
-const standingOf = ({ active, status, expiresMs }: KnownPolicy, atMs: number): string => {
+const standingOf = (policy: KnownPolicy, atMs: number): string => {
+  const { active, status, height, committedMs, expiresMs } = policy;
   if (active) return `It is in force for another ${lasting(expiresMs - atMs)}.`;
-  return status === 'removed' ? 'An operator has removed it.' : 'It has expired.';
+  if (status !== 'removed') return 'It has expired.';
+  return `An operator removed it at ${moment(committedMs)}, in block ${height}.`;
 };
 
 /** A payload can lack an address for three reasons, and the chain does not record which one applies. */

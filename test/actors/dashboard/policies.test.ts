@@ -79,3 +79,15 @@ test.for([
     expect((await sent).postDataJSON().forS / 3600).toBeCloseTo(orderedH, 1);
   },
 );
+
+test('a removed policy has ended when it was removed (needs chromium)', WITH_BROWSER, async () => {
+  const page = await newPage();
+  const policy = { ...policyAt(9, Date.now()), active: false, status: 'removed' };
+  await answer(page, '/policies?*', { policies: [policy], activeInState: 0, next: null });
+  await answer(page, `/policies/${policy.id}`, { ...policy, acks: [], rule: '{}' });
+  await page.goto(`${host().url}/enforcement`);
+  const removedAt = new Date(policy.committedMs).toISOString();
+  expect.soft(await page.locator('td time').last().getAttribute('datetime')).toBe(removedAt);
+  await page.getByRole('link', { name: policy.targets[0]! }).click();
+  expect(await page.locator('dt', { hasText: /^End/ }).textContent()).toBe('Ended');
+});

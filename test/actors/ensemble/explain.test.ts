@@ -104,8 +104,11 @@ test('what is held back, taken back or braked says so, with the command that cha
 
   const removed = policyOf({ active: false, status: 'removed' });
   const over = textOf(knownOf({ anomaly: anomalyOf('dos'), policy: removed }));
-  expect(over).toContain('An operator has removed it.');
+  expect.soft(over).toMatch(/An operator removed it at .* UTC, in block 12\./);
+  expect.soft(over).not.toContain('(10 minutes)');
   expect(over).not.toContain('decisions delete');
+  const order = textOf(knownOf({ policy: { ...removed, anomaly: '' } }));
+  expect(order).toContain('An operator ordered it.');
 
   const brake = { by: 'anna', untilMs: AT_MS + 1000 };
   const enforced = { backend: 'nftables', packets: {}, brake };

@@ -2,6 +2,7 @@
 import { lazy, Suspense } from 'react';
 import type { WholePolicy } from '../node/answers.ts';
 import { count, span } from '../words/format.ts';
+import { endOf } from '../words/in-force.ts';
 import { action, policyState } from '../words/terms.ts';
 import { answerOf, reasonOf } from '../words/waiting.ts';
 import { Moment, useNow } from './moment.tsx';
@@ -55,7 +56,9 @@ type Props = {
 
 export const PolicyCard = ({ policy, isAlone = false }: Props) => {
   const nowMs = useNow();
-  const { enforcement, expiresMs, offence } = policy;
+  const { enforcement, offence } = policy;
+  const endMs = endOf(policy);
+  const lasts = policy.status !== 'removed' && endMs > nowMs;
   return (
     <section className="card stack" aria-labelledby="policy">
       <div className="top">
@@ -69,10 +72,10 @@ export const PolicyCard = ({ policy, isAlone = false }: Props) => {
       )}
       <dl className="facts">
         <div>
-          <dt>{expiresMs > nowMs ? 'Ends' : 'Ended'}</dt>
+          <dt>{lasts ? 'Ends' : 'Ended'}</dt>
           <dd>
-            <Moment ms={expiresMs} />
-            {expiresMs > nowMs && `, in ${span(expiresMs - nowMs)}`}
+            <Moment ms={endMs} />
+            {lasts && `, in ${span(endMs - nowMs)}`}
           </dd>
         </div>
         {offence > 0 && (

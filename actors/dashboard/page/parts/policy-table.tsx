@@ -3,6 +3,7 @@ import { useVirtualizer } from '@tanstack/react-virtual';
 import { memo, useRef } from 'react';
 import { Link } from 'wouter';
 import type { Policy } from '../node/answers.ts';
+import { endOf } from '../words/in-force.ts';
 import { action, policyState } from '../words/terms.ts';
 import { Moment } from './moment.tsx';
 import { Chip } from './states.tsx';
@@ -13,7 +14,7 @@ const ROW_PX = 44;
 const Row = memo(({ policy, at }: { policy: Policy; at: number }) => (
   <tr aria-rowindex={at + 2}>
     <td className="narrow-hidden">
-      <Moment ms={policy.committedMs} />
+      {policy.status !== 'removed' && <Moment ms={policy.committedMs} />}
     </td>
     <td>
       <Link href={`/enforcement/${encodeURIComponent(policy.id)}`}>
@@ -21,7 +22,7 @@ const Row = memo(({ policy, at }: { policy: Policy; at: number }) => (
       </Link>
     </td>
     <td className="narrow-hidden">
-      <Moment ms={policy.expiresMs} />
+      <Moment ms={endOf(policy)} />
     </td>
     <td>
       <Chip {...policyState(policy)} />

@@ -1,4 +1,4 @@
-/** The first sentence of the page on enforcement: what is blocked now. */
+/** What is blocked now, and until when. */
 import { count } from './format.ts';
 import type { Enforcement } from './now.ts';
 
@@ -12,3 +12,10 @@ export const inForceSays = (agreed: number, agent: Enforcement | null): string =
   if (agent.backend === 'noop') return `Nothing is blocked: the agent only watches${waiting}.`;
   return `${count(applied, 'policy is', 'policies are')} in force${waiting}.`;
 };
+
+/** When a policy ends or has ended. The chain replaces the `committedMs` of a removed policy with the time of its removal. */
+export const endOf = (policy: {
+  readonly status: string;
+  readonly committedMs: number;
+  readonly expiresMs: number;
+}): number => (policy.status === 'removed' ? policy.committedMs : policy.expiresMs);
