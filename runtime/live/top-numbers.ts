@@ -9,6 +9,8 @@ export type ActorTotals = Pick<
   | ('path' | 'actor' | 'thread' | 'state' | 'suspended')
   | ('restarts' | 'messages' | 'depth' | 'depthMax')
 > & {
+  /** The other node on which it runs. The figures are then those of its stand-in on this node. */
+  readonly at?: string;
   /** Handling times since the start. */
   readonly handling: SparseBuckets;
 };
@@ -44,6 +46,7 @@ export const readNumbers = (
     return {
       path,
       actor,
+      ...(member.place.at === undefined ? {} : { at: member.place.at }),
       thread,
       state,
       suspended: n.suspended,

@@ -16,6 +16,8 @@ export type SortKey = (typeof SORT_KEYS)[number];
 
 export type TopRow = {
   readonly path: string;
+  /** The other node on which it runs. The figures are then those of its stand-in on this node. */
+  readonly at?: string;
   readonly state: string;
   readonly perSecond: number;
   readonly depth: number;
@@ -45,6 +47,7 @@ const rowOf = (now: Numbers, before: Numbers | undefined, actor: ActorTotals): T
   const handling = isActive(fresh) ? fresh : actor.handling;
   return {
     path: actor.path,
+    ...(actor.at === undefined ? {} : { at: actor.at }),
     state: actor.suspended ? 'suspended' : actor.state,
     perSecond: was === undefined ? 0 : Math.max(0, actor.messages - was.messages) / seconds,
     depth: actor.depth,
@@ -99,18 +102,29 @@ const HEAD = [
   'MiB',
 ];
 
-const cellsOf = (row: TopRow): string[] => [
-  row.path,
-  row.state,
-  rate(row.perSecond),
-  `${row.depth}`,
-  `${row.depthMax}`,
+const stateText = ({ at, state }: TopRow): string => {
+  if (at === undefined) return state;
+  if (state === 'running') return `at ${at}`;
+  return `${state === 'stopped' ? state : 'unreachable'} at ${at}`;
+};
+
+/** What only the node that runs the actor knows. */
+const ownCells = (row: TopRow): string[] => [
   maybe(row.p50Ms),
   maybe(row.p99Ms),
   `${row.restarts}`,
   `${row.thread}`,
   maybe(row.lagMs),
   row.memoryBytes === null ? '-' : mebibytes(row.memoryBytes),
+];
+
+const cellsOf = (row: TopRow): string[] => [
+  row.path,
+  stateText(row),
+  rate(row.perSecond),
+  `${row.depth}`,
+  `${row.depthMax}`,
+  ...ownCells(row).map((cell) => (row.at === undefined ? cell : '-')),
 ];
 
 /** The columns that a narrow table does without, in this order, each with the key that sorts by it. */
@@ -153,8 +167,10 @@ export const topLines = (
       .map((k) => (k < 2 ? row[k]!.padEnd(widths[k]!) : row[k]!.padStart(widths[k]!)))
       .join(GAP),
   );
-  const threads = new Set(rows.map((row) => row.thread)).size;
-  const head = `${counted(rows.length, 'actor')} on ${counted(threads, 'thread')}   ${rate(total)} msg/s   ${mebibytes(now.residentBytes)} MiB resident   by ${sort}`;
+  const here = rows.filter((row) => row.at === undefined);
+  const threads = new Set(here.map((row) => row.thread)).size;
+  const others = here.length < rows.length ? `, ${rows.length - here.length} elsewhere` : '';
+  const head = `${counted(here.length, 'actor')} on ${counted(threads, 'thread')}${others}   ${rate(total)} msg/s   ${mebibytes(now.residentBytes)} MiB resident   by ${sort}`;
   const left = table.length + 1 - size.rows;
   const shown = left > 0 ? [...table.slice(0, -left - 1), `… ${left + 1} more`] : table;
   return [head, ...shown].map((line) =>

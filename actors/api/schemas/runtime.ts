@@ -1,5 +1,6 @@
 /** Actors, messages and settings of the running node. */
 import { z } from 'zod';
+import { otherNode } from './system.ts';
 import { anyJson, count, timeMs } from './values.ts';
 
 const path = z.string().describe("The actor's path in the supervision tree");
@@ -13,6 +14,7 @@ export const actors = z
         .strictObject({
           path,
           actor: z.string(),
+          at: otherNode,
           thread: count,
           state: z.enum(['starting', 'running', 'stopping', 'stopped', 'failed']),
           suspended: z.boolean(),

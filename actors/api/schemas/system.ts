@@ -22,6 +22,13 @@ export const ready = z
   })
   .meta({ id: 'Ready' });
 
+export const otherNode = z
+  .string()
+  .optional()
+  .describe(
+    'The other node on which it runs. The figures are then those of its stand-in, and `starting` means unreachable',
+  );
+
 export const treeNode = z
   .strictObject({
     name: z.string(),
@@ -30,6 +37,7 @@ export const treeNode = z
     strategy: z.string().optional(),
     actor: z.string().optional().describe("The actor's folder under actors/"),
     thread: count.optional(),
+    at: otherNode,
     state: z.enum(['starting', 'running', 'stopping', 'stopped', 'failed']),
     restarts: count,
     suspended: z.literal(true).optional().describe('Present if an operator has suspended it'),

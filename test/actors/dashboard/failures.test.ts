@@ -62,3 +62,23 @@ test(
     await passUntil(page, mark, false);
   },
 );
+
+test(
+  'an actor of another node is not shown with the figures and buttons of its stand-in (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    const far = { name: 'far', path: 'far', kind: 'actor', at: 'away', state: 'starting' };
+    const figures = { thread: 0, restarts: 0, messages: 0, depth: 0, threadMemoryBytes: 1 << 20 };
+    const actors = [{ ...far, ...figures, handledMs: { p50: 1, p99: 1 } }];
+    await page.route('**/api/v1/runtime/tree', (route) =>
+      route.fulfill({ json: { children: [far] } }),
+    );
+    await page.route('**/api/v1/runtime/actors', (route) =>
+      route.fulfill({ json: { atMs: 1, actors, threads: [], residentBytes: 1 } }),
+    );
+    await page.goto(`${host().url}/actors`);
+    const row = page.locator('tr', { has: page.getByTitle('far') });
+    expect(await row.textContent()).toBe('farunreachableon the node away');
+  },
+);

@@ -2,10 +2,12 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { OPERATIONS } from '#actors/api/requests/operations.ts';
 import { writeKeyPair } from '#native/crypto.ts';
 import { inspect } from '#runtime/cli/inspect.ts';
 import type { Asking } from '#runtime/cli/verb.ts';
 import { startSystem } from '#runtime/library.ts';
+import { topLines, topRows } from '#runtime/live/top-view.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { freePort } from '#test/kit/machine/ports.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -61,7 +63,7 @@ test('an intervention in an actor on another node is refused with the name of th
   expect(await who(home, 'far')).toBe('far');
 });
 
-test('an inspection of an actor on another node says that it shows the stand-in', async () => {
+test('inspect and top do not pass off the stand-in as the actor on another node', async () => {
   const { home, away } = await openPair();
   const shown = async ({ inside }: typeof home): Promise<string> => {
     const lines: string[] = [];
@@ -72,4 +74,14 @@ test('an inspection of an actor on another node says that it shows the stand-in'
   expect.soft(await home.inside.inspect('far')).toMatchObject({ at: 'away' });
   expect(await shown(home)).toContain('far runs on the node away');
   expect(await shown(away)).not.toContain('stand-in');
+  expect.soft(OPERATIONS['GET /runtime/tree'].answer.safeParse(home.tree()).error).toBeUndefined();
+  const numbers = await home.inside.numbers();
+  const [head, ...table] = topLines(numbers, undefined, 'name', { columns: 200, rows: 50 });
+  expect.soft(head).toContain('elsewhere');
+  expect
+    .soft(table.find((line) => line.startsWith('far')))
+    .toMatch(/^far +at away( +[\d.]+){3}( +-){6}$/);
+  expect(topRows(numbers, undefined, 'name')).toContainEqual(
+    expect.objectContaining({ path: 'far', at: 'away' }),
+  );
 });

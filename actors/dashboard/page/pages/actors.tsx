@@ -118,6 +118,22 @@ const Row = ({
   </tr>
 );
 
+/** This node has only a stand-in for the actor, so it knows no figures of it and cannot intervene. */
+const RemoteRow = ({ actor, depth, name }: { actor: Actor; depth: number; name: string }) => {
+  const standing = stateOf(actor);
+  return (
+    <tr>
+      <td style={{ paddingLeft: depth * INDENT_PX }} title={actor.path}>
+        {name}
+      </td>
+      <td>
+        <Chip {...standing} text={actor.state === 'starting' ? 'unreachable' : standing.text} />
+      </td>
+      <td colSpan={7}>on the node {actor.at}</td>
+    </tr>
+  );
+};
+
 /** What happens to the others under a supervisor when one of them fails. */
 const RESTARTS = lookupTable<string>({
   one_for_one: 'each restarts by itself',
@@ -149,6 +165,8 @@ const Table = ({ tree, numbers }: { tree: Tree; numbers: Numbers }) => {
         <tbody>
           {linesOf(tree).map(({ node: { path, name, strategy }, depth }) => {
             const actor = byPath.get(path);
+            if (actor?.at !== undefined)
+              return <RemoteRow key={path} {...{ actor, depth, name }} />;
             if (actor !== undefined) {
               return (
                 <Row
