@@ -105,7 +105,8 @@ const noticeLines = (now: Snapshot): string[] =>
   now.notices
     .slice(-NOTICES_SHOWN)
     .map(
-      ({ atMs, topic, text }) => `${new Date(atMs).toISOString().slice(11, 19)} ${topic}: ${text}`,
+      ({ atMs, topic, text }) =>
+        `${new Date(atMs).toISOString().slice(11, 19)} UTC ${topic}: ${text}`,
     );
 
 /** Replaces control characters, because a notice may contain text from network traffic, and truncates the line to `width`. */

@@ -29,7 +29,7 @@ test('the status shows stages with rates, height, roots, restarts, notices and t
   expect(text).toContain('height 9   view 12   proposals 9   view changes 0   commit p50 25 ms');
   expect(text).toContain('v1 aa11  v2 aa11');
   expect(text).toContain('restarts 2   dead letters 2   v2.executor (running, 2x)');
-  expect(text).toContain('00:00:00 policy: drop 10.0.0.1');
+  expect(text).toContain('00:00:00 UTC policy: drop 10.0.0.1');
   expect(text).toContain('http://127.0.0.1:8080/api/v1');
 });
 
