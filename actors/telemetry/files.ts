@@ -43,6 +43,10 @@ const STDIN_PATH = '/proc/self/fd/0';
 export const codeOf = (error: unknown): string =>
   error instanceof Error && 'code' in error ? String(error.code) : String(error);
 
+/** The warning that a source has paused, because the process has no file descriptor or memory left. */
+export const waitingFor = (file: string, shortage: unknown): string =>
+  `${file} cannot be opened now (${codeOf(shortage)}): reading waits until it can`;
+
 export const describeFile = (file: string, stat: Stats): SourceFile => ({
   name: path.basename(file),
   path: file,
@@ -152,6 +156,8 @@ export type OpenFile = {
   /** Ends early, without an error, where the file is cut off or damaged: `fault` then says so. */
   chunks(): AsyncGenerator<Uint8Array, void, void>;
   fault(): string | undefined;
+  /** The system's error, if that ended the chunks. Unlike damaged content, it may be gone at the next attempt. */
+  error(): unknown;
   close(): void;
 };
 
@@ -187,9 +193,13 @@ const headAndAll = async (stream: Readable) => {
   return { head, all };
 };
 
+/** The codes of the operating system. Those of Node and of the decompressors contain an underscore. */
+const SYSTEM_CODE = /^E[A-Z]+$/;
+
 export const openBytes = (file: SourceFile): OpenFile => {
   const stream = streamOf(file);
   let fault: string | undefined;
+  let failure: unknown;
   // Opening may fail before anybody asks for chunks, and an error without a listener ends the thread.
   stream.on('error', (error) => {
     fault ??= `reading failed (${codeOf(error)})`;
@@ -202,8 +212,10 @@ export const openBytes = (file: SourceFile): OpenFile => {
       yield* unpack(all(), packing);
     } catch (error) {
       const code = codeOf(error);
-      fault = unpackingFault(packing, code) ?? `reading failed (${code})`;
+      if (SYSTEM_CODE.test(code)) failure = error;
+      const damage = failure === undefined ? unpackingFault(packing, code) : undefined;
+      fault = damage ?? `reading failed (${code})`;
     }
   };
-  return { chunks, fault: () => fault, close: () => void stream.destroy() };
+  return { chunks, fault: () => fault, error: () => failure, close: () => void stream.destroy() };
 };

@@ -1,5 +1,7 @@
 /** Looks at the beginning of each file of a source: is it what the source says it is, and when does it begin? */
+
 import path from 'node:path';
+import { isShortage } from '#native/shortage.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import { framing, newFrame } from './capture/framing.ts';
 import { append } from './capture/queue.ts';
@@ -81,6 +83,8 @@ export const look = (kind: Kind, file: SourceFile): Result<InputFile, string> =>
     const firstUs = firstPacketUs(head);
     return ok({ ...file, firstUs, isEmpty: firstUs === undefined });
   } catch (error) {
+    // A file that is left out stays so for the whole run, and this one may be sound.
+    if (isShortage(error)) throw error;
     const code = codeOf(error);
     return err(`cannot be read (${code === 'EACCES' ? 'this user may not read it' : code})`);
   }

@@ -1,9 +1,11 @@
 /** The interface to an open source, which returns batches until it ends. Everything here does I/O. */
+
 import { pause } from '#native/pause.ts';
+import { isShortage } from '#native/shortage.ts';
 import { captureSteps } from './capture/file-reading.ts';
 import type { SyntheticConfig, TelemetryConfig } from './config.ts';
 import type { SourceBatch } from './core.ts';
-import { openBytes, type SourceFile } from './files.ts';
+import { type OpenFile, openBytes, type SourceFile, waitingFor } from './files.ts';
 import { tableSteps } from './flows/file-reading.ts';
 import type { LabelTable } from './flows/rows.ts';
 import type { FileSource } from './inspect.ts';
@@ -12,6 +14,37 @@ import type { Reading, Reporter } from './step.ts';
 import { generator } from './synthetic/generator.ts';
 
 const EMPTY: SourceBatch = { shape: 'packets', count: 0, packets: new Uint8Array(0) };
+
+const REOPEN_MS = 100;
+
+/** Waits until a shortage is over. A file that ended with it would count as read, and so would all that follow. */
+const openPatiently = (file: SourceFile, report: Reporter): OpenFile => {
+  const closed = new AbortController();
+  let opened = openBytes(file);
+  return {
+    chunks: async function* () {
+      for (let attempt = 0; ; attempt++) {
+        let hasBegun = false;
+        for await (const chunk of opened.chunks()) {
+          hasBegun = true;
+          yield chunk;
+        }
+        if (hasBegun || !isShortage(opened.error())) return;
+        if (attempt === 0) report.log('warn', waitingFor(file.path, opened.error()));
+        opened.close();
+        await pause(REOPEN_MS, closed.signal);
+        if (closed.signal.aborted) return;
+        opened = openBytes(file);
+      }
+    },
+    fault: () => opened.fault(),
+    error: () => opened.error(),
+    close: () => {
+      closed.abort();
+      opened.close();
+    },
+  };
+};
 
 /** Reads one file from its start, and adds its rows' labels to `labels`. A record from a pipe waits at most `delayMs`. */
 export const fileReading = (
@@ -23,7 +56,7 @@ export const fileReading = (
   report: Reporter,
   delayMs?: number,
 ): Reading => {
-  const bytes = openBytes(file);
+  const bytes = file.isPipe ? openBytes(file) : openPatiently(file, report);
   const isDelayed = file.isPipe && delayMs !== undefined;
   const opened = isDelayed ? { ...bytes, chunks: () => withDelay(bytes.chunks(), delayMs) } : bytes;
   const steps =

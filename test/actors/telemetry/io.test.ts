@@ -11,6 +11,8 @@ import { usableFiles } from '#actors/telemetry/inspect.ts';
 import { io } from '#actors/telemetry/io.ts';
 import { FEATURE_NAMES, recordsOf } from '#proto/flow-batch.ts';
 import type { IoAdapter, IoPort } from '#runtime/actor.ts';
+import { until } from '#test/kit/actors/system.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { ethernet, ip4, pcap, tcp } from '#test/kit/traffic/packets.ts';
 
 let folder = '';
@@ -305,4 +307,25 @@ test('generated packets bear the time at which they are handed out', async () =>
   }
   expect(total).toBeGreaterThan(20);
   await opened.adapter.close?.();
+});
+
+test('a capture that finds no file descriptor is read when there is one again', async () => {
+  put('in/a.pcap', capture(2));
+  const second = put('in/b.pcap', capture(3));
+  const opened = await open({ kind: 'pcap', path: path.join(folder, 'in') });
+  const warnings = () => opened.log.filter((line) => line.startsWith('warn'));
+  const { all } = await shortOfFiles(second, async () => {
+    const all = readAll(opened);
+    await until(() => warnings()[0]);
+    return { all };
+  });
+  expect(counts(await all)).toEqual([2, 3]);
+  expect(warnings()).toEqual([expect.stringMatching(/b\.pcap .*EMFILE.*waits/)]);
+  await opened.adapter.close?.();
+});
+
+test('a source does not start without a capture that finds no file descriptor', async () => {
+  put('in/a.pcap', capture(2));
+  const starting = () => open({ kind: 'pcap', path: path.join(folder, 'in') });
+  await expect(shortOfFiles(put('in/b.pcap', capture(3)), starting)).rejects.toThrow('EMFILE');
 });

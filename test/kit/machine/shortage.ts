@@ -12,13 +12,13 @@ const refusing = (
   owner: object,
   name: string,
   below: string,
-  refuse: (fault: Error) => unknown,
+  refuse: (fault: Error, rest: readonly unknown[]) => unknown,
 ): MockInstance => {
   const real = (owner as Calls)[name]!;
   return vi
     .spyOn(owner as Calls, name)
     .mockImplementation((file, ...rest) =>
-      String(file).includes(below) ? refuse(tooMany(file)) : real(file, ...rest),
+      String(file).includes(below) ? refuse(tooMany(file), rest) : real(file, ...rest),
     );
 };
 
@@ -33,6 +33,8 @@ export const shortOfFiles = async <T>(below: string, work: () => T | Promise<T>)
     ...['open', 'readFile', 'readdir'].map((name) =>
       refusing(fs.promises, name, below, (fault) => Promise.reject(fault)),
     ),
+    // Streams open their files with this one.
+    refusing(fs, 'open', below, (fault, rest) => setImmediate(rest.at(-1) as Calls[string], fault)),
   ];
   syncBuiltinESMExports();
   try {
