@@ -26,12 +26,15 @@ export type Ended = {
   chunks(): AsyncGenerator<Uint8Array, void, void>;
   /** Why it ended early, if it did. */
   fault(): string | undefined;
+  /** The system's error, if that ended it. */
+  error(): unknown;
 };
 
 export const ended = ({ file, offset }: Piece): Ended => {
   const opened = openBytes(file);
   return {
     fault: opened.fault,
+    error: opened.error,
     chunks: async function* () {
       let skipped = 0;
       try {

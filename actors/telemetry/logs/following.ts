@@ -1,6 +1,9 @@
 /** The lines of one log over all its rotations, and how far they have been read. */
+
 import { pause } from '#native/pause.ts';
+import { isShortage } from '#native/shortage.ts';
 import type { LogConfig } from '../config.ts';
+import { waitingFor } from '../files.ts';
 import type { Reporter } from '../step.ts';
 import { type Backlog, backlogOf, NOTHING_EARLIER, type PlaceAt } from './backlog.ts';
 import { ended, isEnded } from './ended.ts';
@@ -32,6 +35,8 @@ export type Log = {
   end: number;
   /** The current file is the log itself and will not grow, so nothing follows it. */
   isLast: boolean;
+  /** The offset in the current rotated file at which reading has failed once. */
+  failedAt: number | undefined;
 };
 
 export const logOf = (
@@ -45,6 +50,7 @@ export const logOf = (
   placeAt: () => from && placeIn(from),
   end: 0,
   isLast: false,
+  failedAt: undefined,
 });
 
 export type Following = {
@@ -57,10 +63,13 @@ export type Following = {
   readonly now: () => number;
 };
 
-/** `quiet`: no more has been written yet. `missing`: the log is not there. `fault`: why its file has ended early. */
+/**
+ * `quiet`: no more has been written yet. `missing`: the log is not there. `stalled`: no file can be opened now. `fault`: why its file
+ * has ended early.
+ */
 export type News =
   | { readonly kind: 'lines'; readonly lines: Iterable<LogLine> }
-  | { readonly kind: 'quiet' | 'missing' }
+  | { readonly kind: 'quiet' | 'missing' | 'stalled' }
   | { readonly kind: 'fileEnd'; readonly fault?: string | undefined };
 
 async function* whole(log: Log, piece: Piece, head: Uint8Array): AsyncGenerator<News, void, void> {
@@ -68,6 +77,11 @@ async function* whole(log: Log, piece: Piece, head: Uint8Array): AsyncGenerator<
   const { modifiedMs } = piece.file;
   log.placeAt = (offset) => placeOf(head, offset, false, modifiedMs);
   for await (const chunk of file.chunks()) yield { kind: 'lines', lines: lines.push(chunk) };
+  if (isShortage(file.error())) throw file.error();
+  // The error of a disk or file server may pass, so the rest is given up only if reading fails at the same place again.
+  const isRetried = file.error() !== undefined && !log.isLast && log.failedAt !== log.end;
+  log.failedAt = isRetried ? log.end : undefined;
+  if (isRetried) return;
   yield { kind: 'lines', lines: lines.rest() };
   log.placeAt = (offset) => placeOf(head, offset, true, modifiedMs);
   yield { kind: 'fileEnd', fault: file.fault() };
@@ -103,7 +117,6 @@ const enter = (
   report.log('info', 'reading', { file: file.path, from: offset });
   if (log.format.outlastsFile !== true) log.format = FORMATS[source.kind](now);
   log.end = offset;
-  log.isLast = piece.isCurrent && isEnded(piece, source.follow);
   if (offset === 0) return;
   for (const { text } of logLines(0).push(head)) log.format.header(text ?? '');
 };
@@ -113,8 +126,7 @@ const GONE =
 const SHORTER =
   'the log is shorter than what had been read of it, as after a power cut: reading goes on at its end';
 
-/** The caller must advance `log.end` after each line, and consume all lines before it asks for more. */
-export async function* follow(log: Log, how: Following): AsyncGenerator<News, void, void> {
+async function* pieces(log: Log, how: Following): AsyncGenerator<News, void, void> {
   const { source, report, signal, everyMs } = how;
   let isToldLost = false;
   let toldDenied: readonly string[] = [];
@@ -135,9 +147,32 @@ export async function* follow(log: Log, how: Following): AsyncGenerator<News, vo
       continue;
     }
     const head = await headOf(piece.file);
+    // This may throw, so it comes before the position changes.
+    const isWhole = isEnded(piece, source.follow);
     enter(log, piece, head, how);
-    yield* isEnded(piece, source.follow)
-      ? whole(log, piece, head)
-      : written(log, piece, place, how);
+    log.isLast = piece.isCurrent && isWhole;
+    yield* isWhole ? whole(log, piece, head) : written(log, piece, place, how);
+  }
+}
+
+/** The caller must advance `log.end` after each line, and consume all lines before it asks for more. */
+export async function* follow(log: Log, how: Following): AsyncGenerator<News, void, void> {
+  let isTold = false;
+  for (;;) {
+    try {
+      for await (const news of pieces(log, how)) {
+        isTold = false;
+        yield news;
+      }
+      return;
+    } catch (error) {
+      // A restarted actor would meet the same shortage, and end the node.
+      if (!isShortage(error)) throw error;
+      if (!isTold) how.report.log('warn', waitingFor(log.path, error));
+      isTold = true;
+      log.isLast = false;
+    }
+    yield { kind: 'stalled' };
+    await pause(how.everyMs, how.signal);
   }
 }

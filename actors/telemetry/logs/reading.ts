@@ -175,8 +175,8 @@ async function* steps(work: Work, how: Following): AsyncGenerator<Step> {
         await take(work, news.lines, false);
         yield* due(work, isUnordered(work) ? HELD_US : 0);
       } else {
-        // Reading DNS entries far ahead of a missing connection log would make all its connections late.
-        if (!isMissing) await take(work, [], true);
+        // Reading DNS entries far ahead of a missing or stalled connection log would make all its connections late.
+        if (news.kind === 'quiet') await take(work, [], true);
         tellLack(work);
         yield* due(work, quietUs(work));
       }

@@ -89,6 +89,8 @@ export const headOf = async (file: SourceFile): Promise<Uint8Array> => {
     if (head.length >= STREAMED_HEAD_BYTES) break;
   }
   opened.close();
+  // Without its first bytes the file would be passed over as empty.
+  if (head.length === 0 && opened.error() !== undefined) throw opened.error();
   return head;
 };
 

@@ -1,14 +1,16 @@
 /** What logrotate leaves in a folder, also while it is still at work: each line of the log is read once. */
 import { execFileSync } from 'node:child_process';
-import { chmodSync, rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
+import fs, { chmodSync, rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { config, type LogConfig } from '#actors/telemetry/config.ts';
 import { follow, logOf } from '#actors/telemetry/logs/following.ts';
 import { type LogPlace, placeOf } from '#actors/telemetry/logs/rotation.ts';
+import { until } from '#test/kit/actors/system.ts';
 import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { logFolder } from '#test/kit/traffic/judged-log.ts';
 
 type Files = { readonly [name: string]: string | Uint8Array };
@@ -26,9 +28,8 @@ const written = (files: Files, folder = logFolder()): string =>
 const FILES_MAX = 8;
 
 /** A run that reads on behind `from` until it would have to wait. */
-const readOn = async (file: string, from: LogPlace | undefined) => {
+const readOn = async (file: string, from: LogPlace | undefined, warnings: string[] = []) => {
   const source = config.parse({ source: { kind: 'eve', path: file } }).source as LogConfig;
-  const warnings: string[] = [];
   const say = (level: string, text: string) => void (level === 'warn' && warnings.push(text));
   const { signal } = new AbortController();
   const report = { emit: () => undefined, log: say };
@@ -37,6 +38,7 @@ const readOn = async (file: string, from: LogPlace | undefined) => {
   const lines: unknown[] = [];
   let files = 0;
   for await (const news of follow(log, how)) {
+    if (news.kind === 'stalled') continue;
     if (news.kind !== 'lines' && (news.kind !== 'fileEnd' || ++files > FILES_MAX)) break;
     for (const { text, end } of news.kind === 'lines' ? news.lines : []) {
       lines.push(text);
@@ -177,4 +179,57 @@ test('a newer one is named, and the others are read', async () => {
     lines: ['c', 'd'],
     warnings: [expect.stringMatching(/eve.json.2 is skipped: give this user the right/)],
   });
+});
+
+const ROTATED = { 'eve.json.2': 'a\nb\n', 'eve.json.1': 'c\n', 'eve.json': 'd\n' };
+
+test('a log waits for a free file descriptor, and says so once', async () => {
+  const log = written(ROTATED);
+  const warnings: string[] = [];
+  const { run } = await shortOfFiles(`${log}.1`, async () => {
+    const run = readOn(log, BEHIND_A, warnings);
+    await Promise.race([run, until(() => warnings[0])]);
+    return { run };
+  });
+  expect(await run).toMatchObject({
+    lines: ['b', 'c', 'd'],
+    warnings: [expect.stringMatching(/EMFILE.*waits/)],
+  });
+});
+
+/** Makes the next calls of streams fail. */
+const failing = (call: 'open' | 'read', code: string, times: number): void => {
+  const spy = vi.spyOn(fs, call as 'close');
+  onTestFinished(() => spy.mockRestore());
+  const fault = Object.assign(new Error(code), { code });
+  for (let k = 0; k < times; k++) {
+    spy.mockImplementationOnce((...given) => void setImmediate(given.at(-1) as never, fault));
+  }
+};
+
+test.each([
+  ['open', 'EMFILE', 3],
+  ['read', 'EIO', 1],
+  ['read', 'ESTALE', 1],
+] as const)(
+  'no line of a rotated file is lost if %s fails with %s for a moment',
+  async (call, code, times) => {
+    const log = written(ROTATED);
+    failing(call, code, times);
+    expect((await readOn(log, BEHIND_A)).lines).toEqual(['b', 'c', 'd']);
+  },
+);
+
+test('a rotated file that fails again at the same place does not hold up the others', async () => {
+  const log = written(ROTATED);
+  failing('read', 'EIO', 2);
+  expect((await readOn(log, BEHIND_A)).lines).toEqual(['c', 'd']);
+});
+
+test('a file whose beginning must be streamed is not taken for empty if it does not open', async () => {
+  const damaged = gzipSync('c\n');
+  damaged.fill(0, damaged.length - 8);
+  const log = written({ 'eve.json.2': 'a\n', 'eve.json.1.gz': damaged, 'eve.json': 'd\n' });
+  failing('open', 'EMFILE', 1);
+  expect((await readOn(log, placeOf(Buffer.from('a\n'), 2, true))).lines).toEqual(['c', 'd']);
 });
