@@ -2,11 +2,12 @@
  * The brake stops all enforcement of a node. This file reads whether it is engaged (by the brake file of the node, or
  * by `killSwitch` in the topology), engages it and releases it.
  */
+import { isShortage } from '#native/shortage.ts';
 import type { IoAdapter, IoPort } from '#runtime/actor.ts';
 import type { Brake, Fault } from '../backends/backend.ts';
 import type { EnforcerConfig } from '../config.ts';
 import type { Self } from '../core.ts';
-import { readApprovals } from '../guardrails/approvals.ts';
+import { type Approvals, readApprovals } from '../guardrails/approvals.ts';
 import type { BrakeAnswer, BrakeOrder, Commands } from '../state.ts';
 import { auditFault, engageBrake, releaseBrake, standingBrake } from './file.ts';
 
@@ -109,11 +110,16 @@ export const brakeCommands = (
   const { brake, clear, deliver } = port;
   let known: string | undefined;
   let approvals = '[]';
+  let lastRead: Approvals = {};
   const hearApprovals = (): void => {
+    try {
+      lastRead = readApprovals(port.node.dataDir);
+    } catch (fault) {
+      // Without its approval a policy in force could be taken back, so the known ones stay.
+      if (!isShortage(fault)) throw fault;
+    }
     // An approval ends with its policy, because another policy may then take the same id.
-    const found = Object.entries(readApprovals(port.node.dataDir)).filter(
-      ([, { untilMs }]) => untilMs > port.now(),
-    );
+    const found = Object.entries(lastRead).filter(([, { untilMs }]) => untilMs > port.now());
     const text = JSON.stringify(found);
     if (text === approvals) return;
     approvals = text;

@@ -2,12 +2,14 @@
  * Approvals by a person of policies that exceed the limits of an agent. They are in a file of the node's data folder,
  * so whoever may write there may approve. A file that cannot be read approves nothing.
  */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { writeWhole } from '#native/disk.ts';
 import { lockFile } from '#native/file-lock.ts';
 import { appendForOwner } from '#native/ownership.ts';
+import { isShortage } from '#native/shortage.ts';
 import { audit } from '../brake/file.ts';
 
 const approvals = z.record(z.string(), z.object({ by: z.string(), untilMs: z.number() }));
@@ -17,11 +19,13 @@ export type Approvals = z.output<typeof approvals>;
 const PRIVATE = 0o600;
 const fileOf = (dataDir: string): string => join(dataDir, 'approvals.json');
 
+/** Throws in a shortage, which says nothing about the file. */
 export const readApprovals = (dataDir: string): Approvals => {
   try {
     const parsed = approvals.safeParse(JSON.parse(readFileSync(fileOf(dataDir), 'utf8')));
     return parsed.success ? parsed.data : {};
-  } catch {
+  } catch (fault) {
+    if (isShortage(fault)) throw fault;
     return {}; // A missing or malformed file approves nothing.
   }
 };
