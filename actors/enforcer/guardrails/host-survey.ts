@@ -81,6 +81,17 @@ const serviceMemory = () => {
   };
 };
 
+/** Takes the listing of routes of each address family. A listing that has failed leaves the gateways as they were. */
+const gatewayMemory = () => {
+  let known: readonly (readonly Cidr[])[] = [];
+  return (listings: readonly Result<string, Fault>[]): readonly Cidr[] => {
+    known = listings.map((one, k) =>
+      one.ok ? addresses(gatewaysIn(one.value)) : (known[k] ?? []),
+    );
+    return known.flat();
+  };
+};
+
 const NO_CONNECTIONS =
   'the connections of this host cannot be read (/proc/net/tcp): ssh sessions, peers, and the services that the agent uses are not protected';
 const LATE_SESSIONS =
@@ -111,6 +122,7 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
   const sessionsOn = sshSessions({ root, now, pidNamespace });
   const peersOf = peerMemory(now);
   const servicesIn = serviceMemory();
+  const gatewaysOf = gatewayMemory();
   /** Returns undefined if the connections cannot be read. A host without IPv6 has only the first file. */
   const connections = async (): Promise<string | undefined> => {
     if (netns !== '') {
@@ -138,7 +150,9 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
         // A host without IPv6 has no gateway for it.
         one.ok || one.error.code === 'no-kernel-support'
           ? []
-          : [`the gateways of this host are not protected: ${one.error.reason}`],
+          : [
+              `the gateways of this host are not protected, except those seen earlier: ${one.error.reason}`,
+            ],
       ),
       ...(text === undefined ? [NO_CONNECTIONS] : []),
       ...(isLate && text !== undefined ? [LATE_SESSIONS] : []),
@@ -148,7 +162,7 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
       own: addresses(
         json(links, own.value).flatMap((one) => one.addr_info.map((info) => info.local)),
       ),
-      gateways: addresses(defaults.flatMap((one) => (one.ok ? gatewaysIn(one.value) : []))),
+      gateways: gatewaysOf(defaults),
       resolvers: resolvers.map(hostCidr),
       admins: [...addresses([sshConnection.split(' ')[0]]), ...admins.map(hostCidr)],
       services: servicesIn(sockets),

@@ -1,8 +1,8 @@
 /** Whom an agent protects on hosts that show it more or less of themselves. The files are those of a made-up host. */
 import { execFileSync, spawn } from 'node:child_process';
-import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { surveyor } from '#actors/enforcer/guardrails/host-survey.ts';
 import { formatCidr } from '#proto/ip.ts';
 import { until } from '#test/kit/actors/system.ts';
@@ -174,4 +174,22 @@ describe.skipIf(!hasPrograms('ip'))('on a host (needs ip)', () => {
       limitations: '',
     });
   });
+});
+
+test('gateways stay protected while the routes cannot be listed', async () => {
+  const ip = (onRoutes: string): void => {
+    write('bin/ip', `#!/bin/sh\nif [ "$2" = -4 ]; then ${onRoutes}; fi\n`);
+    chmodSync(path.join(folder.path, 'bin/ip'), 0o755);
+  };
+  vi.stubEnv('PATH', path.join(folder.path, 'bin'));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const survey = surveyor({ netns: '', sshConnection: '', now: () => nowMs, root: folder.path });
+  const gatewaysIf = async (onRoutes: string) => {
+    ip(onRoutes);
+    const found = await survey();
+    return found.ok && found.value.gateways.map(formatCidr);
+  };
+  expect(await gatewaysIf(`echo '[{"gateway":"192.0.2.1"}]'`)).toEqual(['192.0.2.1/32']);
+  expect(await gatewaysIf('exit 1')).toEqual(['192.0.2.1/32']);
+  expect(await gatewaysIf('echo []')).toEqual([]);
 });
