@@ -1,8 +1,10 @@
 /** Saves the relations between hosts, so that after a restart monitors are not taken for scanners, nor cameras for floods. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { writeWhole } from '#native/disk.ts';
+import { isShortage } from '#native/shortage.ts';
 import type { Io } from '#runtime/actor.ts';
 import type { FeaturesConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
@@ -39,6 +41,8 @@ export const io: Io<FeaturesConfig, Self, Commands> = (_config, port) => {
         try {
           relations = decoded(readFileSync(file));
         } catch (cause) {
+          // The file may be sound, and what is learnt anew would replace it at the next save.
+          if (isShortage(cause)) throw cause;
           if ((cause as NodeJS.ErrnoException).code !== 'ENOENT') {
             warn('the relations between hosts cannot be read and are learnt anew', cause);
           }

@@ -1,9 +1,11 @@
 /** Saves the habits of hosts, so that a restart does not lose a day of history. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { crypto } from '#native/crypto.ts';
 import { writeWhole } from '#native/disk.ts';
+import { isShortage } from '#native/shortage.ts';
 import type { Io } from '#runtime/actor.ts';
 import type { MathConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
@@ -68,6 +70,8 @@ export const io: Io<MathConfig, Self, Commands> = (config, port) => {
             port.log('warn', `the habits of hosts are learnt anew, because ${why}`, fields),
           );
         } catch (cause) {
+          // The file may be sound, and what is learnt anew would replace it at the next save.
+          if (isShortage(cause)) throw cause;
           port.log('warn', 'the habits of hosts cannot be read and are learnt anew', {
             reason: said(cause),
           });

@@ -11,6 +11,7 @@ import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { BATCH_MAX } from '#proto/flow-batch.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { coreDriver, drained } from '#test/kit/actors/core-driver.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { captureOf } from '#test/lab/packet.ts';
 import { address, newScene } from '#test/lab/scene.ts';
@@ -154,4 +155,9 @@ test.each([
   sensor.hear(1, 600, { capture });
   for (let k = 0; k < 30; k += 1) sensor.hear(2, k, { capture });
   expect(sensor.pairs()).toBe(pairs);
+});
+
+test('a sensor that finds no file descriptor for them does not start without them', async () => {
+  const folder = await used();
+  await expect(shortOfFiles(folder, () => live(folder))).rejects.toThrow('EMFILE');
 });

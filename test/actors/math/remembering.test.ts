@@ -11,6 +11,7 @@ import { DOUBT } from '#proto/doubts.ts';
 import { entriesOf, type Lru } from '#proto/lru.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { recorder } from '#runtime/recorder.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
 
 const settings = config.parse({});
@@ -229,4 +230,10 @@ test('a domain controller is still one after a restart, when it replicates befor
   const copy: Flow = { atS: 60, to: '10.0.0.7', port: 49_667, doubts, down: 90_000 };
   expect(await foundBy([[asked]], [[copy]])).toEqual([0, 0]);
   expect(await foundBy([[copy]])).toEqual([1]);
+});
+
+test('an engine that finds no file descriptor for its habits does not start without them', async () => {
+  const folder = temporaryFolder();
+  (await live(folder)).end();
+  await expect(shortOfFiles(folder, () => live(folder))).rejects.toThrow('EMFILE');
 });
