@@ -1,7 +1,9 @@
 /** The I/O of the audit actor: the log files and the signing key. */
+
 import { isAbsolute, join } from 'node:path';
 import { crypto, readPrivateKey } from '#native/crypto.ts';
 import { readGenesis } from '#native/genesis-file.ts';
+import { isShortage } from '#native/shortage.ts';
 import { hex, utf8 } from '#proto/bytes.ts';
 import { type RoleBook, roleBook } from '#proto/roles.ts';
 import type { Io } from '#runtime/actor.ts';
@@ -59,7 +61,12 @@ export const io: Io<AuditConfig, Self, Commands> = async (config, port) => {
         }
         const { node, seq, at } = entries.at(-1)!;
         const head = signedLine('audit.head.v1', { node, seq, hash: log.hash(), at }, keys);
-        deliver({ kind: 'written', surplus: await log.surplus(), head });
+        const surplus = await log.surplus().catch((fault: unknown) => {
+          // The entries are on disk, and old files can be deleted after a later write.
+          if (!isShortage(fault)) throw fault;
+          return undefined;
+        });
+        deliver({ kind: 'written', surplus, head });
       },
       forget: ({ upToSeq }) => log.forget(upToSeq),
       find: async ({ filter, replyTo }) => {

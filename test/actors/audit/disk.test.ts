@@ -6,7 +6,7 @@ import path from 'node:path';
 import { afterAll, beforeEach, expect, test } from 'vitest';
 import { config } from '#actors/audit/config.ts';
 import type { Self } from '#actors/audit/core.ts';
-import { hashOf } from '#actors/audit/entry.ts';
+import { entryOf, hashOf } from '#actors/audit/entry.ts';
 import { inboxOf, lettersIn, post } from '#actors/audit/inbox.ts';
 import { io } from '#actors/audit/io.ts';
 import { openInbox } from '#actors/audit/letters.ts';
@@ -19,7 +19,7 @@ import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { portOf } from '#test/kit/chain/executor-host.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
-import { openLog, writeEntries } from './deeds.ts';
+import { deed, openLog, writeEntries } from './deeds.ts';
 
 const made = temporaryFolder('cybermesh-audit-');
 afterAll(() => made.remove());
@@ -42,12 +42,12 @@ test('a damaged line in an old file does not keep the log from rotating', async 
   expect(await log.surplus()).toEqual({ seq: next!.firstSeq - 1, hash });
 });
 
-const adapterOf = (mailbox: Self[]) => {
+const adapterOf = (mailbox: Self[], settings: object = {}) => {
   mkdirSync(folder);
   const key = path.join(folder, 'key.pem');
   const pem = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' });
   writeFileSync(key, pem, { mode: 0o600 });
-  return io(config.parse({ key }), portOf<Self>(folder, testGenesis(), mailbox));
+  return io(config.parse({ key, ...settings }), portOf<Self>(folder, testGenesis(), mailbox));
 };
 
 test('a head of another node that the disk refuses does not end the actor, whose entries wait in memory', async () => {
@@ -103,3 +103,22 @@ test.each([
     expect(mailbox).toMatchObject([{ letters: [{ deed: { who: 'ada', action: 'panic' } }] }]);
   },
 );
+
+test('entries are written while the oldest file, which is due for deletion, cannot be opened', async () => {
+  const mailbox: Self[] = [];
+  const adapter = await adapterOf(mailbox, SMALL);
+  let seq = 0;
+  const write = () =>
+    adapter.commands.write({
+      entries: Array.from({ length: 16 }, () => entryOf(deed(), ++seq, 'n1')),
+    });
+  await write();
+  await write();
+  await shortOfFiles('000000000001.jsonl', write);
+  await write();
+  await adapter.close?.();
+  expect(mailbox.slice(2)).toMatchObject([
+    { kind: 'written', surplus: undefined },
+    { kind: 'written', surplus: { seq: 32 } },
+  ]);
+});
