@@ -2,11 +2,13 @@
  * The dashboard on the port of the API, beside /api/v1: files that were built for it (runtime/bundle/page.ts). They are the same
  * for everybody and say nothing of this node, so nobody has to log in to read them.
  */
+
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod } from 'fastify';
+import { isShortage } from '#native/shortage.ts';
 import { FIRST, KNOWN } from '../client.ts';
 import { ProblemError } from './conventions.ts';
 import { NOTICE_HEAD } from './notice-head.ts';
@@ -70,7 +72,10 @@ const send = async (
   folder: string,
   name: string,
 ): Promise<FastifyReply> => {
-  const packed = await readFile(path.join(folder, `${name}.gz`)).catch(() => undefined);
+  const packed = await readFile(path.join(folder, `${name}.gz`)).catch((fault: unknown) => {
+    if (!isShortage(fault)) return undefined;
+    throw new ProblemError('unavailable', 'the node cannot open a file now: try again later');
+  });
   if (packed === undefined) {
     reply.callNotFound();
     return reply;

@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LOCAL } from '#actors/api/accounts/admission.ts';
 import { addPage } from '#actors/api/http/page.ts';
 import { makePage } from '#runtime/bundle/page-making.ts';
+import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 
 const FIRST_LOAD_BYTES_MAX = 300 * 1024;
 const folder = mkdtempSync(path.join(tmpdir(), 'page-'));
@@ -107,6 +108,10 @@ test.each([
   '/none',
 ])('%s is not found, for people neither', async (url) => {
   expect((await get(url)).statusCode).toBe(404);
+});
+
+test('a page that finds no file descriptor is unavailable, and not missing', async () => {
+  expect((await shortOfFiles(folder, () => get('/'))).body).toMatch(/cannot open a file now/);
 });
 
 test('a browser does not remember that a part of the page was missing', async () => {
