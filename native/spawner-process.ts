@@ -14,6 +14,9 @@ const started = (run: Run, path: string): Promise<Ran> =>
     const [name = '', ...args] = words;
     const env = { ...process.env, PATH: path };
     const child = spawn(name, args, { stdio: 'pipe', env });
+    // A child that found no free file descriptor has no streams, and an error without a listener would end this process.
+    if (child.stdout === undefined)
+      return void child.on('error', (fault) => resolve(refused(fault)));
     running.add(child);
     const out: Buffer[] = [];
     const said: Buffer[] = [];
@@ -77,3 +80,6 @@ process.on('message', (order: RunOrder) => {
     if (process.connected) process.send!({ id: order.id, all });
   });
 });
+
+// If the parent is already gone, the error is ignored, and `disconnect` ends this process.
+process.send!('started', () => {});

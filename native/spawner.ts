@@ -92,13 +92,17 @@ const begin = (): Hand => {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
   const begun: Hand = { child, open: new Map() };
+  let hasStarted = false;
   child.on('message', (message) => {
+    hasStarted = true;
+    if (message === 'started') return;
     const { id, all } = message as { readonly id: number; readonly all: readonly Ran[] };
     answer(begun, id, all);
   });
   child.on('error', (fault) => lose(begun, notStarted(fault)));
   child.on('exit', (code, signal) => {
-    if (begun.open.size > 0) mayCall = false;
+    // At the limit of threads or memory, the helper dies before it has taken any request.
+    if (hasStarted && begun.open.size > 0) mayCall = false;
     lose(begun, `the process that starts programs ended with ${signal ?? code}`);
   });
   return begun;

@@ -13,6 +13,19 @@ import { temporaryFolder } from '#test/kit/node/processes.ts';
 const { run } = await ownSpawner();
 const hasNft = isRoot && hasPrograms('ip', 'nft');
 
+// This test comes first, because it needs a spawner that has no small process yet.
+test.runIf(hasNft)(
+  'a small process that dies while it starts does not put the library out of use (needs root and ip and nft)',
+  async () => {
+    const words = ['nft', 'describe', 'tcp', 'dport'];
+    const first = run(words);
+    process.kill(smallOf(process.pid)!, 'SIGKILL');
+    expect(await first).toMatchObject({ how: 'failed' });
+    expect(await run(words)).toMatchObject({ code: 0 });
+    expect(holds(smallOf(process.pid)!, 'libnftables')).toBe(true);
+  },
+);
+
 describe.skipIf(!hasNft)('nft by its library (needs root and ip and nft)', () => {
   const netns = `cmlib${process.pid}`;
   const inside = (...words: readonly string[]) => ['ip', 'netns', 'exec', netns, ...words];

@@ -1,5 +1,5 @@
 /** Programs that a small process of ours starts. */
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -95,6 +95,24 @@ test('a call right after the small process was given up as hung goes to a new on
   expect(await hung).toMatchObject({ how: 'late' });
   expect(await run(['echo', 'again'])).toMatchObject({ out: 'again\n' });
 });
+
+test.runIf(hasPrograms('prlimit'))(
+  'a program that finds no file descriptor does not end the small process (needs prlimit)',
+  async () => {
+    await run(['true']);
+    const small = smallOf(process.pid)!;
+    const limit = (files: number) =>
+      execFileSync('prlimit', [`--nofile=${files}:`, `--pid=${small}`]);
+    limit(8);
+    expect(await run(['true'])).toMatchObject({
+      how: 'failed',
+      text: expect.stringContaining('EMFILE'),
+    });
+    limit(256);
+    expect(await run(['true'])).toMatchObject({ code: 0 });
+    expect(smallOf(process.pid)).toBe(small);
+  },
+);
 
 describe('of a process of its own', () => {
   let folder: ReturnType<typeof temporaryFolder>;
