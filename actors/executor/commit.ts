@@ -19,7 +19,11 @@ import { descends, type Version } from './version.ts';
 const COMMITS_MAX = 64;
 
 const refuse = (message: Ask<'commit'>, reason: string, fx: Fx): void => {
-  fx.log('warn', 'a commit is refused', { hash: hex(message.hash), reason });
+  const fields = { hash: hex(message.hash), reason };
+  // After a restart or an eviction the block is gone. The replica has it executed again, and then repeats the commit.
+  if (reason === 'unknown-block')
+    fx.log('info', 'a commit waits until its block is executed again', fields);
+  else fx.log('warn', 'a commit is refused', fields);
   fx.reply(message.replyTo, { ok: false, height: 0, reason });
 };
 

@@ -21,10 +21,11 @@ export const LIST_ITEMS_MAX = 4000;
 const NOTHING = new Uint8Array(0);
 /** This reason is not an error. It means that the content is already in the chain. */
 const REASON_COMMITTED = 'committed';
+const UNKNOWN_PARENT = 'unknown-parent';
 
 const parentOf = (chain: Chain, hash: HashHex): Result<Version, string> => {
   const parent = chain.executed.get(hash);
-  return parent === undefined ? err('unknown-parent') : ok(parent);
+  return parent === undefined ? err(UNKNOWN_PARENT) : ok(parent);
 };
 
 /**
@@ -123,11 +124,14 @@ export const executeOn = (chain: Chain, message: Ask<'execute'>, fx: Fx): void =
   if (block.ok && hasToWait(chain, message, block.value.header.timeMs, fx)) return;
   const result = block.ok ? executed(chain, message, block.value) : block;
   if (!result.ok) {
-    fx.emit('blocks_refused', 1);
-    fx.log('warn', 'a block does not execute', {
-      hash: hex(message.hash),
-      reason: result.error,
-    });
+    const fields = { hash: hex(message.hash), reason: result.error };
+    // After a restart or an eviction the parent is gone, and the replica sends it again. That says nothing about the block.
+    if (result.error === UNKNOWN_PARENT) {
+      fx.log('info', 'a block waits until its parent is executed again', fields);
+    } else {
+      fx.emit('blocks_refused', 1);
+      fx.log('warn', 'a block does not execute', fields);
+    }
     return fx.reply(message.replyTo, { ok: false, stateRoot: EMPTY_ROOT, reason: result.error });
   }
   const version = result.value;

@@ -131,6 +131,23 @@ test('an invalid block is refused, whoever proposes it', async () => {
   host.close();
 });
 
+test('blocks that a restarted executor has forgotten raise no alarm, and an invalid one does', async () => {
+  const before = await executorHost(freshFolder(), genesis);
+  const first = build(before, genesisParent(before), []);
+  const second = build(before, parentIn(first), []);
+  const host = await executorHost(freshFolder(), genesis);
+  const alarms = () =>
+    host
+      .effects()
+      .filter((one) => one.level === 'warn' || Object.values(one).includes('blocks_refused'));
+  expect(execute(host, second)).toMatchObject({ ok: false, reason: 'unknown-parent' });
+  expect(commit(host, first, second)).toMatchObject({ ok: false, reason: 'unknown-block' });
+  expect(alarms()).toEqual([]);
+  host.ask({ kind: 'execute', hash: new Uint8Array(32), block: utf8('x') });
+  expect(alarms()).toHaveLength(2);
+  for (const one of [before, host]) one.close();
+});
+
 test('a builder leaves out what is wrong and says so to ingest', async () => {
   const host = await executorHost(freshFolder(), genesis);
   host.effects();
