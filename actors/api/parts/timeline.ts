@@ -30,8 +30,18 @@ const seenOf = ({ detectedAtMs, chain }: AnomalyDetail): readonly Event[] => {
   ];
 };
 
-const detectionOf = (anomaly: AnomalyDetail): readonly Event[] =>
-  anomaly.transitions.map(({ state, atMs }) => ({ ...STATES[state], atMs, by: NODE }));
+/**
+ * A transition has the time at which this node heard of it, which may be after the firewall has acted, or after an outage. The commit
+ * therefore takes the time of its block, and the admission cannot be later than that.
+ */
+const detectionOf = ({ transitions, chain }: AnomalyDetail): readonly Event[] => {
+  const blockMs = chain?.committedMs ?? undefined;
+  return transitions.map(({ state, atMs }) => {
+    const isByBlock =
+      blockMs !== undefined && (state === 'COMMITTED' || (state === 'ADMITTED' && atMs > blockMs));
+    return { ...STATES[state], ...(isByBlock ? { atMs: blockMs, by: CHAIN } : { atMs, by: NODE }) };
+  });
+};
 
 const enforcementOf = (policy: PolicyDetail, nowMs: number): readonly Event[] => {
   const { action, targets, committedMs, expiresMs, status, acks, enforcement } = policy;

@@ -128,6 +128,22 @@ test('a timeline goes from the first packet to the end of the policy', () => {
   expect(eventsOf(anomaly, policy, NOW - 1000).at(-1)).toEqual(['in-force', -7800]);
 });
 
+test('a commit has the time of its block, however late this node heard of it', () => {
+  const transitions = [
+    { state: 'PUBLISHED', atMs: NOW - 8900 },
+    { state: 'ADMITTED', atMs: NOW - 7000 },
+    { state: 'COMMITTED', atMs: NOW - 6000 },
+  ];
+  const late = { transitions, chain: { committedMs: NOW - 7900 } } as unknown as AnomalyDetail;
+  expect(eventsOf(late, policy, NOW - 1000)).toEqual([
+    ['published', -8900],
+    ['admitted', -7900],
+    ['committed', -7900],
+    ['policy', -7900],
+    ['in-force', -7800],
+  ]);
+});
+
 test('an agent that has taken a block back does not have it in force', () => {
   const removed = { ...policy, status: 'removed', acks: [{ ...word, reason: 'removed' }] };
   expect(eventsOf(undefined, removed as unknown as PolicyDetail, NOW).at(-1)).toEqual([
