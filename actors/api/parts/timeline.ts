@@ -43,6 +43,16 @@ const detectionOf = ({ transitions, chain }: AnomalyDetail): readonly Event[] =>
   });
 };
 
+/** The state overwrites a policy's time when it is removed, and forgets the policy once it has expired. Its block still has it. */
+const beginningOf = (
+  { chain }: AnomalyDetail,
+  policy: PolicyDetail | undefined,
+): readonly Event[] => {
+  if (!chain?.policy || (policy !== undefined && policy.status !== 'removed')) return [];
+  const { action, targets, committedMs: atMs } = chain.policy;
+  return [{ event: 'policy', atMs, by: CHAIN, text: `${action} ${targets.join(', ')}` }];
+};
+
 const enforcementOf = (policy: PolicyDetail, nowMs: number): readonly Event[] => {
   const { action, targets, committedMs, expiresMs, status, acks, enforcement } = policy;
   const what = `${action} ${targets.join(', ')}`;
@@ -76,6 +86,8 @@ export const timelineOf = (
   nowMs: number,
 ): IncidentView['timeline'] =>
   [
-    ...(anomaly === undefined ? [] : [...seenOf(anomaly), ...detectionOf(anomaly)]),
+    ...(anomaly === undefined
+      ? []
+      : [...seenOf(anomaly), ...detectionOf(anomaly), ...beginningOf(anomaly, policy)]),
     ...(policy === undefined ? [] : enforcementOf(policy, nowMs)),
   ].sort((a, b) => a.atMs - b.atMs);

@@ -144,6 +144,17 @@ test('a commit has the time of its block, however late this node heard of it', (
   ]);
 });
 
+test('the commit of a policy stays in the timeline when the state has overwritten or forgotten it', () => {
+  const ofBlock = { transitions: [], chain: { policy } } as unknown as AnomalyDetail;
+  const removed = { ...policy, status: 'removed', committedMs: NOW - 50, acks: [] };
+  const begun = { event: 'policy', atMs: NOW - 7900, text: 'drop 198.51.100.7' };
+  expect.soft(timelineOf(ofBlock, undefined, NOW)).toMatchObject([begun]);
+  expect
+    .soft(timelineOf(ofBlock, removed, NOW))
+    .toMatchObject([begun, { atMs: NOW - 50, text: 'drop 198.51.100.7: removed' }]);
+  expect(timelineOf(ofBlock, policy, NOW - 1000)).toMatchObject([begun, { event: 'in-force' }]);
+});
+
 test('an agent that has taken a block back does not have it in force', () => {
   const removed = { ...policy, status: 'removed', acks: [{ ...word, reason: 'removed' }] };
   expect(eventsOf(undefined, removed as unknown as PolicyDetail, NOW).at(-1)).toEqual([
