@@ -70,7 +70,7 @@ const CAPS: ReadonlySet<string> = new Set(['too-many-active', 'too-many-a-minute
 
 const entryOf = (update: VerifiedUpdate, rule: PolicyRule): Entry => {
   const { id, ruleHash, height, committedMs, expiresMs, anomaly } = update;
-  const { anchorHeight, anchorHash } = update;
+  const { anchorHeight, anchorHash, removedAction } = update;
   // This runs for every policy, so the entry is built as one literal without intermediate copies.
   return {
     id,
@@ -82,6 +82,7 @@ const entryOf = (update: VerifiedUpdate, rule: PolicyRule): Entry => {
     anomaly,
     anchorHeight,
     anchorHash,
+    ...(removedAction !== undefined && { removedAction }),
     status: 'pending',
     reason: '',
     appliedAtMs: 0,

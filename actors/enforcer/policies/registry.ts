@@ -18,6 +18,8 @@ export type CommittedPolicy = {
   readonly anchorHeight: number;
   /** Hex. */
   readonly anchorHash: string;
+  /** What a removed policy did, because its rule is then that of the removal. An earlier release stored none. */
+  readonly removedAction?: string;
 };
 
 export type Entry = CommittedPolicy & {
@@ -162,7 +164,7 @@ export const viewOf = (entry: Entry): PolicyView => {
   const { ips = [], cidrs = [] } = entry.rule.target;
   return {
     id: entry.id,
-    action: entry.rule.action,
+    action: entry.removedAction ?? entry.rule.action,
     targets: [...ips, ...cidrs],
     status: entry.status,
     reason: entry.reason,

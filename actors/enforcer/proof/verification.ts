@@ -90,7 +90,8 @@ export const updateVerifier = (
     if (!proven.ok) {
       return refusal(id, `proof-${proven.error}`, 'the commit proof is invalid', ruleHash);
     }
-    const { height, committedMs, expiresMs, anomaly, rule: text } = provenPolicy(proven.value);
+    const policy = provenPolicy(proven.value);
+    const { height, committedMs, expiresMs, anomaly, rule: text } = policy;
     const rule = parsePolicyRule(utf8Lent(text));
     return ok({
       id,
@@ -102,6 +103,7 @@ export const updateVerifier = (
       anomaly,
       rule: rule.ok ? rule.value : undefined,
       ...(rule.ok ? {} : { problem: `${rule.error.field || 'rule'}: ${rule.error.reason}` }),
+      ...(policy.status === 'removed' && { removedAction: policy.action }),
       anchorHeight: proven.value.height,
       // The proof has shown that the block hash in this certificate is the hash of the anchor.
       anchorHash: proven.value.proof.anchor.anchorQc.blockHash,

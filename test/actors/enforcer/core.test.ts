@@ -3,6 +3,7 @@ import { type Applied, NO_PACKETS } from '#actors/enforcer/backends/backend.ts';
 import { config } from '#actors/enforcer/config.ts';
 import { type Commands, createCore, type Self } from '#actors/enforcer/core.ts';
 import { type HostNetwork, NO_HOST } from '#actors/enforcer/guardrails/protected-addresses.ts';
+import { viewOf } from '#actors/enforcer/policies/registry.ts';
 import { withSignatureCache } from '#actors/enforcer/proof/signature-cache.ts';
 import { crypto } from '#native/crypto.ts';
 import { utf8 } from '#proto/bytes.ts';
@@ -300,7 +301,8 @@ test('a removal with its proof is carried out once and acknowledged as done, eve
     expect(batch.remove.map((entry) => entry.id)).toEqual(['policy-1']);
     const reason = 'removed (noop)';
     expect(acks).toMatchObject([{ result: 'applied', reason, policyId: 'policy-1' }]);
-    expect(agent.state.registry.entries.get('policy-1')?.status).toBe('removed');
+    const view = viewOf(agent.state.registry.entries.get('policy-1')!);
+    expect(view).toMatchObject({ status: 'removed', action: 'drop' });
     expect(code(updateOf(ordered.added))).toBe('failed proof-old');
   }
 });
