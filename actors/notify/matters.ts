@@ -85,8 +85,10 @@ const idOf = ({ crypto }: State, key: string, atMs: number): string =>
   uuidOf(crypto.sha256(utf8(`${key} ${atMs}`)));
 
 const noticeOf = (state: State, key: string, matter: Matter, atMs: number): Notice => {
-  const { kind, severity, count } = matter;
-  const others = count > 1 && !matter.isOver ? ` (and ${count - 1} more)` : '';
+  const { kind, severity, count, toldCount = 0 } = matter;
+  // The policies of earlier messages may have been approved or have ended long ago.
+  const more = count - toldCount - 1;
+  const others = more > 0 && !matter.isOver ? ` (and ${more} more)` : '';
   const facts = count > 0 ? { ...matter.facts, policies: count } : matter.facts;
   const text = `${matter.text}${others}`;
   const change = changeOf(matter);
@@ -160,8 +162,8 @@ const takeDue = (state: State, atMs: number): [string, Matter][] => {
 /** Marks a matter as reported, either singly or in a summary. */
 const told = (state: State, key: string, matter: Matter, atMs: number): void => {
   if (matter.isOver) return drop(state, 'matters', key);
-  const { sign, severity } = matter;
-  const now = { dueMs: 0, toldMs: atMs, toldSign: sign, toldSeverity: severity };
+  const { sign, severity, count } = matter;
+  const now = { dueMs: 0, toldMs: atMs, toldSign: sign, toldSeverity: severity, toldCount: count };
   keep(state, 'matters', key, { ...matter, ...now });
 };
 

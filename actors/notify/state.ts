@@ -55,6 +55,8 @@ export type Matter = {
   toldMs: number;
   toldSign: string;
   toldSeverity: number;
+  /** `count` at the last report. Absent before the first one, and if an earlier release stored the matter. */
+  toldCount?: number;
 };
 
 export type Minute = {

@@ -119,6 +119,19 @@ test('policies that an agent holds, took back or refuses are told by agent and c
   ]);
 });
 
+test('a message about a held policy does not count those of earlier messages as held', () => {
+  const { hear, pass, sent } = notifier();
+  for (const ids of [['p1', 'p2'], ['p3'], ['p4', 'p5']]) {
+    hear('policyAcks', ...ids.map((id) => answerOf('edge-1', id, 'too-many-peers', 'too many')));
+    pass(11 * MINUTE_MS);
+  }
+  expect(sent.map(({ text, facts }) => [/and \d+ more/.exec(text)?.[0], facts.policies])).toEqual([
+    ['and 1 more', 2],
+    [undefined, 3],
+    ['and 1 more', 5],
+  ]);
+});
+
 test('every code with which a policy is held, as the page on error codes lists them, is told as such', () => {
   const page = readFileSync(path.join(ROOT, 'docs', 'error-codes.md'), 'utf8');
   const section = page.split('### Held until somebody approves')[1]!.split('\n### ')[0]!;
