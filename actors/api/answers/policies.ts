@@ -3,6 +3,7 @@
  * this node's agent is added to that.
  */
 import type { PolicyRule } from '#proto/policy.ts';
+import { scopeOf } from '#proto/policy-scope.ts';
 import {
   decodeState,
   type PolicyState,
@@ -30,9 +31,7 @@ const MS_PER_S = 1000;
 
 const fieldsOf = (rule: string): Pick<PolicyView, 'type' | 'direction' | 'ports' | 'protocols'> => {
   const { rule_type: type = '', target } = JSON.parse(rule) as Partial<PolicyRule>;
-  const { direction = null, ports = [], protocols = [] } = target ?? {};
-  const ranges = ports.map((one) => (typeof one === 'number' ? `${one}` : `${one.from}-${one.to}`));
-  return { type, direction, ports: ranges, protocols };
+  return { type, ...scopeOf(target ?? {}) };
 };
 
 const viewOf = (

@@ -34,6 +34,9 @@ const POLICIES: Columns<PolicyList['policies'][number]> = {
   agent_reason: ({ enforcement }) => enforcement?.reason ?? '',
   anomaly: ({ anomaly }) => anomaly,
   id: ({ id }) => id,
+  direction: ({ direction }) => direction ?? '',
+  ports: ({ ports }) => ports.join(' '),
+  protocols: ({ protocols }) => protocols.join(' '),
 };
 
 /** A spreadsheet evaluates text that begins like this as a formula. */

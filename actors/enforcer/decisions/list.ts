@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { DatabaseSync } from '#native/sqlite.ts';
+import { type Scope, scopeOf, scopeText } from '#proto/policy-scope.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { type ActorView, actorsOf } from '#runtime/topology/view.ts';
@@ -34,11 +35,11 @@ export const stored = (dataDir: string, actor: ActorView): readonly Entry[] | un
   }
 };
 
-const line = (view: PolicyView, nowMs: number): string => {
+const line = (view: PolicyView & Scope, nowMs: number): string => {
   const leftMs = view.status === 'removed' ? 0 : view.expiresMs - nowMs;
   const leftS = Math.max(0, Math.round(leftMs / MS_PER_S));
   const how = view.reason === '' ? '' : ` (${view.reason})`;
-  const targets = view.targets.join(', ');
+  const targets = `${view.targets.join(', ')} ${scopeText(view)}`.trim();
   const cost =
     view.knownPackets === 0 ? '' : `, stopped ${view.knownPackets} packets of known clients`;
   return `${view.id}  ${view.status.padEnd(8)} ${view.action.padEnd(10)} ${targets}  ${leftS} s left${how}${cost}`;
@@ -63,14 +64,14 @@ Reads the stores of the agents, whether or not they are running. --all includes 
     warnOfNoAgent(io, topology);
     const { dataDir } = topology.node;
     const nowMs = Date.now();
-    const all: (PolicyView & { readonly agent: string })[] = [];
+    const all: (PolicyView & Scope & { readonly agent: string })[] = [];
     for (const actor of actorsOf(topology, 'enforcer')) {
       const entries = stored(dataDir, actor);
       if (entries === undefined) io.err(`${actor.path} has no store in ${dataDir} yet`);
       for (const entry of entries ?? []) {
         const isOpen = desired(entry, nowMs) || isHeld(entry, nowMs);
         if (parsed.value.options.all !== true && !isOpen) continue;
-        all.push({ agent: actor.path, ...viewOf(entry) });
+        all.push({ agent: actor.path, ...viewOf(entry), ...scopeOf(entry.rule.target) });
       }
     }
     all.sort((a, b) => b.committedMs - a.committedMs || (a.id < b.id ? -1 : 1));

@@ -8,22 +8,38 @@ import { ruleOf } from '#test/kit/chain/messages.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 
-test('a removed policy has no time left', async () => {
+const entry = (id: string, over: Partial<Entry> = {}): Entry => ({
+  ...{ id, status: 'applied', rule: ruleOf({}), ruleHash: '', reason: '', anomaly: '', turn: 0 },
+  ...{ committedMs: Date.now(), expiresMs: Date.now() + 3_600_000, appliedAtMs: 0, endedAtMs: 0 },
+  ...{ height: 1, anchorHeight: 1, anchorHash: '' },
+  ...over,
+});
+
+const listed = async (entries: Entry[], ...options: string[]): Promise<string> => {
   const folder = temporaryFolder();
   onTestFinished(folder.remove);
-  const committedMs = Date.now();
-  const entry = (status: Entry['status']): Entry => ({
-    ...{ id: status, status, rule: ruleOf({}), ruleHash: '', reason: '', anomaly: '', turn: 0 },
-    ...{ committedMs, expiresMs: committedMs + 3_600_000, appliedAtMs: 0, endedAtMs: 0 },
-    ...{ height: 1, anchorHeight: 1, anchorHash: '' },
-  });
   mkdirSync(path.join(folder.path, 'enforcer'));
   const disk = openDisk(path.join(folder.path, 'enforcer', 'enforcer.sqlite'));
-  const entries = [entry('applied'), entry('removed')];
   disk.save({ entries, acks: [], forgotten: [], admitted: [], positions: [] });
   disk.close();
   const topology = path.join(ROOT, 'config/enforcer.yaml');
-  const { out } = await commandLine('decisions', 'list', topology, '--all', '--data', folder.path);
+  return (await commandLine('decisions', 'list', topology, ...options, '--data', folder.path)).out;
+};
+
+test('a removed policy has no time left', async () => {
+  const out = await listed([entry('applied'), entry('removed', { status: 'removed' })], '--all');
   expect(out).toMatch(/^applied .* \d{4} s left$/m);
   expect(out).toMatch(/^removed .* 0 s left$/m);
+});
+
+test('a policy for some ports does not look like one for the whole address', async () => {
+  const ips = ['203.0.113.9'];
+  const ports = [22, { from: 8000, to: 8080 }];
+  const rule = ruleOf({ target: { ips, ports, protocols: ['tcp'], direction: 'egress' } });
+  const out = await listed([entry('whole'), entry('narrow', { rule })]);
+  expect(out).toMatch(/^whole .* 203.0.113.9 {2}\d+ s left$/m);
+  expect.soft(out).toContain('203.0.113.9 egress tcp ports 22,8000-8080  ');
+  expect(
+    JSON.parse(await listed([entry('narrow', { rule })], '-o', 'json')).policies,
+  ).toMatchObject([{ direction: 'egress', ports: ['22', '8000-8080'], protocols: ['tcp'] }]);
 });

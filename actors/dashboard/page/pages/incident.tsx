@@ -15,6 +15,7 @@ import { Way } from '../parts/attack-card.tsx';
 import { Judgement } from '../parts/judgement.tsx';
 import { Moment, useNow } from '../parts/moment.tsx';
 import { PolicyCard } from '../parts/policy-card.tsx';
+import { PolicyName } from '../parts/policy-name.tsx';
 import { Answer, Chip } from '../parts/states.tsx';
 import { TrafficAround } from '../parts/traffic.tsx';
 import { type Attack, isUnderWay } from '../words/attacks.ts';
@@ -152,7 +153,7 @@ const Shown = ({ anomaly }: { anomaly: WholeAnomaly }) => {
             <p key={one.id}>
               Also in force:{' '}
               <Link href={`/enforcement/${one.id}`}>
-                {action(one.action)} <code>{one.targets.join(', ')}</code>
+                <PolicyName policy={one} />
               </Link>
             </p>
           ))}

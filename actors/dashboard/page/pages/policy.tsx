@@ -2,8 +2,8 @@
 import { Link, useParams } from 'wouter';
 import { usePolicy } from '../node/queries.ts';
 import { PolicyCard } from '../parts/policy-card.tsx';
+import { PolicyName } from '../parts/policy-name.tsx';
 import { Answer } from '../parts/states.tsx';
-import { action } from '../words/terms.ts';
 
 /** Indents the rule for display only. The proof is checked against its exact bytes. */
 const spaced = (rule: string): string => JSON.stringify(JSON.parse(rule), null, 2);
@@ -17,7 +17,7 @@ export const PolicyPage = () => {
         <>
           <div>
             <h1>
-              {action(data.action)} <code>{data.targets.join(', ')}</code>
+              <PolicyName policy={data} />
             </h1>
             <p>
               {data.anomaly === '' ? (

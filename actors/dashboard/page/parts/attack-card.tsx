@@ -4,9 +4,10 @@ import { useFirstReport } from '../node/queries.ts';
 import type { Attack } from '../words/attacks.ts';
 import { unnamedSource } from '../words/ends.ts';
 import { count, percent, span } from '../words/format.ts';
-import { ATTACK_STATES, action, threat } from '../words/terms.ts';
+import { ATTACK_STATES, threat } from '../words/terms.ts';
 import { type Step, wayOf } from '../words/way.ts';
 import { exactly, Moment } from './moment.tsx';
+import { PolicyName } from './policy-name.tsx';
 import { Chip } from './states.tsx';
 
 /** The timeline from the first packet to the firewall. */
@@ -63,7 +64,7 @@ export const AttackCard = ({ attack, others }: { attack: Attack; others: number 
       <p>
         {answer !== undefined && (
           <>
-            {action(answer.action)} <code>{answer.targets.join(', ')}</code>.{' '}
+            <PolicyName policy={answer} />.{' '}
           </>
         )}
         <Link href={`/incidents/${attack.id}`}>Why it was decided, and its proof</Link>

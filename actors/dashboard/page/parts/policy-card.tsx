@@ -3,9 +3,10 @@ import { lazy, Suspense } from 'react';
 import type { WholePolicy } from '../node/answers.ts';
 import { count, span } from '../words/format.ts';
 import { endOf } from '../words/in-force.ts';
-import { action, policyState } from '../words/terms.ts';
+import { policyState } from '../words/terms.ts';
 import { answerOf, reasonOf } from '../words/waiting.ts';
 import { Moment, useNow } from './moment.tsx';
+import { PolicyName } from './policy-name.tsx';
 import { PolicyOrders } from './policy-orders.tsx';
 import { Chip } from './states.tsx';
 
@@ -63,7 +64,7 @@ export const PolicyCard = ({ policy, isAlone = false }: Props) => {
     <section className="card stack" aria-labelledby="policy">
       <div className="top">
         <h2 id="policy" className={isAlone ? 'hidden' : ''}>
-          {action(policy.action)} <code>{policy.targets.join(', ')}</code>
+          <PolicyName policy={policy} />
         </h2>
         <Chip {...policyState(policy)} />
       </div>

@@ -4,8 +4,9 @@ import { memo, useRef } from 'react';
 import { Link } from 'wouter';
 import type { Policy } from '../node/answers.ts';
 import { endOf } from '../words/in-force.ts';
-import { action, policyState } from '../words/terms.ts';
+import { policyState } from '../words/terms.ts';
 import { Moment } from './moment.tsx';
+import { PolicyName } from './policy-name.tsx';
 import { Chip } from './states.tsx';
 
 const ROW_PX = 44;
@@ -18,7 +19,7 @@ const Row = memo(({ policy, at }: { policy: Policy; at: number }) => (
     </td>
     <td>
       <Link href={`/enforcement/${encodeURIComponent(policy.id)}`}>
-        {action(policy.action)} <code>{policy.targets.join(', ')}</code>
+        <PolicyName policy={policy} />
       </Link>
     </td>
     <td className="narrow-hidden">

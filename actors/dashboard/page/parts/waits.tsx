@@ -2,8 +2,8 @@
 import { Link } from 'wouter';
 import type { Overview, Policy } from '../node/answers.ts';
 import { usePolicies } from '../node/queries.ts';
-import { action } from '../words/terms.ts';
 import { reasonOf, waitingOf } from '../words/waiting.ts';
+import { PolicyName } from './policy-name.tsx';
 import { HeldOrders } from './policy-orders.tsx';
 
 /** How many held policies are listed. A link leads to the rest. */
@@ -12,7 +12,7 @@ const HELD_SHOWN = 3;
 const Held = ({ policy }: { policy: Policy }) => (
   <div className="lines">
     <Link href={`/enforcement/${encodeURIComponent(policy.id)}`}>
-      {action(policy.action)} <code>{policy.targets.join(', ')}</code>
+      <PolicyName policy={policy} />
     </Link>
     <p className="soft">Held because {reasonOf(policy.enforcement?.reason ?? '')}.</p>
     <div className="row">

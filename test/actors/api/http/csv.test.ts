@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { csvOf } from '#actors/api/http/csv.ts';
 import type { AnomalyList, View } from '#actors/api/views.ts';
 import { anyCharacter } from '#test/kit/any-character.ts';
+import { policyAt } from '#test/kit/api/page-host.ts';
 import { anomalyOf, hostOf, json } from '../core-host.ts';
 import { openHttp } from '../http-host.ts';
 
@@ -42,6 +43,15 @@ test('whatever text somebody chooses, it is one cell, and no formula', () => {
     }),
     { verbose: 1, examples: hostile.map((one) => [one]) },
   );
+});
+
+test('the last columns of a policy say which packets it applies to', () => {
+  const policy = { ...policyAt(0, 1000), ports: ['22', '8000-8080'], protocols: ['tcp'] };
+  const table = cellsIn(csvOf({ height: 1, policies: [policy], activeInState: 1, next: null })!);
+  expect(table.map((cells) => cells.slice(-4))).toEqual([
+    ['id', 'direction', 'ports', 'protocols'],
+    [policy.id, 'ingress', '22 8000-8080', 'tcp'],
+  ]);
 });
 
 test('a list is a table where that is asked for', async () => {
