@@ -100,3 +100,20 @@ test('a policy for some ports names them (needs chromium)', WITH_BROWSER, async 
   const link = page.getByRole('link', { name: policy.targets[0]! });
   expect(await link.textContent()).toBe(`Drop ${policy.targets[0]} tcp port 22`);
 });
+
+test('missing traffic is not blamed on age alone (needs chromium)', WITH_BROWSER, async () => {
+  const page = await newPage();
+  const report = reportAt(0, Date.now());
+  const source = { address: report.srcIp, packets: [null], flows: [null] };
+  const traffic = {
+    stepMs: 10_000,
+    fromMs: report.detectedAtMs,
+    source,
+    target: null,
+    stopped: null,
+  };
+  await answer(page, `/anomalies/${report.id}`, report);
+  await answer(page, '/anomalies/*/traffic*', traffic);
+  await page.goto(`${host().url}/incidents/${report.id}`);
+  expect(await page.getByText('has kept nothing').textContent()).toContain('restart');
+});

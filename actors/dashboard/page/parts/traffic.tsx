@@ -51,7 +51,10 @@ export const TrafficAround = ({ traffic, way }: { traffic: Traffic; way: readonl
           says={`Packets a second: ${says.join(', ')}.`}
         />
       ) : (
-        <p className="soft">This node has kept nothing of that time: it remembers an hour.</p>
+        <p className="soft">
+          This node has kept nothing of that traffic: it remembers the busiest addresses for an
+          hour, and forgets them when its detector restarts.
+        </p>
       )}
     </section>
   );
