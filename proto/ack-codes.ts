@@ -12,6 +12,9 @@ export const HARMS_CLIENTS = 'harms-known-clients';
 /** The agent blocks nothing while it cannot determine which peers of its host it would cut off. */
 export const HOST_UNSEEN = 'host-unseen';
 
+/** The reason begins like this if it is a removal that has failed. The code is the firewall's, as for a policy that has failed. */
+export const NOT_REMOVED = 'not removed: ';
+
 export type Holder = 'approval' | 'host' | 'brake';
 
 const HOLDERS: ReadonlyMap<string, Holder> = new Map([

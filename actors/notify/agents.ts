@@ -1,6 +1,6 @@
 /** Tracks the agents' acknowledgements of policies, and detects silent agents. */
 
-import { HARMS_CLIENTS, holderOf, NOT_CANARY } from '#proto/ack-codes.ts';
+import { HARMS_CLIENTS, holderOf, NOT_CANARY, NOT_REMOVED } from '#proto/ack-codes.ts';
 import { hex } from '#proto/bytes.ts';
 import { plain } from '#proto/text.ts';
 import type { PolicyAckEvent } from '#proto/wire/ack.ts';
@@ -17,6 +17,8 @@ const NO_NEWS: ReadonlySet<string> = new Set([NOT_CANARY, 'expired', 'allowed'])
 const keyOf = ({ producerId, controllerInstance }: PolicyAckEvent): string =>
   `${hex(producerId).slice(0, 16)} ${plain(controllerInstance)}`;
 
+const isOfRemoval = ({ reason }: PolicyAckEvent): boolean => reason.startsWith(NOT_REMOVED);
+
 const newsOf = (event: PolicyAckEvent, name: string): News => {
   const { policyId, errorCode: code } = event;
   const policy = plain(policyId, 128);
@@ -24,6 +26,10 @@ const newsOf = (event: PolicyAckEvent, name: string): News => {
   const facts = { agent: name, code: plain(code, 64), policy, reason };
   const why = `${facts.code}: ${reason}`;
   const about = { facts, policy, sign: code };
+  if (isOfRemoval(event)) {
+    const text = `agent ${name} may still enforce the removed policy ${policy} (${why})`;
+    return { ...about, kind: 'agent-refuses', severity: 7, text };
+  }
   if (code === HARMS_CLIENTS) {
     const text = `agent ${name} has taken policy ${policy} back (${why})`;
     return { ...about, kind: 'policy-taken-back', severity: 8, text };
@@ -59,7 +65,8 @@ export const acknowledged = (state: State, event: PolicyAckEvent, atMs: number):
   awaitedOf(state, event.policyId).answeredBy.add(key);
   if (event.result === 'applied' || NO_NEWS.has(event.errorCode)) return;
   const news = newsOf(event, name);
-  raise(state, `${news.kind}/${key}/${news.facts.code}`, news, atMs);
+  const group = isOfRemoval(event) ? `${news.facts.code}/removal` : news.facts.code;
+  raise(state, `${news.kind}/${key}/${group}`, news, atMs);
 };
 
 /** Registers a policy that every agent must acknowledge. */

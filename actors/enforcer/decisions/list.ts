@@ -12,6 +12,7 @@ import {
   type Entry,
   HISTORY_MAX,
   isHeld,
+  isLeaving,
   type PolicyView,
   viewOf,
 } from '../policies/registry.ts';
@@ -69,7 +70,7 @@ Reads the stores of the agents, whether or not they are running. --all includes 
       const entries = stored(dataDir, actor);
       if (entries === undefined) io.err(`${actor.path} has no store in ${dataDir} yet`);
       for (const entry of entries ?? []) {
-        const isOpen = desired(entry, nowMs) || isHeld(entry, nowMs);
+        const isOpen = desired(entry, nowMs) || isHeld(entry, nowMs) || isLeaving(entry);
         if (parsed.value.options.all !== true && !isOpen) continue;
         all.push({ agent: actor.path, ...viewOf(entry), ...scopeOf(entry.rule.target) });
       }

@@ -1,6 +1,6 @@
 /** Records what became of each policy, acknowledges it, and plans the next comparison with the backend. */
 
-import { HOST_UNSEEN } from '#proto/ack-codes.ts';
+import { HOST_UNSEEN, NOT_REMOVED } from '#proto/ack-codes.ts';
 import { formatCidr } from '#proto/ip.ts';
 import { ackApplied, ackFailed, signAcks, type UnsignedAck } from '../acks/acks.ts';
 import { type Applied, PACKET_COUNTS } from '../backends/backend.ts';
@@ -87,10 +87,10 @@ const recordRemoval = (
   entry.status = 'removed';
   if (!outcome.ok) {
     const { code, reason } = outcome;
-    entry.reason = reason;
+    entry.reason = `${NOT_REMOVED}${reason}`;
     fx.emit('failed', 1);
     fx.log('warn', 'a removal has failed', { id: entry.id, code, reason });
-    return ackFailed({ ...entry, policyId: entry.id, code, reason }, state.signer!, atMs);
+    return ackFailed({ ...entry, policyId: entry.id, code }, state.signer!, atMs);
   }
   entry.reason = outcome.reason === '' ? 'removed' : `removed (${outcome.reason})`;
   entry.appliedAtMs = atMs;

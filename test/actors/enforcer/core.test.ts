@@ -324,7 +324,9 @@ test('a removal that the firewall refuses is acknowledged as failed, and as done
   const held = [...state.registry.entries.values()];
   const refused: Applied = { id: 'policy-1', ok: false, code: 'rejected', reason: 'busy' };
   const { acks } = receive([ordered.removal], NOW_MS, refused);
-  expect(acks).toMatchObject([{ result: 'failed', errorCode: 'rejected' }]);
+  expect(acks).toMatchObject([
+    { result: 'failed', errorCode: 'rejected', reason: 'not removed: busy' },
+  ]);
   const nothing = { missing: [], foreign: 0, outcomes: [], ...COUNTED, fault: undefined };
   const compared = (desired: typeof held, isEqual: boolean) => {
     fx.take();

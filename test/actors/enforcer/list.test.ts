@@ -43,3 +43,9 @@ test('a policy for some ports does not look like one for the whole address', asy
     JSON.parse(await listed([entry('narrow', { rule })], '-o', 'json')).policies,
   ).toMatchObject([{ direction: 'egress', ports: ['22', '8000-8080'], protocols: ['tcp'] }]);
 });
+
+test('a policy that the firewall has refused to remove is still listed', async () => {
+  const gone = entry('gone', { status: 'removed', endedAtMs: Date.now() });
+  const stuck = entry('stuck', { status: 'removed', reason: 'not removed: busy' });
+  expect(await listed([gone, stuck])).toMatch(/^stuck .*\(not removed: busy\)\n1 policies/);
+});

@@ -132,6 +132,17 @@ test('a message about a held policy does not count those of earlier messages as 
   ]);
 });
 
+test('a removal that has failed is not told as a policy that is not enforced', () => {
+  const { hear, pass, sent } = notifier();
+  hear('policyAcks', answerOf('edge-1', 'p1', 'rejected', 'busy'));
+  hear('policyAcks', answerOf('edge-1', 'p2', 'rejected', 'not removed: busy'));
+  pass(MINUTE_MS);
+  expect(sent.map(({ text }) => text)).toEqual([
+    'agent edge-1 does not enforce policy p1 (rejected: busy)',
+    'agent edge-1 may still enforce the removed policy p2 (rejected: not removed: busy)',
+  ]);
+});
+
 test('every code with which a policy is held, as the page on error codes lists them, is told as such', () => {
   const page = readFileSync(path.join(ROOT, 'docs', 'error-codes.md'), 'utf8');
   const section = page.split('### Held until somebody approves')[1]!.split('\n### ')[0]!;
