@@ -40,10 +40,11 @@ const line = (view: PolicyView & Scope, nowMs: number): string => {
   const leftMs = view.status === 'removed' ? 0 : view.expiresMs - nowMs;
   const leftS = Math.max(0, Math.round(leftMs / MS_PER_S));
   const how = view.reason === '' ? '' : ` (${view.reason})`;
-  const targets = `${view.targets.join(', ')} ${scopeText(view)}`.trim();
+  const targets = view.targets.join(', ');
+  const scope = scopeText(view);
   const cost =
     view.knownPackets === 0 ? '' : `, stopped ${view.knownPackets} packets of known clients`;
-  return `${view.id}  ${view.status.padEnd(8)} ${view.action.padEnd(10)} ${targets}  ${leftS} s left${how}${cost}`;
+  return `${view.id}  ${view.status.padEnd(8)} ${view.action.padEnd(10)} ${targets}  ${leftS} s left${how}${cost}${scope && `  ${scope}`}`;
 };
 
 const OPTIONS = {

@@ -38,7 +38,7 @@ test('a policy for some ports does not look like one for the whole address', asy
   const rule = ruleOf({ target: { ips, ports, protocols: ['tcp'], direction: 'egress' } });
   const out = await listed([entry('whole'), entry('narrow', { rule })]);
   expect(out).toMatch(/^whole .* 203.0.113.9 {2}\d+ s left$/m);
-  expect.soft(out).toContain('203.0.113.9 egress tcp ports 22,8000-8080  ');
+  expect.soft(out).toMatch(/ s left {2}egress tcp ports 22,8000-8080$/m);
   expect(
     JSON.parse(await listed([entry('narrow', { rule })], '-o', 'json')).policies,
   ).toMatchObject([{ direction: 'egress', ports: ['22', '8000-8080'], protocols: ['tcp'] }]);
