@@ -14,6 +14,7 @@ import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import { LastAnswers } from './last-answers.ts';
 import type { Message } from './message.ts';
+import type { Ticket } from './own-messages.ts';
 import type { Route } from './routes.ts';
 import { WaitingQuestions } from './waiting-questions.ts';
 
@@ -26,6 +27,8 @@ export type Asked = {
   readonly deadlineMs: number | undefined;
   readonly key: string | undefined;
 };
+
+type Failing = Pick<Asked, 'resume' | 'key'> & Partial<Pick<OpenAsk, 'allowance'>>;
 
 type Asker = ActorContext & {
   readonly held: HeldMessages;
@@ -46,6 +49,8 @@ export class Asking {
   private readonly queue = new WaitingQuestions();
   /** Numbers of the open questions that were asked with a key. */
   private readonly keyed = new Map<string, number[]>();
+  /** Results of keyed questions that wait in the actor's own queue. To the core, these questions are still open. */
+  private readonly unseen = new Map<string, Ticket>();
 
   constructor(mailbox: Asker, host: Host, shared: Int32Array) {
     this.mailbox = mailbox;
@@ -69,7 +74,7 @@ export class Asking {
     if (asked.key !== undefined) this.giveUp(asked.key);
     if (route.lane === undefined || route.gone) return this.unreached([route], name, asked);
     const dueMs = this.dueMs(asked.deadlineMs);
-    if (dueMs < 0) return this.fail(asked.resume, 'timeout', this.mailbox.out.trace());
+    if (dueMs < 0) return this.fail(asked, 'timeout', this.mailbox.out.trace());
     this.put(route, asked, dueMs, undefined);
     this.mailbox.wakeAt(dueMs);
   }
@@ -80,7 +85,7 @@ export class Asking {
     const reached = routes.filter((route) => route.lane !== undefined && !route.gone);
     if (reached.length === 0) return this.unreached(routes, name, asked);
     const dueMs = this.dueMs(asked.deadlineMs);
-    if (dueMs < 0) return this.fail(asked.resume, 'timeout', this.mailbox.out.trace());
+    if (dueMs < 0) return this.fail(asked, 'timeout', this.mailbox.out.trace());
     const group = { open: reached.length, answered: false };
     for (const route of reached) this.put(route, asked, dueMs, group);
     this.mailbox.wakeAt(dueMs);
@@ -88,6 +93,11 @@ export class Asking {
 
   giveUp(key: string): void {
     this.queue.take((entry) => entry.key === key);
+    const result = this.unseen.get(key);
+    if (result !== undefined) {
+      result.withdrawn = true;
+      this.unseen.delete(key);
+    }
     const numbers = this.keyed.get(key);
     if (numbers === undefined) return;
     this.keyed.delete(key);
@@ -104,6 +114,19 @@ export class Asking {
     const entry = this.asks.settle(ask);
     if (entry !== undefined) this.closed(entry);
     return entry;
+  }
+
+  /** The key of this open question, if it has one. */
+  keyOf(ask: number): string | undefined {
+    return this.asks.at(ask)?.key;
+  }
+
+  /** Returns the ticket for a result that is put into the actor's own queue, with which `giveUp` withdraws it. */
+  ticketFor(key: string | undefined): { readonly ticket: Ticket } | undefined {
+    if (key === undefined) return undefined;
+    const ticket: Ticket = { withdrawn: false, begun: () => this.unseen.delete(key) };
+    this.unseen.set(key, ticket);
+    return { ticket };
   }
 
   /** False when another member of its group has already answered. */
@@ -199,9 +222,9 @@ export class Asking {
     return leftMs <= 0 ? -1 : nowMs + Math.min(leftMs, deadlineMs ?? leftMs);
   }
 
-  private unreached(routes: readonly Route[], name: string, { message, resume }: Asked): void {
-    this.host.dead(this.mailbox, missing(routes), name, message.kind);
-    this.fail(resume, 'no-such-actor', this.mailbox.out.trace());
+  private unreached(routes: readonly Route[], name: string, asked: Asked): void {
+    this.host.dead(this.mailbox, missing(routes), name, asked.message.kind);
+    this.fail(asked, 'no-such-actor', this.mailbox.out.trace());
   }
 
   private put(
@@ -262,12 +285,12 @@ export class Asking {
   /** Reports to the core the failure of a question that is no longer open. */
   failed(entry: OpenAsk, failure: AskFailure): void {
     if (!lastOf(entry.group)) return;
-    this.fail(entry.resume, failure, entry.trace, entry);
+    this.fail(entry, failure, entry.trace);
   }
 
-  private fail(resume: Message, error: AskFailure, trace: Trace, entry?: OpenAsk): void {
+  private fail({ resume, key, allowance }: Failing, error: AskFailure, trace: Trace): void {
     const message = { ...resume, result: { ok: false, error } } as Message;
-    this.mailbox.own({ message, trace, cause: CAUSE.answer, allowance: entry?.allowance });
+    this.mailbox.own({ message, trace, cause: CAUSE.answer, allowance, ...this.ticketFor(key) });
   }
 }
 

@@ -111,6 +111,11 @@ export class Asks {
     return entry;
   }
 
+  /** The question with this number, if it is open. */
+  at(ask: number): OpenAsk | undefined {
+    return isOpen(this.shared, ask) ? this.slots[slotOf(ask)] : undefined;
+  }
+
   filter(which: (entry: OpenAsk) => boolean): readonly OpenAsk[] {
     return this.slots.filter((entry): entry is OpenAsk => entry !== undefined && which(entry));
   }

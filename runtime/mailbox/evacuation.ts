@@ -8,8 +8,10 @@
  * answers always get through.
  */
 import type { Lane } from '#native/lanes/lane.ts';
+import { REPLY } from '#native/lanes/record.ts';
 import type { Copies } from '#native/lanes/slab.ts';
 import type { ActorContext } from './actor-context.ts';
+import type { Asking } from './asking.ts';
 import type { HeldMessages } from './held.ts';
 import type { Host } from './host.ts';
 import type { Inbox } from './inbox.ts';
@@ -20,6 +22,7 @@ const EVACUATED_BYTES_MAX = 64 * 1024 * 1024;
 
 type Waiting = ActorContext & {
   readonly inputs: readonly Lane[];
+  readonly asking: Asking;
   readonly held: HeldMessages;
   readonly local: OwnMessages;
   /** There is room for more messages in the actor's own queue. */
@@ -72,12 +75,13 @@ export class Evacuation {
       const recordBytes = lane.i32[at]! * 4;
       mailbox.deadlines.clear();
       inbox.readOrigin(lane, at);
+      const key = lane.i32[at + 1]! & REPLY ? mailbox.asking.keyOf(lane.i32[at + 4]!) : undefined;
       const message = inbox.open(lane, at);
       pool.releaseCopied();
       if (message === undefined) continue;
       const own = pool.detached(message, copies);
       const bytes = recordBytes + (copies.size - known) * pool.bytes;
-      const context = mailbox.contextOf(message);
+      const context = { ...mailbox.contextOf(message), ...mailbox.asking.ticketFor(key) };
       const { from, cause } = mailbox.out;
       const origin = { trace: mailbox.out.origin(), cause, from };
       mailbox.local.pushMoved({ message: own, bytes, ...origin, ...context });

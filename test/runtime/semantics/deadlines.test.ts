@@ -149,6 +149,34 @@ test('a question that was given up is not handled any more, and tells its asker 
   expect(system.deadLetters().byReason).toEqual({ cancelled: 2 });
 });
 
+test('a question that has just failed brings no result either, once it is given up or replaced', async () => {
+  stage = await theatre([
+    puppet('silent', { on: { query: () => {} } }),
+    puppet('client', {
+      sends: ['silent'],
+      on: {
+        a: ({ fx, to, message, say }) => {
+          say('result', message.n);
+          if (message.n !== 1) return;
+          fx.giveUp('two');
+          const again = { kind: 'a', n: 5 } as never;
+          fx.ask(to('silent'), { kind: 'query', n: 5, key: '' }, again, 1, 'three');
+        },
+      },
+    }),
+  ]);
+  // All four time out together, so the last three failures wait while the first is handled.
+  stage.run('client', ({ fx, to }) => {
+    for (const [k, key] of ['one', 'two', 'three', 'four'].entries()) {
+      const resume = { kind: 'a', n: k + 1 } as never;
+      fx.ask(to('silent'), { kind: 'query', n: k, key: '' }, resume, 0, key);
+    }
+  });
+  const { heard, until } = stage;
+  await until(() => heard('result').some(({ data }) => data === 5));
+  expect(heard('result').map(({ data }) => data)).toEqual([1, 4, 5]);
+});
+
 test('whoever works on an answer is told when nobody waits for it any more, and only then', async () => {
   stage = await theatre([
     puppet('server', {

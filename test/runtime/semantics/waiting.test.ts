@@ -1,7 +1,7 @@
 /** Who waits for room leaves its thread to the others. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { puppet, type Step, staged } from './puppets.ts';
 
@@ -100,6 +100,42 @@ test('a delivery that moved out of its lane while its receiver waited for a slab
   expect(stage.heard('order').map((one) => one.data)).toEqual([1, 2, 2, 3]);
   expect(stage.heard('parcel').map((one) => one.data)).toEqual([1, 9]);
   expect(stage.system.deadLetters().byReason).toEqual({ poison: 1 });
+});
+
+test('an answer that moved out of its lane while its asker waited for a slab can still be given up', async (context) => {
+  const folder = temporaryFolder();
+  context.onTestFinished(folder.remove);
+  const gate = path.join(folder.path, 'open');
+  const stage = await staged(
+    context,
+    [
+      puppet('viewer', { on: { parcel: ({ message, block }) => block(String(message.key)) } }),
+      puppet('server', {
+        on: {
+          query: ({ fx, message }) => fx.reply(message.replyTo as never, { n: 0, by: '' } as never),
+        },
+      }),
+      puppet('client', {
+        sends: ['server', 'viewer'],
+        on: {
+          a: ({ fx, message, say }) => {
+            say('result', message.n);
+            fx.giveUp('2');
+          },
+        },
+      }),
+    ],
+    { slabs: { count: 1, bytes: 65_536 } },
+  );
+  const asks = `for (const n of [1, 2, 3])
+      h.fx.ask(h.to('server'), { kind: 'query', n, key: '' }, { kind: 'a', n }, 60_000, String(n));
+    for (const n of [1, 2])
+      h.fx.tell(h.to('viewer'), { kind: 'parcel', n, key: ${JSON.stringify(gate)}, rows: new Uint8Array(60_000) });`;
+  stage.run('client', new Function('h', asks) as Step);
+  await vi.waitUntil(async () => (await stage.system.inside.inspect('client')).own === 3, 20_000);
+  writeFileSync(gate, '');
+  await stage.until(() => stage.heard('result').some(({ data }) => data === 3));
+  expect(stage.heard('result').map(({ data }) => data)).toEqual([1, 3]);
 });
 
 test('a circle is broken by giving up what was told, never an answer', async (context) => {
