@@ -33,6 +33,10 @@ export const dropFolders = (dataDir: string, path: string, members: readonly Mem
   }
 };
 
+/** The actors that a new thread loads first. A child that is being added loads its modules itself, so that only it fails on them. */
+export const settledOf = (members: readonly Member[]): readonly Member[] =>
+  members.filter(({ place, layouts }) => place.origin === undefined || layouts !== undefined);
+
 export const residentOf = (
   { place, spec, metrics, layouts }: Member,
   dataDir: string,

@@ -22,7 +22,7 @@ import type { ActorPlace } from './directory.ts';
 import { knownSendings } from './known-sendings.ts';
 import { layLanes } from './laying.ts';
 import { Links } from './links.ts';
-import { type Member, residentOf } from './member.ts';
+import { type Member, residentOf, settledOf } from './member.ts';
 import { sharedMemory } from './shared-memory.ts';
 import { openSpares, type Spares } from './spares.ts';
 import { urgentModules } from './start-order.ts';
@@ -194,20 +194,19 @@ export class Population {
   /** Seats new actors and imports their modules. `check` throws if their start has been cancelled. */
   async welcome(members: readonly Member[], check: () => void): Promise<void> {
     await this.seat(members);
+    const { dataDir } = this.spec.node;
     const offers: Sending[] = [];
     for (const index of new Set(members.map((m) => m.place.thread))) {
       check();
       const known = this.byThread.get(index);
       const residents = members.filter((m) => m.place.thread === index);
       const thread = known?.alive() ? known : this.spawn(index);
-      const loading =
-        known === thread
-          ? thread.control.lodge(residents.map((m) => residentOf(m, this.spec.node.dataDir)))
-          : thread.control.load();
-      const sendings = await whileAlive(thread, loading, `loading ${residents[0]!.place.path}`);
+      const briefing = known === thread ? [] : this.brief(thread);
+      const lodging = thread.control.lodge(residents.map((m) => residentOf(m, dataDir)));
+      const loading = Promise.all([lodging, ...briefing]);
+      const [sendings] = await whileAlive(thread, loading, `loading ${residents[0]!.place.path}`);
       offers.push(...sendings.filter(({ service }) => service === 'offered'));
-      const learning = known === thread ? this.ask(thread, residents) : this.introduce(thread);
-      await whileAlive(thread, learning, 'lanes');
+      await whileAlive(thread, this.ask(thread, residents), 'lanes');
     }
     if (offers.length === 0) return;
     this.links.offer(offers);
@@ -392,7 +391,7 @@ export class Population {
       nice: Math.min(NICE_MAX, ...this.residents(thread).map(({ spec }) => spec.nice ?? 0)),
       nodes: this.spec.nodes,
       laneWords: (this.spec.lanes ?? LANE_DEFAULTS).words,
-      residents: this.residents(thread).map((m) => residentOf(m, this.spec.node.dataDir)),
+      residents: settledOf(this.residents(thread)).map((m) => residentOf(m, node.dataDir)),
     };
   }
 }

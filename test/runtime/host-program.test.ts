@@ -1,4 +1,5 @@
 /** What a program that has a life of its own gets from its actors: their errors, their output, and the closing of their io. */
+import { randomUUID } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -153,4 +154,40 @@ test('a child leaves its folder behind only if it has put something into it', as
   }
   const left = lines.filter(({ name }) => existsSync(path.join(folder.path, name)));
   expect(left).toMatchObject([{ name: 'filled' }]);
+});
+
+/** The head of a module whose import says on a channel that it has begun, and goes on when it hears an answer there. */
+const heldImport = () => {
+  const channel = new BroadcastChannel(randomUUID());
+  onTestFinished(() => channel.close());
+  const head = `const channel = new BroadcastChannel('${channel.name}');
+    await new Promise((go) => { channel.onmessage = go; channel.postMessage(''); });
+    channel.close();`;
+  const begun = new Promise((heard) => channel.addEventListener('message', heard));
+  return { head, begun, release: () => channel.postMessage('') };
+};
+
+test('a child starts although another one, which is added to its new thread meanwhile, still loads', async () => {
+  const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] });
+  const [one, two] = [heldImport(), heldImport()];
+  const first = system.start(a, { name: 'first', module: moduleOf('first', '', one.head) });
+  await one.begun;
+  const module = moduleOf('second', '', two.head);
+  const second = system.start(a, { name: 'second', module, thread: 'first' });
+  await until(() => system.metrics().actors.length === 3);
+  one.release();
+  expect(await first).toEqual({ ok: true, value: { ...a, branch: '.first' } });
+  await two.begun;
+  two.release();
+  expect(await second).toMatchObject({ ok: true });
+});
+
+test('of children that are started together on a new thread, only those with a mistake fail', async () => {
+  const [good, bad] = [moduleOf('idle'), moduleOf('bad', '', "throw new Error('mistake');")];
+  const system = await start({ children: [{ name: 'a', module: good }] });
+  const starts = [bad, good, bad].map((module, k) =>
+    system.start(a, { name: `c${k}`, module, thread: k === 0 ? 'own' : 'c0' }),
+  );
+  const outcomes = (await Promise.all(starts)).map((started) => started.ok || started.reason);
+  expect(outcomes).toEqual(['mistake', true, 'mistake']);
 });
