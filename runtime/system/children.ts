@@ -3,7 +3,7 @@
  * when the group ends permanently. Its name is then free again.
  *
  * A start takes several turns of the event loop, and in each the child may be stopped, or its group or the system may end. So a child
- * is tracked from the call on, and always ends through `end`, which runs once and waits for the modules to load.
+ * is tracked from the call on, and always ends through `end`, which runs once and waits for the loading to give up.
  */
 
 import type { Declaration } from '#native/lanes/fields.ts';
@@ -39,7 +39,11 @@ type Line = {
   /** Settles when the child's modules have loaded or the loading has failed. */
   loading?: Promise<unknown>;
   ending?: Promise<void>;
+  /** Rejected when the child is stopped, so that its end need not wait for an import that hangs. */
+  readonly stopped: PromiseWithResolvers<never>;
 };
+
+const stoppedEarly = (path: string): Error => new Error(`${path} was stopped while it started`);
 
 export class Children {
   private readonly spec: SystemSpec;
@@ -77,7 +81,8 @@ export class Children {
     if (before !== undefined && before.ending === undefined) {
       return { ...err('name-taken' as const), reason: `${path} is there already` };
     }
-    const line: Line = { path, members: [] };
+    const line: Line = { path, members: [], stopped: Promise.withResolvers() };
+    line.stopped.promise.catch(() => {}); // Usually the loading is over by then.
     this.lines.add(line);
     try {
       const loading = this.load(line, of, { ...child, under }, before?.ending);
@@ -151,14 +156,14 @@ export class Children {
     if (!line.members.some((m) => m.place.actor === of)) {
       throw new TypeError(`${line.path} has no ${of}`);
     }
-    await this.population.welcome(line.members, () => this.checkWanted(line));
+    await this.population.welcome(line.members, () => this.checkWanted(line), line.stopped.promise);
     this.checkWanted(line);
     return { begun };
   }
 
   private checkWanted({ path, ending }: Line): void {
     if (this.supervision.halted) throw new Error('the system is stopping');
-    if (ending !== undefined) throw new Error(`${path} was stopped while it started`);
+    if (ending !== undefined) throw stoppedEarly(path);
   }
 
   private checkOpen(group: string): void {
@@ -186,6 +191,7 @@ export class Children {
   }
 
   private async endNow(line: Line): Promise<void> {
+    line.stopped.reject(stoppedEarly(line.path));
     await Promise.allSettled([line.loading]);
     const { path, members } = line;
     if (members.length === 0) return;

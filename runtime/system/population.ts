@@ -191,8 +191,8 @@ export class Population {
     await this.announce(members);
   }
 
-  /** Seats new actors and imports their modules. `check` throws if their start has been cancelled. */
-  async welcome(members: readonly Member[], check: () => void): Promise<void> {
+  /** Seats new actors and imports their modules. `check` throws if their start has been cancelled, and `end` rejects then. */
+  async welcome(members: readonly Member[], check: () => void, end: Promise<never>): Promise<void> {
     await this.seat(members);
     const { dataDir } = this.spec.node;
     const offers: Sending[] = [];
@@ -203,7 +203,7 @@ export class Population {
       const thread = known?.alive() ? known : this.spawn(index);
       const briefing = known === thread ? [] : this.brief(thread);
       const lodging = thread.control.lodge(residents.map((m) => residentOf(m, dataDir)));
-      const loading = Promise.all([lodging, ...briefing]);
+      const loading = Promise.race([Promise.all([lodging, ...briefing]), end]);
       const [sendings] = await whileAlive(thread, loading, `loading ${residents[0]!.place.path}`);
       offers.push(...sendings.filter(({ service }) => service === 'offered'));
       await whileAlive(thread, this.ask(thread, residents), 'lanes');

@@ -35,6 +35,18 @@ export const loadAll = async (
   return loaded;
 };
 
+/** Calls `loadAll` after `earlier`, and leaves out the actors that were stopped meanwhile, whose places may belong to others by now. */
+export const loadStaying = async (
+  residents: readonly Resident[],
+  places: readonly ActorPlace[],
+  earlier: Promise<unknown> | undefined,
+): Promise<readonly Loaded[]> => {
+  const before = residents.map(({ index }) => places[index]);
+  if (earlier !== undefined) await earlier;
+  const loaded = await loadAll(residents, places);
+  return loaded.filter(({ resident }, k) => places[resident.index] === before[k]);
+};
+
 const load = async (given: Resident, places: readonly ActorPlace[]): Promise<Loaded> => {
   const place = places[given.index]!;
   const { path } = place;

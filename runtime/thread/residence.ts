@@ -39,7 +39,7 @@ import type { TapSpec } from '../trace/tap.ts';
 import { mailboxOf } from './birth.ts';
 import { beginDrain, isDraining } from './draining.ts';
 import { crashReason, type Fall, hostOf, thrown } from './host.ts';
-import { type Loaded, loadAll, protocolOf, sendingsOfAll } from './loading.ts';
+import { type Loaded, loadStaying, protocolOf, sendingsOfAll } from './loading.ts';
 import { type Passivation, passivate } from './passivation.ts';
 import { closeIo, portOf, withDeadline } from './port.ts';
 import { type Machine, Shell } from './shell.ts';
@@ -123,8 +123,7 @@ export class Residence implements ThreadControl {
     this.wiring.admit(places, this.mailboxes.values());
   }
 
-  async lodge(residents: readonly Resident[]): Promise<readonly Sending[]> {
-    await this.loading;
+  lodge(residents: readonly Resident[]): Promise<readonly Sending[]> {
     return this.loadAll(residents);
   }
 
@@ -247,7 +246,7 @@ export class Residence implements ThreadControl {
 
   private async loadAll(residents: readonly Resident[]): Promise<readonly Sending[]> {
     const { places } = this.setup;
-    const entries = await loadAll(residents, places);
+    const entries = await loadStaying(residents, places, this.loading);
     for (const entry of entries) this.loaded.set(entry.resident.index, entry);
     return sendingsOfAll(entries, places);
   }

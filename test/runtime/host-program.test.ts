@@ -191,3 +191,35 @@ test('of children that are started together on a new thread, only those with a m
   const outcomes = (await Promise.all(starts)).map((started) => started.ok || started.reason);
   expect(outcomes).toEqual(['mistake', true, 'mistake']);
 });
+
+test.each(['own', '.a'])(
+  'a child is stopped although its import hangs, on the thread %s',
+  async (thread) => {
+    const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] });
+    const held = heldImport();
+    const module = moduleOf(`hanging${thread}`, '', held.head);
+    const starting = system.start(a, { name: 'b', module, thread });
+    await held.begun;
+    await system.stop({ ...a, branch: '.b' });
+    expect(await starting).toMatchObject({ reason: 'b was stopped while it started' });
+  },
+);
+
+test('an import that ends after its child was stopped does not replace the actor that has its place now', async () => {
+  const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] });
+  const held = heldImport();
+  const saying = (text: string) =>
+    `core: { init: () => null, step: () => {}, start: (_, fx) => fx.log('info', '${text}') }`;
+  const said: string[] = [];
+  system.events.subscribe((event) => event.kind === 'log' && said.push(event.text));
+  const late = { module: moduleOf('late', saying('late'), held.head), thread: '.a' };
+  void system.start(a, { name: 'b', ...late });
+  await held.begun;
+  await system.stop({ ...a, branch: '.b' });
+  await system.start(a, { name: 'b', module: moduleOf('next', saying('next')), thread: '.a' });
+  held.release();
+  await system.start(a, { name: 'c', ...late });
+  await system.inside.restart('b');
+  await until(() => said.length === 3);
+  expect(said).toEqual(['next', 'late', 'next']);
+});
