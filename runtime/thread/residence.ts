@@ -14,7 +14,6 @@ import { err } from '#proto/result.ts';
 import type { IoAdapter } from '../actor.ts';
 import { inspectionOf } from '../control/inspection.ts';
 import type { Crash } from '../events.ts';
-import { dumpOf } from '../flight/report.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import { cutShort } from '../mailbox/fall.ts';
 import type { Host } from '../mailbox/host.ts';
@@ -38,7 +37,8 @@ import { Sight } from '../trace/sight.ts';
 import type { TapSpec } from '../trace/tap.ts';
 import { mailboxOf } from './birth.ts';
 import { beginDrain, isDraining } from './draining.ts';
-import { crashReason, type Fall, hostOf, thrown } from './host.ts';
+import { closeUnstarted, dumpedStart } from './failed-start.ts';
+import { type Fall, hostOf, thrown } from './host.ts';
 import { type Loaded, loadStaying, protocolOf, sendingsOfAll } from './loading.ts';
 import { type Passivation, passivate } from './passivation.ts';
 import { closeIo, portOf, withDeadline } from './port.ts';
@@ -260,7 +260,9 @@ export class Residence implements ThreadControl {
     try {
       await this.enliven(mailbox, entry);
     } catch (error) {
-      if (mailbox.kind === 'start') this.dump(mailbox, error);
+      if (mailbox.kind !== 'start') throw error;
+      this.telling.now(dumpedStart(mailbox, error));
+      await closeUnstarted(mailbox, host, entry.resident.closeMs);
       throw error;
     }
     if (mailbox.closed) return;
@@ -374,15 +376,6 @@ export class Residence implements ThreadControl {
     const crash = error ? { ...before, kind: 'restart', ...thrown(error) } : before;
     this.telling.now({ kind: 'crash', crash, outcome: 'ends', dump: undefined });
     this.outside.exit();
-  }
-
-  /** Sends the crash dump of a failed start, before the failure itself is reported. */
-  private dump(mailbox: Mailbox, error: unknown): void {
-    const { index: actor, path, out } = mailbox;
-    const reason = crashReason(error);
-    const trace = out.traceId();
-    const crash = { actor, path, reason, kind: 'start', trace, ...thrown(error) };
-    this.telling.now({ kind: 'dumped', crash, dump: dumpOf(mailbox, 'start', error) });
   }
 
   /** The actor has called `stop`. */

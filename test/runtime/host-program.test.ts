@@ -223,3 +223,18 @@ test('an import that ends after its child was stopped does not replace the actor
   await until(() => said.length === 3);
   expect(said).toEqual(['next', 'late', 'next']);
 });
+
+test('the io of an actor whose `start` throws is closed before the start of the system fails', async () => {
+  const io = `io: (_, { system, dataDir }) => ({
+    commands: {},
+    close: async () => {
+      for (let k = 0; k < 2; k++) await system.tree();
+      writeFileSync(dataDir + '/closed', '');
+    },
+  })`;
+  const core = "core: { init: () => null, start: () => { throw new Error('no licence'); } }";
+  const module = moduleOf('unfit', `${core}, ${io}`, "import { writeFileSync } from 'node:fs';");
+  const children = [{ name: 'unfit', actor: 'a', module }];
+  await expect(start({ children })).rejects.toThrow('no licence');
+  expect(existsSync(path.join(folder.path, 'unfit', 'closed'))).toBe(true);
+});
