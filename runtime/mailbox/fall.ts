@@ -34,6 +34,17 @@ export const putBack = (
   return false;
 };
 
+/** Discards what the step or `start` that has just thrown has requested. */
+export const takeBack = (mailbox: Mailbox, pool: SlabPool): void => {
+  const { span0, span1 } = mailbox.out;
+  pool.abort();
+  for (const { lane } of mailbox.routes.lanes.values()) {
+    if (lane.dirty) lane.retract(span0, span1);
+  }
+  mailbox.held.drop();
+  mailbox.fx.starting.retract();
+};
+
 /** Ends the mailbox of an actor that has crashed. The caller publishes what earlier steps wrote. */
 export const cutShort = (
   mailbox: Mailbox,
@@ -41,15 +52,9 @@ export const cutShort = (
   pool: SlabPool,
   reason: Crash['reason'],
 ): void => {
-  const { span0, span1 } = mailbox.out;
   if (putBack(mailbox.hand, inputs, reason)) pool.restore();
   pool.releaseCopied();
-  pool.abort();
-  for (const { lane } of mailbox.routes.lanes.values()) {
-    if (lane.dirty) lane.retract(span0, span1);
-  }
-  mailbox.held.drop();
-  mailbox.fx.starting.retract();
+  takeBack(mailbox, pool);
   mailbox.steps.release();
   mailbox.close(true);
 };

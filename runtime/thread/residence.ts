@@ -15,7 +15,7 @@ import type { IoAdapter } from '../actor.ts';
 import { inspectionOf } from '../control/inspection.ts';
 import type { Crash } from '../events.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
-import { cutShort } from '../mailbox/fall.ts';
+import { cutShort, takeBack } from '../mailbox/fall.ts';
 import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { Message } from '../mailbox/message.ts';
@@ -285,7 +285,14 @@ export class Residence implements ThreadControl {
       mailbox.adapter = (await io(config, port)) as IoAdapter<Record<string, unknown>>;
       if (mailbox.closed) return closeIo(mailbox); // it has crashed meanwhile
     }
-    this.shell.enter(mailbox, 'start', () => core.start?.(mailbox.state, mailbox.fx, mailbox.atMs));
+    try {
+      this.shell.enter(mailbox, 'start', () =>
+        core.start?.(mailbox.state, mailbox.fx, mailbox.atMs),
+      );
+    } catch (error) {
+      takeBack(mailbox, this.machine.pool); // It would be too late when the rejection is handled.
+      throw error;
+    }
   }
 
   private maySleep(mailbox: Mailbox, entry: Loaded): void {

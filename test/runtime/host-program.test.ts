@@ -238,3 +238,32 @@ test('the io of an actor whose `start` throws is closed before the start of the 
   await expect(start({ children })).rejects.toThrow('no licence');
   expect(existsSync(path.join(folder.path, 'unfit', 'closed'))).toBe(true);
 });
+
+test('what a `start` has requested before it throws is discarded, as that of a step is', async () => {
+  const counting =
+    "core: { init: () => null, step: (_, { kind }, fx) => fx.log('info', 'got ' + kind) }";
+  const self = JSON.stringify(address('a', { go: {}, last: {} }));
+  const seen: RuntimeEvent[] = [];
+  const module = moduleOf('counting', `self: ${self}, ${counting}`);
+  const system = await start({ children: [{ name: 'a', module }] }, seen);
+  const child = (name: string, effects: string) => {
+    const core = `core: { init: () => null, step: () => {}, start: (_, fx) => { ${effects} } }`;
+    const head = `const to = { ...${self}, branch: '.a' };`;
+    return system.start(a, {
+      name,
+      module: moduleOf(name, `sends: [to], ${core}`, head),
+      thread: '.a',
+    });
+  };
+  const orphan = JSON.stringify({ name: 'orphan', module, thread: '.a' });
+  await child(
+    'thrower',
+    `fx.tell(to, { kind: 'go' }); fx.start(to, ${orphan}, { kind: 'x' }); throw 1;`,
+  );
+  await child('teller', "fx.tell(to, { kind: 'last' });");
+  const got = () =>
+    seen.flatMap((e) => (e.kind === 'log' && e.text.startsWith('got') ? e.text : []));
+  await until(() => got().includes('got last'));
+  const paths = system.metrics().actors.map((one) => one.path);
+  expect([got(), paths]).toEqual([['got last'], ['a', 'teller']]);
+});
