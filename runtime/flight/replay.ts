@@ -4,6 +4,7 @@ import { inSources } from '../bundle/stacks.ts';
 import type { Message } from '../mailbox/message.ts';
 import { placed } from '../own-place.ts';
 import type { Recorded } from '../recorder.ts';
+import { NO_TEXT, thrownText } from '../system/as-error.ts';
 import { decodeValue, type Supply } from './encode.ts';
 import { functionAt } from './functions.ts';
 import { replayEffects } from './replay-effects.ts';
@@ -83,12 +84,15 @@ export const replayDump = (
     else if (dump.phase !== 'io') core[dump.phase]?.(state, fx, dump.atMs);
   } catch (error) {
     const known = error instanceof Error;
-    const [name, text] = known ? [error.name, error.message] : ['', String(error)];
+    const [name, text] = known ? [error.name, error.message] : ['', thrownText(error)];
     thrown = { name, message: text, stack: known ? inSources(error.stack ?? '') : '' };
   }
   const { error } = dump;
+  // The reports of earlier releases have the same text for every plain object.
+  const isAnyObject = error.name === '' && error.message === NO_TEXT;
   const reproduced =
-    thrown?.name === error.name && shownError(thrown.message) === shownError(error.message);
+    thrown?.name === error.name &&
+    (isAnyObject || shownError(thrown.message) === shownError(error.message));
   const effects = take();
   return {
     ...{ reproduced, thrown, message: message ?? undefined, stateBefore, effects },

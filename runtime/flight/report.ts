@@ -5,6 +5,7 @@
 import { bounded } from '../control/bounded.ts';
 import type { ActorContext } from '../mailbox/actor-context.ts';
 import type { OwnPlace } from '../own-place.ts';
+import { thrownText } from '../system/as-error.ts';
 import { redact } from '../topology/secrets.ts';
 import { textOf } from '../trace/tap.ts';
 import { type Encoded, encodeValue } from './encode.ts';
@@ -73,7 +74,7 @@ export type CrashReport = {
 const errorOf = (error: unknown): Dump['error'] =>
   error instanceof Error
     ? { name: error.name, message: error.message, stack: error.stack ?? '' }
-    : { name: '', message: String(error), stack: '' };
+    : { name: '', message: thrownText(error), stack: '' };
 
 type States = Pick<Dump, 'stateIs' | 'why' | 'state'>;
 

@@ -4,10 +4,26 @@ import { bounded } from '../control/bounded.ts';
 
 const SHOWN = { depthMax: 3, entriesMax: 20, textMax: 500, valuesMax: 100 } as const;
 
+/** What `String` makes of an object that has no text of its own. */
+export const NO_TEXT = '[object Object]';
+
+const inspected = (fault: unknown): string =>
+  inspect(bounded(fault, SHOWN), { depth: SHOWN.depthMax, breakLength: Number.POSITIVE_INFINITY });
+
 /** Returns an Error as it is. Any other value becomes the message of one that has no stack, because its origin is unknown. */
 export const asError = (fault: unknown): Error & { readonly code?: string } => {
   if (fault instanceof Error) return fault;
-  const shown = { depth: SHOWN.depthMax, breakLength: Number.POSITIVE_INFINITY };
-  const text = typeof fault === 'string' ? fault : inspect(bounded(fault, SHOWN), shown);
+  const text = typeof fault === 'string' ? fault : inspected(fault);
   return Object.assign(new Error(text), { stack: '' });
+};
+
+/** Describes a value that is no Error on the thread that has thrown it, where it may still have a `toString` of its own. */
+export const thrownText = (fault: unknown): string => {
+  try {
+    const text = String(fault);
+    if (text !== NO_TEXT) return text;
+  } catch {
+    // It has no prototype, or a field that hides toString.
+  }
+  return inspected(fault);
 };

@@ -11,6 +11,7 @@ import { isOpen, openAsksOf } from '../mailbox/asks.ts';
 import type { Host } from '../mailbox/host.ts';
 import { PROGRAM, ProgramQuestions } from '../mailbox/program-questions.ts';
 import { undeclaredCheck } from '../mailbox/undeclared.ts';
+import { thrownText } from '../system/as-error.ts';
 import type { ActorPlace } from '../system/directory.ts';
 import type { Seed, ThreadEvent } from '../system/thread.ts';
 import type { Machine, Shell } from './shell.ts';
@@ -19,7 +20,7 @@ import type { Machine, Shell } from './shell.ts';
 export const thrown = (error: unknown): { readonly error: string; readonly stack: string } =>
   error instanceof Error
     ? { error: error.message, stack: error.stack ?? '' }
-    : { error: String(error), stack: '' };
+    : { error: thrownText(error), stack: '' };
 
 /** What an error that ended an actor means for its supervisor. */
 export const crashReason = (error: unknown): Crash['reason'] =>

@@ -267,3 +267,14 @@ test('what a `start` has requested before it throws is discarded, as that of a s
   const paths = system.metrics().actors.map((one) => one.path);
   expect([got(), paths]).toEqual([['got last'], ['a', 'teller']]);
 });
+
+test.each([
+  ['plain', '{ status: 503 }'],
+  ['bare', 'Object.assign(Object.create(null), { status: 503 })'],
+])('an object that a step throws is shown with its fields: %s', async (name, code) => {
+  const module = moduleOf(name, `core: { init: () => null, step: () => { throw ${code}; } }`);
+  const seen: RuntimeEvent[] = [];
+  const system = await start({ children: [{ name: 'a', module, restart: 'temporary' }] }, seen);
+  await system.tell(a, { kind: 'go' });
+  expect(await until(() => crashesIn(seen)[0])).toBe('{ status: 503 }');
+});
