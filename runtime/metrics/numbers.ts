@@ -25,6 +25,8 @@ export type ActorNumbers = {
   readonly depthMax: number;
   /** Its place, by which the heartbeats of threads refer to it. */
   readonly index: number;
+  /** Set if it was started at run time: the Unix milliseconds since which it counts. */
+  readonly sinceMs?: number;
   /** An operator has suspended it. */
   readonly suspended: boolean;
   /** Distribution of the seconds that a message takes. */
@@ -88,6 +90,7 @@ export const numbersOf = (population: Population, member: Member): ActorNumbers 
   return {
     ...standingOf(population, member, read),
     index: member.place.index,
+    ...(member.sinceMs === undefined ? {} : { sinceMs: member.sinceMs }),
     handling: distributions.handling_seconds,
     counters: without(counters),
     distributions: without(distributions),

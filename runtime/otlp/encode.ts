@@ -69,6 +69,8 @@ export const tracesBody = (resource: Resource, spans: readonly Span[]): object =
 const CUMULATIVE = 2;
 
 type Times = { readonly startMs: number; readonly atMs: number };
+/** When each actor began to count, by its path. A new start time tells a collector that a child of the same name began at 0. */
+type Since = ReadonlyMap<string | undefined, number | undefined>;
 
 /** JSON would write NaN and the infinities as null. The JSON form of Protobuf has their names as text. */
 const double = (value: number): number | string => (Number.isFinite(value) ? value : String(value));
@@ -88,11 +90,20 @@ const pointOf = (name: string, { labels, value }: Point): object => {
   };
 };
 
-const metricOf = ({ name: parts, kind, help, points }: Family, { startMs, atMs }: Times) => {
+const metricOf = (
+  { name: parts, kind, help, points }: Family,
+  { startMs, atMs }: Times,
+  since: Since,
+) => {
   const name = parts.join('.');
-  const start = kind === 'gauge' ? {} : { startTimeUnixNano: nanos(startMs) };
-  const times = { ...start, timeUnixNano: nanos(atMs) };
-  const dataPoints = points.map((point) => ({ ...pointOf(name, point), ...times }));
+  const startOf = ({ labels }: Point): object =>
+    kind === 'gauge' ? {} : { startTimeUnixNano: nanos(since.get(labels.actor) ?? startMs) };
+  const timeUnixNano = nanos(atMs);
+  const dataPoints = points.map((one) => ({
+    ...pointOf(name, one),
+    ...startOf(one),
+    timeUnixNano,
+  }));
   const about = { name, description: help };
   const cumulative = { aggregationTemporality: CUMULATIVE };
   if (kind === 'gauge') return { ...about, gauge: { dataPoints } };
@@ -106,7 +117,8 @@ export const metricsBody = (
   snapshot: MetricsSnapshot,
   times: Times,
 ): object => {
-  const metrics = familiesOf(snapshot).map((family) => metricOf(family, times));
+  const since: Since = new Map(snapshot.actors.map(({ path, sinceMs }) => [path, sinceMs]));
+  const metrics = familiesOf(snapshot).map((family) => metricOf(family, times, since));
   const scopeMetrics = [{ scope: scopeOf(resource), metrics }];
   return { resourceMetrics: [{ resource: resourceOf(resource), scopeMetrics }] };
 };

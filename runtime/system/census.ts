@@ -2,6 +2,7 @@
  * The places of actors in the tree. Children can be added and removed at run time, while those from the start keep their places.
  * Shared memory is reserved for the largest number, and takes physical memory only when it is used.
  */
+import { unixMs } from '#native/clock.ts';
 import { metricsBytes } from '../metrics/metrics.ts';
 import type { StartFailure } from '../outcomes.ts';
 import { SPEAKING } from '../remote/spread.ts';
@@ -36,6 +37,7 @@ const memberOf = ({ spec }: Entry, place: ActorPlace): Member => ({
   },
   spec,
   metrics: new SharedArrayBuffer(metricsBytes()),
+  ...(place.origin === undefined ? {} : { sinceMs: unixMs() }),
   state: 'starting',
   restarts: 0,
 });

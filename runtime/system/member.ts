@@ -9,6 +9,8 @@ export type Member = {
   readonly place: ActorPlace;
   readonly spec: ActorSpec;
   readonly metrics: SharedArrayBuffer;
+  /** For an actor that was started at run time: the Unix time in milliseconds at which its metrics began. */
+  readonly sinceMs?: number;
   state: 'starting' | 'running' | 'stopping' | 'stopped' | 'failed';
   restarts: number;
   /** The layouts of its messages (sendings.ts), once its first thread has reported them. */

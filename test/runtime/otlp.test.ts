@@ -14,6 +14,8 @@ import { freePort } from '#test/kit/machine/ports.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Collector, openCollector } from '#test/kit/servers/collector.ts';
 import { fixture, openDriver } from './driver.ts';
+import { scripted } from './fixtures/scripted.ts';
+import { scriptedLine, to } from './scripts.ts';
 
 let collector: Collector;
 let exporter: Exporter | undefined;
@@ -307,4 +309,24 @@ test('a value that JSON has no number for is sent as the text that OTLP has for 
   const resource = { service: 'cybermesh', node: 'n', version: '1', pid: 2 };
   const body = metricsBody(resource, { ...NOTHING, runtime }, { startMs: 0, atMs: 0 });
   expect(JSON.stringify(body)).toMatch(/"asDouble":"NaN".*"asDouble":"Infinity"/);
+});
+
+test('the counters of a child that is started again under its name have a new start time', async () => {
+  collector = await openCollector();
+  const system = await testSystem([actor('host', fixture('scripted'), { actor: 'scripted' })]);
+  const resource = { service: 'cybermesh', node: 'n', version: '1', pid: 2 };
+  const startTimes = async (): Promise<bigint[]> => {
+    await system.start(scripted, scriptedLine('job', { thread: '.host' }));
+    const body = JSON.stringify(metricsBody(resource, system.metrics(), { startMs: 1, atMs: 2 }));
+    await system.stop(to('job'));
+    const { metrics } = JSON.parse(body).resourceMetrics[0].scopeMetrics[0];
+    const { sum } = metrics.find(({ name }: { name: string }) => name.endsWith('actor.messages'));
+    return sum.dataPoints.map((one: { startTimeUnixNano: string }) =>
+      BigInt(one.startTimeUnixNano),
+    );
+  };
+  const [first, second] = [await startTimes(), await startTimes()];
+  await system.end();
+  expect([first[0], second[0]]).toEqual([1_000_000n, 1_000_000n]);
+  expect(second[1]).toBeGreaterThan(first[1]!);
 });
