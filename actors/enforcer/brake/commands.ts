@@ -2,7 +2,6 @@
  * The brake stops all enforcement of a node. This file reads whether it is engaged (by the brake file of the node, or
  * by `killSwitch` in the topology), engages it and releases it.
  */
-import { isShortage } from '#native/shortage.ts';
 import type { IoAdapter, IoPort } from '#runtime/actor.ts';
 import type { Brake, Fault } from '../backends/backend.ts';
 import type { EnforcerConfig } from '../config.ts';
@@ -114,9 +113,8 @@ export const brakeCommands = (
   const hearApprovals = (): void => {
     try {
       lastRead = readApprovals(port.node.dataDir);
-    } catch (fault) {
+    } catch {
       // Without its approval a policy in force could be taken back, so the known ones stay.
-      if (!isShortage(fault)) throw fault;
     }
     // An approval ends with its policy, because another policy may then take the same id.
     const found = Object.entries(lastRead).filter(([, { untilMs }]) => untilMs > port.now());

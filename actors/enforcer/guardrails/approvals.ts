@@ -1,6 +1,6 @@
 /**
  * Approvals by a person of policies that exceed the limits of an agent. They are in a file of the node's data folder,
- * so whoever may write there may approve. A file that cannot be read approves nothing.
+ * so whoever may write there may approve. A file that cannot be understood approves nothing.
  */
 
 import { readFileSync } from 'node:fs';
@@ -9,7 +9,6 @@ import { z } from 'zod';
 import { writeWhole } from '#native/disk.ts';
 import { lockFile } from '#native/file-lock.ts';
 import { appendForOwner } from '#native/ownership.ts';
-import { isShortage } from '#native/shortage.ts';
 import { audit } from '../brake/file.ts';
 
 const approvals = z.record(z.string(), z.object({ by: z.string(), untilMs: z.number() }));
@@ -19,14 +18,15 @@ export type Approvals = z.output<typeof approvals>;
 const PRIVATE = 0o600;
 const fileOf = (dataDir: string): string => join(dataDir, 'approvals.json');
 
-/** Throws in a shortage, which says nothing about the file. */
+/** Throws if reading fails, which says nothing about the approvals in the file. */
 export const readApprovals = (dataDir: string): Approvals => {
   try {
     const parsed = approvals.safeParse(JSON.parse(readFileSync(fileOf(dataDir), 'utf8')));
     return parsed.success ? parsed.data : {};
   } catch (fault) {
-    if (isShortage(fault)) throw fault;
-    return {}; // A missing or malformed file approves nothing.
+    const isMissing = (fault as NodeJS.ErrnoException).code === 'ENOENT';
+    if (isMissing || fault instanceof SyntaxError) return {};
+    throw fault;
   }
 };
 
@@ -57,9 +57,9 @@ export const approve = (
 ): void => {
   const release = lockApprovals(dataDir);
   try {
+    const kept = Object.entries(readApprovals(dataDir)).filter(([, one]) => one.untilMs > atMs);
     for (const { id, held } of policies)
       audit(dataDir, 'approve', { atMs, policy: id, held, by, reason });
-    const kept = Object.entries(readApprovals(dataDir)).filter(([, one]) => one.untilMs > atMs);
     const added = policies.map(({ id, untilMs }) => [id, { by, untilMs }] as const);
     const file = fileOf(dataDir);
     const text = JSON.stringify(Object.fromEntries([...kept, ...added]));

@@ -5,36 +5,46 @@ import { type MockInstance, vi } from 'vitest';
 
 type Calls = Record<string, (...given: unknown[]) => unknown>;
 
-const tooMany = (file: unknown): Error =>
-  Object.assign(new Error(`EMFILE: too many open files, open '${file}'`), { code: 'EMFILE' });
+const WORDS = { EMFILE: 'too many open files', EIO: 'i/o error' } as const;
+type Code = keyof typeof WORDS;
+
+const faultOf = (code: Code, file: unknown): Error =>
+  Object.assign(new Error(`${code}: ${WORDS[code]}, open '${file}'`), { code });
 
 const refusing = (
   owner: object,
   name: string,
   below: string,
+  code: Code,
   refuse: (fault: Error, rest: readonly unknown[]) => unknown,
 ): MockInstance => {
   const real = (owner as Calls)[name]!;
   return vi
     .spyOn(owner as Calls, name)
     .mockImplementation((file, ...rest) =>
-      String(file).includes(below) ? refuse(tooMany(file), rest) : real(file, ...rest),
+      String(file).includes(below) ? refuse(faultOf(code, file), rest) : real(file, ...rest),
     );
 };
 
-/** While `work` runs, opening a path that contains `below` fails with EMFILE. Like the kernel, it fails for a missing file too. */
-export const shortOfFiles = async <T>(below: string, work: () => T | Promise<T>): Promise<T> => {
+/** While `work` runs, opening a path that contains `below` fails with `code`. Like the kernel, it fails for a missing file too. */
+export const shortOfFiles = async <T>(
+  below: string,
+  work: () => T | Promise<T>,
+  code: Code = 'EMFILE',
+): Promise<T> => {
   const spies = [
     ...['openSync', 'readFileSync', 'readdirSync'].map((name) =>
-      refusing(fs, name, below, (fault) => {
+      refusing(fs, name, below, code, (fault) => {
         throw fault;
       }),
     ),
     ...['open', 'readFile', 'readdir'].map((name) =>
-      refusing(fs.promises, name, below, (fault) => Promise.reject(fault)),
+      refusing(fs.promises, name, below, code, (fault) => Promise.reject(fault)),
     ),
     // Streams open their files with this one.
-    refusing(fs, 'open', below, (fault, rest) => setImmediate(rest.at(-1) as Calls[string], fault)),
+    refusing(fs, 'open', below, code, (fault, rest) =>
+      setImmediate(rest.at(-1) as Calls[string], fault),
+    ),
   ];
   syncBuiltinESMExports();
   try {

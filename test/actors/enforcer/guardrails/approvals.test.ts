@@ -1,6 +1,8 @@
-/** Two commands that approve at the same moment. */
-import { readFileSync } from 'node:fs';
-import { expect, onTestFinished, test } from 'vitest';
+/** Commands that approve at the same moment, or on a disk that fails. */
+import fs, { readFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { auditFile } from '#actors/enforcer/brake/file.ts';
 import { approve, readApprovals } from '#actors/enforcer/guardrails/approvals.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -32,4 +34,25 @@ test('exactly the approvals that were reported as made are saved and logged', ()
   expect(readFileSync(auditFile(folder.path), 'utf8').match(/"approve"/g)).toHaveLength(
     made.length,
   );
+});
+
+test('a command that cannot read the earlier approvals fails, and neither drops them nor logs its own', () => {
+  const folder = temporaryFolder();
+  onTestFinished(folder.remove);
+  const attempt = (id: string) =>
+    approve(folder.path, [{ id, held: '', untilMs: 2 }], 'anna', '', 1);
+  attempt('first');
+  const file = join(folder.path, 'approvals.json');
+  const saved = readFileSync(file, 'utf8');
+  const failing = vi.spyOn(fs, 'readFileSync').mockImplementationOnce(() => {
+    throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO' });
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    failing.mockRestore();
+    syncBuiltinESMExports();
+  });
+  expect(() => attempt('second')).toThrow('EIO');
+  expect(readFileSync(file, 'utf8')).toBe(saved);
+  expect(readFileSync(auditFile(folder.path), 'utf8')).not.toContain('second');
 });

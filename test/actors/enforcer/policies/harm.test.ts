@@ -25,13 +25,16 @@ test('the acknowledgement of a policy that hurt clients names its incident', asy
   });
 });
 
-test('an approved policy is not taken back while the file of approvals cannot be opened', async () => {
-  const agent = await home.begin();
-  const approved = { id: policy.policyId, untilMs: policy.state.expiresMs, held: 'why' };
-  approve(home.path, [approved], 'somebody', '', home.nowMs);
-  await agent.tell({ kind: 'tick' });
-  await agent.receive(updateOf(policy));
-  await shortOfFiles('approvals.json', () => agent.tell({ kind: 'tick' }));
-  await agent.tell({ kind: 'reconciled', desired: [], found });
-  expect(agent.acks()).toEqual(['applied']);
-});
+test.each(['EMFILE', 'EIO'] as const)(
+  'an approved policy is not taken back while the file of approvals gives %s',
+  async (code) => {
+    const agent = await home.begin();
+    const approved = { id: policy.policyId, untilMs: policy.state.expiresMs, held: 'why' };
+    approve(home.path, [approved], 'somebody', '', home.nowMs);
+    await agent.tell({ kind: 'tick' });
+    await agent.receive(updateOf(policy));
+    await shortOfFiles('approvals.json', () => agent.tell({ kind: 'tick' }), code);
+    await agent.tell({ kind: 'reconciled', desired: [], found });
+    expect(agent.acks()).toEqual(['applied']);
+  },
+);
