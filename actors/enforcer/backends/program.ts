@@ -20,6 +20,8 @@ export type ProgramOptions = {
   /** Name of a network namespace (`ip netns`), '' for that of this process. */
   readonly netns: string;
   readonly timeoutMs: number;
+  /** The program would translate its messages, so it is run in the C locale. */
+  readonly translates?: boolean;
 };
 
 /** Maps the error messages of the programs to fault codes. The first match wins. */
@@ -62,7 +64,8 @@ const missing = ({ name, packageName }: ProgramOptions): Fault & { readonly text
 
 export const program = (options: ProgramOptions): Program => {
   const { name, netns, timeoutMs } = options;
-  const words = netns === '' ? [name] : ['ip', 'netns', 'exec', netns, name];
+  const own = options.translates === true ? ['env', 'LC_ALL=C', name] : [name];
+  const words = netns === '' ? own : ['ip', 'netns', 'exec', netns, ...own];
   return async (args, input = '', next = undefined) => {
     const limits = { timeoutMs, outputBytesMax: OUTPUT_BYTES_MAX };
     const runs = [{ words: [...words, ...args], input, ...limits }];
@@ -92,4 +95,24 @@ const resultOf = (options: ProgramOptions, ran: Extract<Ran, { how: 'ended' }>) 
   if (code === 0) return ok(out);
   if (netns !== '' && /exec of .* failed: No such file/.test(text)) return err(missing(options));
   return err(faultOf(name, text === '' ? `it ended with ${signal ?? code}` : text));
+};
+
+/** How `cat` fails on a file that is not there or may not be read. */
+const HIDDEN = /No such file|Permission denied|Operation not permitted/;
+
+/** Reads files as a network namespace shows them. The text is undefined if one is hidden; a fault is a failure that may pass. */
+export const fileReader = (netns: string, timeoutMs: number) => {
+  const cat = program({
+    name: 'cat',
+    packageName: 'coreutils',
+    netns,
+    timeoutMs,
+    translates: true,
+  });
+  return async (files: readonly string[]): Promise<Result<string | undefined, Fault>> => {
+    const read = await cat(files);
+    if (read.ok) return read;
+    const { code, text } = read.error;
+    return code === 'missing-program' || HIDDEN.test(text) ? ok(undefined) : read;
+  };
 };

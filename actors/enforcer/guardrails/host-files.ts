@@ -4,9 +4,12 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isShortage } from '#native/shortage.ts';
 
-/** A shortage says nothing about the file, so it must not pass for a host without name servers or sessions. */
+/** A shortage or an I/O error says nothing about the file, so it must not pass for a host without name servers or sessions. */
+export const mayPass = (fault: unknown): boolean =>
+  isShortage(fault) || (fault as NodeJS.ErrnoException).code === 'EIO';
+
 const unseen = (fault: unknown): undefined => {
-  if (isShortage(fault)) throw fault;
+  if (mayPass(fault)) throw fault;
   return undefined;
 };
 

@@ -4,13 +4,12 @@
  */
 import { readlinkSync } from 'node:fs';
 import { z } from 'zod';
-import { isShortage } from '#native/shortage.ts';
 import { type Address, type Cidr, formatIp, hostCidr, parseIp } from '#proto/ip.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backends/backend.ts';
-import { program } from '../backends/program.ts';
+import { fileReader, program } from '../backends/program.ts';
 import { parseSockets, type Sockets, servicesOf } from './connections.ts';
-import { longTextOf, socketsOf } from './host-files.ts';
+import { longTextOf, mayPass, socketsOf } from './host-files.ts';
 import type { HostNetwork } from './protected-addresses.ts';
 import { isLoopback, resolversOf } from './resolvers.ts';
 import { sshSessions } from './ssh-sessions.ts';
@@ -105,12 +104,12 @@ const hiddenResolvers = (resolvers: readonly Address[]): readonly string[] => {
   ];
 };
 
-/** A survey that could not open the host's files has failed. Its empty lists must not replace those of the one before. */
-const failingInShortage =
+/** A survey that could not read the host's files has failed. Its empty lists must not replace those of the one before. */
+const failingOnReadErrors =
   (survey: Surveyor): Surveyor =>
   () =>
     survey().catch((fault: unknown) => {
-      if (!isShortage(fault)) throw fault;
+      if (!mayPass(fault)) throw fault;
       return err({ code: 'rejected', reason: (fault as Error).message });
     });
 
@@ -118,22 +117,21 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
   const { netns, sshConnection, now, root = '/' } = options;
   const { pidNamespace = readlinkSync('/proc/self/ns/pid') } = options;
   const ip = program({ name: 'ip', packageName: 'iproute2', netns, timeoutMs: TIMEOUT_MS });
-  const cat = program({ name: 'cat', packageName: 'coreutils', netns, timeoutMs: TIMEOUT_MS });
+  const cat = fileReader(netns, TIMEOUT_MS);
   const sessionsOn = sshSessions({ root, now, pidNamespace });
   const peersOf = peerMemory(now);
   const servicesIn = serviceMemory();
   const gatewaysOf = gatewayMemory();
-  /** Returns undefined if the connections cannot be read. A host without IPv6 has only the first file. */
-  const connections = async (): Promise<string | undefined> => {
+  /** Gives undefined if the connections are hidden from this process. A host without IPv6 has only the first file. */
+  const connections = async (): Promise<Result<string | undefined, Fault>> => {
     if (netns !== '') {
       const both = await cat(CONNECTIONS);
-      const read = both.ok ? both : await cat(CONNECTIONS.slice(0, 1));
-      return read.ok ? read.value : undefined;
+      return both.ok && both.value === undefined ? cat(CONNECTIONS.slice(0, 1)) : both;
     }
     const [tcp, tcp6 = ''] = await Promise.all(CONNECTIONS.map((file) => longTextOf(root, file)));
-    return tcp === undefined ? undefined : `${tcp}\n${tcp6}`;
+    return ok(tcp === undefined ? undefined : `${tcp}\n${tcp6}`);
   };
-  return failingInShortage(async () => {
+  return failingOnReadErrors(async () => {
     const [own, ...defaults] = await Promise.all([
       ip(['-j', 'addr', 'show']),
       // A second uplink or a VPN has its default route in a table of its own.
@@ -141,7 +139,9 @@ export const surveyor = (options: SurveyOptions): Surveyor => {
       ip(['-j', '-6', 'route', 'show', 'default', 'table', 'all']),
     ]);
     if (!own.ok) return own;
-    const text = await connections();
+    const listed = await connections();
+    if (!listed.ok) return listed;
+    const text = listed.value;
     const sockets = await parseSockets(text ?? '');
     const { admins, isLate } = sessionsOn(sockets.open, sockets.listening);
     const resolvers = resolversOf(root, netns);

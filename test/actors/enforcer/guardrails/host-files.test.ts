@@ -145,7 +145,7 @@ describe.skipIf(!hasPrograms('ip'))('on a host (needs ip)', () => {
   });
 
   test.each(['proc/net/tcp', 'etc/resolv.conf', 'run/systemd/sessions'])(
-    'a survey that finds no file descriptor for %s fails, so that the one before stays valid',
+    'a survey that meets a shortage or a disk error at %s fails, so that the one before stays valid',
     async (file) => {
       write('run/systemd/sessions/7', 'STATE=active\nREMOTE_HOST=198.51.100.7\n');
       const survey = surveyor({
@@ -154,7 +154,10 @@ describe.skipIf(!hasPrograms('ip'))('on a host (needs ip)', () => {
         now: () => nowMs,
         root: folder.path,
       });
-      expect(await shortOfFiles(path.join(folder.path, file), survey)).toMatchObject({ ok: false });
+      for (const code of ['EMFILE', 'EIO'] as const) {
+        const found = await shortOfFiles(path.join(folder.path, file), survey, code);
+        expect(found, code).toMatchObject({ ok: false });
+      }
     },
   );
 
@@ -192,4 +195,30 @@ test('gateways stay protected while the routes cannot be listed', async () => {
   expect(await gatewaysIf(`echo '[{"gateway":"192.0.2.1"}]'`)).toEqual(['192.0.2.1/32']);
   expect(await gatewaysIf('exit 1')).toEqual(['192.0.2.1/32']);
   expect(await gatewaysIf('echo []')).toEqual([]);
+});
+
+test('in a named namespace a read of the connections that fails in passing costs no session its protection', async () => {
+  const admin = '2001:db8::2/128';
+  const session = `0: ${'0'.repeat(32)}:0016 B80D0120000000000000000002000000:9C40 01 0:0 00:0 0 0 0 4713 1`;
+  vi.stubEnv('PATH', path.join(folder.path, 'bin'));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const survey = surveyor({
+    netns: 'edge',
+    sshConnection: '',
+    now: () => nowMs,
+    root: folder.path,
+  });
+  const adminsIf = async (onBothFiles: string) => {
+    write('bin/ip', `#!/bin/sh\ncase "$*" in *tcp6) ${onBothFiles} ;; esac\n`);
+    chmodSync(path.join(folder.path, 'bin/ip'), 0o755);
+    const found = await survey();
+    return found.ok && found.value.admins.map(formatCidr);
+  };
+  await adminsIf(`echo '${session}'`);
+  nowMs += 3 * MINUTE_MS;
+  expect(await adminsIf(`echo '${session}'`)).toEqual([admin]);
+  expect(await adminsIf('kill -9 $$')).toBe(false);
+  expect(await adminsIf(`echo '${session}'`)).toEqual([admin]);
+  const withoutIpv6 = `echo 'cat: /proc/net/tcp6: No such file or directory' >&2; exit 1`;
+  expect(await adminsIf(withoutIpv6)).toEqual([]);
 });
