@@ -55,6 +55,8 @@ type Standing = Rules & { readonly late: Rules };
 
 /** How ip6tables fails on a host that was started with `ipv6.disable=1`. */
 const NO_SUCH_FAMILY = /address family not supported/i;
+/** How iptables-save fails on a table that the kernel does not have. */
+const NO_SUCH_TABLE = /does not exist/i;
 const NO_IPV6 = 'the kernel of this host has no IPv6: policies are enforced for IPv4 only';
 
 /** How long to wait for another program that has locked the tables. */
@@ -98,6 +100,7 @@ const savedRules = async (tools: Tools, readsLate = true): Promise<Result<Saved,
     if (!rules.ok) return rules;
     // A kernel may lack the table `security`, in which case it holds none of our SYN proxy rules.
     const shown = readsLate ? await save(['-c', '-t', 'security']) : undefined;
+    if (shown?.ok === false && !NO_SUCH_TABLE.test(shown.error.text)) return shown;
     all.set(family, { ...rules.value, late: parseRules(shown?.ok ? shown.value : '') });
   }
   tools.hasUnlisted = hasUnlisted;

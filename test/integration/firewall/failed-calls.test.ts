@@ -1,0 +1,61 @@
+/** One call of a program fails, once. After the next comparison the firewall is as if it had not. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
+import { fresh, VICTIM } from '#test/kit/machine/namespaces.ts';
+import { programOf } from '#test/kit/machine/programs.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
+import { entryOf, hasIptables, KINDS } from './backends.ts';
+
+const now = (): number => Date.now();
+const BUSY = 'Cannot initialize: Resource temporarily unavailable';
+
+/** A namespace without links, and a limit that needs the SYN proxy. */
+const flooded = (name: string) => {
+  const host = fresh('host');
+  onTestFinished(() => host.remove());
+  const kind = KINDS.find((one) => one.name === name)!;
+  const target = { ips: [VICTIM[4]], protocols: ['tcp'], ports: [80] };
+  const limits = [entryOf({ action: 'rate_limit', target: { ...target, direction: 'ingress' } })];
+  return { host, backend: kind.backend(host), limits, shown: () => kind.shown(host) };
+};
+
+/** From now on the calls of a program whose arguments contain `words` fail with `text`, if `isDue` holds for their number `$n`. */
+const failing = (name: string, words: string, isDue: string, text = BUSY): void => {
+  const folder = temporaryFolder();
+  const count = path.join(folder.path, 'count');
+  const script = `#!/bin/sh
+case "$*" in *'${words}'*)
+  read n < ${count}; n=$((n + 1)); echo $n > ${count}
+  if [ ${isDue} ]; then echo "${text}" >&2; exit 1; fi ;;
+esac
+exec ${programOf(name)} "$@"`;
+  writeFileSync(count, '0\n');
+  writeFileSync(path.join(folder.path, name), script, { mode: 0o755 });
+  vi.stubEnv('PATH', `${folder.path}:${process.env.PATH}`);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    folder.remove();
+  });
+};
+
+describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset and ping)', () => {
+  test('a table security that could not be listed gets no second jump to the SYN proxy', async () => {
+    const { backend, limits, shown } = flooded('iptables');
+    await backend.restore(limits, now());
+    // The second listing of a rewrite says which jumps are to be deleted.
+    failing('iptables-save', 'security', '$n = 2');
+    await backend.restore(limits, now());
+    await reconcile(backend, limits, now);
+    expect(shown().match(/-A INPUT -p tcp -j CYBERMESH-PROXY/g)).toHaveLength(1);
+  });
+
+  test('policies are enforced on a kernel that has no table security', async () => {
+    const { backend } = flooded('iptables');
+    const absent = 'Cannot initialize: Table does not exist (do you need to insmod?)';
+    failing('iptables-save', 'security', '$n -gt 0', absent);
+    const block = entryOf({ target: { ips: ['192.0.2.7'], direction: 'ingress' } });
+    expect(await backend.restore([block], now())).toMatchObject([{ ok: true }]);
+  });
+});
