@@ -3,7 +3,8 @@
  * host's own sockets: with another one both sides understand the sizes of windows differently.
  */
 import { readFile } from 'node:fs/promises';
-import { program } from './program.ts';
+import { isShortage } from '#native/shortage.ts';
+import { fileReader } from './program.ts';
 
 export type ProxyOptions = {
   /** Window scale of the host's own sockets, 0..14. */
@@ -35,13 +36,26 @@ export const scaleOf = (texts: readonly string[]): number => {
   return Math.min(SCALE_MAX, Math.max(0, Math.floor(Math.log2(most)) - UNSCALED_BITS));
 };
 
-const textOf = (file: string): Promise<string> => readFile(file, 'utf8').catch(() => '');
+/** Gives '' for a file that is hidden from this process, and undefined in a shortage. */
+const textOf = (file: string): Promise<string | undefined> =>
+  readFile(file, 'utf8').catch((fault) => (isShortage(fault) ? undefined : ''));
 
-/** `netns` is '' for the namespace of this process. */
-export const windowScale = async (netns: string, timeoutMs: number): Promise<number> => {
+const textIn = async (netns: string, timeoutMs: number): Promise<string | undefined> => {
+  const read = await fileReader(netns, timeoutMs)([OWN]);
+  return read.ok ? (read.value ?? '') : undefined;
+};
+
+/**
+ * Returns the options of the SYN proxy if `accepts` finds that the kernel takes them. It returns undefined as well if a buffer size
+ * could not be read just now, because a guessed window scale would stay. `netns` is '' for the namespace of this process.
+ */
+export const probeProxy = async (
+  { netns, timeoutMs }: { readonly netns: string; readonly timeoutMs: number },
+  accepts: (options: ProxyOptions) => Promise<{ readonly ok: boolean }>,
+): Promise<ProxyOptions | undefined> => {
   const shared = await textOf(SHARED);
-  if (netns === '') return scaleOf([shared, await textOf(OWN)]);
-  const cat = program({ name: 'cat', packageName: 'coreutils', netns, timeoutMs });
-  const read = await cat([OWN]);
-  return scaleOf([shared, read.ok ? read.value : '']);
+  const own = await (netns === '' ? textOf(OWN) : textIn(netns, timeoutMs));
+  if (shared === undefined || own === undefined) return undefined;
+  const options = { windowScale: scaleOf([shared, own]) };
+  return (await accepts(options)).ok ? options : undefined;
 };

@@ -68,6 +68,8 @@ export type Driver = {
   readonly refuses: (rules: readonly FirewallRule[]) => string | undefined;
   readonly probe: () => Outcome;
   readonly limitations: Backend['limitations'];
+  /** Repeats a failed probe of the SYN proxy. Returns true if it succeeds now, in which case the rules still lack the proxy. */
+  readonly findsProxy: () => Promise<boolean>;
   /** Returns undefined when the kernel holds nothing of ours. */
   readonly read: (atMs: number) => Promise<Result<Listing | undefined, Fault>>;
   /**
@@ -294,8 +296,8 @@ const census = async (site: Site, atMs: number): Promise<Result<Inspection, Faul
   const ids = new Set(comparison.ids);
   // Missing exempt networks do not show up as a missing policy, so they are counted as a foreign change.
   const foreign = comparison.foreign + (ids.delete(EXEMPT_ID) ? 0 : 1);
-  // This extends the elements that would expire before their policies.
-  const written = await write(site);
+  // Either write extends the elements that would expire before their policies.
+  const written = await ((await site.driver.findsProxy()) ? rewrite(site) : write(site));
   return written.ok ? ok({ ids, foreign, packets, effects }) : written;
 };
 

@@ -58,4 +58,21 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     const block = entryOf({ target: { ips: ['192.0.2.7'], direction: 'ingress' } });
     expect(await backend.restore([block], now())).toMatchObject([{ ok: true }]);
   });
+
+  test.each([
+    ['nftables', 'nft', '-c'],
+    ['iptables', 'iptables-restore', '--noflush'],
+    ['nftables', 'cat', 'tcp_rmem'],
+  ])(
+    '%s has its SYN proxy, with the window scale of the host, after `%s %s` failed',
+    async (name, program, words) => {
+      const { host, backend, limits, shown } = flooded(name);
+      host.set({ 'ipv4/tcp_rmem': `4096 131072 ${2 ** 29}` });
+      failing(program, words, '$n = 1');
+      expect(await backend.restore(limits, now())).toMatchObject([{ ok: true }]);
+      expect(await reconcile(backend, limits, now)).toMatchObject({ isEqual: true });
+      expect(shown().match(/wscale \d+/)?.[0]).toBe('wscale 14');
+      expect(backend.limitations()).toEqual([]);
+    },
+  );
 });

@@ -17,7 +17,7 @@ export const isRoot = process.getuid?.() === 0;
 const AGENT = path.join(ROOT, 'test/kit/machine/packet-agent.ts');
 
 /** Settings of a network stack, as /proc/sys/net names them. */
-type NetworkSettings = { readonly [name: string]: number };
+type NetworkSettings = { readonly [name: string]: number | string };
 
 /** Commands of `ip`, each without its first word, by one process: a scene has some forty of them. */
 export const configure = (namespace: string, ...commands: readonly string[]): void =>

@@ -13,7 +13,7 @@ import {
 } from '../backend.ts';
 import type { Family } from '../firewall-rules.ts';
 import { type Program, program } from '../program.ts';
-import { NO_PROXY, type ProxyOptions, windowScale } from '../proxy-options.ts';
+import { NO_PROXY, type ProxyOptions, probeProxy } from '../proxy-options.ts';
 import { bringsIn, type FirewallOptions, type Listing, setBackend } from '../set-backend.ts';
 import type { SetChange } from '../set-elements.ts';
 import { clientSetNames, rememberScript } from './clients.ts';
@@ -196,18 +196,22 @@ const trySets = async (tools: Tools): Promise<Result<void, Fault>> => {
   return tried.ok ? gone : tried;
 };
 
+const tryProxy = async (tools: Tools, options: ProxyOptions): Promise<Result<void, Fault>> => {
+  for (const { family, restore } of tools.families) {
+    if (family === 6 && tools.lacksIpv6) continue;
+    const tried = await restore(RESTORE, trialScript('security', proxyTrial(family, options)));
+    if (!tried.ok) return tried;
+  }
+  return ok(undefined);
+};
+
 /** The options of the SYN proxy; undefined where the kernel has none. A failed probe is repeated, because its cause may pass. */
 const proxyOf = async (
   tools: Tools,
-  saved: Saved,
-  { netns, timeoutMs }: FirewallOptions,
+  firewall: FirewallOptions,
 ): Promise<ProxyOptions | undefined> => {
   if (tools.proxy === undefined || tools.proxy === 'missing') {
-    const options = { windowScale: await windowScale(netns, timeoutMs) };
-    const tried = await load(tools, saved, (family) =>
-      trialScript('security', proxyTrial(family, options)),
-    );
-    tools.proxy = tried.ok ? options : 'missing';
+    tools.proxy = (await probeProxy(firewall, (options) => tryProxy(tools, options))) ?? 'missing';
   }
   return tools.proxy === 'missing' ? undefined : tools.proxy;
 };
@@ -224,7 +228,7 @@ const replace = async (
   const filled = await ipset(tools, fillScript(sets, atMs));
   if (!filled.ok) return filled;
   const specs = sets.map(({ set }) => set);
-  const how = { ...options, proxyOptions: await proxyOf(tools, rules.value, options) };
+  const how = { ...options, proxyOptions: await proxyOf(tools, options) };
   const loaded = await load(
     tools,
     rules.value,
@@ -286,6 +290,8 @@ export const iptablesBackend = (options: FirewallOptions): Backend => {
         ...(tools.hasUnlisted ? [UNLISTED] : []),
         ...(tools.proxy === 'missing' ? [NO_PROXY] : []),
       ],
+      findsProxy: async () =>
+        tools.proxy === 'missing' && (await proxyOf(tools, options)) !== undefined,
       read: (atMs) => read(tools, atMs, tally),
       replace: async (sets, { packets }, atMs) => {
         tally.least = packets;

@@ -6,7 +6,7 @@
 import { ok } from '#proto/result.ts';
 import type { Backend } from '../backend.ts';
 import { type Program, program } from '../program.ts';
-import { NO_PROXY, type ProxyOptions, windowScale } from '../proxy-options.ts';
+import { NO_PROXY, type ProxyOptions, probeProxy } from '../proxy-options.ts';
 import { bringsIn, type FirewallOptions, setBackend } from '../set-backend.ts';
 import { renewClients } from './clients.ts';
 import { nftLayout } from './layout.ts';
@@ -37,11 +37,10 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
   /** Undefined until a probe has found the kernel's SYN proxy. A failed probe is repeated, because its cause may pass. */
   let proxyOptions: ProxyOptions | undefined;
   let lacksProxy = false;
-  const findProxy = async (): Promise<ProxyOptions | undefined> => {
-    const options = { windowScale: await windowScale(netns, timeoutMs) };
-    const checked = await script(proxyProbe(options), '-c');
-    lacksProxy = !checked.ok;
-    return checked.ok ? options : undefined;
+  const findProxy = async (): Promise<boolean> => {
+    proxyOptions ??= await probeProxy(firewall, (options) => script(proxyProbe(options), '-c'));
+    lacksProxy = proxyOptions === undefined;
+    return !lacksProxy;
   };
   return setBackend(
     {
@@ -54,9 +53,10 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
       // With `-c`, nft checks the script against the kernel and changes nothing.
       probe: () => script(`add table ${OURS}`, '-c'),
       limitations: () => (lacksProxy ? [NO_PROXY] : []),
+      findsProxy: async () => lacksProxy && (await findProxy()),
       read: (atMs) => read(nft, atMs),
       replace: async (sets, { packets, observed: { clients } }, atMs) => {
-        proxyOptions ??= await findProxy();
+        await findProxy();
         return script(tableScript(sets, { failsafe, packets, clients, proxyOptions }, atMs));
       },
       change: async (changes, atMs) => {

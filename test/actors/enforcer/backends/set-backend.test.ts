@@ -28,6 +28,7 @@ const slowKernel = (slow: { writeMs: number; readMs: number; isOvertaken?: boole
     refuses: () => undefined,
     probe: async () => ok(undefined),
     limitations: () => [],
+    findsProxy: async () => false,
     read: async (atMs) => {
       clock.nowMs += slow.readMs;
       const shown = until
