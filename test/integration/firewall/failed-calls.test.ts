@@ -9,7 +9,8 @@ import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { entryOf, hasIptables, KINDS } from './backends.ts';
 
 const now = (): number => Date.now();
-const BUSY = 'Cannot initialize: Resource temporarily unavailable';
+const refusal = (why: string): string => `echo 'Cannot initialize: ${why}' >&2; exit 1`;
+const BUSY = refusal('Resource temporarily unavailable');
 
 /** A namespace without links, and a limit that needs the SYN proxy. */
 const flooded = (name: string) => {
@@ -21,14 +22,14 @@ const flooded = (name: string) => {
   return { host, backend: kind.backend(host), limits, shown: () => kind.shown(host) };
 };
 
-/** From now on the calls of a program whose arguments contain `words` fail with `text`, if `isDue` holds for their number `$n`. */
-const failing = (name: string, words: string, isDue: string, text = BUSY): void => {
+/** From now on the calls of a program whose arguments contain `words` run the commands `instead`, if `isDue` holds for their number `$n`. */
+const failing = (name: string, words: string, isDue: string, instead = BUSY): void => {
   const folder = temporaryFolder();
   const count = path.join(folder.path, 'count');
   const script = `#!/bin/sh
 case "$*" in *'${words}'*)
   read n < ${count}; n=$((n + 1)); echo $n > ${count}
-  if [ ${isDue} ]; then echo "${text}" >&2; exit 1; fi ;;
+  if [ ${isDue} ]; then ${instead}; fi ;;
 esac
 exec ${programOf(name)} "$@"`;
   writeFileSync(count, '0\n');
@@ -53,7 +54,7 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
 
   test('policies are enforced on a kernel that has no table security', async () => {
     const { backend } = flooded('iptables');
-    const absent = 'Cannot initialize: Table does not exist (do you need to insmod?)';
+    const absent = refusal('Table does not exist (do you need to insmod?)');
     failing('iptables-save', 'security', '$n -gt 0', absent);
     const block = entryOf({ target: { ips: ['192.0.2.7'], direction: 'ingress' } });
     expect(await backend.restore([block], now())).toMatchObject([{ ok: true }]);
@@ -75,4 +76,13 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
       expect(backend.limitations()).toEqual([]);
     },
   );
+
+  test('a listing that nft breaks off is a fault of the comparison, and does not stop the brake', async () => {
+    const { backend, limits, shown } = flooded('nftables');
+    await backend.restore(limits, now());
+    failing('nft', 'list table', '$n -le 2', `echo '{"nftables": [{"table": {"flags": '; exit 0`);
+    expect(await reconcile(backend, limits, now)).toMatchObject({ fault: { code: 'rejected' } });
+    expect(await backend.clear()).toMatchObject({ ok: true });
+    expect(shown()).toBe('');
+  });
 });

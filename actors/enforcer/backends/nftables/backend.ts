@@ -3,11 +3,11 @@
  * to a small helper process, which uses the library of `nft` (`native/nft-library.ts`) or, where that is not
  * available, runs the program.
  */
-import { ok } from '#proto/result.ts';
-import type { Backend } from '../backend.ts';
+import { err, ok, type Result } from '#proto/result.ts';
+import type { Backend, Fault } from '../backend.ts';
 import { type Program, program } from '../program.ts';
 import { NO_PROXY, type ProxyOptions, probeProxy } from '../proxy-options.ts';
-import { bringsIn, type FirewallOptions, setBackend } from '../set-backend.ts';
+import { bringsIn, type FirewallOptions, type Listing, setBackend } from '../set-backend.ts';
 import { renewClients } from './clients.ts';
 import { nftLayout } from './layout.ts';
 import { parseListing } from './listing.ts';
@@ -64,8 +64,9 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
         if (!bringsIn(changes)) return script(text);
         const shown = await nft(['-f', '-'], text, RULES);
         if (!shown.ok) return shown;
-        if (!CUT_SHORT.test(shown.value)) return ok(parseListing(shown.value, 0).structure);
-        const own = await read(nft, atMs);
+        const own = CUT_SHORT.test(shown.value)
+          ? await read(nft, atMs)
+          : understood(shown.value, 0);
         return own.ok ? ok(own.value?.structure ?? '') : own;
       },
       remember: (clients, atMs) => script(renewClients(clients, atMs).join('\n')),
@@ -79,8 +80,21 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
 /** The error of nft for a missing table. A missing network namespace gives a different error. */
 const ABSENT = /Error: (?:Could not process rule: )?No such file or directory/;
 
+/** A listing that cannot be parsed is a fault like any other, because the brake must remove our table all the same. */
+const understood = (text: string, atMs: number): Result<Listing, Fault> => {
+  try {
+    return ok(parseListing(text, atMs));
+  } catch (fault) {
+    const why =
+      fault instanceof SyntaxError
+        ? 'is not valid JSON'
+        : 'has a form that the agent does not know';
+    return err({ code: 'rejected', reason: `nft: its listing ${why}` });
+  }
+};
+
 const read = async (nft: Program, atMs: number) => {
   const listed = await nft(['-j', '-n', 'list', 'table', ...OURS.split(' ')]);
-  if (listed.ok) return ok(parseListing(listed.value, atMs));
+  if (listed.ok) return understood(listed.value, atMs);
   return ABSENT.test(listed.error.text) ? ok(undefined) : listed;
 };
