@@ -60,6 +60,16 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     expect(await backend.restore([block], now())).toMatchObject([{ ok: true }]);
   });
 
+  test('the brake lifts every block although the table security cannot be listed', async () => {
+    const { backend, shown } = flooded('iptables');
+    const block = entryOf({ target: { ips: ['192.0.2.7'], direction: 'ingress' } });
+    await backend.restore([block], now());
+    failing('iptables-save', 'security', '$n -gt 0');
+    expect(await backend.clear()).toMatchObject({ ok: false });
+    vi.unstubAllEnvs();
+    expect(shown()).not.toMatch(/-j DROP/);
+  });
+
   test.each([
     ['nftables', 'nft', '-c'],
     ['iptables', 'iptables-restore', '--noflush'],

@@ -260,7 +260,9 @@ const confirm = async (
 };
 
 const remove = async (tools: Tools): Promise<Result<void, Fault>> => {
-  const rules = await savedRules(tools);
+  const all = await savedRules(tools);
+  // The blocks are in the table `filter`, and the brake must lift them even if the other table cannot be listed.
+  const rules = all.ok ? all : await savedRules(tools, false);
   if (!rules.ok) return rules;
   const loaded = await load(
     tools,
@@ -268,6 +270,7 @@ const remove = async (tools: Tools): Promise<Result<void, Fault>> => {
     (_, standing) => removalScript('security', standing.late) + removalScript('filter', standing),
   );
   if (!loaded.ok) return loaded;
+  if (!all.ok) return all;
   const names = await setNames(tools);
   return names.ok ? ipset(tools, destroyScript(names.value)) : names;
 };
