@@ -18,6 +18,7 @@ import { type Answers, type ContentPart, noAnswers, type Want } from './answers/
 import { enter, type Lane, leave, newLane, next, pauseOf } from './answers/pace.ts';
 import {
   isRecording,
+  newRecording,
   type Recording,
   type RecordingCommands,
   type RecordingSelf,
@@ -376,7 +377,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
 export const createCore = (crypto: Crypto): Core<ApiConfig, State, Self, Commands> => ({
   init: (config) => ({
     ...{ config, crypto, pending: new Map(), lanes: new Map() },
-    recording: { auditor: undefined, kept: [] },
+    recording: newRecording(),
   }),
   start: (_state, fx) => fx.subscribe(auditing, { kind: 'auditors' }),
   step,

@@ -168,6 +168,15 @@ test('every route that writes is in the log, used and refused', async () => {
   }
 });
 
+test('a call that is answered while the log is suspended is recorded when it resumes', async () => {
+  await commandLine('suspend', 'audit', '--data', dataDir);
+  const headers = { authorization: `Bearer ${TOKEN}` };
+  await fetch(`${url}/runtime/actors/nobody/resume`, { method: 'POST', headers });
+  await commandLine('resume', 'audit', '--data', dataDir);
+  await entry('--action', 'resume', '--target', 'audit');
+  expect(await entries('--target', '/runtime/actors/nobody/resume')).toHaveLength(1);
+});
+
 test('the node gives out the head of its log, and holds those of other nodes', async () => {
   const fetch = { kind: 'fetch', topic: AUDIT_TOPIC, group: 'test', positions: [] } as const;
   const given = await until(async () => {

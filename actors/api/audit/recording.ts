@@ -8,6 +8,10 @@ import type { ApiCall } from './calls.ts';
 
 const PREFIX = '/api/v1';
 const RECORD_MS = 1000;
+/** A question that expires in the mailbox of a busy or suspended audit actor is never read, so it has to outlast the client's wait. */
+const QUESTION_MS = 7 * 86_400_000;
+/** Further questions expire with the client's wait. An actor can have only 4096 open ones, and the brake needs one. */
+const LASTING_MAX = 1024;
 const RETRY_MS = 1000;
 /** How many calls are buffered while the audit actor is absent. On a node without one, the oldest are simply dropped. */
 const KEPT_MAX = 256;
@@ -20,15 +24,29 @@ export type RecordingSelf =
       readonly kind: 'recorded';
       readonly result: Answered<typeof audit, 'record'>;
     })
+  | { readonly kind: 'recordLate'; readonly id: number; readonly requestId: string }
   | { readonly kind: 'recordAgain' };
 
-const KINDS: ReadonlySet<string> = new Set(['called', 'auditors', 'recorded', 'recordAgain']);
+const KINDS: ReadonlySet<string> = new Set([
+  'called',
+  'auditors',
+  'recorded',
+  'recordLate',
+  'recordAgain',
+]);
 export const isRecording = (message: { readonly kind: string }): message is RecordingSelf =>
   KINDS.has(message.kind);
 
 export type RecordingCommands = { recorded: { readonly id: number } };
 
-export type Recording = { auditor: Listing<typeof auditing>[number] | undefined; kept: Called[] };
+export type Recording = {
+  auditor: Listing<typeof auditing>[number] | undefined;
+  kept: Called[];
+  /** The calls whose questions are open. */
+  readonly asked: Set<number>;
+};
+
+export const newRecording = (): Recording => ({ auditor: undefined, kept: [], asked: new Set() });
 
 type Fx = Effects<RecordingSelf, RecordingCommands>;
 
@@ -48,7 +66,10 @@ const deedOf = (call: ApiCall) => {
 
 const record = (state: Recording, { id, call }: Omit<Called, 'kind'>, fx: Fx): void => {
   if (state.auditor !== undefined) {
-    return fx.ask(state.auditor, deedOf(call), { kind: 'recorded', id, call }, RECORD_MS);
+    const ms = state.asked.size < LASTING_MAX ? QUESTION_MS : RECORD_MS;
+    state.asked.add(id);
+    fx.ask(state.auditor, deedOf(call), { kind: 'recorded', id, call }, ms);
+    return fx.after(RECORD_MS, { kind: 'recordLate', id, requestId: call.requestId });
   }
   state.kept = [...state.kept, { kind: 'called' as const, id, call }].slice(-KEPT_MAX);
   fx.io('recorded', { id });
@@ -68,16 +89,23 @@ export const stepRecording = (state: Recording, message: RecordingSelf, fx: Fx):
       return;
     case 'recorded': {
       const { id, call, result } = message;
+      state.asked.delete(id);
       fx.io('recorded', { id });
       if (result.ok) return;
       fx.log('warn', 'a call is not in the audit log yet', {
         requestId: call.requestId,
         why: result.error,
       });
-      // After a timeout, the entry is waiting for the disk in the audit actor. After any other failure, it has not arrived.
+      // After a timeout, the entry may be waiting for the disk in the audit actor. After any other failure, it has not arrived.
       if (result.error === 'timeout') return;
       state.kept = [...state.kept, { kind: 'called' as const, id, call }].slice(-KEPT_MAX);
       return fx.after(RETRY_MS, { kind: 'recordAgain' }, 'record-again');
+    }
+    case 'recordLate': {
+      const { id, requestId } = message;
+      if (!state.asked.has(id)) return;
+      fx.log('warn', 'a call is not in the audit log yet', { requestId, why: 'timeout' });
+      return fx.io('recorded', { id });
     }
     case 'recordAgain':
       return recordKept(state, fx);

@@ -6,6 +6,7 @@ import { afterAll, afterEach, expect, test } from 'vitest';
 import { type ApiCall, followCalls } from '#actors/api/audit/calls.ts';
 import {
   isRecording,
+  newRecording,
   type RecordingCommands,
   type RecordingSelf,
   stepRecording,
@@ -91,7 +92,7 @@ const call: ApiCall = {
 };
 
 test('calls wait for a log that is not there yet, and their clients do not', () => {
-  const state = { auditor: undefined, kept: [] };
+  const state = newRecording();
   const fx = recorder<RecordingSelf, RecordingCommands>();
   stepRecording(state, { kind: 'called', id: 1, call }, fx);
   expect(fx.take()).toMatchObject([{ effect: 'io', command: 'recorded', argument: { id: 1 } }]);
@@ -101,7 +102,7 @@ test('calls wait for a log that is not there yet, and their clients do not', () 
 });
 
 test('a call is told again when the log has died with it, and not when it waits there for a disk', () => {
-  const state = { auditor: audit, kept: [] };
+  const state = { ...newRecording(), auditor: audit };
   const fx = recorder<RecordingSelf, RecordingCommands>();
   const ends = (result: Extract<RecordingSelf, { kind: 'recorded' }>['result']) => {
     stepRecording(state, { kind: 'recorded', id: 1, call, result }, fx);
@@ -114,6 +115,14 @@ test('a call is told again when the log has died with it, and not when it waits 
   expect(isRecording({ kind: 'request' })).toBe(false);
 });
 
+test('a log that does not answer cannot use up the questions that the brake needs', () => {
+  const state = { ...newRecording(), auditor: audit };
+  const fx = recorder<RecordingSelf, RecordingCommands>();
+  for (let id = 0; id < 2000; id++) stepRecording(state, { kind: 'called', id, call }, fx);
+  const lasting = fx.take().filter((one) => one.effect === 'ask' && one.deadlineMs !== 1000);
+  expect(lasting).toHaveLength(1024);
+});
+
 /** The entry for a block of two targets to which the API responds with `answer`. */
 const entryOfOrder = async (answer: object) => {
   const app = fastify();
@@ -121,7 +130,7 @@ const entryOfOrder = async (answer: object) => {
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, body, done) => done(null, body));
   const fx = recorder<RecordingSelf, RecordingCommands>();
   followCalls(app, Date.now, async (told) =>
-    stepRecording({ auditor: audit, kept: [] }, { kind: 'called', id: 1, call: told }, fx),
+    stepRecording({ ...newRecording(), auditor: audit }, { kind: 'called', id: 1, call: told }, fx),
   );
   app.post('/api/v1/orders/block', async () => answer);
   const payload = { targets: ['198.51.100.7', '203.0.113.0/24'], reason: 'a scan' };
