@@ -1,4 +1,5 @@
 /** What the audit log hears of the API, and when. */
+import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fastify } from 'fastify';
@@ -54,6 +55,17 @@ test('a refusal is told with what the client was told', async () => {
   await host.get('/control/kill-switch', write('Bearer wrong'));
   expect(host.calls).toMatchObject([{ outcome: 'refused', status: 401, identity: undefined }]);
   expect(host.calls[0]!.reason).not.toBe('');
+});
+
+test('a call whose connection is reset before it is read has an address that the log can take', async () => {
+  host = await openHttp({ settings: { operatorTokenFile } });
+  const head = 'DELETE /api/v1/control/kill-switch HTTP/1.1\r\nHost: localhost\r\n\r\n';
+  const client = `const socket = net.connect(${host.port}, '127.0.0.1', () =>
+    socket.write(${JSON.stringify(head)}, () => socket.resetAndDestroy()))`;
+  // The server accepts the connection only afterwards, as a busy one does.
+  execFileSync(process.execPath, ['-e', client]);
+  await expect.poll(() => host.calls).toHaveLength(1);
+  expect(host.calls).toMatchObject([{ outcome: 'refused', address: 'unknown' }]);
 });
 
 test('somebody who lacks the role, or logs out, is named', async () => {
