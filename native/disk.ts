@@ -131,7 +131,7 @@ export const syncFolderOf = (file: string): void => syncFolder(dirname(file));
 /** Concurrent syncs share a commit of the file system's journal. */
 const SYNCED_AT_ONCE = 16;
 
-const syncFile = async (path: string): Promise<void> => {
+export const syncFile = async (path: string): Promise<void> => {
   const file = await open(path, 'r');
   await file.sync().finally(() => file.close());
 };

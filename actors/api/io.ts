@@ -1,6 +1,8 @@
 /** The HTTP side of the API actor: requests become messages, answers become responses. */
 import { ok } from '#proto/result.ts';
 import type { Io } from '#runtime/actor.ts';
+import type { ApiCall } from './audit/calls.ts';
+import { openJournal } from './audit/journal.ts';
 import type { ApiConfig } from './config.ts';
 import type { Answer, Commands, Self } from './core.ts';
 import { problem } from './http/problem.ts';
@@ -21,6 +23,16 @@ export const io: Io<ApiConfig, Self, Commands> = async (config, port) => {
     calls.delete(id);
   };
   let last = 0;
+  const record = (call: ApiCall): Promise<void> =>
+    new Promise((resolve) => {
+      const id = ++last;
+      calls.set(id, resolve);
+      if (port.deliver({ kind: 'called', id, call })) return;
+      port.log('error', 'a call is not in the audit log: the mailbox of the API actor is full');
+      recorded(id);
+    });
+  const journal = openJournal(port);
+  const left = await journal.left();
   const server = await openServer(
     config,
     port,
@@ -30,15 +42,13 @@ export const io: Io<ApiConfig, Self, Commands> = async (config, port) => {
         if (!port.deliver({ kind: 'request', id, request })) return resolve(full);
         waiting.set(id, resolve);
       }),
-    (call) =>
-      new Promise((resolve) => {
-        const id = ++last;
-        calls.set(id, resolve);
-        if (port.deliver({ kind: 'called', id, call })) return;
-        port.log('error', 'a call is not in the audit log: the mailbox of the API actor is full');
-        recorded(id);
-      }),
+    (call) => {
+      void journal.write(call);
+      return record(call);
+    },
+    journal.write,
   );
+  for (const call of left) void record(call);
   port.deliver({ kind: 'listening', url: server.url });
   return {
     commands: {
@@ -48,6 +58,7 @@ export const io: Io<ApiConfig, Self, Commands> = async (config, port) => {
         resolve?.(answer);
       },
       recorded: ({ id }) => recorded(id),
+      removeNote: ({ note }) => journal.remove(note),
       open: async ({ id, part, bytes }) => {
         const { contentOf } = await import('./answers/message-content.ts');
         const result = ok(contentOf(part, bytes));
@@ -56,6 +67,6 @@ export const io: Io<ApiConfig, Self, Commands> = async (config, port) => {
           throw new Error('the mailbox of the API actor has no room for its own result');
       },
     },
-    close: () => server.close(),
+    close: () => server.close().finally(journal.close),
   };
 };

@@ -11,7 +11,7 @@ import { authorityOf } from './accounts/operator-token.ts';
 import { serveOwner, withOwner } from './accounts/owner-socket.ts';
 import { addSessionRoutes } from './accounts/session-routes.ts';
 import { addAuditLog } from './audit/audit-log.ts';
-import { type ApiCall, followCalls } from './audit/calls.ts';
+import { type ApiCall, followCalls, noteChanges } from './audit/calls.ts';
 import type { ApiConfig } from './config.ts';
 import type { Answer, Self } from './core.ts';
 import { boundConnections, waitForProxies } from './http/connections.ts';
@@ -285,6 +285,7 @@ export const buildServer = async (
   port: IoPort<Self>,
   ask: Ask,
   record: Record = async () => undefined,
+  note: Record = async () => undefined,
 ): Promise<Built> => {
   const app = newApp(config, port);
   followCalls(app, port.now, (call) => tellOfCall(port, call, record));
@@ -295,6 +296,7 @@ export const buildServer = async (
   shareAnswers(app, port.now);
   const door = await doorOf(app, config, port);
   const routes = admitBy(app, withOwner(door.admission), config.liveMs);
+  noteChanges(app, port.now, note);
   addSystemRoutes(app, port);
   addOverview(app, config, port, ask);
   for (const resource of RESOURCES) addResource(app, resource, ask);
@@ -313,8 +315,9 @@ export const openServer = async (
   port: IoPort<Self>,
   ask: Ask,
   record: Record,
+  note: Record,
 ): Promise<ApiServer> => {
-  const { app } = await buildServer(config, port, ask, record);
+  const { app } = await buildServer(config, port, ask, record, note);
   try {
     await listen(app, config.host, config.port);
   } catch (cause) {

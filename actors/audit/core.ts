@@ -16,7 +16,7 @@ import {
 } from './heads.ts';
 import type { Letter } from './inbox.ts';
 import type { Surplus } from './log-file.ts';
-import { type audit, auditing } from './protocol.ts';
+import { type audit, auditing, INTERRUPTED } from './protocol.ts';
 
 type FromOthers = MessagesTo<typeof audit>;
 type List = Extract<FromOthers, { readonly kind: 'list' }>;
@@ -119,8 +119,9 @@ const write = (state: State, fx: Fx, atMs: number): void => {
 };
 
 /** Limits refusals and failures, so that a flood of them cannot push other entries out of the log. */
-const isLeftOut = ({ refusals }: State, { outcome, who, from }: Deed, atMs: number): boolean => {
-  if (outcome === 'done') return false;
+const isLeftOut = ({ refusals }: State, deed: Deed, atMs: number): boolean => {
+  const { outcome, reason, who, from } = deed;
+  if (outcome === 'done' || reason.startsWith(INTERRUPTED)) return false;
   refusals.count++;
   if (refusals.count <= REFUSALS_MAX) return false;
   refusals.last = `${who} from ${from}`;

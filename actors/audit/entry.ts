@@ -7,7 +7,7 @@ import type { Crypto, KeyPair } from '#proto/crypto.ts';
 import type { Result } from '#proto/result.ts';
 import { plain } from '#proto/text.ts';
 import type { MessagesTo } from '#runtime/actor.ts';
-import { MASK, redact } from '#runtime/topology/secrets.ts';
+import { withoutSecrets } from '#runtime/topology/secrets.ts';
 import type { audit } from './protocol.ts';
 import { readSigned, signedLine } from './signed-line.ts';
 
@@ -36,13 +36,8 @@ export const BEGINNING = '0'.repeat(64);
 
 const LIMITS = { who: 128, role: 32, from: 128, action: 64, target: 256, reason: 256, request: 64 };
 
-const BEARER = /\b(bearer|basic)\s+[\w+/=.~-]{8,}/gi;
-const NAMED =
-  /((?:password|passphrase|secret|token|api[-_]?key|credential)["']?\s*[:=]\s*)(?:"[^"]*"?|'[^']*'?|[^\s,;&]+)/gi;
-
 /** Reduces the text to one line of limited length, with secrets masked. */
-export const worded = (text: string, max: number): string =>
-  plain(String(redact(text)).replace(BEARER, `$1 ${MASK}`).replace(NAMED, `$1${MASK}`), max);
+export const worded = (text: string, max: number): string => plain(withoutSecrets(text), max);
 
 const isoOf = (atMs: number): string => {
   const date = new Date(atMs);

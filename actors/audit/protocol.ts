@@ -9,6 +9,9 @@ export type Via = (typeof VIAS)[number];
 export const OUTCOMES = ['done', 'refused', 'failed'] as const;
 export type Outcome = (typeof OUTCOMES)[number];
 
+/** Begins the reason of a call that the API did not live to answer. */
+export const INTERRUPTED = 'the call was interrupted, and may have taken effect';
+
 /** Reads entries on the pool of threads (list-task.ts). */
 export const LIST_TASK = new URL('./list-task.ts', import.meta.url);
 

@@ -66,3 +66,11 @@ export const redact = (value: unknown, name = '', depth = 0): unknown => {
     entriesShown(value, name).map(([key, one]) => [key, redact(one, key, depth + 1)]),
   );
 };
+
+const BEARER = /\b(bearer|basic)\s+[\w+/=.~-]{8,}/gi;
+const NAMED =
+  /((?:password|passphrase|secret|token|api[-_]?key|credential)["']?\s*[:=]\s*)(?:"[^"]*"?|'[^']*'?|[^\s,;&]+)/gi;
+
+/** Masks the secrets in free text, such as the reason that somebody gives for a change. */
+export const withoutSecrets = (text: string): string =>
+  String(redact(text)).replace(BEARER, `$1 ${MASK}`).replace(NAMED, `$1${MASK}`);

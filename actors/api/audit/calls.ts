@@ -1,8 +1,11 @@
 /** Collects the API calls that are audited: every attempted change and every refusal. */
 
+import { randomUUID } from 'node:crypto';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { pause } from '#native/pause.ts';
 import { parseJsonObject } from '#proto/json.ts';
 import { newLru, peek, touch } from '#proto/lru.ts';
+import { INTERRUPTED } from '../../audit/protocol.ts';
 import { UNFINISHED } from '../../enforcer/protocol.ts';
 import type { Identity } from '../accounts/identity.ts';
 import { READING } from '../http/methods.ts';
@@ -18,6 +21,9 @@ const REFUSALS: ReadonlySet<number> = new Set([401, 403, 429]);
 const POLLED = /^\/api\/v1\/(?:health|ready|metrics)$/;
 const POLL_TOLD_MS = 3_600_000;
 const POLLERS_MAX = 1024;
+const BRAKE = '/control/kill-switch';
+/** How long a change waits for its note to be on disk. */
+const NOTE_MS = 1000;
 
 export type ApiCall = {
   readonly atMs: number;
@@ -37,6 +43,8 @@ export type ApiCall = {
   readonly status: number;
   /** The reason that the client gave, or the error that it received. */
   readonly reason: string;
+  /** The name of the call's note in the journal, if it was admitted to change something. */
+  readonly note?: string;
 };
 
 const outcomeOf = ({ statusCode }: FastifyReply): ApiCall['outcome'] => {
@@ -60,6 +68,9 @@ const unfinishedOf = ({ ok, decisions = [] }: Partial<OrderOutcome>): string => 
   return isOpen ? UNFINISHED.unanswered : UNFINISHED.committed;
 };
 
+/** The names of the notes of the changes that have begun. */
+const notes = new WeakMap<FastifyRequest, string>();
+
 const callOf = (
   request: FastifyRequest,
   reply: FastifyReply,
@@ -69,6 +80,7 @@ const callOf = (
   const outcome = outcomeOf(reply);
   const [{ reason, targets }, said] = [fieldsOf(request.body), fieldsOf(answer)];
   const reasons = outcome === 'done' ? [unfinishedOf(said), textOf(reason)] : [textOf(said.detail)];
+  const note = notes.get(request);
   return {
     atMs,
     requestId: request.id,
@@ -82,6 +94,7 @@ const callOf = (
     outcome,
     status: reply.statusCode,
     reason: reasons.filter((one) => one !== '').join('; '),
+    ...(note !== undefined && { note }),
   };
 };
 
@@ -116,5 +129,31 @@ export const followCalls = (
     const isRead = READING.has(request.method) && !isLogin;
     if (isRead && (!isRefused || isRepeat(request, reply.statusCode))) return;
     await tell(callOf(request, reply, now(), answer));
+  });
+};
+
+/**
+ * Passes each admitted change to `write` before it is made, as it is to be recorded if it is never answered. Call it after every hook
+ * that may refuse or repeat a request is added. Open routes are left out: they change only sessions, which end with the API.
+ */
+export const noteChanges = (
+  app: FastifyInstance,
+  now: () => number,
+  write: (call: ApiCall) => Promise<void>,
+): void => {
+  app.addHook('preHandler', async (request, reply) => {
+    const { method, routeOptions } = request;
+    const { access = 'impossible' } = routeOptions.config;
+    if (READING.has(method) || access === 'open' || access === 'impossible') return;
+    const atMs = now();
+    notes.set(request, `${String(Math.floor(atMs)).padStart(15, '0')}-${randomUUID()}`);
+    const call = callOf(request, reply, atMs, undefined);
+    const reason = call.reason === '' ? INTERRUPTED : `${INTERRUPTED}; ${call.reason}`;
+    const written = write({ ...call, outcome: 'failed', status: 0, reason });
+    // The brake never waits for the disk, so its note is written alongside.
+    if (routeOptions.url?.endsWith(BRAKE)) return;
+    const over = new AbortController();
+    await Promise.race([written, pause(NOTE_MS, over.signal)]);
+    over.abort();
   });
 };

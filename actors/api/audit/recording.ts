@@ -15,6 +15,8 @@ const LASTING_MAX = 1024;
 const RETRY_MS = 1000;
 /** How many calls are buffered while the audit actor is absent. On a node without one, the oldest are simply dropped. */
 const KEPT_MAX = 256;
+/** Changes are buffered apart, so that refusals cannot push them out. Beyond this, their notes wait for the API's next start. */
+const KEPT_CHANGES_MAX = 4096;
 
 type Called = { readonly kind: 'called'; readonly id: number; readonly call: ApiCall };
 export type RecordingSelf =
@@ -37,7 +39,10 @@ const KINDS: ReadonlySet<string> = new Set([
 export const isRecording = (message: { readonly kind: string }): message is RecordingSelf =>
   KINDS.has(message.kind);
 
-export type RecordingCommands = { recorded: { readonly id: number } };
+export type RecordingCommands = {
+  recorded: { readonly id: number };
+  removeNote: { readonly note: string };
+};
 
 export type Recording = {
   auditor: Listing<typeof auditing>[number] | undefined;
@@ -64,6 +69,14 @@ const deedOf = (call: ApiCall) => {
   };
 };
 
+const keep = ({ kept }: Recording, id: number, call: ApiCall): void => {
+  kept.push({ kind: 'called', id, call });
+  const isChange = call.note !== undefined;
+  const alike = kept.filter((one) => (one.call.note !== undefined) === isChange);
+  if (alike.length > (isChange ? KEPT_CHANGES_MAX : KEPT_MAX))
+    kept.splice(kept.indexOf(alike[0]!), 1);
+};
+
 const record = (state: Recording, { id, call }: Omit<Called, 'kind'>, fx: Fx): void => {
   if (state.auditor !== undefined) {
     const ms = state.asked.size < LASTING_MAX ? QUESTION_MS : RECORD_MS;
@@ -71,7 +84,7 @@ const record = (state: Recording, { id, call }: Omit<Called, 'kind'>, fx: Fx): v
     fx.ask(state.auditor, deedOf(call), { kind: 'recorded', id, call }, ms);
     return fx.after(RECORD_MS, { kind: 'recordLate', id, requestId: call.requestId });
   }
-  state.kept = [...state.kept, { kind: 'called' as const, id, call }].slice(-KEPT_MAX);
+  keep(state, id, call);
   fx.io('recorded', { id });
 };
 
@@ -90,6 +103,7 @@ export const stepRecording = (state: Recording, message: RecordingSelf, fx: Fx):
     case 'recorded': {
       const { id, call, result } = message;
       state.asked.delete(id);
+      if (result.ok && call.note !== undefined) fx.io('removeNote', { note: call.note });
       fx.io('recorded', { id });
       if (result.ok) return;
       fx.log('warn', 'a call is not in the audit log yet', {
@@ -98,7 +112,7 @@ export const stepRecording = (state: Recording, message: RecordingSelf, fx: Fx):
       });
       // After a timeout, the entry may be waiting for the disk in the audit actor. After any other failure, it has not arrived.
       if (result.error === 'timeout') return;
-      state.kept = [...state.kept, { kind: 'called' as const, id, call }].slice(-KEPT_MAX);
+      keep(state, id, call);
       return fx.after(RETRY_MS, { kind: 'recordAgain' }, 'record-again');
     }
     case 'recordLate': {

@@ -65,6 +65,8 @@ export type Given = {
   readonly settings?: object;
   /** Of the node; its control socket is there. */
   readonly dataDir?: string;
+  /** The actor's own folder. */
+  readonly ownDir?: string;
   readonly genesis?: IoPort<Self>['node']['genesis'];
   readonly now?: () => number;
   /** Whether the mailbox takes a message. */
@@ -82,13 +84,17 @@ export const openHttp = async (given: Given = {}) => {
     given.respond ?? (() => ({ kind: 'problem', problem: problem('not-found', 'x') }) as const);
   let base = '';
   let adapter: IoAdapter<Commands> | undefined;
+  const confirm = (id: number, { note }: ApiCall): void => {
+    if (note !== undefined) adapter?.commands.removeNote({ note });
+    adapter?.commands.recorded({ id });
+  };
   const deliver = (message: Self): boolean => {
     if (!(given.takes?.(message) ?? true)) return false;
     if (message.kind === 'listening') base = message.url;
     if (message.kind === 'called') {
       calls.push(message.call);
       const isRecorded = given.records?.() ?? true;
-      if (isRecorded) setImmediate(() => adapter?.commands.recorded({ id: message.id }));
+      if (isRecorded) setImmediate(confirm, message.id, message.call);
     }
     if (message.kind !== 'request') return true;
     requests.push(message);
@@ -103,6 +109,7 @@ export const openHttp = async (given: Given = {}) => {
   const port: IoPort<Self> = {
     ...fakePort,
     now: given.now ?? fakePort.now,
+    dataDir: given.ownDir ?? fakePort.dataDir,
     pool: given.pool ?? fakePort.pool,
     deliver,
     log: (level, text, fields = {}) => log.push({ level, text, fields }),

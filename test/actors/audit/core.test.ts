@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { config } from '#actors/audit/config.ts';
 import { type Commands, core, type Self, type State } from '#actors/audit/core.ts';
 import type { Deed, Entry } from '#actors/audit/entry.ts';
+import { INTERRUPTED } from '#actors/audit/protocol.ts';
 import { coreDriver, type Driver, drained } from '#test/kit/actors/core-driver.ts';
 import { deed } from './deeds.ts';
 
@@ -156,6 +157,13 @@ test('a flood of refusals pushes nothing out of the log: from the hundredth in a
   });
   record(disk, 'eve', { outcome: 'refused', who: 'eve' });
   expect(disk.entries.at(-1)).toMatchObject({ who: 'eve' });
+});
+
+test('a call that may have taken effect has its own entry even in a flood of refusals', () => {
+  const disk = begin();
+  for (let n = 0; n < 100; n++) record(disk, `${n}`, { outcome: 'refused', who: 'eve' });
+  record(disk, 'a', { outcome: 'failed', reason: `${INTERRUPTED}; a scan` });
+  expect(disk.entries.at(-1)).toMatchObject({ who: 'ada', outcome: 'failed' });
 });
 
 test('what a command has left in the inbox is written once, and only then thrown away', () => {

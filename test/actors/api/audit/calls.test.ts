@@ -135,6 +135,21 @@ test('a log that does not answer cannot use up the questions that the brake need
   expect(lasting).toHaveLength(1024);
 });
 
+test('refusals do not push out a change that waits for the log, and its note goes once it is recorded', () => {
+  const state = newRecording();
+  const fx = recorder<RecordingSelf, RecordingCommands>();
+  const change = { id: 0, call: { ...call, note: 'n' } };
+  stepRecording(state, { kind: 'called', ...change }, fx);
+  for (let id = 1; id < 300; id++) stepRecording(state, { kind: 'called', id, call }, fx);
+  expect([state.kept.length, state.kept[0]]).toMatchObject([257, change]);
+  const removed = () =>
+    fx.take().filter((one) => one.effect === 'io' && one.command === 'removeNote');
+  stepRecording(state, { kind: 'recorded', ...change, result: err('timeout') }, fx);
+  expect(removed()).toEqual([]);
+  stepRecording(state, { kind: 'recorded', ...change, result: ok({ seq: 1 }) }, fx);
+  expect(removed()).toMatchObject([{ argument: { note: 'n' } }]);
+});
+
 /** The entry for a block of two targets to which the API responds with `answer`. */
 const entryOfOrder = async (answer: object) => {
   const app = fastify();
