@@ -13,7 +13,7 @@ type Call = (...given: readonly unknown[]) => Promise<void>;
 
 const NAMES: { readonly [N in Name]?: string } = { record: 'trace --record' };
 
-/** Wraps the calls so that each outcome is passed to `record` before the caller gets its answer. */
+/** Wraps the calls so that each is passed to `record` before it acts, and again with its outcome before the caller gets its answer. */
 export const recorded = (
   inside: Pick<Inside, Name>,
   record: RecordIntervention,
@@ -26,6 +26,7 @@ export const recorded = (
       const who = typeof given[count] === 'string' ? given[count] : '';
       const about = { who, action: NAMES[name] ?? name, target: own.join(' ') };
       const begun = newIntervention(about, unixMs());
+      record(begun);
       try {
         await act(...own);
       } catch (fault) {

@@ -14,6 +14,8 @@ import { linesIn, segmentsIn } from '#actors/audit/log-file.ts';
 import { newest } from '#actors/audit/reading.ts';
 import { signedLine } from '#actors/audit/signed-line.ts';
 import { crypto } from '#native/crypto.ts';
+import type { Inside } from '#runtime/control/inside.ts';
+import { recorded } from '#runtime/control/interventions.ts';
 import { newIntervention } from '#runtime/intervention.ts';
 import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { portOf } from '#test/kit/chain/executor-host.ts';
@@ -75,6 +77,18 @@ test('a command that was killed is recorded, though another process has its id b
   const file = path.join(inboxOf(folder), readdirSync(inboxOf(folder))[0]!);
   writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), pid: 1 }));
   expect(letters()).toMatchObject([{ deed: { action: 'panic', outcome: 'failed' } }]);
+});
+
+test('a call over the control socket is in the inbox before it acts, and is recorded once', async () => {
+  const stopped = Promise.withResolvers<void>();
+  const inside: Partial<Inside> = { restart: () => stopped.promise };
+  const calls = recorded(inside as Inside, (what) => post(made.path, folder, what));
+  const restarted = calls.restart('enforcer');
+  expect(readdirSync(inboxOf(folder))).toHaveLength(1);
+  stopped.resolve();
+  await restarted;
+  const letters = lettersIn(folder, () => false, Date.now());
+  expect(letters).toMatchObject([{ deed: { action: 'restart', outcome: 'done' } }]);
 });
 
 test('the newest entries are found in a file with more of them than a call takes arguments', async () => {
