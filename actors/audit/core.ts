@@ -5,7 +5,7 @@
 import { unreachable } from '#proto/result.ts';
 import type { Core, Effects, MessagesTo, ReplyTo } from '#runtime/actor.ts';
 import type { AuditConfig } from './config.ts';
-import { type Deed, type Entry, entryOf } from './entry.ts';
+import { type Deed, type Entry, entryOf, partsOf } from './entry.ts';
 import {
   type Heads,
   type HeadsCommands,
@@ -137,6 +137,13 @@ const tellLeftOut = (state: State, atMs: number): void => {
   state.waiting.push({ deed: own('audit.omit', atMs, { outcome: 'refused', reason }) });
 };
 
+/** Only the last part of a long action answers the sender, or lets its inbox file go. */
+const enqueue = (state: State, waiting: Waiting): void => {
+  const parts = partsOf(waiting.deed);
+  for (const deed of parts.slice(0, -1)) state.waiting.push({ deed });
+  state.waiting.push({ ...waiting, deed: parts.at(-1)! });
+};
+
 const take = (state: State, waiting: Waiting, fx: Fx, atMs: number): void => {
   if (isLeftOut(state, waiting.deed, atMs)) {
     if (waiting.replyTo !== undefined) fx.reply(waiting.replyTo, { seq: 0 });
@@ -145,7 +152,7 @@ const take = (state: State, waiting: Waiting, fx: Fx, atMs: number): void => {
   if (state.waiting.length >= state.config.waitingMax) {
     state.lostCount++;
     fx.emit('lost', 1);
-  } else state.waiting.push(waiting);
+  } else enqueue(state, waiting);
   write(state, fx, atMs);
   fx.gauge('waiting', state.waiting.length);
 };
@@ -233,7 +240,7 @@ const step = (state: State, message: Self, fx: Fx, atMs: number): void => {
       tellLeftOut(state, atMs);
       return write(state, fx, atMs);
     case 'posted':
-      for (const { name, deed } of message.letters) state.waiting.push({ deed, letter: name });
+      for (const { name, deed } of message.letters) enqueue(state, { deed, letter: name });
       return write(state, fx, atMs);
     case 'retry':
       state.isPausing = false;

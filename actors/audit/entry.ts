@@ -39,6 +39,21 @@ const LIMITS = { who: 128, role: 32, from: 128, action: 64, target: 256, reason:
 /** Reduces the text to one line of limited length, with secrets masked. */
 export const worded = (text: string, max: number): string => plain(withoutSecrets(text), max);
 
+/** The limit of a target over all its entries. The longest order, of a hundred networks, has 6,500 characters. */
+const WHOLE_TARGET_MAX = 8192;
+
+/** Splits an action between the words of its target, so that each part fits into an entry. Secrets are masked first, as they span words. */
+export const partsOf = (deed: Deed): readonly Deed[] => {
+  if (deed.target.length <= LIMITS.target) return [deed];
+  const targets: string[] = [];
+  for (const word of worded(deed.target, WHOLE_TARGET_MAX).split(' ')) {
+    const longer = `${targets.at(-1)} ${word}`;
+    if (targets.length > 0 && longer.length <= LIMITS.target) targets[targets.length - 1] = longer;
+    else targets.push(word);
+  }
+  return targets.map((target) => ({ ...deed, target }));
+};
+
 const isoOf = (atMs: number): string => {
   const date = new Date(atMs);
   return Number.isNaN(date.getTime()) ? new Date(0).toISOString() : date.toISOString();

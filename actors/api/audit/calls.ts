@@ -71,6 +71,12 @@ const unfinishedOf = ({ ok, decisions = [] }: Partial<OrderOutcome>): string => 
 /** The names of the notes of the changes that have begun. */
 const notes = new WeakMap<FastifyRequest, string>();
 
+/** Whether the route needs a role. The body of a request for it is read only once the caller is admitted. */
+const isGuarded = ({ routeOptions }: FastifyRequest): boolean => {
+  const { access = 'impossible' } = routeOptions.config;
+  return access !== 'open' && access !== 'impossible';
+};
+
 const callOf = (
   request: FastifyRequest,
   reply: FastifyReply,
@@ -90,7 +96,9 @@ const callOf = (
     method: request.method,
     route: request.routeOptions.url ?? '',
     path: request.url.split('?')[0]!.slice(0, PATH_CHARACTERS_MAX),
-    ...(Array.isArray(targets) && { targets: targets.slice(0, TARGETS_MAX).map(textOf) }),
+    // Only from an admitted caller, because a long list takes several entries.
+    ...(isGuarded(request) &&
+      Array.isArray(targets) && { targets: targets.slice(0, TARGETS_MAX).map(textOf) }),
     outcome,
     status: reply.statusCode,
     reason: reasons.filter((one) => one !== '').join('; '),
@@ -143,8 +151,7 @@ export const noteChanges = (
 ): void => {
   app.addHook('preHandler', async (request, reply) => {
     const { method, routeOptions } = request;
-    const { access = 'impossible' } = routeOptions.config;
-    if (READING.has(method) || access === 'open' || access === 'impossible') return;
+    if (READING.has(method) || !isGuarded(request)) return;
     const atMs = now();
     notes.set(request, `${String(Math.floor(atMs)).padStart(15, '0')}-${randomUUID()}`);
     const call = callOf(request, reply, atMs, undefined);

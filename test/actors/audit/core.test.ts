@@ -136,6 +136,20 @@ test('secrets are masked, and hostile text is one line that steers nothing', () 
   expect(disk.entries.at(-1)).toMatchObject({ who: 'eve {"seq":3}' });
 });
 
+test('a target that is too long for one entry continues in the next ones, so no address is lost', () => {
+  const disk = begin();
+  const addresses = Array.from({ length: 100 }, (_, k) => `2001:db8:aaaa:bbbb:cccc:dddd:eeee:${k}`);
+  const target = ['/orders/block', ...addresses].join(' ');
+  record(disk, 'a', { target });
+  const typed = `node.yaml --reason ${'x'.repeat(230)} token: hunter2 --block 203.0.113.9`;
+  const letter = { name: 'a.json', deed: deed({ target: typed, request: 'r-2' }) };
+  disk.driver.send({ kind: 'posted', letters: [letter] });
+  const joined = (request: string): string =>
+    disk.entries.flatMap((one) => (one.request === request ? one.target : [])).join(' ');
+  expect([joined('r-1'), joined('r-2')]).toEqual([target, typed.replace('hunter2', '***')]);
+  expect([disk.answers.length, disk.discarded]).toEqual([1, ['a.json']]);
+});
+
 test('a time of nonsense and endless texts still make an entry', () => {
   const disk = begin();
   record(disk, 'a', { atMs: Number.NaN, reason: 'x'.repeat(30_000) });

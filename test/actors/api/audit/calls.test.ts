@@ -68,6 +68,13 @@ test('a call whose connection is reset before it is read has an address that the
   expect(host.calls).toMatchObject([{ outcome: 'refused', address: 'unknown' }]);
 });
 
+test('addresses that a stranger puts into a body are not recorded', async () => {
+  host = await openHttp();
+  const body = JSON.stringify({ targets: ['203.0.113.9'] });
+  for (const route of ['/login', '/nothing']) await host.get(route, { method: 'POST', body });
+  expect(host.calls.map(({ targets }) => targets)).toEqual([undefined, undefined]);
+});
+
 test('somebody who lacks the role, or logs out, is named', async () => {
   const one = await openAccounts();
   host = one;
@@ -159,7 +166,7 @@ const entryOfOrder = async (answer: object) => {
   followCalls(app, Date.now, async (told) =>
     stepRecording({ ...newRecording(), auditor: audit }, { kind: 'called', id: 1, call: told }, fx),
   );
-  app.post('/api/v1/orders/block', async () => answer);
+  app.post('/api/v1/orders/block', { config: { access: 'operator' } }, async () => answer);
   const payload = { targets: ['198.51.100.7', '203.0.113.0/24'], reason: 'a scan' };
   await app.inject({ method: 'POST', url: '/api/v1/orders/block', payload });
   await app.close();
