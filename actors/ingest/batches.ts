@@ -18,7 +18,16 @@ import { type Item, itemOf } from './intake.ts';
 import { isOverdue, oldestOf } from './lateness.ts';
 import { admit } from './mempool.ts';
 import { reportRejected } from './reports.ts';
-import type { Batch, Chain, Fx, Lane, NonceClaim, Self, State } from './state.ts';
+import {
+  type Batch,
+  type Chain,
+  type Fx,
+  type Lane,
+  LIST_ITEMS_MAX,
+  type NonceClaim,
+  type Self,
+  type State,
+} from './state.ts';
 
 const KNOWN_DEADLINE_MS = 2000;
 const KNOWN_RETRY_MS = 200;
@@ -174,7 +183,7 @@ const admitBatch = (
     }
   }
   if (lane === null) {
-    state.peerBusy = false;
+    state.peerBusy = state.batches.values().some((other) => other.lane === null);
     return nextForwarded(state, fx, atMs);
   }
   lane.busy = false;
@@ -244,9 +253,11 @@ const nextForwarded = (state: State, fx: Fx, atMs: number): void => {
       continue;
     }
     const items = txs.value.flatMap((tx) => forwardedItem(state, tx, fx, atMs));
-    if (items.length === 0) continue;
-    state.peerBusy = true;
-    begin(state, null, items, fx);
+    state.peerBusy = items.length > 0;
+    // A peer may forward a whole block, which is more than one question to the chain can name.
+    for (let at = 0; at < items.length; at += LIST_ITEMS_MAX) {
+      begin(state, null, items.slice(at, at + LIST_ITEMS_MAX), fx);
+    }
   }
 };
 

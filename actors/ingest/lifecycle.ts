@@ -13,12 +13,10 @@ import { look, oldestOf } from './lateness.ts';
 import { best, type Entry, expire, remove } from './mempool.ts';
 import { forgetContent, forgetNonces } from './nonces.ts';
 import { reportUncommitted } from './reports.ts';
-import type { Fx, Self, State } from './state.ts';
+import { type Fx, LIST_ITEMS_MAX, type Self, type State } from './state.ts';
 
 type Of<K extends Self['kind']> = Extract<Self, { kind: K }>;
 
-/** A `list` field has at most 4,096 items. */
-const LIST_ITEMS_MAX = 4000;
 /** One message to the peers has about this many bytes at most, and no more transactions than a block. */
 const FORWARD_BYTES_MAX = 4 << 20;
 /**

@@ -1,5 +1,6 @@
 /** What peers forward while ingest is busy with a batch. */
 import { expect, test } from 'vitest';
+import { LIST_ITEMS_MAX } from '#native/lanes/nested.ts';
 import { encodeTransactions, type Transaction } from '#proto/consensus/transaction.ts';
 import { keys } from '#test/kit/chain/chain-genesis.ts';
 import { type IngestHost, ingestHost } from '#test/kit/chain/ingest-host.ts';
@@ -42,4 +43,14 @@ test('no more bytes of one peer wait than a block holds', () => {
     ['v3', large],
   ]);
   expect(host.counters.forwarded_dropped).toBe(1);
+});
+
+test('a peer may forward more messages than one question to the chain holds', () => {
+  const host = ingestHost();
+  const many = new Array<Transaction>(LIST_ITEMS_MAX).fill(numbered(1));
+  forwardAtOnce(host, [
+    ['v2', [...many, numbered(2)]],
+    ['v3', [numbered(3)]],
+  ]);
+  expect(host.take()).toEqual([1, 2, 3].map(numbered));
 });

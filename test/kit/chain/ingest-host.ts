@@ -1,4 +1,5 @@
 /** Ingest with a bus, a chain and a clock that a test holds in its hands. */
+import { executor } from '#actors/executor/protocol.ts';
 import { config } from '#actors/ingest/config.ts';
 import { ingestCore } from '#actors/ingest/core.ts';
 import type { SeenNonce } from '#actors/ingest/nonces.ts';
@@ -10,6 +11,7 @@ import { decodeTransactions, type Transaction } from '#proto/consensus/transacti
 import type { Genesis } from '#proto/genesis.ts';
 import { AI_TOPICS, TOPICS } from '#proto/wire/topics.ts';
 import type { Verify } from '#proto/wire/verification.ts';
+import { openLayoutCopy } from '#runtime/mailbox/layout-copy.ts';
 import type { Recorded } from '#runtime/recorder.ts';
 import { type Asked, coreDriver, type Driver, type Hands } from '../actors/core-driver.ts';
 import { GENESIS_TIME_MS, keys, testGenesis } from './chain-genesis.ts';
@@ -54,12 +56,14 @@ type World = Pick<IngestHost, 'known' | 'seen' | 'counters' | 'transcript'> & {
   readonly nonces: Map<string, SeenNonce> | undefined;
 };
 
+const layout = openLayoutCopy();
+
 const question = (world: World, message: Asked, resume: Asked): void => {
   if (world.desk.ask(message, resume)) return;
   if (message.kind === 'context') {
     return world.driver().answer(resume, { bytes: contextOf(world.genesis) });
   }
-  const ids = message.ids as readonly Uint8Array[];
+  const ids = (layout.message(executor, message) as Asked).ids as readonly Uint8Array[];
   world.driver().answer(resume, { known: ids.map((id) => world.known.has(hex(id))) });
 };
 
