@@ -12,6 +12,7 @@ import { type Recorded, recorder } from '#runtime/recorder.ts';
 import {
   ackAt,
   anomaly,
+  anomalyBetween,
   commit,
   enforcer,
   genesis,
@@ -79,6 +80,12 @@ test('an anomaly goes from published through admitted to committed by f+1 valida
   arrive('commits', commit(1), commit(2), commit(3));
   expect(stateOf()).toBe('finished');
   expect(state.ledger.outcomes).toEqual([true]);
+});
+
+test('of a long text in place of an address only the beginning is kept', () => {
+  arrive('anomalies', anomalyBetween('s'.repeat(250_000), 'd'.repeat(250_000)));
+  const kept = [...state.ledger.open.values()].flatMap(({ srcIp, dstIp }) => [srcIp, dstIp]);
+  expect(kept.map(({ length }) => length)).toEqual([256, 256]);
 });
 
 test('verdicts that come before the anomaly wait for it', () => {

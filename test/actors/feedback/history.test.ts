@@ -51,7 +51,7 @@ const start = async (folder: string) => {
 const ANOMALIES = `INSERT INTO anomalies
   SELECT i, iif(i % 1000 = 1, 'REJECTED', 'COMMITTED'), iif(i = 7, 9, 4 + i % 3), (i + 1) / 2, 1,
     json_object('id', i || '', 'admittedBy', json('[]'), 'rejectedBy', json('[]'),
-      'committedBy', json('[]'), 'source', printf('%900s', ''))`;
+      'committedBy', json('[]'), 'srcIp', '', 'dstIp', '', 'source', printf('%900s', ''))`;
 
 test('a page of anomalies and their total are found without reading the others', async () => {
   const { list, counts } = await start(storeWith([8000, ANOMALIES]));

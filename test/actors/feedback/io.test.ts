@@ -6,6 +6,7 @@ import type { HeardTopic, Self } from '#actors/feedback/state.ts';
 import { BEGINNING } from '#runtime/bus/protocol.ts';
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { freshFolder, portOf } from '#test/kit/chain/executor-host.ts';
+import { open as openHost, stored } from './host.ts';
 import { storeOfRelease } from './stores.ts';
 
 const NOTHING = {
@@ -68,4 +69,13 @@ test('the newest word of each agent on a policy is kept, for two weeks', async (
   expect(await saidOf('p1')).toEqual([]);
   expect(await saidOf('p2')).toEqual(['a1 applied']);
   await adapter.close?.();
+});
+
+test('long texts that an earlier release has stored as addresses are listed by their beginning', async () => {
+  const long = 'x'.repeat(250_000);
+  const host = await openHost(freshFolder(), { ...stored('a', long), dstIp: long });
+  const page = { kind: 'list', state: '', severityMin: 0, limit: 500, before: 0 };
+  const { anomalies } = await host.ask(page);
+  await host.close();
+  expect((anomalies as Uint8Array).length).toBeLessThan(1000);
 });

@@ -47,6 +47,16 @@ export const anomaly = (pair = detector, altered: Partial<AnomalyEvent> = {}): U
     ...altered,
   });
 };
+/** A valid detection with other addresses in its payload. */
+export const anomalyBetween = (src_ip: string, dst_ip: string): Uint8Array => {
+  const payload = utf8(JSON.stringify({ ...FACTS, model_version: 'm1', src_ip, dst_ip }));
+  const { publicKey: producerId, sign } = detector;
+  const contentHash = crypto.sha256(payload);
+  const signed = { ts: 1, producerId, nonce: new Uint8Array(16), contentHash };
+  const signature = sign(signingBytes('anomaly', signed));
+  const id = messageId(producerId, contentHash, crypto);
+  return anomaly(detector, { id, payload, contentHash, signature });
+};
 /** Without an anomaly it is about evidence. */
 export const verdict = (
   validator: number,
