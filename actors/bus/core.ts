@@ -28,6 +28,7 @@ export type Self =
   | { readonly kind: 'fetched'; readonly poll: Poll; readonly outcome: FetchOutcome }
   | {
       readonly kind: 'endsRead';
+      readonly topic: string;
       readonly replyTo: Ends['replyTo'];
       readonly ends: readonly number[];
       readonly committed: readonly number[];
@@ -68,6 +69,8 @@ export type State = {
   readonly appends: Map<string, number>;
   /** By poll id, the topic's count in `appends` when the poll last read. */
   readonly seen: Map<number, number>;
+  /** Topics whose excess of partitions has been logged. */
+  readonly tooWide: Set<string>;
   nextId: number;
 };
 
@@ -76,6 +79,8 @@ const RECORDS_MAX = 4096;
 const CROWDED_MS = 100;
 /** The largest size of a `blob` field. */
 const BLOB_BYTES_MAX = 32 << 20;
+/** A `list` field has at most this many items, and answers list an offset for each partition. */
+const PARTITIONS_MAX = 4096;
 type Fx = Parameters<NonNullable<Core<BusConfig, State, Self, Commands>['step']>>[2];
 
 const read = (state: State, poll: Poll, fx: Fx): void => {
@@ -116,7 +121,27 @@ const answer = (state: State, poll: Poll, outcome: FetchOutcome, fx: Fx): void =
   });
 };
 
+/** A topic that somebody else has made on Kafka can have any number of partitions. */
+const isTooWide = (state: State, topic: string, partitions: number, fx: Fx): boolean => {
+  if (partitions <= PARTITIONS_MAX) return false;
+  if (state.tooWide.has(topic)) return true;
+  state.tooWide.add(topic);
+  const remedy = `make it anew with at most ${PARTITIONS_MAX}, or name another in bus.topics`;
+  fx.log('error', 'a topic has too many partitions and is not read', { topic, partitions, remedy });
+  return true;
+};
+
+const endsRead = (state: State, message: Extract<Self, { kind: 'endsRead' }>, fx: Fx): void => {
+  const { replyTo, topic, ends, committed } = message;
+  // Empty lists would say that nothing is left to read. Without an answer, the requester times out and asks again.
+  if (isTooWide(state, topic, Math.max(ends.length, committed.length), fx)) return;
+  fx.reply(replyTo, { ends, committed });
+};
+
 const fetched = (state: State, poll: Poll, outcome: FetchOutcome, fx: Fx, atMs: number): void => {
+  if (outcome.outcome === 'ok' && isTooWide(state, poll.topic, outcome.positions.length, fx)) {
+    return answer(state, poll, { outcome: 'unavailable' }, fx);
+  }
   const isEmpty = outcome.outcome === 'ok' && outcome.records.length === 0;
   if (!isEmpty || atMs >= poll.dueMs) return answer(state, poll, outcome, fx);
   const raced = (state.appends.get(poll.topic) ?? 0) !== state.seen.get(poll.id);
@@ -161,6 +186,7 @@ export const core: Core<BusConfig, State, Self, Commands> = {
     parked: new Map(),
     appends: new Map(),
     seen: new Map(),
+    tooWide: new Set(),
     nextId: 1,
   }),
   step(state, message, fx, atMs) {
@@ -187,7 +213,7 @@ export const core: Core<BusConfig, State, Self, Commands> = {
       case 'ends':
         return fx.io('ends', message);
       case 'endsRead':
-        return fx.reply(message.replyTo, { ends: message.ends, committed: message.committed });
+        return endsRead(state, message, fx);
       case 'recognize':
         return fx.io('recognize', message);
       case 'recognized':

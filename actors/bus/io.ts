@@ -131,7 +131,7 @@ export const io: Io<BusConfig, Self, Commands> = async (config, port) => {
       ends: async ({ topic, group, replyTo }) => {
         try {
           const read = await driver.ends(renamed(config, topic), group);
-          deliver(port, { kind: 'endsRead', replyTo, ...read });
+          deliver(port, { kind: 'endsRead', topic, replyTo, ...read });
         } catch {
           // The driver has logged the failure. The requester times out and asks again.
           port.emit('ends_failed', 1);

@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest';
 import { config } from '#actors/bus/config.ts';
 import { type Commands, core, type Self } from '#actors/bus/core.ts';
+import { bus } from '#actors/bus/protocol.ts';
 import { BLOB_BYTES_MAX } from '#native/lanes/codecs.ts';
+import { LIST_ITEMS_MAX } from '#native/lanes/nested.ts';
 import { decodeRecords } from '#runtime/bus/record.ts';
+import { openLayoutCopy } from '#runtime/mailbox/layout-copy.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';
 
 const replyTo = { from: 1, ask: 1, incarnation: 1, kind: 1 };
@@ -120,4 +123,25 @@ test('a record that no message can carry is delivered without its content, and t
   const { records } = effects.find((e) => e.effect === 'reply')!.answer as { records: Uint8Array };
   expect(decodeRecords(records).map(({ value }) => value.length)).toEqual([2, 0]);
   expect(effects.filter((e) => e.effect === 'log')).toMatchObject([{ level: 'error' }]);
+});
+
+test('a topic with more partitions than an answer can name is not read, and the log says so once', () => {
+  const { state } = start();
+  const fx = recorder<Self, Commands>(true);
+  const layout = openLayoutCopy();
+  const fetched = (positions: readonly number[]): Recorded[] => {
+    core.step(state, fetch(0), fx, 0);
+    const outcome = { outcome: 'ok', records: [record], positions } as const;
+    core.step(state, { kind: 'fetched', poll: pollOf(fx.take()), outcome }, fx, 1);
+    return fx.take();
+  };
+  const answerIn = (effects: readonly Recorded[]): object =>
+    layout.answer(bus, 'fetch', effects.find((e) => e.effect === 'reply')!.answer as object);
+  const many = new Array<number>(LIST_ITEMS_MAX + 1).fill(1);
+  const effects = fetched(many);
+  expect(answerIn(effects)).toMatchObject({ outcome: 'unavailable' });
+  expect(effects[0]).toMatchObject({ level: 'error', fields: { topic: 't', partitions: 4097 } });
+  core.step(state, { kind: 'endsRead', replyTo, topic: 't', ends: many, committed: many }, fx, 2);
+  expect(fx.take()).toEqual([]);
+  expect(answerIn(fetched(many.slice(1)))).toMatchObject({ outcome: 'ok' });
 });
