@@ -3,6 +3,7 @@
  * that cannot be written must not block the emergency brake.
  */
 import type { Answered, Effects, Listing } from '#runtime/actor.ts';
+import { withoutSecrets } from '#runtime/topology/secrets.ts';
 import type { audit, auditing, Via } from '../../audit/protocol.ts';
 import type { ApiCall } from './calls.ts';
 
@@ -17,6 +18,8 @@ const RETRY_MS = 1000;
 const KEPT_MAX = 256;
 /** Changes are buffered apart, so that refusals cannot push them out. Beyond this, their notes wait for the API's next start. */
 const KEPT_CHANGES_MAX = 4096;
+/** More than the log keeps of any text, and at three bytes for each character less than a message can carry. */
+const TEXT_CHARACTERS_MAX = 10_000;
 
 type Called = { readonly kind: 'called'; readonly id: number; readonly call: ApiCall };
 export type RecordingSelf =
@@ -58,6 +61,10 @@ type Fx = Effects<RecordingSelf, RecordingCommands>;
 const viaOf = ({ identity }: ApiCall): Via =>
   identity?.by === 'password' || identity?.by === 'oidc' ? 'page' : 'api';
 
+/** Shortens a text from a request's body. Secrets are masked first, because one that is cut may no longer be recognised. */
+const fitted = (text: string): string =>
+  text.length > TEXT_CHARACTERS_MAX ? withoutSecrets(text).slice(0, TEXT_CHARACTERS_MAX) : text;
+
 const deedOf = (call: ApiCall) => {
   const { atMs, identity, address, method, route, path, outcome, reason, requestId } = call;
   const short = (url: string): string => (url.startsWith(PREFIX) ? url.slice(PREFIX.length) : url);
@@ -65,7 +72,7 @@ const deedOf = (call: ApiCall) => {
   return {
     ...({ kind: 'record', atMs, who: identity?.name ?? '', role: identity?.role ?? '' } as const),
     ...{ via: viaOf(call), from: address, action: `${method} ${short(route)}`.trim() },
-    ...{ target, outcome, reason, request: requestId },
+    ...{ target: fitted(target), outcome, reason: fitted(reason), request: requestId },
   };
 };
 

@@ -13,6 +13,7 @@ import {
   stepRecording,
 } from '#actors/api/audit/recording.ts';
 import { audit } from '#actors/audit/protocol.ts';
+import { TEXT_BYTES_MAX } from '#native/lanes/codecs.ts';
 import { err, ok } from '#proto/result.ts';
 import { recorder } from '#runtime/recorder.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -118,6 +119,19 @@ test('calls wait for a log that is not there yet, and their clients do not', () 
   stepRecording(state, { kind: 'auditors', listing: [audit] }, fx);
   const [asked] = fx.take();
   expect(asked).toMatchObject({ effect: 'ask', message: { action: 'PUT /a', target: '/a' } });
+});
+
+test('the texts of a call fit into a message however long they are, and a cut bares no secret', () => {
+  const long = '€'.repeat(20_000);
+  const fx = recorder<RecordingSelf, RecordingCommands>();
+  const given = { ...call, targets: [long], reason: `see https://ada:hunter2${long}@host ${long}` };
+  stepRecording({ ...newRecording(), auditor: audit }, { kind: 'called', id: 1, call: given }, fx);
+  const [asked] = fx.take();
+  const texts = Object.values(asked!.message as object).map(String);
+  expect(Math.max(...texts.map((one) => Buffer.byteLength(one)))).toBeLessThan(TEXT_BYTES_MAX);
+  expect(asked).toMatchObject({
+    message: { reason: expect.stringMatching(/^see https:\/\/ada:\*{3}@host €{256}/) },
+  });
 });
 
 test('a call is told again when the log has died with it, and not when it waits there for a disk', () => {
