@@ -14,7 +14,7 @@ import { addAuditLog } from './audit/audit-log.ts';
 import { type ApiCall, followCalls, noteChanges } from './audit/calls.ts';
 import type { ApiConfig } from './config.ts';
 import type { Answer, Self } from './core.ts';
-import { boundConnections, waitForProxies } from './http/connections.ts';
+import { boundConnections, nameLostPeers, waitForProxies } from './http/connections.ts';
 import {
   clientError,
   errorHandler,
@@ -118,6 +118,7 @@ const newApp = (config: ApiConfig, port: IoPort<Self>): FastifyInstance => {
   if (tls !== undefined && app.server instanceof TlsServer) {
     renewCertificate(app.server, tls, (what, fault) => port.log('error', what, { fault }));
   }
+  nameLostPeers(app);
   if (trustedProxies.length > 0) {
     dropForwardedPorts(app);
     waitForProxies(app.server, anyOf(trustedProxies));

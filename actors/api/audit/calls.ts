@@ -91,8 +91,7 @@ const callOf = (
     atMs,
     requestId: request.id,
     identity: request.identity,
-    // The kernel no longer knows the peer of a connection that was reset.
-    address: (request.ip as string | undefined) ?? 'unknown',
+    address: request.ip,
     method: request.method,
     route: request.routeOptions.url ?? '',
     path: request.url.split('?')[0]!.slice(0, PATH_CHARACTERS_MAX),

@@ -4,6 +4,7 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import type { FastifyInstance } from 'fastify';
 
 /** Longer than proxies commonly pool a connection, which is between one minute and ten. */
 const PROXY_IDLE_MS = 620_000;
@@ -63,5 +64,17 @@ export const waitForProxies = (server: Server, isProxy: (address: string) => boo
     if (!isProxy(socket.remoteAddress ?? '')) return;
     // Node's own listener has set the short timeout by then, and the next request clears either.
     response.once('finish', () => socket.setTimeout(PROXY_IDLE_MS));
+  });
+};
+
+/**
+ * The kernel no longer knows the peer of a connection that was reset, although its request can still be read. Such a request gets an
+ * address that is in no network. The socket keeps none, so it never counts as a direct connection of that client either. Call this
+ * before adding any hook that reads the client's address.
+ */
+export const nameLostPeers = (app: FastifyInstance): void => {
+  app.addHook('onRequest', async (request) => {
+    if (request.socket.remoteAddress !== undefined) return;
+    Object.defineProperty(request, 'ip', { value: 'unknown' });
   });
 };

@@ -1,4 +1,5 @@
 /** Clients that hang up before they have their answer, or never read it. */
+import { execFileSync } from 'node:child_process';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -103,4 +104,20 @@ test('a client whose bytes were refused loses its connection, even if it never c
   await once(socket.resume(), 'end');
   await expect.poll(() => accepted.map(({ closed }) => closed), { timeout: 5000 }).toEqual([true]);
   socket.destroy();
+});
+
+test.each([
+  [{ allowFrom: ['203.0.113.0/24'] }, 403, []],
+  [{}, 200, [{ by: expect.stringContaining('admin from unknown,') }]],
+])('a reset connection has an unknown address: %j', async (settings, status, asked) => {
+  const one = await open({ settings });
+  const headers = [`Cookie: ${await one.as('admin')}`, 'X-Forwarded-For: 203.0.113.7'];
+  const bytes = JSON.stringify(head('DELETE', '/control/kill-switch', ...headers));
+  const client = `const socket = net.connect(${one.port}, '127.0.0.1', () =>
+    socket.write(${bytes}, () => socket.resetAndDestroy()))`;
+  // The server accepts the connection only afterwards, as a busy one does.
+  execFileSync(process.execPath, ['-e', client]);
+  await expect.poll(() => one.calls).toHaveLength(2);
+  expect(one.calls[1]).toMatchObject({ status, address: 'unknown' });
+  expect(one.requests.map(({ request }) => request)).toMatchObject(asked);
 });
