@@ -37,7 +37,7 @@ export type Door = {
   readonly logins: readonly Login[];
   /** Sets the identity of the request, and returns when the session expires. */
   readonly logIn: (request: FastifyRequest, reply: FastifyReply) => Promise<number>;
-  /** Returns the caller's identity without the session. The request keeps its identity, for the audit log. */
+  /** Returns the caller's identity without the session. The request gets that of the session, for the audit log. */
   readonly logOut: (request: FastifyRequest, reply: FastifyReply) => Promise<Identity | undefined>;
   /** Returns the redirect target: the provider's login page or, with `isBack`, the page that follows the login. */
   readonly logInElsewhere: (

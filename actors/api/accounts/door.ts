@@ -196,7 +196,10 @@ export const openDoor = async (
     logIn: logInTo(app, known),
     logInElsewhere: await elsewhere(oidc, port, sessions),
     logOut: async (request, reply) => {
-      sessions.end(cookieOf(request, 'session') ?? '');
+      const secret = cookieOf(request, 'session') ?? '';
+      request.identity =
+        standing(sessions.find(secret, false), known.accounts()) ?? request.identity;
+      sessions.end(secret);
       takeCookie(request, reply, 'session');
       return isLocal(request) ? LOCAL : undefined;
     },

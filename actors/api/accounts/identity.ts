@@ -20,6 +20,9 @@ export type Identity = {
 export const hasRole = ({ role }: Identity, needed: Role): boolean =>
   ROLES.indexOf(role) >= ROLES.indexOf(needed);
 
+export const isOfSession = (identity: Identity | undefined): boolean =>
+  identity?.by === 'password' || identity?.by === 'oidc';
+
 declare module 'fastify' {
   interface FastifyContextConfig {
     /** Set by `addRoute`. The server does not start if a route lacks it. */

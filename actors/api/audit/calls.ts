@@ -7,7 +7,7 @@ import { parseJsonObject } from '#proto/json.ts';
 import { newLru, peek, touch } from '#proto/lru.ts';
 import { INTERRUPTED } from '../../audit/protocol.ts';
 import { UNFINISHED } from '../../enforcer/protocol.ts';
-import type { Identity } from '../accounts/identity.ts';
+import { type Identity, isOfSession } from '../accounts/identity.ts';
 import { READING } from '../http/methods.ts';
 import { TARGETS_MAX } from '../requests/bodies.ts';
 import type { OrderOutcome } from '../views.ts';
@@ -135,6 +135,9 @@ export const followCalls = (
     const isLogin = request.routeOptions.url?.endsWith(PROVIDER_LOGIN) === true;
     const isRead = READING.has(request.method) && !isLogin;
     if (isRead && (!isRefused || isRepeat(request, reply.statusCode))) return;
+    // Such a call has changed nothing. The log does not limit successes, so anybody could flush it with them.
+    if (outcomeOf(reply) === 'done' && !isGuarded(request) && !isOfSession(request.identity))
+      return;
     await tell(callOf(request, reply, now(), answer));
   });
 };

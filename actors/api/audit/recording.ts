@@ -5,6 +5,7 @@
 import type { Answered, Effects, Listing } from '#runtime/actor.ts';
 import { withoutSecrets } from '#runtime/topology/secrets.ts';
 import type { audit, auditing, Via } from '../../audit/protocol.ts';
+import { isOfSession } from '../accounts/identity.ts';
 import type { ApiCall } from './calls.ts';
 
 const PREFIX = '/api/v1';
@@ -58,8 +59,7 @@ export const newRecording = (): Recording => ({ auditor: undefined, kept: [], as
 
 type Fx = Effects<RecordingSelf, RecordingCommands>;
 
-const viaOf = ({ identity }: ApiCall): Via =>
-  identity?.by === 'password' || identity?.by === 'oidc' ? 'page' : 'api';
+const viaOf = ({ identity }: ApiCall): Via => (isOfSession(identity) ? 'page' : 'api');
 
 /** Shortens a text from a request's body. Secrets are masked first, because one that is cut may no longer be recognised. */
 const fitted = (text: string): string =>

@@ -89,6 +89,23 @@ test('somebody who lacks the role, or logs out, is named', async () => {
   ]);
 });
 
+test('what succeeds without a role is told only if it begins or ends a session', async () => {
+  const origin = 'https://status.example';
+  const one = await openAccounts({ settings: { allowedOrigins: [origin], operatorTokenFile } });
+  host = one;
+  const preflight = { origin, 'access-control-request-method': 'GET' };
+  const headers = { authorization: `Bearer ${TOKEN}` };
+  const answers = [
+    await one.send('/logout', { method: 'POST' }),
+    await one.send('/logout', { method: 'POST', headers }),
+    await one.send('/login/oidc/callback', { method: 'OPTIONS', headers: preflight }),
+  ];
+  expect(answers.map(({ status }) => status)).toEqual([200, 200, 204]);
+  expect(one.calls).toEqual([]);
+  await one.send('/logout', { method: 'POST', headers, cookie: await one.as('viewer') });
+  expect(one.calls.map(({ identity }) => identity?.name)).toEqual(['viewer', 'viewer']);
+});
+
 test('a health check without a token is told once an hour for each address', async () => {
   let nowMs = 0;
   const one = await openAccounts({ now: () => nowMs });
