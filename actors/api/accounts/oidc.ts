@@ -26,7 +26,12 @@ export type Oidc = {
 };
 
 /** The redirect URI. It uses the address that the browser called, also behind a trusted proxy. */
-const returnOf = ({ protocol, host }: FastifyRequest): string => `${protocol}://${host}${CALLBACK}`;
+const returnOf = ({ protocol, host }: FastifyRequest): string => {
+  const url = `${protocol}://${host}${CALLBACK}`;
+  if (URL.canParse(url)) return url;
+  const detail = `${plain(url)} is no address to return to: check the headers Host, X-Forwarded-Host and X-Forwarded-Proto`;
+  throw new ProblemError('bad-request', detail);
+};
 
 /** The library's own message says only which kind of thing went wrong. */
 const reasonOf = (fault: unknown): string => {

@@ -177,6 +177,16 @@ test('behind a proxy, the provider sends the browser back to the proxy', async (
   );
 });
 
+test.each([
+  ['/login/oidc', { 'x-forwarded-host': 'mesh.example:444:444' }],
+  ['/login/oidc/callback', { 'x-forwarded-host': 'mesh.example:444:444' }],
+  ['/login/oidc/callback', { 'x-forwarded-proto': 'https,' }],
+])('headers that make no address to return to are a bad request: %s %j', async (route, headers) => {
+  const response = await host.send(route, { headers, cookie: 'cybermesh-oidc=a.b.c' });
+  const detail = expect.stringContaining('X-Forwarded-Host');
+  expect(await response.json()).toMatchObject({ status: 400, detail });
+});
+
 /** Another API, with these settings for the provider. */
 const apiWith = async (given: object, now = () => 0): Promise<AccountsHost> => {
   const oidc = { issuer: provider.issuer.url, clientId: 'cybermesh', roles: {}, ...given };
