@@ -1,7 +1,7 @@
 /** Reads the audit log for the API. */
 import { join } from 'node:path';
 import type { FastifyInstance } from 'fastify';
-import type { IoPort } from '#runtime/actor.ts';
+import type { IoPort, TreeNode } from '#runtime/actor.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
 import { LIST_TASK } from '../../audit/protocol.ts';
 import type { AnswerOf } from '../client.ts';
@@ -10,15 +10,26 @@ import { serve } from '../http/serving.ts';
 
 type Entries = AnswerOf<'GET /audit'>['entries'];
 
+/** The audit actor to which the API at `path` records: the first one in the nearest branch, as its service lists them. */
+const keeperFor = (path: string, tree: TreeNode): TreeNode | undefined => {
+  const keepers = actorNodes(tree).filter(({ actor }) => actor === 'audit');
+  const names = path.split('.');
+  for (let depth = names.length - 1; depth > 0; depth--) {
+    const near = keepers.find((one) => one.path.startsWith(`${names.slice(0, depth).join('.')}.`));
+    if (near !== undefined) return near;
+  }
+  return keepers[0];
+};
+
 export const addAuditLog = (
   app: FastifyInstance,
-  { node, pool, system }: Pick<IoPort<never>, 'node' | 'pool' | 'system'>,
+  { node, path, pool, system }: Pick<IoPort<never>, 'node' | 'path' | 'pool' | 'system'>,
 ): void =>
   serve(app, '/audit', {
     GET: {
       role: 'operator',
       answer: async ({ query }) => {
-        const keeper = actorNodes(await system.tree()).find(({ actor }) => actor === 'audit');
+        const keeper = keeperFor(path, await system.tree());
         if (keeper === undefined) {
           throw new ProblemError('not-found', 'this node has no actor audit, and so no log');
         }

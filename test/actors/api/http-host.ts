@@ -65,6 +65,8 @@ export type Given = {
   readonly settings?: object;
   /** Of the node; its control socket is there. */
   readonly dataDir?: string;
+  /** The actor's path in the tree. */
+  readonly path?: string;
   /** The actor's own folder. */
   readonly ownDir?: string;
   readonly genesis?: IoPort<Self>['node']['genesis'];
@@ -108,6 +110,7 @@ export const openHttp = async (given: Given = {}) => {
     void adapter?.commands.respond({ id, answer });
   const port: IoPort<Self> = {
     ...fakePort,
+    path: given.path ?? fakePort.path,
     now: given.now ?? fakePort.now,
     dataDir: given.ownDir ?? fakePort.dataDir,
     pool: given.pool ?? fakePort.pool,

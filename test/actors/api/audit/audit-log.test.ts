@@ -13,11 +13,12 @@ const RUNNING = { state: 'running', restarts: 0 } as const;
 const folder = temporaryFolder();
 afterAll(folder.remove);
 
-const answerWith = async (children: readonly TreeNode[]): Promise<unknown> => {
+const answerWith = async (children: readonly TreeNode[], path = 'api'): Promise<unknown> => {
   const operatorTokenFile = join(folder.path, 'operator.token');
   writeFileSync(operatorTokenFile, TOKEN, { mode: 0o600 });
   const root: TreeNode = { name: 'root', path: '', kind: 'supervisor', ...RUNNING, children };
   const host = await openHttp({
+    path,
     dataDir: folder.path,
     settings: { operatorTokenFile },
     system: { tree: async () => root },
@@ -37,6 +38,26 @@ test('the log of an audit actor that is renamed and nested is listed', async () 
     { name: 'diary', path: 'office.diary', kind: 'actor', actor: 'audit', ...RUNNING },
   ]);
   expect(answer).toMatchObject({ entries: [{ seq: 2 }, { seq: 1 }] });
+});
+
+test('of several logs, the one in the nearest branch is listed, because the API records there', async () => {
+  const keepers: TreeNode[] = [];
+  for (const branch of ['north', 'south']) {
+    const place = join(folder.path, branch, 'audit');
+    mkdirSync(place, { recursive: true });
+    const log = await openLog(place);
+    await writeEntries(log, 1, keepers.length + 1);
+    await log.close();
+    keepers.push({
+      name: 'audit',
+      path: `${branch}.audit`,
+      kind: 'actor',
+      actor: 'audit',
+      ...RUNNING,
+    });
+  }
+  expect(await answerWith(keepers, 'south.web.api')).toMatchObject({ entries: { length: 2 } });
+  expect(await answerWith(keepers, 'api')).toMatchObject({ entries: { length: 1 } });
 });
 
 test('a node without the audit actor says so', async () => {
