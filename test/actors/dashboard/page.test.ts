@@ -196,7 +196,7 @@ test.skipIf(!hasBrowser)(
     const [targets, nowMs] = [['198.51.100.7'], Date.now()];
     const policy = {
       ...{ id: 'p', action: 'drop', targets, anomaly: '', active: true, status: 'active' },
-      committedMs: nowMs,
+      ...{ committedMs: nowMs, direction: null, ports: [], protocols: [] },
       ...{ offence: 0, expiresMs: nowMs + 60_000, enforcement: null, acks: [], rule: '{}' },
     };
     const stillInForce = [{ policyId: 'longer', action: 'drop', networks: targets }];
