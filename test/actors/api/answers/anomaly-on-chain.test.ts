@@ -27,7 +27,10 @@ const beside = { src_ip: '198.51.100.7', evidence_hash: hashOf(early) };
 const before = { src_ip: '198.51.100.9', evidence_hash: hashOf(late) };
 const unproven = { src_ip: '198.51.100.11', evidence_hash: 'ab'.repeat(32) };
 const weak = { src_ip: '198.51.100.13', severity: 1 };
-const txs = [beside, before, unproven, weak].map((over, k) => anomalyTx(over, { counter: k + 1 }));
+const wordy = { src_ip: '198.51.100.15', dst_ip: 'x'.repeat(40_000) };
+const txs = [beside, before, unproven, weak, wordy].map((over, k) =>
+  anomalyTx(over, { counter: k + 1 }),
+);
 let chain: CommittedChain;
 
 beforeAll(async () => {
@@ -88,6 +91,12 @@ test('a validator without feedback tells committed anomalies from its chain', ()
     chain: { payload: payloadOf(beside), policy: { action: 'drop' }, missing: [] },
   });
   expect(alone.problem({ kind: 'anomaly', id: 'none' })).toMatchObject({ status: 404 });
+});
+
+test('a long text in place of an address is cut, because it goes into the question about its traffic', () => {
+  const alone = hostOf({ ...executorAnswers(chain) }, { shows: ['chain'] });
+  const { dstIp } = alone.view<{ readonly dstIp: string }>({ kind: 'anomaly', id: idOf(txs[4]!) });
+  expect(dstIp).toHaveLength(256);
 });
 
 test('an anomaly that is not committed is shown as before, without a question to the chain', () => {
