@@ -84,6 +84,7 @@ export const suspend = async (
   return {
     ...NOTHING,
     outcomes: desired.map((entry) => failed(entry, why)),
+    isEqual: cleared.ok,
     fault: cleared.ok ? undefined : cleared.error,
   };
 };

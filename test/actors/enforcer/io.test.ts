@@ -35,4 +35,18 @@ test('after a call that failed the next ones have their turn, and the end closes
   expect(() => commands.save({ ...nothing, acks: [] })).toThrow(/not open/);
 });
 
+test('a firewall that the brake has cleared confirms the removals that it had refused', async () => {
+  const key = path.join(folder.path, 'agent.pem');
+  writeKeyPair(key);
+  const told: Self[] = [];
+  const port = {
+    ...portOf<Self>(folder.path, genesis, []),
+    deliver: (message: Self) => told.push(message) > 0,
+  };
+  const { commands, close } = await io(config.parse({ key, killSwitch: true }), port);
+  await commands.reconcile([]);
+  await close?.();
+  expect(told).toMatchObject([{ kind: 'reconciled', found: { isEqual: true } }]);
+});
+
 const nothing = { entries: [], forgotten: [], positions: [], admitted: [] };
