@@ -48,8 +48,9 @@ export const io: Io<ApiConfig, Self, Commands> = async (config, port) => {
     },
     journal.write,
   );
-  for (const call of left) void record(call);
+  // This comes first, because the notes may fill the mailbox. Those that find no room wait for the next start.
   port.deliver({ kind: 'listening', url: server.url });
+  for (const call of left) void record(call);
   return {
     commands: {
       respond: ({ id, answer }) => {

@@ -151,3 +151,13 @@ test('a damaged line of a note is passed over, since the log could not take it a
   appendFileSync(path.join(ownDir, 'calls', name!), '{"atMs":1}\n{"atM');
   expect((await open()).calls).toMatchObject([{ method: 'POST', outcome: 'done' }]);
 });
+
+test('the API becomes ready even if its notes fill the mailbox', async () => {
+  const host = await open({ takes: ({ kind }) => kind !== 'called' });
+  await send(host, 'POST', JUDGE);
+  await host.close();
+  const taken: string[] = [];
+  const takes: Given['takes'] = ({ kind }) => taken.length === 0 && taken.push(kind) > 0;
+  await open({ takes });
+  expect(taken).toEqual(['listening']);
+});
