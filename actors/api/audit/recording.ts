@@ -50,12 +50,17 @@ export type RecordingCommands = {
 
 export type Recording = {
   auditor: Listing<typeof auditing>[number] | undefined;
-  kept: Called[];
+  /** The calls that wait for the audit actor. Changes are those with a note. */
+  readonly kept: { readonly changes: Called[]; readonly others: Called[] };
   /** The calls whose questions are open. */
   readonly asked: Set<number>;
 };
 
-export const newRecording = (): Recording => ({ auditor: undefined, kept: [], asked: new Set() });
+export const newRecording = (): Recording => ({
+  auditor: undefined,
+  kept: { changes: [], others: [] },
+  asked: new Set(),
+});
 
 type Fx = Effects<RecordingSelf, RecordingCommands>;
 
@@ -77,11 +82,10 @@ const deedOf = (call: ApiCall) => {
 };
 
 const keep = ({ kept }: Recording, id: number, call: ApiCall): void => {
-  kept.push({ kind: 'called', id, call });
-  const isChange = call.note !== undefined;
-  const alike = kept.filter((one) => (one.call.note !== undefined) === isChange);
-  if (alike.length > (isChange ? KEPT_CHANGES_MAX : KEPT_MAX))
-    kept.splice(kept.indexOf(alike[0]!), 1);
+  const [alike, max] =
+    call.note === undefined ? [kept.others, KEPT_MAX] : [kept.changes, KEPT_CHANGES_MAX];
+  alike.push({ kind: 'called', id, call });
+  if (alike.length > max) alike.shift();
 };
 
 const record = (state: Recording, { id, call }: Omit<Called, 'kind'>, fx: Fx): void => {
@@ -96,7 +100,8 @@ const record = (state: Recording, { id, call }: Omit<Called, 'kind'>, fx: Fx): v
 };
 
 const recordKept = (state: Recording, fx: Fx): void => {
-  for (const one of state.kept.splice(0)) record(state, one, fx);
+  const all = [...state.kept.changes.splice(0), ...state.kept.others.splice(0)];
+  for (const one of all.sort((a, b) => a.id - b.id)) record(state, one, fx);
 };
 
 export const stepRecording = (state: Recording, message: RecordingSelf, fx: Fx): void => {

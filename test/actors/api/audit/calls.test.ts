@@ -179,7 +179,7 @@ test('refusals do not push out a change that waits for the log, and its note goe
   const change = { id: 0, call: { ...call, note: 'n' } };
   stepRecording(state, { kind: 'called', ...change }, fx);
   for (let id = 1; id < 300; id++) stepRecording(state, { kind: 'called', id, call }, fx);
-  expect([state.kept.length, state.kept[0]]).toMatchObject([257, change]);
+  expect([state.kept.others.length, state.kept.changes]).toMatchObject([256, [change]]);
   const removed = () =>
     fx.take().filter((one) => one.effect === 'io' && one.command === 'removeNote');
   stepRecording(state, { kind: 'recorded', ...change, result: err('timeout') }, fx);
