@@ -2,6 +2,7 @@
  * The bus actor turns publishes, long polls and offset commits into commands for its driver. It stores no
  * records, only the waiting polls and their deadlines. At most `fetchesOpenMax` polls can wait.
  */
+import { LIST_ITEMS_MAX } from '#native/lanes/fields.ts';
 import { EMPTY } from '#proto/bytes.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Core, MessagesTo, ReplyTo } from '#runtime/actor.ts';
@@ -79,8 +80,6 @@ const RECORDS_MAX = 4096;
 const CROWDED_MS = 100;
 /** The largest size of a `blob` field. */
 const BLOB_BYTES_MAX = 32 << 20;
-/** A `list` field has at most this many items, and answers list an offset for each partition. */
-const PARTITIONS_MAX = 4096;
 type Fx = Parameters<NonNullable<Core<BusConfig, State, Self, Commands>['step']>>[2];
 
 const read = (state: State, poll: Poll, fx: Fx): void => {
@@ -121,12 +120,12 @@ const answer = (state: State, poll: Poll, outcome: FetchOutcome, fx: Fx): void =
   });
 };
 
-/** A topic that somebody else has made on Kafka can have any number of partitions. */
+/** Answers list an offset for each partition, but a topic that somebody else has made on Kafka can have any number of them. */
 const isTooWide = (state: State, topic: string, partitions: number, fx: Fx): boolean => {
-  if (partitions <= PARTITIONS_MAX) return false;
+  if (partitions <= LIST_ITEMS_MAX) return false;
   if (state.tooWide.has(topic)) return true;
   state.tooWide.add(topic);
-  const remedy = `make it anew with at most ${PARTITIONS_MAX}, or name another in bus.topics`;
+  const remedy = `make it anew with at most ${LIST_ITEMS_MAX}, or name another in bus.topics`;
   fx.log('error', 'a topic has too many partitions and is not read', { topic, partitions, remedy });
   return true;
 };

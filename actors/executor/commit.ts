@@ -1,6 +1,7 @@
 /** Commits executed blocks: writes them in one store transaction, then moves the head, and then answers the requests. */
 
 import { ingest } from '#actors/ingest/protocol.ts';
+import { LIST_ITEMS_MAX } from '#native/lanes/fields.ts';
 import { fromHex, hex } from '#proto/bytes.ts';
 import { decodeAnchor } from '#proto/consensus/anchor.ts';
 import { encodeCommitted } from '#proto/consensus/committed.ts';
@@ -8,7 +9,6 @@ import { blockHash, encodeHeader } from '#proto/consensus/header.ts';
 import { changedPages } from '#proto/merkle-tree.ts';
 import { decodeState, policyKey } from '#proto/state.ts';
 import type { Ask, BlockRow, Chain } from './chain.ts';
-import { LIST_ITEMS_MAX } from './forks.ts';
 import { seal } from './ledger.ts';
 import type { Fx } from './messages.ts';
 import { serveReads } from './reads.ts';

@@ -1,6 +1,7 @@
 /** Builds and executes blocks on top of the head or an executed fork. */
 
 import { ingest } from '#actors/ingest/protocol.ts';
+import { LIST_ITEMS_MAX } from '#native/lanes/fields.ts';
 import { equal, fromHex, hex } from '#proto/bytes.ts';
 import { type Block, decodeBlock } from '#proto/consensus/block.ts';
 import { blockHash } from '#proto/consensus/header.ts';
@@ -16,8 +17,6 @@ import type { Fx } from './messages.ts';
 import { hasToWait } from './upcoming.ts';
 import { branchOf, descends, type Version } from './version.ts';
 
-/** `list` fields carry at most 4,096 items. */
-export const LIST_ITEMS_MAX = 4000;
 const NOTHING = new Uint8Array(0);
 /** This reason is not an error. It means that the content is already in the chain. */
 const REASON_COMMITTED = 'committed';

@@ -4,6 +4,7 @@
  */
 
 import { executor } from '#actors/executor/protocol.ts';
+import { LIST_ITEMS_MAX } from '#native/lanes/fields.ts';
 import { EMPTY, hex } from '#proto/bytes.ts';
 import { decodeEvidence, verifyEvidence } from '#proto/consensus/evidence.ts';
 import { decodeTransactions, type Transaction, txIdBytes } from '#proto/consensus/transaction.ts';
@@ -18,16 +19,7 @@ import { type Item, itemOf } from './intake.ts';
 import { isOverdue, oldestOf } from './lateness.ts';
 import { admit } from './mempool.ts';
 import { reportRejected } from './reports.ts';
-import {
-  type Batch,
-  type Chain,
-  type Fx,
-  type Lane,
-  LIST_ITEMS_MAX,
-  type NonceClaim,
-  type Self,
-  type State,
-} from './state.ts';
+import type { Batch, Chain, Fx, Lane, NonceClaim, Self, State } from './state.ts';
 
 const KNOWN_DEADLINE_MS = 2000;
 const KNOWN_RETRY_MS = 200;

@@ -5,6 +5,7 @@
 
 import { executor } from '#actors/executor/protocol.ts';
 import { replica } from '#actors/replica/protocol.ts';
+import { LIST_ITEMS_MAX } from '#native/lanes/fields.ts';
 import { fromHex, hex } from '#proto/bytes.ts';
 import { BLOCK_TX_MAX, encodeTransactions } from '#proto/consensus/transaction.ts';
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
@@ -13,7 +14,7 @@ import { look, oldestOf } from './lateness.ts';
 import { best, type Entry, expire, remove } from './mempool.ts';
 import { forgetContent, forgetNonces } from './nonces.ts';
 import { reportUncommitted } from './reports.ts';
-import { type Fx, LIST_ITEMS_MAX, type Self, type State } from './state.ts';
+import type { Fx, Self, State } from './state.ts';
 
 type Of<K extends Self['kind']> = Extract<Self, { kind: K }>;
 

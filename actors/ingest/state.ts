@@ -140,9 +140,6 @@ export type Lane = {
   held: Held[];
 };
 
-/** A `list` field has at most 4,096 items. */
-export const LIST_ITEMS_MAX = 4000;
-
 export type Batch = {
   readonly id: number;
   /** The topic that the batch was read from. It is null if a peer forwarded the batch. */

@@ -55,6 +55,7 @@ export const oneOf = <const V extends readonly string[]>(...values: V): Field<V[
   size: 1,
   values,
 });
+export const LIST_ITEMS_MAX = 4096;
 /** Up to 4,096 items of one field, which may be a struct or a list itself. */
 export const list = <T>(item: Field<T>): Field<readonly T[]> => ({
   code: 'list',

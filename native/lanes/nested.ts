@@ -3,9 +3,8 @@
  * be nested in each other to any depth.
  */
 import { oncePer } from '#proto/once-per.ts';
-import type { Field } from './fields.ts';
+import { type Field, LIST_ITEMS_MAX } from './fields.ts';
 
-export const LIST_ITEMS_MAX = 4096;
 /** A `oneOf` travels as its word's place in one byte. */
 export const WORDS_MAX = 256;
 

@@ -3,7 +3,7 @@ import { config } from '#actors/bus/config.ts';
 import { type Commands, core, type Self } from '#actors/bus/core.ts';
 import { bus } from '#actors/bus/protocol.ts';
 import { BLOB_BYTES_MAX } from '#native/lanes/codecs.ts';
-import { LIST_ITEMS_MAX } from '#native/lanes/nested.ts';
+import { LIST_ITEMS_MAX } from '#native/lanes/fields.ts';
 import { decodeRecords } from '#runtime/bus/record.ts';
 import { openLayoutCopy } from '#runtime/mailbox/layout-copy.ts';
 import { type Recorded, recorder } from '#runtime/recorder.ts';

@@ -1,6 +1,6 @@
 /** What peers forward while ingest is busy with a batch. */
 import { expect, test } from 'vitest';
-import { LIST_ITEMS_MAX } from '#native/lanes/nested.ts';
+import { LIST_ITEMS_MAX } from '#native/lanes/fields.ts';
 import { encodeTransactions, type Transaction } from '#proto/consensus/transaction.ts';
 import { keys } from '#test/kit/chain/chain-genesis.ts';
 import { type IngestHost, ingestHost } from '#test/kit/chain/ingest-host.ts';
