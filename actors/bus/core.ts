@@ -4,6 +4,7 @@
  */
 import { LIST_ITEMS_MAX } from '#native/lanes/fields.ts';
 import { EMPTY } from '#proto/bytes.ts';
+import { CROWDED_MS } from '#proto/long-poll.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Core, MessagesTo, ReplyTo } from '#runtime/actor.ts';
 import type { FetchOutcome, PublishOutcome } from '#runtime/bus/driver.ts';
@@ -76,8 +77,6 @@ export type State = {
 };
 
 const RECORDS_MAX = 4096;
-/** A poll that has no room to wait is answered after this pause. Its consumer asks again at once, which would be a busy loop. */
-const CROWDED_MS = 100;
 /** The largest size of a `blob` field. */
 const BLOB_BYTES_MAX = 32 << 20;
 type Fx = Parameters<NonNullable<Core<BusConfig, State, Self, Commands>['step']>>[2];

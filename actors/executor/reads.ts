@@ -2,6 +2,7 @@
 import { encodeContext } from '#proto/chain-context.ts';
 import { encodeCommittedList } from '#proto/consensus/committed.ts';
 import { hashBytes } from '#proto/consensus/shape.ts';
+import { CROWDED_MS } from '#proto/long-poll.ts';
 import { policyKey, TOTALS_KEY, validatorKey } from '#proto/state.ts';
 import type { Ask, Chain, ReadJob, StateRow } from './chain.ts';
 import type { Ledger } from './ledger.ts';
@@ -10,8 +11,6 @@ import { policiesOn } from './policy-index.ts';
 
 const NO_BLOCKS = encodeCommittedList([]);
 const WAIT_MS_MAX = 60_000;
-/** A poll that has no room to wait is answered after this pause. Its reader asks again at once, which would be a busy loop. */
-const CROWDED_MS = 100;
 
 /** Returns the head's values of these keys, up to the first that does not fit. Records are not among them, since they are on disk. */
 const entriesOf = (
