@@ -2,10 +2,8 @@
  * The seven states of an anomaly's lifecycle, as pure functions. A state that validators report counts only when f+1 distinct
  * validators agree, so a faulty one cannot change it.
  */
-import { plain } from '#proto/text.ts';
-import { WIRE_LIMITS } from '#proto/wire/topics.ts';
 import type { Band } from './learning/calibration.ts';
-import type { Judgement, LifecycleState } from './protocol.ts';
+import { type Judgement, type LifecycleState, shortText } from './protocol.ts';
 
 const NEXT: { readonly [S in LifecycleState]: readonly LifecycleState[] } = {
   DETECTED: ['PUBLISHED'],
@@ -59,16 +57,13 @@ export type AnomalyView = Omit<Anomaly, 'admittedBy' | 'rejectedBy' | 'committed
   readonly calibration?: Band;
 };
 
-/** The wire format lets a detector put any text in place of an address. Uncut, a page of them would not fit into an answer. */
-export const shortAddress = (text: string): string => plain(text, WIRE_LIMITS.stringBytes);
-
 export const viewOf = (anomaly: Anomaly): AnomalyView => {
   const { admittedBy, rejectedBy, committedBy, ...rest } = anomaly;
   return {
     ...rest,
     // Earlier releases stored these at any length.
-    srcIp: shortAddress(rest.srcIp),
-    dstIp: shortAddress(rest.dstIp),
+    srcIp: shortText(rest.srcIp),
+    dstIp: shortText(rest.dstIp),
     validators: {
       admitted: admittedBy.length,
       rejected: rejectedBy.length,

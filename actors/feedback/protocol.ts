@@ -1,4 +1,6 @@
 /** Feedback tracks the outcome of every anomaly. The detector announces it, the chain decides it, and the API queries it. */
+import { plain } from '#proto/text.ts';
+import { WIRE_LIMITS } from '#proto/wire/topics.ts';
 import {
   address,
   blob,
@@ -11,6 +13,9 @@ import {
   str,
   u32,
 } from '#runtime/actor.ts';
+
+/** A detector may sign a text of any length, even in place of an address. Uncut, it would not fit into a message. */
+export const shortText = (text: string): string => plain(text, WIRE_LIMITS.stringBytes);
 
 /** The states of an anomaly, in lifecycle order. */
 export const STATES = [

@@ -9,7 +9,8 @@ import { verifyDetection } from '#proto/wire/detection-copy.ts';
 import type { ControlKind } from '#proto/wire/topics.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 import { disputes, sawAck, sawPolicy, say, sayHeight, touched } from './ledger.ts';
-import { type Anomaly, type Report, report, shortAddress } from './lifecycle.ts';
+import { type Anomaly, type Report, report } from './lifecycle.ts';
+import { shortText } from './protocol.ts';
 import type { Fx, HeardTopic, Missed, State } from './state.ts';
 
 const MS_PER_S = 1000;
@@ -93,8 +94,8 @@ const published = (state: State, record: BusRecord, fx: Fx, atMs: number): void 
     id,
     type: event.type,
     source: event.source,
-    srcIp: shortAddress(textOf(event.payload, 'src_ip')),
-    dstIp: shortAddress(textOf(event.payload, 'dst_ip')),
+    srcIp: shortText(textOf(event.payload, 'src_ip')),
+    dstIp: shortText(textOf(event.payload, 'dst_ip')),
     severity: event.severity,
     confidence: event.confidence,
     detectedAtMs,

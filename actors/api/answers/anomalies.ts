@@ -1,7 +1,6 @@
 /** Anomalies and their states, as the feedback actor tracks them. */
 import { anomalyKey, decodeState } from '#proto/state.ts';
-import { plain } from '#proto/text.ts';
-import { WIRE_LIMITS } from '#proto/wire/topics.ts';
+import { shortText } from '../../feedback/protocol.ts';
 import { SKIPPED_MAX } from '../requests/parameters.ts';
 import type { RequestOf } from '../requests/request.ts';
 import type { AnomalyOnChain, AnomalyView } from '../views.ts';
@@ -53,10 +52,9 @@ export const composeAnomalies = (
   });
 };
 
-/** A detector may sign a text of any length, which would not fit into a message to another actor. */
 const textIn = (payload: AnomalyOnChain['payload'], field: string): string => {
   const value = payload?.[field];
-  return typeof value === 'string' ? plain(value, WIRE_LIMITS.stringBytes) : '';
+  return typeof value === 'string' ? shortText(value) : '';
 };
 
 const PPM = 1_000_000;
