@@ -1,5 +1,4 @@
 /** The I/O of the audit actor: the log files and the signing key. */
-
 import { isAbsolute, join } from 'node:path';
 import { crypto, readPrivateKey } from '#native/crypto.ts';
 import { readGenesis } from '#native/genesis-file.ts';

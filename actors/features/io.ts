@@ -1,5 +1,4 @@
 /** Saves the relations between hosts, so that after a restart monitors are not taken for scanners, nor cameras for floods. */
-
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';

@@ -1,5 +1,4 @@
 /** Saves the habits of hosts, so that a restart does not lose a day of history. */
-
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';

@@ -1,5 +1,4 @@
 /** Looks at the beginning of each file of a source: is it what the source says it is, and when does it begin? */
-
 import path from 'node:path';
 import { isShortage } from '#native/shortage.ts';
 import { err, ok, type Result } from '#proto/result.ts';

@@ -1,5 +1,4 @@
 /** The interface to an open source, which returns batches until it ends. Everything here does I/O. */
-
 import { pause } from '#native/pause.ts';
 import { isShortage } from '#native/shortage.ts';
 import { captureSteps } from './capture/file-reading.ts';

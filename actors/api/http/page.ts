@@ -2,7 +2,6 @@
  * The dashboard on the port of the API, beside /api/v1: files that were built for it (runtime/bundle/page.ts). They are the same
  * for everybody and say nothing of this node, so nobody has to log in to read them.
  */
-
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -2,7 +2,6 @@
  * Approvals by a person of policies that exceed the limits of an agent. They are in a file of the node's data folder,
  * so whoever may write there may approve. A file that cannot be understood approves nothing.
  */
-
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';

@@ -1,5 +1,4 @@
 /** The lines of one log over all its rotations, and how far they have been read. */
-
 import { pause } from '#native/pause.ts';
 import { isShortage } from '#native/shortage.ts';
 import type { LogConfig } from '../config.ts';
