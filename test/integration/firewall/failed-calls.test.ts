@@ -60,14 +60,18 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     expect(await backend.restore([block], now())).toMatchObject([{ ok: true }]);
   });
 
-  test('the brake lifts every block although the table security cannot be listed', async () => {
-    const { backend, shown } = flooded('iptables');
+  test('a rule of nft at which iptables-save fails hinders nothing in security, and in filter not the brake', async () => {
+    const { host, backend } = flooded('iptables');
     const block = entryOf({ target: { ips: ['192.0.2.7'], direction: 'ingress' } });
-    await backend.restore([block], now());
-    failing('iptables-save', 'security', '$n -gt 0');
-    expect(await backend.clear()).toMatchObject({ ok: false });
-    vi.unstubAllEnvs();
-    expect(shown()).not.toMatch(/-j DROP/);
+    const chain = 'add chain ip security INPUT { type filter hook input priority 150; }';
+    host.exec('nft', `add table ip security; ${chain}; add rule ip security INPUT meta length 5`);
+    expect(await backend.restore([block], now())).toMatchObject([{ ok: true }]);
+    expect(host.exec('ipset', 'list')).toContain('192.0.2.7');
+    host.exec('nft', 'add rule ip filter INPUT meta length 5');
+    expect(await backend.clear()).toMatchObject({
+      error: { reason: expect.stringMatching(/backend nftables.*nothing is blocked/) },
+    });
+    expect(host.exec('ipset', 'list')).not.toContain('192.0.2.7');
   });
 
   test.each([

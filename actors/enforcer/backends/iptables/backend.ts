@@ -23,6 +23,7 @@ import {
   destroyScript,
   elementScript,
   fillScript,
+  flushScript,
   isMeter,
   lateScript,
   meterNames,
@@ -32,7 +33,7 @@ import {
   trialScript,
 } from './script.ts';
 import { proxyTrial } from './syn-proxy.ts';
-import { isUnlisted, UNLISTED, unlistedRules } from './unlisted.ts';
+import { isUnlisted, UNLISTED, UNPARSED, UNREADABLE, unlistedRules } from './unlisted.ts';
 
 type Tables = { readonly family: Family; readonly save: Program; readonly restore: Program };
 type Tools = {
@@ -57,6 +58,7 @@ type Standing = Rules & { readonly late: Rules };
 const NO_SUCH_FAMILY = /address family not supported/i;
 /** How iptables-save fails on a table that the kernel does not have. */
 const NO_SUCH_TABLE = /does not exist/i;
+const isLasting = (text: string): boolean => NO_SUCH_TABLE.test(text) || UNPARSED.test(text);
 const NO_IPV6 = 'the kernel of this host has no IPv6: policies are enforced for IPv4 only';
 
 /** How long to wait for another program that has locked the tables. */
@@ -90,6 +92,7 @@ const savedRules = async (tools: Tools, readsLate = true): Promise<Result<Saved,
   for (const { family, save, restore } of tools.families) {
     const saved = await save(['-c', '-t', 'filter']);
     if (!saved.ok) {
+      if (UNPARSED.test(saved.error.text)) return err({ code: 'rejected', reason: UNREADABLE });
       if (family === 4 || !NO_SUCH_FAMILY.test(saved.error.text)) return saved;
       continue;
     }
@@ -98,9 +101,9 @@ const savedRules = async (tools: Tools, readsLate = true): Promise<Result<Saved,
       ? await unlistedRules((script) => restore(RESTORE, script))
       : ok(parseRules(saved.value));
     if (!rules.ok) return rules;
-    // A kernel may lack the table `security`, in which case it holds none of our SYN proxy rules.
+    // Only the SYN proxy needs the table `security`, so a host may lack it, or have rules there that cannot be listed.
     const shown = readsLate ? await save(['-c', '-t', 'security']) : undefined;
-    if (shown?.ok === false && !NO_SUCH_TABLE.test(shown.error.text)) return shown;
+    if (shown?.ok === false && !isLasting(shown.error.text)) return shown;
     all.set(family, { ...rules.value, late: parseRules(shown?.ok ? shown.value : '') });
   }
   tools.hasUnlisted = hasUnlisted;
@@ -259,20 +262,27 @@ const confirm = async (
   return ok(isOvertaken(rules.value) ? OVERTAKEN : structureOf(rules.value));
 };
 
-const remove = async (tools: Tools): Promise<Result<void, Fault>> => {
-  const all = await savedRules(tools);
-  // The blocks are in the table `filter`, and the brake must lift them even if the other table cannot be listed.
-  const rules = all.ok ? all : await savedRules(tools, false);
+const removeRules = async (tools: Tools): Promise<Result<void, Fault>> => {
+  const rules = await savedRules(tools);
   if (!rules.ok) return rules;
-  const loaded = await load(
+  return load(
     tools,
     rules.value,
     (_, standing) => removalScript('security', standing.late) + removalScript('filter', standing),
   );
-  if (!loaded.ok) return loaded;
-  if (!all.ok) return all;
+};
+
+/** If our rules cannot be removed, their sets are emptied, because the brake must lift every block whatever iptables can do. */
+const remove = async (tools: Tools): Promise<Result<void, Fault>> => {
+  const removed = await removeRules(tools);
   const names = await setNames(tools);
-  return names.ok ? ipset(tools, destroyScript(names.value)) : names;
+  if (removed.ok) return names.ok ? ipset(tools, destroyScript(names.value)) : names;
+  if (!names.ok || !(await ipset(tools, flushScript(names.value))).ok) return removed;
+  const { code, reason } = removed.error;
+  return err({
+    code,
+    reason: `${reason}; our rules remain with empty sets, so nothing is blocked`,
+  });
 };
 
 export const iptablesBackend = (options: FirewallOptions): Backend => {

@@ -138,6 +138,9 @@ export const presenceScript = (changes: readonly SetChange[]): string =>
 export const destroyScript = (names: readonly string[]): string =>
   names.map((name) => `destroy ${name}`).join('\n');
 
+export const flushScript = (names: readonly string[]): string =>
+  names.map((name) => `flush ${name}`).join('\n');
+
 /** Matches packets whose source or destination is in the set, with protocol and port where its elements have them. */
 const matchOf = ({ name, shape }: SetSpec, side: 'src' | 'dst'): string => {
   const protocol = shape.startsWith('p') && shape !== 'port' ? `-p ${shape.slice(1)} ` : '';

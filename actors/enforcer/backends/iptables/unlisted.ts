@@ -13,6 +13,12 @@ export const isUnlisted = (saved: string): boolean => /^# Table .* is incompatib
 export const UNLISTED =
   'iptables cannot list the table filter, because it has rules that were written with nft: the agent counts no packets, and does not notice rules that precede or alter its own; use the backend nftables';
 
+/** At some other rules of `nft`, iptables fails with this message, so nothing can be rehearsed either. */
+export const UNPARSED = /Parsing nftables rule failed/;
+
+export const UNREADABLE =
+  'iptables fails at a rule that was written with nft into the table filter: use the backend nftables';
+
 type Restore = (script: string) => ReturnType<Program>;
 
 /** Further copies of a rule are found once these have been deleted. */
