@@ -3,6 +3,7 @@ import {
   addressesIn,
   type Declaration,
   type Declared,
+  type Field,
   fieldsOf,
   isDelivery,
   isQuestion,
@@ -43,8 +44,21 @@ export const addresseesOf = (actor: Actor, config: unknown): ReadonlySet<Declara
 };
 
 /** A text that differs between two versions of an actor if they lay out any message that it receives or sends differently. */
-export const layoutsOf = (actor: Actor, config: unknown): string =>
-  JSON.stringify([actor.self, ...sendsOf(actor, config)].map(({ declaration }) => declaration));
+export const layoutsOf = (actor: Actor, config: unknown): string => {
+  const declarations: object[] = [actor.self, ...sendsOf(actor, config)].map(
+    (to) => to.declaration,
+  );
+  // An address in a message may lead back to that message's own protocol, so its protocol is listed apart, and only once.
+  const flat = (_: string, field: Partial<Field<unknown>> | undefined): unknown => {
+    if (field?.code !== 'address') return field;
+    const { name, declaration } = field.of!;
+    if (!declarations.includes(declaration)) declarations.push(declaration);
+    return name;
+  };
+  let text = '';
+  for (const declaration of declarations) text += JSON.stringify(declaration, flat);
+  return text;
+};
 
 const ways = (declaration: Declaration): Pick<Sending, 'answers' | 'delivers'> => ({
   answers: Object.values(declaration).some(isQuestion),

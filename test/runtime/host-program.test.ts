@@ -278,3 +278,12 @@ test.each([
   await system.tell(a, { kind: 'go' });
   expect(await until(() => crashesIn(seen)[0])).toBe('{ status: 503 }');
 });
+
+test('a message may carry an address of the kind of actor that receives it', async () => {
+  const head = `const self = { name: 'a', declaration: {} };
+    self.declaration.link = { next: { code: 'address', size: 0, of: self } };`;
+  const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] });
+  const module = moduleOf('ring', 'self', head);
+  const started = await system.start(a, { name: 'ring', module, thread: '.a' });
+  expect(started.ok || started.reason).toBe(true);
+});
