@@ -17,6 +17,7 @@ import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
 import { dropFolders, type Member } from './member.ts';
 import type { Population } from './population.ts';
 import { drainOne } from './shutdown.ts';
+import { closedAfterCrash } from './stopping.ts';
 import type { Supervision } from './supervision.ts';
 import { groupAt } from './supervision-tree.ts';
 import type { StartedAt, StartedLine } from './thread.ts';
@@ -203,6 +204,8 @@ export class Children {
       await drainOne(this.population, member, Number.POSITIVE_INFINITY, this.on.drained);
     }
     await this.supervision.remove(members);
+    // An io that is still closing may write into its folder.
+    await Promise.all(members.map((m) => closedAfterCrash(this.population, m)));
     // The system's shutdown stops all actors that are still in the tree, and their threads.
     if (this.supervision.halted) return;
     dropFolders(this.spec.node.dataDir, path, members);

@@ -43,7 +43,7 @@ export const stopActor = async (
 
 /**
  * A crash is reported at once, while the actor's thread is still closing its io. Resolves when that is over or the actor's shutdownMs
- * has passed, so that the thread may be ended.
+ * has passed, so that its thread may be ended and its folder removed.
  */
 export const closedAfterCrash = async (population: Population, member: Member): Promise<void> => {
   const thread = population.thread(member);

@@ -287,3 +287,24 @@ test('a message may carry an address of the kind of actor that receives it', asy
   const started = await system.start(a, { name: 'ring', module, thread: '.a' });
   expect(started.ok || started.reason).toBe(true);
 });
+
+test('a child that has crashed on a shared thread keeps its folder while its io closes', async () => {
+  // The io closes only after the main thread has heard of the crash, and has answered some calls.
+  const io = `io: (_, { system, dataDir }) => ({
+    commands: {},
+    close: async () => {
+      while ((await system.tree()).children[1]?.state === 'running');
+      for (let k = 0; k < 5; k++) await system.tree();
+      writeFileSync(dataDir + '/saved', '');
+    },
+  })`;
+  const core = "core: { init: () => null, step: () => { throw new Error('out of luck'); } }";
+  const module = moduleOf('saving', `${core}, ${io}`, "import { writeFileSync } from 'node:fs';");
+  const seen: RuntimeEvent[] = [];
+  const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] }, seen);
+  await system.start(a, { name: 'saving', module, thread: '.a', restart: 'temporary' });
+  await system.tell({ ...a, branch: '.saving' }, { kind: 'go' });
+  const isSaved = (): boolean => existsSync(path.join(folder.path, 'saving', 'saved'));
+  await until(() => isSaved() || crashesIn(seen).length > 1);
+  expect([isSaved(), crashesIn(seen)]).toEqual([true, ['out of luck']]);
+});
