@@ -7,6 +7,7 @@ import { type ActorPlace, ownPlaceOf } from '../system/directory.ts';
 import { layoutsOf, sendingsOf } from '../system/sendings.ts';
 import type { Protocol, Resident, Sending } from '../system/thread.ts';
 import { defaultOf, explained } from './importing.ts';
+import { withDeadline } from './port.ts';
 
 export type Loaded = {
   readonly resident: Resident;
@@ -30,9 +31,24 @@ export const loadAll = async (
 ): Promise<readonly Loaded[]> => {
   const loaded: Loaded[] = [];
   // Import sequentially. When two module graphs that share a CommonJS module are imported concurrently, Node 24 can give that module
-  // to the second graph before its exports are set.
+  // to the second graph before its exports are set. It also refuses to `require` an ES module that is being imported.
   for (const one of residents) loaded.push(await load(one, places));
   return loaded;
+};
+
+/** An import that takes longer probably waits for something else, such as a server, and does not hold up other children. */
+const PATIENCE_MS = 500;
+/** The latest call of `loadInTurn` on this thread. */
+let latest: Promise<unknown> | undefined;
+
+/** Children that are added at the same time must not import concurrently either. */
+const loadInTurn: typeof loadAll = (residents, places) => {
+  const begin = (): ReturnType<typeof loadAll> => loadAll(residents, places);
+  const loading = latest
+    ? withDeadline(latest, PATIENCE_MS, 'loading').then(begin, begin)
+    : begin();
+  latest = loading;
+  return loading;
 };
 
 /** Calls `loadAll` after `earlier`, and leaves out the actors that were stopped meanwhile, whose places may belong to others by now. */
@@ -43,7 +59,7 @@ export const loadStaying = async (
 ): Promise<readonly Loaded[]> => {
   const before = residents.map(({ index }) => places[index]);
   if (earlier !== undefined) await earlier;
-  const loaded = await loadAll(residents, places);
+  const loaded = await loadInTurn(residents, places);
   return loaded.filter(({ resident }, k) => places[resident.index] === before[k]);
 };
 

@@ -308,3 +308,23 @@ test('a child that has crashed on a shared thread keeps its folder while its io 
   await until(() => isSaved() || crashesIn(seen).length > 1);
   expect([isSaved(), crashesIn(seen)]).toEqual([true, ['out of luck']]);
 });
+
+test('children that wait for the same new thread may share a module that one imports and one requires', async () => {
+  const held = heldImport();
+  const host = { name: 'a', module: moduleOf('host'), restart: 'temporary' } as const;
+  const system = await start({ children: [host] });
+  await system.kill('a');
+  // The new thread loads the module of `a` first, and both children wait for that.
+  moduleOf('host', '', held.head);
+  moduleOf('common');
+  const imported = moduleOf('importing', '', "import './common.mjs';");
+  const required = path.join(folder.path, 'requiring.cjs');
+  writeFileSync(required, "module.exports = require('./common.mjs').default;");
+  const starts = [imported, required].map((module, k) =>
+    system.start(a, { name: `c${k}`, module, thread: '.a' }),
+  );
+  await held.begun;
+  held.release();
+  const outcomes = (await Promise.all(starts)).map((started) => started.ok || started.reason);
+  expect(outcomes).toEqual([true, true]);
+});
