@@ -71,9 +71,9 @@ export type RuntimeEvent =
   | { readonly kind: 'ended'; readonly path: string; readonly reason: string }
   /**
    * A supervisor has given up and left the decision to the one above it. The path of the root is
-   * ''.
+   * ''. The cause is too many restarts, unless `byDecider` says that its decider has escalated or failed.
    */
-  | { readonly kind: 'escalated'; readonly path: string }
+  | { readonly kind: 'escalated'; readonly path: string; readonly byDecider?: true }
   | { readonly kind: 'dead'; readonly letter: DeadLetter }
   /**
    * Actors were waiting for each other in a circle. The waiting messages of the first one were
@@ -103,3 +103,6 @@ export type DeadLetters = {
   /** Oldest first, at most 200. */
   readonly newest: readonly DeadLetter[];
 };
+
+export const whyEscalated = ({ byDecider }: { readonly byDecider?: true }): string =>
+  byDecider ? 'its decider did not allow a restart' : 'too many restarts';

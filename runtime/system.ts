@@ -124,7 +124,7 @@ class Running {
       this.log(level, text, path),
     );
     this.supervision = new Supervision(spec.root, this.population, spec.seed ?? 1, {
-      report: (event) => this.report(event),
+      report: (event) => this.report(this.deciders.explain(event)),
       unread: (member, count) => this.letters.unread(member, count),
       left: (members) => this.children.left(members),
       stuck: (member) => this.stuck(member.place.thread),

@@ -3,7 +3,7 @@
  * and when the system gives up, the process ends with a failing exit code. Otherwise a program whose actors all fail would look
  * like one that has done its work.
  */
-import type { RuntimeEvent } from './events.ts';
+import { type RuntimeEvent, whyEscalated } from './events.ts';
 import { shownError } from './flight/report.ts';
 import { type Lines, openLines } from './lines.ts';
 import type { System } from './system.ts';
@@ -26,7 +26,7 @@ export const problemText = (event: RuntimeEvent): string | undefined => {
       return printable(`${who} ${event.level}: ${shownError(event.text)}`);
     }
     case 'escalated':
-      return `${event.path === '' ? 'the system' : event.path} gives up: too many restarts`;
+      return `${event.path === '' ? 'the system' : event.path} gives up: ${whyEscalated(event)}`;
     case 'stuck':
       return `${event.paths.join(', ')}: a native call does not return, so the thread cannot end`;
     default:

@@ -2,7 +2,7 @@
 
 import { unreachable } from '#proto/result.ts';
 import type { LogFields, LogLevel } from '#runtime/actor.ts';
-import type { RuntimeEvent } from '#runtime/events.ts';
+import { type RuntimeEvent, whyEscalated } from '#runtime/events.ts';
 
 export type LogLine = {
   readonly level: LogLevel;
@@ -57,7 +57,7 @@ export const logLine = (event: RuntimeEvent): LogLine => {
     case 'ended':
       return line('info', event.path, `ended: ${event.reason}`);
     case 'escalated':
-      return line('error', event.path, 'too many restarts: the supervisor gave up');
+      return line('error', event.path, `${whyEscalated(event)}: the supervisor gave up`);
     case 'dead': {
       const { path, reason, peer, kind } = event.letter;
       return line('debug', path, `dead letter ${kind}: ${reason}`, { peer, reason });

@@ -2,7 +2,7 @@
 import type { Observable } from 'rxjs';
 import { openFilesMax } from '#native/processes.ts';
 import { err, ok, type Result } from '#proto/result.ts';
-import type { RuntimeEvent } from '#runtime/events.ts';
+import { type RuntimeEvent, whyEscalated } from '#runtime/events.ts';
 import { shownError } from '#runtime/flight/report.ts';
 import type { RecordIntervention } from '#runtime/intervention.ts';
 import { openSystem, type Stopped, type System } from '#runtime/system.ts';
@@ -99,7 +99,7 @@ export const inWords = (error: string): string => {
 /** Remembers what went wrong last, to name why a system failed. */
 const witness = () => {
   let crash = '';
-  let supervisor: string | undefined;
+  let gaveUp = 'the root supervisor gave up after too many restarts';
   let tell: (text: string) => void = () => undefined;
   const failed = new Promise<string>((resolve) => {
     tell = resolve;
@@ -109,7 +109,10 @@ const witness = () => {
     failed,
     see: (event: RuntimeEvent): void => {
       if (event.kind === 'crash') crash = `${event.crash.path}: ${inWords(event.crash.error)}`;
-      if (event.kind === 'escalated') supervisor = event.path === '' ? 'root' : event.path;
+      if (event.kind === 'escalated') {
+        const why = `${event.byDecider ? 'because' : 'after'} ${whyEscalated(event)}`;
+        gaveUp = `the ${event.path === '' ? 'root' : event.path} supervisor gave up ${why}`;
+      }
       if (event.kind === 'stuck') {
         tell(`a native call of ${event.paths.join(', ')} does not return: only a restart helps`);
       }
@@ -118,7 +121,7 @@ const witness = () => {
     startFault: (error: Error): string => (crash === '' ? inWords(error.message) : crash),
     stopped: ({ reason }: Stopped): void => {
       if (reason !== 'failed') return;
-      tell(`the ${supervisor ?? 'root'} supervisor gave up after too many restarts${because()}`);
+      tell(`${gaveUp}${because()}`);
     },
   };
 };

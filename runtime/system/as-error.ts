@@ -7,7 +7,8 @@ const SHOWN = { depthMax: 3, entriesMax: 20, textMax: 500, valuesMax: 100 } as c
 /** What `String` makes of an object that has no text of its own. */
 export const NO_TEXT = '[object Object]';
 
-const inspected = (fault: unknown): string =>
+/** Shows any value on one line, shortened and without secrets. */
+export const inspected = (fault: unknown): string =>
   inspect(bounded(fault, SHOWN), { depth: SHOWN.depthMax, breakLength: Number.POSITIVE_INFINITY });
 
 /** Returns an Error as it is. Any other value becomes the message of one that has no stack, because its origin is unknown. */

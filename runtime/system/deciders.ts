@@ -4,8 +4,10 @@
  */
 import { Script } from 'node:vm';
 import type { Directive, Failure } from '#supervisors/decide.ts';
+import type { RuntimeEvent } from '../events.ts';
 import type { ChildSpec, SupervisorSpec } from '../spec.ts';
 import { defaultOf } from '../thread/importing.ts';
+import { asError, inspected } from './as-error.ts';
 import { groupAt } from './supervision-tree.ts';
 
 export type Decider = (failure: Failure) => Directive;
@@ -41,6 +43,8 @@ export const deciderIn = async (module: string): Promise<Decider> => {
 
 export class Deciders {
   private readonly byModule = new Map<string, Decider>();
+  /** The supervisors that their deciders have made give up, until that is reported. */
+  private readonly escalating = new Set<string>();
   private readonly failed: (supervisor: string, text: string) => void;
 
   /** `failed` is called with the reason when a supervisor gives up because its decider failed. */
@@ -58,13 +62,29 @@ export class Deciders {
   ask(root: SupervisorSpec, supervisor: string, failure: Failure): Directive {
     const decider = this.byModule.get(groupAt(root, supervisor)?.decider ?? '');
     if (decider === undefined) return 'restart';
+    const directive = this.answerOf(decider, supervisor, failure);
+    if (directive === 'escalate') this.escalating.add(supervisor);
+    return directive;
+  }
+
+  /** Marks the event of a supervisor that has given up because of its decider, and not for too many restarts. */
+  explain(event: RuntimeEvent): RuntimeEvent {
+    const isOurs = event.kind === 'escalated' && this.escalating.delete(event.path);
+    return isOurs ? { ...event, byDecider: true } : event;
+  }
+
+  private answerOf(decider: Decider, supervisor: string, failure: Failure): Directive {
     try {
       const answer = withinBound(() => decider(failure));
       if (DIRECTIVES.includes(answer)) return answer as Directive;
-      const text = `its decider has to answer ${DIRECTIVES.join(', ')}, and gave ${typeof answer}`;
+      const given = answer instanceof Promise ? 'a promise' : inspected(answer);
+      const text = `its decider has to answer ${DIRECTIVES.join(', ')}, and gave ${given}`;
       this.failed(supervisor, text);
     } catch (error) {
-      this.failed(supervisor, `its decider failed: ${(error as Error)?.message ?? error}`);
+      this.failed(
+        supervisor,
+        `its decider failed: ${(error as Error)?.message ?? asError(error).message}`,
+      );
     }
     return 'escalate';
   }

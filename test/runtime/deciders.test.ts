@@ -2,7 +2,9 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
+import { logLine } from '#runtime/cli/event-log.ts';
 import { at, type Decider, type RuntimeEvent, type System, startSystem } from '#runtime/library.ts';
+import { problemText } from '#runtime/unwatched.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { faller } from './fixtures-deciders/faller.ts';
@@ -51,7 +53,9 @@ test('the code of a group hears of each failure, and restarts a child, stops it,
 
 test.each([
   ['throw', 'its decider failed: no idea what to do with group.a'],
-  ['nonsense', 'its decider has to answer restart, stop, escalate, and gave string'],
+  ['object', 'its decider failed: { status: 503 }'],
+  ['nonsense', "its decider has to answer restart, stop, escalate, and gave 'again'"],
+  ['promise', 'its decider has to answer restart, stop, escalate, and gave a promise'],
   ['loop', /^its decider failed: Script execution timed out/],
 ])('code that fails itself (%s) is a failure of its group, and is named', async (error, said) => {
   const of = await start();
@@ -61,6 +65,9 @@ test.each([
     event.kind === 'log' && event.path === 'group' ? event.text : [],
   );
   expect(lines).toEqual([typeof said === 'string' ? said : expect.stringMatching(said)]);
+  const event = seen.find(({ kind }) => kind === 'escalated')!;
+  expect(problemText(event)).toBe('group gives up: its decider did not allow a restart');
+  expect(logLine(event)).toMatchObject({ text: expect.stringContaining('its decider') });
 });
 
 test('the example of the guide answers as it says', async () => {
