@@ -58,7 +58,7 @@ export const placeOf = (url: string): string => {
 /** Remedies by Node error code or SQLSTATE. */
 export type Remedies = { readonly [code: string]: string };
 
-const ENCODE = 'percent-encode the special characters of a password';
+export const ENCODE = 'percent-encode the special characters of a password';
 
 const REMEDIES: Remedies = {
   ERR_INVALID_URL: `${ENCODE}; only database.url may list several hosts`,

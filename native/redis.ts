@@ -8,7 +8,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import type { createClient } from '@redis/client';
 import { CERTIFICATE_REMEDIES } from './certificate-faults.ts';
 import { keyPairFault } from './key-pair.ts';
-import { hasStrayAt, passwordIn } from './postgres.ts';
+import { ENCODE, hasStrayAt, passwordIn } from './postgres.ts';
 
 export type RedisPlace = {
   /** redis://host:port/database, or rediss:// for TLS; ?sslrootcert=/path&sslcert=/path&sslkey=/path */
@@ -102,8 +102,7 @@ const contextOf = (named: URLSearchParams): SecureContext => {
   return createSecureContext(given);
 };
 
-const INVALID =
-  'the URL of Redis is not valid: check host and port, and percent-encode the special characters of a password';
+const INVALID = `the URL of Redis is not valid: check host and port, and ${ENCODE}`;
 
 /** The errors of Node and of the client say neither which URL is wrong nor how to mend it. */
 const parsedUrl = (url: string): URL => {
