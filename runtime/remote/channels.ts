@@ -234,6 +234,8 @@ const serverOf = (
       return psk;
     },
   });
+  // Node only reports a handshake that has timed out, and leaves its connection open.
+  server.on('tlsClientError', (_, socket) => socket.destroy());
   return server.on('secureConnection', (socket) => {
     socket.on('error', () => {}); // A close event follows.
     const channel = accepted.get(socket);

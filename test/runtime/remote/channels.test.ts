@@ -4,10 +4,10 @@
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { type AddressInfo, connect, createServer, Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
-import { connect as connectTls } from 'node:tls';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { connect as connectTls, TLSSocket } from 'node:tls';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { keyPairFromSeed } from '#native/crypto.ts';
 import { STRANGERS_OF_ADDRESS_MAX } from '#runtime/p2p/one-port.ts';
 import { openChannels } from '#runtime/remote/channels.ts';
@@ -175,6 +175,19 @@ test('who was given no key gets no connection', async () => {
     opened[1]!.send('other', Uint8Array.of(1));
     return frames.length > 0;
   });
+});
+
+test('a connection that falls silent during the TLS handshake is closed', async () => {
+  // Fake timers do not reach the timeouts of sockets.
+  const hurried = vi.spyOn(TLSSocket.prototype, 'setTimeout');
+  onTestFinished(() => hurried.mockRestore());
+  hurried.mockImplementationOnce(function (this: TLSSocket, _, then) {
+    return Socket.prototype.setTimeout.call(this, 1, then) as TLSSocket;
+  });
+  const socket = connect(awayPort, '127.0.0.1').on('error', () => {});
+  onTestFinished(() => void socket.destroy());
+  socket.resume().write(Uint8Array.of(TLS_HANDSHAKE, 3, 1));
+  await until(() => socket.closed);
 });
 
 test('who connects and does not say who it is has little room, and the others keep theirs', async () => {
