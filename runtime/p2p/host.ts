@@ -97,6 +97,8 @@ export const createNode = async (
     connectionMonitor: { enabled: false },
     connectionManager: {
       inboundConnectionThreshold: 100,
+      // one-port.ts limits unauthenticated connections per address. With libp2p's ten in all, one address could lock out the peers.
+      maxIncomingPendingConnections: Number.MAX_SAFE_INTEGER,
       // network.ts limits connections per peer. With a global limit, one peer could lock out the others.
       maxConnections: Number.MAX_SAFE_INTEGER,
       addressDialTimeout: DIAL_LAST_MS,

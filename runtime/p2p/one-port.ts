@@ -3,7 +3,7 @@
  * handshake begins with 22, and libp2p with 19, the length of its protocol name.
  */
 import type { Server, Socket } from 'node:net';
-import type { Transport } from '@libp2p/interface';
+import type { Transport, Upgrader } from '@libp2p/interface';
 
 const TLS_HANDSHAKE = 22;
 /** Timeout for the first byte. In both protocols the client sends data as soon as it connects. */
@@ -72,18 +72,25 @@ const peeked = (socket: Socket, take: (first: number) => void): void => {
 /** The handler must call `known` once the handshake has authenticated the client. */
 export type OnTls = (socket: Socket, known: () => void) => void;
 
-/** Returns the transport unchanged if `onTls` is absent. `refused` is called with an address that was rejected at a limit. */
+/**
+ * Limits the unauthenticated connections of both protocols. `refused` is called with an address that was rejected at a limit. If `onTls`
+ * is absent, libp2p gets every connection.
+ */
 export const withTls = (
   transport: Transport,
   refused: (address: string) => void,
   onTls?: OnTls,
 ): Transport => {
-  if (onTls === undefined) return transport;
   const strangers = new Strangers(refused);
   const create = transport.createListener.bind(transport);
   return Object.assign(transport, {
     createListener: (options: Parameters<typeof create>[0]) => {
-      const listener = create(options);
+      /** Frees the slot of the socket that libp2p is being given. Its upgrade begins in the same call, but is not told the socket. */
+      let upgraded = (): void => {};
+      const upgrader = Object.assign(Object.create(options.upgrader) as Upgrader, {
+        upgradeInbound: (...given) => options.upgrader.upgradeInbound(...given).then(upgraded),
+      } satisfies Partial<Upgrader>);
+      const listener = create({ ...options, upgrader });
       // The listener's type hides its server, and libp2p offers no other way to share a port.
       const { server } = listener as unknown as { readonly server: Server };
       const accept = server.listeners('connection')[0] as (socket: Socket) => void;
@@ -91,10 +98,14 @@ export const withTls = (
       server.on('connection', (socket) => {
         const known = strangers.admit(socket);
         if (known === undefined) return;
+        const upgrade = (): void => {
+          upgraded = known;
+          accept(socket);
+        };
+        if (onTls === undefined) return upgrade();
         peeked(socket, (first) => {
           if (first === TLS_HANDSHAKE) return onTls(socket, known);
-          known(); // libp2p has its own limit on unauthenticated connections
-          accept(socket);
+          upgrade();
           socket.resume();
         });
       });

@@ -1,7 +1,12 @@
+import { randomBytes } from 'node:crypto';
 import { EventEmitter } from 'node:events';
-import type { Socket } from 'node:net';
-import { expect, test } from 'vitest';
+import { connect, type Socket } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { keyPairFromSeed } from '#native/crypto.ts';
+import { type NetworkSettings, openNetwork } from '#runtime/p2p/network.ts';
 import { STRANGERS_MAX, STRANGERS_OF_ADDRESS_MAX, Strangers } from '#runtime/p2p/one-port.ts';
+import { until } from '#test/kit/actors/system.ts';
+import { freePort } from '#test/kit/machine/ports.ts';
 
 const [refused, reset] = [[] as string[], [] as Socket[]];
 const from = (remoteAddress: string): Socket => {
@@ -32,4 +37,55 @@ test('connections that have not shown who they are have a bound, and one address
   const rest = STRANGERS_MAX - STRANGERS_OF_ADDRESS_MAX - 1;
   const others = Array.from({ length: rest + 1 }, (_, k) => strangers.admit(from(`10.1.0.${k}`)));
   expect(others.filter((leave) => leave === undefined)).toHaveLength(1);
+});
+
+const addressOf = (port: number): string => `/ip4/127.0.0.1/tcp/${port}`;
+
+/** Opens a network on `port` whose only peer is expected at `at`. */
+const open = async (
+  seed: Uint8Array,
+  port: number,
+  other: Uint8Array,
+  at: number,
+  over: Partial<NetworkSettings> = {},
+) => {
+  const network = await openNetwork({
+    ...{ seed, listen: addressOf(port), protocol: '/test/1', headStartMs: 0, silenceMs: 60_000 },
+    ...{ frameBytesMax: 1024, queueFramesMax: 1, queueBytesMax: 1024 },
+    peers: [{ id: 'other', address: addressOf(at), publicKey: keyPairFromSeed(other).publicKey }],
+    ...{ onFrame: () => true, onPeer: () => {}, onDropped: () => {} },
+    ...over,
+  });
+  onTestFinished(() => network.close());
+  return network;
+};
+
+/** Sends one HTTP request more than an address has room for, and returns the connections once one has been refused. */
+const monitors = async (localAddress: string, port: number): Promise<readonly Socket[]> => {
+  const sockets = Array.from({ length: STRANGERS_OF_ADDRESS_MAX + 1 }, () => {
+    const socket = connect({ host: '127.0.0.1', port, localAddress }).on('error', () => {});
+    onTestFinished(() => void socket.destroy());
+    socket.resume().write('GET / HTTP/1.1\r\n\r\n');
+    return socket;
+  });
+  await until(() => sockets.some(({ closed }) => closed));
+  return sockets;
+};
+
+test.each([
+  ['a validator', {}],
+  ['a node', { onTls: () => {} }],
+])('clients of one address that wait at the port of %s keep no peer out', async (_, over) => {
+  const [own, other, port] = [randomBytes(32), randomBytes(32), await freePort()];
+  const dropped: string[] = [];
+  const onDropped = (who: string, reason: string): void => void dropped.push(`${who} ${reason}`);
+  const network = await open(own, port, other, await freePort(), { ...over, onDropped });
+  const waiting = await monitors('127.0.0.2', port);
+  await open(other, await freePort(), own, port);
+  await until(() => network.connected().length === 1);
+  expect(waiting.filter(({ closed }) => closed)).toHaveLength(1);
+  expect(dropped).toEqual(['127.0.0.2 too-many-strangers']);
+  // The peer is authenticated, so it takes none of the room of its address.
+  const beside = await monitors('127.0.0.1', port);
+  expect(beside.filter(({ closed }) => closed)).toHaveLength(1);
 });
