@@ -64,6 +64,18 @@ const socketEndpoint = (socket: Socket): Endpoint => {
   };
 };
 
+/** A command may be of another release than the node, which keeps running while its files are upgraded. */
+const refusingOthers = (calls: object): object =>
+  new Proxy(calls, {
+    get: (_, name) =>
+      Reflect.get(calls, name) ??
+      (() => {
+        throw new Error(
+          `the running node does not know the call ${String(name)}: use a command of the same release, or restart the node after an upgrade`,
+        );
+      }),
+  });
+
 /** Serves an object of async functions. `ownCalls` adds calls that keep something for as long as their connection lasts. */
 export const serveCalls = (
   path: string,
@@ -71,7 +83,9 @@ export const serveCalls = (
   ownCalls?: (socket: Socket) => object,
 ): Promise<OwnerSocket> =>
   listenForOwner(
-    createServer((socket) => expose({ ...calls, ...ownCalls?.(socket) }, socketEndpoint(socket))),
+    createServer((socket) =>
+      expose(refusingOthers({ ...calls, ...ownCalls?.(socket) }), socketEndpoint(socket)),
+    ),
     path,
   );
 

@@ -29,3 +29,12 @@ test('a folder whose path is too long for a socket is refused with the remedy', 
     /calls\.sock is too long for a Unix socket: give a shorter node\.dataDir/,
   );
 });
+
+test('a call that the node does not have is refused with the remedy', async () => {
+  const socket = socketIn('calls.sock');
+  const server = await serveCalls(socket, { old: async () => 1 });
+  onTestFinished(() => server.close());
+  const { remote } = await connectCalls<Record<'old' | 'newer', () => Promise<number>>>(socket);
+  await expect(remote.newer()).rejects.toThrow(/does not know the call newer.*same release/);
+  expect(await remote.old()).toBe(1);
+});
