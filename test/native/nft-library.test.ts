@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { byLibrary } from '#native/nft-library.ts';
 import type { Ran } from '#native/spawner.ts';
 import { isRoot } from '#test/kit/machine/namespaces.ts';
@@ -18,8 +18,9 @@ test.runIf(hasNft)(
   'a small process that dies while it starts does not put the library out of use (needs root and ip and nft)',
   async () => {
     const words = ['nft', 'describe', 'tcp', 'dport'];
+    vi.stubEnv('NODE_OPTIONS', '--import=data:text/javascript,process.exit(1)');
     const first = run(words);
-    process.kill(smallOf(process.pid)!, 'SIGKILL');
+    vi.unstubAllEnvs();
     expect(await first).toMatchObject({ how: 'failed' });
     expect(await run(words)).toMatchObject({ code: 0 });
     expect(holds(smallOf(process.pid)!, 'libnftables')).toBe(true);
