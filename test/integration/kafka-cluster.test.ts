@@ -88,14 +88,22 @@ describe.skipIf(kafkaNeeds() !== '')(
         await one.disconnect();
       }
     };
+    /** The broker that is asked may not have heard of a new topic yet. */
+    const metadataOf = (topic: string) =>
+      until(() =>
+        admin((one) => one.fetchTopicMetadata({ topics: [topic] })).catch((fault) => {
+          if (fault.type !== 'UNKNOWN_TOPIC_OR_PARTITION') throw fault;
+          return undefined;
+        }),
+      );
     const leadersOf = async (topic: string): Promise<readonly number[]> => {
-      const { topics } = await admin((one) => one.fetchTopicMetadata({ topics: [topic] }));
+      const { topics } = await metadataOf(topic);
       // The answer has them in any order.
       const partitions = topics[0]!.partitions.toSorted((a, b) => a.partitionId - b.partitionId);
       return partitions.map(({ leader }) => leader);
     };
     const inSync = async (topic: string): Promise<readonly number[]> => {
-      const { topics } = await admin((one) => one.fetchTopicMetadata({ topics: [topic] }));
+      const { topics } = await metadataOf(topic);
       return topics[0]!.partitions.map(({ isr }) => isr.length);
     };
     const withId = (id: number): ClusterNode => cluster.nodes.find((one) => one.id === id)!;
@@ -103,7 +111,7 @@ describe.skipIf(kafkaNeeds() !== '')(
     test('a topic that it makes has three copies, of which two must have a record; an address of nobody is passed over', async () => {
       const bus = await open(['made']);
       await insist(bus, message('made', 'k', 'x'));
-      const { topics } = await admin((one) => one.fetchTopicMetadata({ topics: ['made'] }));
+      const { topics } = await metadataOf('made');
       expect(topics[0]!.partitions.map(({ replicas }) => replicas.length)).toEqual([3, 3, 3]);
       const { resources } = await admin((one) =>
         one.describeConfigs({
