@@ -174,10 +174,7 @@ const admitBatch = (
       if (held !== undefined) lane.held.push(held);
     }
   }
-  if (lane === null) {
-    state.peerBusy = state.batches.values().some((other) => other.lane === null);
-    return nextForwarded(state, fx, atMs);
-  }
+  if (lane === null) return nextForwarded(state, fx, atMs);
   lane.busy = false;
   readOn(state, lane, fx);
 };
@@ -235,8 +232,12 @@ export const forwarded = (
   nextForwarded(state, fx, atMs);
 };
 
+/** Forwarded frames are handled one at a time. */
+const isPeerBusy = ({ batches }: State): boolean =>
+  batches.values().some(({ lane }) => lane === null);
+
 const nextForwarded = (state: State, fx: Fx, atMs: number): void => {
-  while (!state.peerBusy && state.chain !== undefined) {
+  while (!isPeerBusy(state) && state.chain !== undefined) {
     const next = takeForward(state.forwards);
     if (next === undefined) return;
     const txs = decodeTransactions(next);
@@ -245,7 +246,6 @@ const nextForwarded = (state: State, fx: Fx, atMs: number): void => {
       continue;
     }
     const items = txs.value.flatMap((tx) => forwardedItem(state, tx, fx, atMs));
-    state.peerBusy = items.length > 0;
     // A peer may forward a whole block, which is more than one question to the chain can name.
     for (let at = 0; at < items.length; at += LIST_ITEMS_MAX) {
       begin(state, null, items.slice(at, at + LIST_ITEMS_MAX), fx);

@@ -180,7 +180,6 @@ export type State = {
   nextBatch: number;
   /** Forwarded transactions that have not been decoded yet. */
   readonly forwards: ForwardQueue;
-  peerBusy: boolean;
   /**
    * Transactions that were admitted in this step. At its end they are reported to the executor, and
    * our own ones are queued for forwarding.
@@ -231,7 +230,6 @@ export const initialState = (config: IngestConfig, crypto: Crypto, verify: Verif
   batches: new Map(),
   nextBatch: 1,
   forwards: new Map(),
-  peerBusy: false,
   fresh: [],
   unforwarded: [],
   told: { count: 0, latestMs: 0 },
