@@ -3,7 +3,7 @@ import { dumpOf } from '../flight/report.ts';
 import type { Host } from '../mailbox/host.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
 import type { ThreadEvent } from '../system/thread.ts';
-import { crashReason, thrown } from './host.ts';
+import { crashReason, logFailedClose, thrown } from './host.ts';
 import { closeIo, withDeadline } from './port.ts';
 
 /** The crash dump, which is sent ahead of the failure. */
@@ -17,7 +17,7 @@ export const dumpedStart = (mailbox: Mailbox, error: unknown): ThreadEvent => {
 /** Closes the actor and its io. That must precede the report of the failure, at which the thread may be ended. */
 export const closeUnstarted = async (mailbox: Mailbox, host: Host, ms: number): Promise<void> => {
   mailbox.close(true);
-  await withDeadline(closeIo(mailbox), ms, 'closing its io').catch((error: unknown) => {
-    host.log(mailbox, 'error', 'closing failed', thrown(error));
-  });
+  await withDeadline(closeIo(mailbox), ms, 'closing its io').catch((error: unknown) =>
+    logFailedClose(host, mailbox, error),
+  );
 };

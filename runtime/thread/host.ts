@@ -22,6 +22,9 @@ export const thrown = (error: unknown): { readonly error: string; readonly stack
     ? { error: error.message, stack: error.stack ?? '' }
     : { error: thrownText(error), stack: '' };
 
+export const logFailedClose = (host: Host, actor: ActorContext, error: unknown): void =>
+  host.log(actor, 'error', 'closing failed', thrown(error));
+
 /** What an error that ended an actor means for its supervisor. */
 export const crashReason = (error: unknown): Crash['reason'] =>
   isDiskRefusal(error) ? 'no-room' : 'crash';

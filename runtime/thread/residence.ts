@@ -38,7 +38,7 @@ import type { TapSpec } from '../trace/tap.ts';
 import { mailboxOf } from './birth.ts';
 import { beginDrain, isDraining } from './draining.ts';
 import { closeUnstarted, dumpedStart } from './failed-start.ts';
-import { type Fall, hostOf, thrown } from './host.ts';
+import { type Fall, hostOf, logFailedClose, thrown } from './host.ts';
 import { type Loaded, loadStaying, protocolOf, sendingsOfAll } from './loading.ts';
 import { type Passivation, passivate } from './passivation.ts';
 import { closeIo, portOf, withDeadline } from './port.ts';
@@ -180,10 +180,7 @@ export class Residence implements ThreadControl {
       mailbox.close();
       const closing = closeIo(mailbox);
       if (waits) await closing;
-      else
-        closing.catch((error: unknown) => {
-          this.host.log(mailbox, 'error', 'closing failed', thrown(error));
-        });
+      else closing.catch((error: unknown) => logFailedClose(this.host, mailbox, error));
     });
   }
 
@@ -392,7 +389,7 @@ export class Residence implements ThreadControl {
     try {
       await this.close(mailbox.index);
     } catch (error) {
-      this.host.log(mailbox, 'error', 'closing failed', thrown(error));
+      logFailedClose(this.host, mailbox, error);
     }
     this.telling.last({ kind: 'ended', actor: mailbox.index, reason, text });
   }
