@@ -1,8 +1,7 @@
 /** The command `audit`, which reads a node's log from its files, and the hook by which other commands are recorded. */
-import { join } from 'node:path';
 import { type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { didYouMean } from '#runtime/topology/nearest.ts';
-import { actorsOf } from '#runtime/topology/view.ts';
+import { actorsOf, folderAt } from '#runtime/topology/view.ts';
 import { post } from './inbox.ts';
 import { exported, listed } from './list-command.ts';
 import { summaries } from './summaries.ts';
@@ -34,6 +33,6 @@ export const commands: NonNullable<CliModule['commands']> = { audit };
 export const record: NonNullable<CliModule['record']> = (topology, what) => {
   const { dataDir } = topology.node;
   for (const { path } of actorsOf(topology, 'audit')) {
-    post(dataDir, join(dataDir, ...path.split('.')), what);
+    post(dataDir, folderAt(dataDir, path), what);
   }
 };

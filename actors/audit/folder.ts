@@ -3,7 +3,7 @@ import { existsSync, globSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { err, ok, type Result } from '#proto/result.ts';
 import { type CliIo, EXIT } from '#runtime/cli/command.ts';
-import { actorsOf } from '#runtime/topology/view.ts';
+import { actorsOf, folderAt } from '#runtime/topology/view.ts';
 
 const DATA_DIR = './data';
 const TOPOLOGY = /\.(?:ya?ml|json)$/;
@@ -48,7 +48,7 @@ const ofTopology = async (
   const [keeper] = actorsOf(topology, 'audit');
   if (keeper === undefined) return err(fail(io, `${file} has no actor audit, and so no log`));
   const folder = topology.node.dataDir;
-  const log = join(folder, ...keeper.path.split('.'));
+  const log = folderAt(folder, keeper.path);
   return isFolder(log) ? ok({ folder, log }) : err(noLog(io, log));
 };
 

@@ -7,7 +7,7 @@ import { readArguments } from '#runtime/cli/arguments.ts';
 import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime/cli/command.ts';
 import { takeLock } from '#runtime/cli/lock.ts';
 import { closest, didYouMean } from '#runtime/topology/nearest.ts';
-import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
+import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
 import { commandBus } from './command-access.ts';
 import { type BusConfig, config } from './config.ts';
 import {
@@ -178,7 +178,7 @@ const withBus = async (
   if (actor === undefined) return fail(io, `${topology.file} has no bus`);
   const settings = config.parse(actor.config);
   const embedded = settings.driver === 'embedded';
-  const file = join(topology.node.dataDir, ...actor.path.split('.'), EMBEDDED_FILE);
+  const file = join(folderAt(topology.node.dataDir, actor.path), EMBEDDED_FILE);
   if (embedded && !existsSync(file)) return fail(io, `there is no bus yet at ${file}`);
   const lock = embedded ? takeLock(topology.node.dataDir, Date.now()) : undefined;
   if (lock?.ok === false) return fail(io, `${lock.error}: stop it first`);

@@ -11,7 +11,7 @@ import { type CliIo, type CliModule, type Command, EXIT, refuse } from '#runtime
 import { prepareActors } from '#runtime/cli/launch.ts';
 import { takeLock } from '#runtime/cli/lock.ts';
 import { ACTORS_ROOT } from '#runtime/topology/actors.ts';
-import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
+import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
 import { config } from './config.ts';
 import { EMBEDDED_FOLDER } from './database.ts';
 import { holderOf } from './holder.ts';
@@ -30,9 +30,6 @@ type ProjectionFiles = {
   readonly chainFile: string;
 };
 
-const folderOf = ({ node }: TopologyView, path: string): string =>
-  join(node.dataDir, ...path.split('.'));
-
 /** Locates the projection and its chain. The error says what is missing from the topology or the disk. */
 const placeOf = (topology: TopologyView): Result<ProjectionFiles, string> => {
   const [projector] = actorsOf(topology, 'persistence');
@@ -42,11 +39,11 @@ const placeOf = (topology: TopologyView): Result<ProjectionFiles, string> => {
   if (source === undefined) {
     return err(`${projector.path}.config.from is ${settings.from}, and no such branch has a chain`);
   }
-  const chainFile = join(folderOf(topology, source.path), CHAIN_FILE);
+  const chainFile = join(folderAt(topology.node.dataDir, source.path), CHAIN_FILE);
   if (!existsSync(chainFile)) {
     return err(`there is no chain yet at ${chainFile}: start the node first`);
   }
-  const folder = join(folderOf(topology, projector.path), EMBEDDED_FOLDER);
+  const folder = join(folderAt(topology.node.dataDir, projector.path), EMBEDDED_FOLDER);
   return ok({ settings, folder, chainFile });
 };
 

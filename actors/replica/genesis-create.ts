@@ -22,7 +22,7 @@ import {
 } from '#proto/genesis.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Prepared } from '#runtime/cli/command.ts';
-import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
+import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
 import type { ReplicaConfig } from './config.ts';
 
 /** The messages a minute that validators accept from a producer. A detector limits itself to 100 a second. */
@@ -94,9 +94,7 @@ const pin = (file: string, genesis: Genesis): void =>
 
 /** Whether any replica has run here. A replica's folder is created before it does anything else. */
 const hasBegun = (view: TopologyView): boolean =>
-  actorsOf(view, 'replica').some(({ path }) =>
-    existsSync(join(view.node.dataDir, ...path.split('.'))),
-  );
+  actorsOf(view, 'replica').some(({ path }) => existsSync(folderAt(view.node.dataDir, path)));
 
 const create = (view: TopologyView): Result<Prepared, string> => {
   const foreign = replicasOf(view).find(({ listen }) => !LOOPBACK.test(listen));

@@ -1,7 +1,7 @@
 /** One actor of the system, and the description of it that its thread receives. */
 import { rmdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { type ActorSpec, ATTEMPTS_DEFAULT, STASH_DEFAULT } from '../spec.ts';
+import { folderAt } from '../topology/view.ts';
 import { type ActorPlace, isAtOrBelow, parentOf } from './directory.ts';
 import type { Resident } from './thread.ts';
 
@@ -19,8 +19,6 @@ export type Member = {
 
 /** The time limit for closing the io of a `brutal_kill` actor, which has no limit of its own. */
 const CLOSE_MS = 1000;
-
-const folderAt = (dataDir: string, path: string): string => join(dataDir, ...path.split('.'));
 
 /** Removes the folders of the child at `path` that are empty. Every actor with an io gets one, and names may never repeat. */
 export const dropFolders = (dataDir: string, path: string, members: readonly Member[]): void => {

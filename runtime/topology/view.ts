@@ -2,6 +2,7 @@
  * A checked topology as the actors' own checks see it: with every default filled in and every name
  * resolved.
  */
+import { join } from 'node:path';
 
 /** One actor of the tree. */
 export type ActorView = {
@@ -67,3 +68,7 @@ export type TopologyNote = (topology: TopologyView) => string | undefined;
 /** Every actor of that kind, in the order of the file. */
 export const actorsOf = (topology: TopologyView, actor: string): readonly ActorView[] =>
   topology.actors.filter((one) => one.actor === actor);
+
+/** The folder of the actor or group at this path of the tree. */
+export const folderAt = (dataDir: string, path: string): string =>
+  join(dataDir, ...path.split('.'));

@@ -1,8 +1,8 @@
 /** Reads the audit log for the API. */
-import { join } from 'node:path';
 import type { FastifyInstance } from 'fastify';
 import type { IoPort, TreeNode } from '#runtime/actor.ts';
 import { actorNodes } from '#runtime/metrics/snapshot.ts';
+import { folderAt } from '#runtime/topology/view.ts';
 import { LIST_TASK } from '../../audit/protocol.ts';
 import type { AnswerOf } from '../client.ts';
 import { ProblemError } from '../http/conventions.ts';
@@ -33,7 +33,7 @@ export const addAuditLog = (
         if (keeper === undefined) {
           throw new ProblemError('not-found', 'this node has no actor audit, and so no log');
         }
-        const task = { folder: join(node.dataDir, ...keeper.path.split('.')), ...query };
+        const task = { folder: folderAt(node.dataDir, keeper.path), ...query };
         try {
           return { entries: await pool<Entries>(LIST_TASK, 'default', task) };
         } catch (fault) {

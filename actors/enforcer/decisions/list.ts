@@ -5,7 +5,7 @@ import { DatabaseSync } from '#native/sqlite.ts';
 import { type Scope, scopeOf, scopeText } from '#proto/policy-scope.ts';
 import { readArguments } from '#runtime/cli/arguments.ts';
 import { type Command, EXIT, refuse } from '#runtime/cli/command.ts';
-import { type ActorView, actorsOf } from '#runtime/topology/view.ts';
+import { type ActorView, actorsOf, folderAt } from '#runtime/topology/view.ts';
 import { readBrake } from '../brake/file.ts';
 import {
   desired,
@@ -23,7 +23,7 @@ const MS_PER_S = 1000;
 
 /** Reads every policy in an agent's store, even while the agent runs. Returns undefined if there is no store. */
 export const stored = (dataDir: string, actor: ActorView): readonly Entry[] | undefined => {
-  const file = path.join(dataDir, ...actor.path.split('.'), 'enforcer.sqlite');
+  const file = path.join(folderAt(dataDir, actor.path), 'enforcer.sqlite');
   if (!existsSync(file)) return undefined;
   const db = new DatabaseSync(file, { readOnly: true, timeout: 5000 });
   try {

@@ -10,7 +10,7 @@ import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts'
 import { failure } from '#runtime/cli/running-node.ts';
 import { siteWords } from '#runtime/cli/shell-words.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
-import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
+import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
 import type { Anomaly } from '../lifecycle.ts';
 import { type Judgement, REASON_BYTES_MAX, WORDS } from '../protocol.ts';
 import { MIGRATIONS, STORE_FILE } from '../store.ts';
@@ -25,7 +25,7 @@ type Found = { readonly store: Store; readonly ids: readonly string[] };
 const search = (topology: TopologyView, start: string, opened: Store[]): Found[] => {
   const found: Found[] = [];
   for (const { path } of actorsOf(topology, 'feedback')) {
-    const file = join(topology.node.dataDir, ...path.split('.'), STORE_FILE);
+    const file = join(folderAt(topology.node.dataDir, path), STORE_FILE);
     if (!existsSync(file)) continue;
     const store = openStore(file, { migrations: MIGRATIONS, checked: false });
     opened.push(store);

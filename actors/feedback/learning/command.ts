@@ -9,7 +9,7 @@ import { type CliIo, type Command, EXIT, refuse } from '#runtime/cli/command.ts'
 import { failure } from '#runtime/cli/running-node.ts';
 import { siteWords } from '#runtime/cli/shell-words.ts';
 import { operatorName } from '#runtime/control/operator-name.ts';
-import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
+import { actorsOf, folderAt, type TopologyView } from '#runtime/topology/view.ts';
 import { MIGRATIONS, STORE_FILE } from '../store.ts';
 import { calibrationOf, VERDICTS_MIN } from './calibration.ts';
 import {
@@ -112,7 +112,7 @@ const withSite = (io: CliIo, topology: TopologyView, act: (site: Site) => number
     readonly thresholds: Thresholds;
     readonly loneThreshold: number;
   };
-  const file = join(topology.node.dataDir, ...keeper.path.split('.'), STORE_FILE);
+  const file = join(folderAt(topology.node.dataDir, keeper.path), STORE_FILE);
   if (!existsSync(file)) return failure(io, `there is no ${file}: this node has never run here`);
   try {
     const store = openStore(file, { migrations: MIGRATIONS, checked: false });
