@@ -16,13 +16,18 @@ declare module 'kafkajs/src/broker/index.js' {
       readonly [name: string]: Uint8Array | null | readonly (Uint8Array | null)[];
     };
     readonly isControlRecord: boolean;
+    /** Missing in the message formats before Kafka 0.11. */
+    readonly batchContext?: { readonly producerId: string; readonly inTransaction: boolean };
   };
   export type FetchedPartition = {
     readonly partition: number;
     readonly highWatermark: string;
     /** The end offset visible to READ_COMMITTED consumers. */
     readonly lastStableOffset: string;
-    readonly abortedTransactions?: readonly unknown[];
+    readonly abortedTransactions?: readonly {
+      readonly producerId: string;
+      readonly firstOffset: string;
+    }[];
     readonly messages: readonly FetchedMessage[];
   };
   export type Placed = { readonly partition: number; readonly offset: string };
@@ -208,16 +213,6 @@ declare module 'kafkajs/src/protocol/message/compression/index.js' {
   };
   export const Types: { readonly Snappy: number; readonly LZ4: number; readonly ZSTD: number };
   export const Codecs: { [type: number]: () => Codec };
-}
-
-declare module 'kafkajs/src/consumer/filterAbortedMessages.js' {
-  import type { FetchedMessage } from 'kafkajs/src/broker/index.js';
-
-  const filterAbortedMessages: (options: {
-    readonly messages: readonly FetchedMessage[];
-    readonly abortedTransactions: readonly unknown[] | undefined;
-  }) => readonly FetchedMessage[];
-  export default filterAbortedMessages;
 }
 
 declare module 'kafkajs/src/network/requestQueue/index.js' {

@@ -5,7 +5,6 @@
  * The broker counts compressed bytes, so a page of compressed batches can take far more memory than that.
  */
 import type { FetchedMessage, FetchedPartition } from 'kafkajs/src/broker/index.js';
-import filterAbortedMessages from 'kafkajs/src/consumer/filterAbortedMessages.js';
 import { FETCH_BYTES_MAX } from '../driver.ts';
 import { BEGINNING } from '../protocol.ts';
 import type { BusRecord } from '../record.ts';
@@ -54,12 +53,32 @@ export const recordOf = (partition: number, message: FetchedMessage): BusRecord 
   headers: headersOf(message.headers),
 });
 
+/**
+ * Leaves out transaction markers and the records of aborted transactions. The filter of kafkajs lets such records through when
+ * transactions overlap, and takes any record whose key is four zero bytes for a marker.
+ */
+const committedOf = (
+  messages: readonly FetchedMessage[],
+  aborted: FetchedPartition['abortedTransactions'] = [],
+): readonly FetchedMessage[] => {
+  // The broker lists transactions in the order in which they ended. Here the next one to begin comes last.
+  const ahead = aborted.toSorted((a, b) => Number(b.firstOffset) - Number(a.firstOffset));
+  const aborting = new Set<string>();
+  return messages.filter(({ offset, isControlRecord, batchContext }) => {
+    while (ahead.length > 0 && Number(ahead.at(-1)!.firstOffset) <= Number(offset)) {
+      aborting.add(ahead.pop()!.producerId);
+    }
+    if (batchContext?.inTransaction !== true) return !isControlRecord;
+    if (isControlRecord) aborting.delete(batchContext.producerId);
+    return !isControlRecord && !aborting.has(batchContext.producerId);
+  });
+};
+
 /** The broker sends whole batches, so the first records may lie before the position that was asked for. */
 const openPartition = (found: FetchedPartition, from: number) => {
   const { partition, messages, abortedTransactions } = found;
   const wanted = messages.filter((one) => Number(one.offset) >= from);
-  const kept = filterAbortedMessages({ messages: wanted, abortedTransactions });
-  const records = kept.filter((one) => !one.isControlRecord).map((one) => recordOf(partition, one));
+  const records = committedOf(wanted, abortedTransactions).map((one) => recordOf(partition, one));
   const last = wanted.at(-1);
   // After a compaction, all records that are left of a batch may lie before the position. The next offset is tried then.
   const stepped = messages.length > 0 ? from + 1 : from;

@@ -1,3 +1,4 @@
+import type { Broker } from 'kafkajs/src/broker/index.js';
 import { expect, test } from 'vitest';
 import type { Health } from '#runtime/bus/kafka/health.ts';
 import { FETCH_BYTES, openReader } from '#runtime/bus/kafka/reader.ts';
@@ -8,7 +9,7 @@ import { PATIENCE_MS } from '#test/kit/test-run/patience.ts';
 
 const SMALL = 1000;
 
-const open = ({ link }: Partitions, partitions: number) => {
+const open = ({ link }: Pick<Partitions, 'link'>, partitions: number, from = 0) => {
   const troubles = new Map<string, unknown>();
   const health: Health = {
     failed: (scope, error) => void troubles.set(scope, error),
@@ -16,7 +17,7 @@ const open = ({ link }: Partitions, partitions: number) => {
   };
   const settings: Partial<KafkaSettings> = { now: Date.now, say: () => {}, ends: () => {} };
   const reader = openReader(link, settings as KafkaSettings, health);
-  let positions: readonly number[] = Array.from({ length: partitions }, () => 0);
+  let positions: readonly number[] = Array.from({ length: partitions }, () => from);
   const next = async (): Promise<string[]> => {
     const page = await reader.fetch('t', 'g', positions, 10_000, PATIENCE_MS);
     positions = page.positions;
@@ -91,3 +92,36 @@ test('records that were small while they were compressed are handed out a few Mi
   const { next } = open(topic, 1);
   expect([(await next()).length, (await next()).length]).toEqual([4, 4]);
 });
+
+test.for([0, 1, 2, 3, 4])(
+  'no record of an aborted transaction is read from offset %i on',
+  async (from) => {
+    // The first letter names the producer. Every key is the integer 0, which is also the key of an abort marker.
+    const log = ['a1', 'b1', 'a2', 'b2', 'b aborts', 'a3', 'a aborts', 'b3', 'b commits'];
+    const messages = log.map((text, offset) => ({
+      ...{ offset: String(offset), timestamp: '0', headers: {}, value: Buffer.from(text) },
+      key: Buffer.of(0, 0, 0, text.endsWith('commits') ? 1 : 0),
+      isControlRecord: text.includes(' '),
+      batchContext: { producerId: text[0]!, inTransaction: true },
+    }));
+    const end = String(log.length);
+    const found = {
+      ...{
+        partition: 0,
+        highWatermark: end,
+        lastStableOffset: end,
+        messages: messages.slice(from),
+      },
+      // A broker lists them in the order in which they ended.
+      abortedTransactions: [
+        { producerId: 'b', firstOffset: '1' },
+        { producerId: 'a', firstOffset: '0' },
+      ],
+    };
+    const broker: Partial<Broker> = {
+      fetch: async () => ({ responses: [{ topicName: 't', partitions: [found] }] }),
+    };
+    const link = { ...openPartitions([1]).link, node: async () => broker as Broker };
+    expect(await open({ link }, 1, from).next()).toEqual(['b3']);
+  },
+);
