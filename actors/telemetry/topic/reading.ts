@@ -79,8 +79,9 @@ const tellLack = (work: Work): void => {
   report.log('warn', NO_FLOWS, { topic: source.topic, records: others });
 };
 
+/** A partition that a recreated topic no longer has is at its end too, or its queue would hold up the others for good. */
 const isAtEnd = ({ next, ends }: Work, partition: number): boolean =>
-  next[partition]! >= (ends[partition] ?? Infinity);
+  partition >= next.length || next[partition]! >= (ends[partition] ?? Infinity);
 
 /** Merges the queues by time, and stops if a partition may still have earlier flows. `isAll` overrides that when too many wait. */
 const merge = (work: Work, isAll: boolean): void => {

@@ -323,6 +323,26 @@ test('a backlog of other records is no quiet time, because earlier flows may fol
   expect((await run(2)).seconds).toEqual([1, 9]);
 });
 
+test('flows go on when the topic is recreated with fewer partitions', async () => {
+  const source = { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' };
+  const settings = config.parse({ source, batchDelayMs: 10 });
+  const [old, made] = [topicOf([[], []], 1), topicOf([[zeekRecord(1)]], 1)];
+  let fetches = 0;
+  const open: Connect = async (ends) => ({
+    ...old,
+    fetch: (...request) => {
+      if (++fetches > 10) throw new Error('the flow is held back');
+      ends(fetches === 1 ? [0, 0] : [1]);
+      return (fetches === 1 ? old : made).fetch(...request);
+    },
+  });
+  const report = { emit: () => undefined, log: () => undefined };
+  const topic = settings.source as TopicConfig;
+  const reading = topicReading(topic, { rows: 0 }, settings, report, () => fetches * 1e5, open);
+  expect((await reading.next()).batch.count).toBe(1);
+  await reading.close();
+});
+
 test('a refusal of the brokers ends the reading with its cause and remedy', async () => {
   const source = { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' };
   const settings = config.parse({ source });
