@@ -6,7 +6,7 @@
 import { lockFile } from '#native/file-lock.ts';
 import { openStore, type Store } from '#native/store.ts';
 import { READ_MARKS_TABLE, readMarks } from '../bus/read-marks.ts';
-import type { BusRecord } from '../bus/record.ts';
+import type { BusPosition, BusRecord } from '../bus/record.ts';
 import { LAST_RECORDS_TABLE, lastRecords } from './last-records.ts';
 import type { Letter } from './letter.ts';
 
@@ -61,6 +61,8 @@ const readingIn = (store: Store) => {
       marks.move(topic, records);
       lasts.note(topic, records);
     },
+    pass: (topic: string, place: BusPosition): void =>
+      store.transaction(() => marks.move(topic, [place])),
     rewind: (topic: string): void =>
       store.transaction(() => {
         marks.forget(topic);
@@ -96,6 +98,8 @@ export const openLetters = (file: string) => {
     held: () => ({ count, bytes }),
     positions: reading.positions,
     isLastRead: reading.isLast,
+    /** Moves a read position past a record that the topic has dropped. */
+    pass: reading.pass,
     /** Restarts reading at the beginning of the topic. The senders' sequence numbers remain, so no letter is stored twice. */
     rewind: reading.rewind,
     isKnown: senders.isKnown,

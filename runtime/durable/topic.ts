@@ -10,10 +10,10 @@ import { pause } from '#native/pause.ts';
 import { unreachable } from '#proto/result.ts';
 import type { IoPort } from '../actor.ts';
 import { blob, f64, list, str, struct } from '../actor.ts';
-import type { Driver } from '../bus/driver.ts';
+import type { Driver, FetchOutcome } from '../bus/driver.ts';
 import type { NewTopics } from '../bus/kafka/settings.ts';
 import { BEGINNING } from '../bus/protocol.ts';
-import type { BusRecord } from '../bus/record.ts';
+import { type BusRecord, firstOffsets } from '../bus/record.ts';
 import type { Self } from './core.ts';
 import type { Desk, Sent } from './io.ts';
 import type { KafkaOptions } from './keeping.ts';
@@ -232,6 +232,23 @@ const judging = (place: TopicContext, desk: Desk) => {
   };
 };
 
+/**
+ * Moves the marks that retention has overtaken. Otherwise every fetch would report the loss again, for as
+ * long as the partition stays empty. A mark may follow only a record that was read or is gone, because `verdictOn` looks at it.
+ */
+const passDropped = async (
+  { topic, driver }: TopicContext,
+  { letters }: Desk,
+  { records, positions }: Extract<FetchOutcome, { outcome: 'ok' }>,
+): Promise<void> => {
+  const first = firstOffsets(records, positions);
+  for (const [partition, next] of letters.positions(topic).entries()) {
+    const last = { partition, offset: (first[partition] ?? next) - 1 };
+    if (next === BEGINNING || last.offset < next) continue;
+    if ((await driver.recordAt(topic, last)).outcome === 'dropped') letters.pass(topic, last);
+  }
+};
+
 /** Copies new records from the topic to the local store until the mailbox closes. `appended` resolves when there may be more. */
 const readAll = async (
   place: TopicContext,
@@ -257,7 +274,10 @@ const readAll = async (
       continue;
     }
     // Records after an unverified mark are not stored, because their sequence numbers would make earlier letters look like duplicates.
-    const records = isRead && verdict === 'same' ? found.records : [];
+    const page = isRead && verdict === 'same' ? found : undefined;
+    const records = page?.records ?? [];
+    if (page !== undefined) await passDropped(place, desk, page);
+    if (closing.aborted) return;
     if (records.length === 0) {
       await Promise.race([more, rest(LOOK_MS, place)]);
       continue;

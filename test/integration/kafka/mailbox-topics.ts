@@ -4,6 +4,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { type Admin, Kafka as Client } from 'kafkajs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { address, delivery, type IoPort, u32 } from '#runtime/actor.ts';
+import { partitionOf } from '#runtime/bus/driver.ts';
 import type { Self } from '#runtime/durable/core.ts';
 import { openDesk } from '#runtime/durable/io.ts';
 import { sealed } from '#runtime/durable/letter.ts';
@@ -16,13 +17,18 @@ import { broker, insist, onBroker, plainAddress, remove } from './broker.ts';
 const { declaration } = address('shop', { order: delivery({ id: u32 }) });
 
 /** Writes a record for each order, and makes the topic where it is missing. */
-const write = async (topic: string, ids: readonly number[], partitions = 1): Promise<void> => {
+const write = async (
+  topic: string,
+  ids: readonly number[],
+  partitions = 1,
+  sender = 'till',
+): Promise<void> => {
   const bus = await openBus(broker, [topic], { create: { ...CREATE, partitions } });
   for (const n of ids) {
-    const from = { sender: 'till', n, trace: '' };
+    const from = { sender, n, trace: '' };
     const letter = sealed(declaration, { kind: 'order', id: n } as never, from);
     const value = written([{ letter, delivery: { from: 0, n, gap: 0 } }]).slice();
-    await insist(bus, { topic, key: 'till', value, headers: {} });
+    await insist(bus, { topic, key: sender, value, headers: {} });
   }
   await bus.close();
 };
@@ -96,6 +102,24 @@ onBroker('the topic of a mailbox', () => {
     const later = Array.from({ length: 70 }, (_, k) => k + 2); // more than one fetch brings
     await write('fewer', later);
     expect(await readUpTo('fewer', 71)).toEqual({ ids: [1, ...later], errors: anew });
+  });
+
+  test('is said once to have dropped unread letters, although their partition stays empty', async () => {
+    const topic = 'expired';
+    await write(topic, [1], 2);
+    await readUpTo(topic, 1);
+    await write(topic, [2, 3]);
+    await admin.fetchTopicOffsets(topic); // The client learns who leads the partition.
+    const partitions = [{ partition: partitionOf('till', 2), offset: '3' }];
+    await admin.deleteTopicRecords({ topic, partitions });
+    // This sender writes to the other partition.
+    await write(topic, [4], 2, 'till1');
+    const errors = ['expired dropped records that shop had not read'];
+    expect(await readUpTo(topic, 4)).toEqual({ ids: [1, 4], errors });
+    await write(topic, [5], 2, 'till1');
+    expect(await readUpTo(topic, 5)).toEqual({ ids: [1, 4, 5], errors: [] });
+    await write(topic, [6]);
+    expect(await readUpTo(topic, 6)).toEqual({ ids: [1, 4, 5, 6], errors: [] });
   });
 
   test('is not taken for a new one when it has grown, or has dropped what was read', async () => {
