@@ -25,7 +25,9 @@ export const readMarks = (store: Store) => {
   return {
     /** Returns the next offset to read in each partition. The list is never empty. */
     positions: (topic: string): readonly number[] => {
-      const known = new Map(marks.all(topic).map(({ part, next }) => [part, next]));
+      // A partition that was set back may no longer exist, and a position for it would make the bus read the whole topic again.
+      const begun = marks.all(topic).filter(({ next }) => next !== BEGINNING);
+      const known = new Map(begun.map(({ part, next }) => [part, next]));
       const partitions = Math.max(0, ...known.keys()) + 1;
       return Array.from({ length: partitions }, (_, part) => known.get(part) ?? BEGINNING);
     },
@@ -52,7 +54,7 @@ export type Bookmark = {
   readonly lastRead: readonly StampedPosition[];
 };
 
-/** A finished record. One that was skipped without being read has no time. */
+/** A finished record. One that was skipped without being read has no time, nor has the place before a partition that is read anew. */
 export type Passed = BusPosition & { readonly timestampMs?: number };
 
 /** Read marks together with their last records. The store needs both tables. */
@@ -64,6 +66,9 @@ export const bookmarks = (store: Store) => {
   );
   const note = store.statement<[string, number, number, number]>(
     'INSERT OR REPLACE INTO last_read VALUES (?, ?, ?, ?)',
+  );
+  const drop = store.statement<[string, number]>(
+    'DELETE FROM last_read WHERE topic = ? AND part = ?',
   );
   const clear = store.statement<[string]>('DELETE FROM last_read WHERE topic = ?');
   return {
@@ -78,7 +83,8 @@ export const bookmarks = (store: Store) => {
       marks.move(topic, places);
       const newest = new Map(places.map((one) => [one.partition, one]));
       for (const { partition, offset, timestampMs } of newest.values()) {
-        if (timestampMs !== undefined) note.run(topic, partition, offset, timestampMs);
+        if (timestampMs === undefined) drop.run(topic, partition);
+        else note.run(topic, partition, offset, timestampMs);
       }
     },
     /** Sets the topic back to its beginning. One mark stays, so that this differs from a topic that was never read. */

@@ -1,7 +1,10 @@
 /** Topics that are read for a core with a disk: nothing is given up before it is saved. */
+import { join } from 'node:path';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { openStore } from '#native/store.ts';
 import { BEGINNING } from '#runtime/bus/protocol.ts';
+import { bookmarks, LAST_READ_TABLE, READ_MARKS_TABLE } from '#runtime/bus/read-marks.ts';
 import {
   newReading,
   type ReadingSelf,
@@ -14,6 +17,7 @@ import {
 import { encodeRecords } from '#runtime/bus/record.ts';
 import { resumeAt } from '#runtime/bus/resuming.ts';
 import { recorder } from '#runtime/recorder.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
 
 type Topic = 'a' | 'b';
 const TOPICS: readonly Topic[] = ['a', 'b'];
@@ -94,3 +98,39 @@ test('stored offsets count for nothing until the bus has confirmed them', () => 
   expect(after('unavailable')).toMatchObject([{ message: { kind: 'poll', topic: 'a' } }]);
   expect(after('same')).toMatchObject([{ message: { kind: 'fetch', positions: [5] } }]);
 });
+
+test.for([
+  ['as many', [1, 0]],
+  ['fewer', [1]],
+] as const)(
+  'nothing of the old topic stays saved when it is replaced by one with %s partitions',
+  ([, ends]) => {
+    const folder = temporaryFolder();
+    const store = openStore(join(folder.path, 'marks.sqlite'), {
+      migrations: [READ_MARKS_TABLE, LAST_READ_TABLE],
+    });
+    onTestFinished(() => {
+      store.close();
+      folder.remove();
+    });
+    const marks = bookmarks(store);
+    const reading = newReading(TOPICS, { a: 'topic-a', b: 'topic-b' }, 'group', 50);
+    const fx = recorder<ReadingSelf<Topic>>();
+    /** Reads and saves a whole topic whose partitions end at `positions`. */
+    const read = (positions: readonly number[], timestampMs: number): void => {
+      const rest = { timestampMs, key: '', headers: {}, value: new Uint8Array(0) };
+      const all = positions.flatMap((length, partition) =>
+        Array.from({ length }, (_, offset) => ({ partition, offset, ...rest })),
+      );
+      const value = { outcome: 'ok', records: encodeRecords(all), positions } as const;
+      received(reading, { topic: 'a', result: { ok: true, value } }, fx, () => undefined);
+      store.transaction(() => marks.move('topic-a', saveNow(reading)));
+    };
+    read([3, 3], 1);
+    read(ends, 2);
+    expect(marks.of('topic-a')).toEqual({
+      positions: ends,
+      lastRead: [{ partition: 0, offset: 0, timestampMs: 2 }],
+    });
+  },
+);
