@@ -62,6 +62,13 @@ const BUSY_TIMEOUT_MS = 5000;
 
 /** Opens or creates. Throws StoreError or DiskRefusal. `:memory:` is a store without a disk, for tests. */
 export const openStore = (path: string, options: StoreOptions): Store => {
+  const db = openPrepared(path, options);
+  if (!refusesWrites(db, path)) return storeOf(db, path);
+  db.close();
+  return storeOf(openPrepared(path, options), path);
+};
+
+const openPrepared = (path: string, options: StoreOptions): DatabaseSync => {
   const db = openFile(path);
   try {
     prepareFile(db, path, options.checked ?? true);
@@ -70,7 +77,23 @@ export const openStore = (path: string, options: StoreOptions): Store => {
     db.close();
     throw cause;
   }
-  return storeOf(db, path);
+  return db;
+};
+
+/**
+ * If one of its files does not open for writing, even for lack of a descriptor, SQLite silently opens it for reading. The connection
+ * then refuses writes for as long as it lasts.
+ */
+const refusesWrites = (db: DatabaseSync, path: string): boolean => {
+  try {
+    // This begins a write but changes nothing, and it does not wait for a writer of another process.
+    db.exec('PRAGMA busy_timeout = 0; PRAGMA incremental_vacuum');
+    return false;
+  } catch (cause) {
+    return isReadOnly(cause, path);
+  } finally {
+    db.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}`);
+  }
 };
 
 /**

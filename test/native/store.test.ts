@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
-import { loadSqlite } from '#native/sqlite.ts';
+import { DatabaseSync, loadSqlite } from '#native/sqlite.ts';
 import { openStore, StoreError } from '#native/store.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'cybermesh-store-'));
@@ -94,4 +94,20 @@ test('a Node that calls SQLite experimental is not heard, and later warnings are
   expect(loadSqlite()).toBe(sqlite);
   process.emitWarning('later');
   expect(warn.mock.calls).toEqual([['later']]);
+});
+
+test('a store can be written although the first attempt to open its file has failed', () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const path = join(folder, 'fallback.db');
+  openStore(path, { migrations: [FIRST] }).close();
+  // After such a failure SQLite opens the file for reading, and does not say so.
+  vi.spyOn(DatabaseSync.prototype, 'exec').mockImplementationOnce(function (
+    this: DatabaseSync,
+    sql,
+  ) {
+    this.exec(`${sql}; PRAGMA query_only = ON`);
+  });
+  const store = openStore(path, { migrations: [FIRST] });
+  expect(store.statement("INSERT INTO entry VALUES ('k', x'01')").run().changes).toBe(1);
+  store.close();
 });
