@@ -1,7 +1,14 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { StatementSync } from 'node:sqlite';
-import { DiskReadOnlyError, DiskRefusal, diskFault, isDiskReadOnly, isReadOnly } from './disk.ts';
+import {
+  DiskReadOnlyError,
+  DiskRefusal,
+  diskFault,
+  isBadPage,
+  isDiskReadOnly,
+  isReadOnly,
+} from './disk.ts';
 import { DatabaseSync } from './sqlite.ts';
 
 /** The value of a column. Reading an integer beyond 2^53 as a number throws. */
@@ -139,7 +146,9 @@ const prepareFile = (
   try {
     db.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA foreign_keys = ON');
     for (const check of checksOf(db, checked)) {
-      const verdict = db.prepare(check).get()?.quick_check;
+      const verdictOf = () => confirmed(db, () => db.prepare(check).get()?.quick_check);
+      // A read that has failed once is a finding too, so only a second check can tell that the file is damaged.
+      const verdict = verdictOf() === 'ok' ? 'ok' : verdictOf();
       if (verdict !== 'ok') throw new StoreError('damaged', path, `integrity check: ${verdict}`);
     }
   } catch (cause) {
@@ -180,6 +189,20 @@ const inTransaction = <T>(db: DatabaseSync, body: () => T): T => {
   }
 };
 
+/**
+ * SQLite reports a read that the disk has answered with EIO as a bad page, so that is believed only the second time. A transaction
+ * cannot go on after this error, and fails as a whole.
+ */
+const confirmed = <T>(db: DatabaseSync, read: () => T): T => {
+  if (db.isTransaction) return read();
+  try {
+    return read();
+  } catch (cause) {
+    if (!isBadPage(cause)) throw cause;
+    return read();
+  }
+};
+
 /** Everything that writes goes through here. */
 const written = <T>(path: string, write: () => T): T => {
   try {
@@ -191,7 +214,7 @@ const written = <T>(path: string, write: () => T): T => {
 
 const storeOf = (db: DatabaseSync, path: string): Store => ({
   statement: <Params extends readonly StoreValue[], Row extends object>(sql: string) =>
-    statementOf<Params, Row>(db.prepare(sql), path),
+    statementOf<Params, Row>(db, db.prepare(sql), path),
   transaction: (body) => written(path, () => inTransaction(db, body)),
   close: () => {
     if (db.isOpen) db.close();
@@ -199,11 +222,12 @@ const storeOf = (db: DatabaseSync, path: string): Store => ({
 });
 
 const statementOf = <Params extends readonly StoreValue[], Row extends object>(
+  db: DatabaseSync,
   prepared: StatementSync,
   path: string,
 ): Statement<Params, Row> => ({
-  get: (...params) => prepared.get(...params) as Row | undefined,
-  all: (...params) => prepared.all(...params) as Row[],
+  get: (...params) => confirmed(db, () => prepared.get(...params)) as Row | undefined,
+  all: (...params) => confirmed(db, () => prepared.all(...params)) as Row[],
   each: (...params) => prepared.iterate(...params) as IterableIterator<Row>,
   run: (...params) => written(path, () => ({ changes: Number(prepared.run(...params).changes) })),
 });

@@ -111,3 +111,26 @@ test('a store can be written although the first attempt to open its file has fai
   expect(store.statement("INSERT INTO entry VALUES ('k', x'01')").run().changes).toBe(1);
   store.close();
 });
+
+/** What SQLite throws for a damaged page, and also for a read that the disk has answered with EIO. */
+const malformed = (): never => {
+  throw Object.assign(new Error('database disk image is malformed'), { errcode: 11 });
+};
+
+test('one failed read is not taken for damage, neither at opening nor in a query', () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  const path = join(folder, 'reads.db');
+  openStore(path, { migrations: [FIRST] }).close();
+  const { prototype } = loadSqlite().StatementSync;
+  const [get, all] = [vi.spyOn(prototype, 'get'), vi.spyOn(prototype, 'all')];
+  get.mockReturnValueOnce({ quick_check: 'Tree 2 page 2: unable to get the page' });
+  const store = openStore(path, { migrations: [FIRST] });
+  const count = store.statement('SELECT count(*) AS n FROM entry');
+  get.mockImplementationOnce(malformed);
+  expect(count.get()).toEqual({ n: 0 });
+  all.mockImplementationOnce(malformed);
+  expect(count.all()).toEqual([{ n: 0 }]);
+  get.mockImplementationOnce(malformed);
+  expect(() => store.transaction(() => count.get())).toThrow('malformed');
+  store.close();
+});
