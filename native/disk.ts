@@ -10,6 +10,7 @@ import {
   lstatSync,
   openSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   statfsSync,
@@ -201,6 +202,16 @@ export const writeWhole = (
     // The temporary file cannot be removed from a disk that has become read-only.
     if (!(fault instanceof DiskReadOnlyError)) rmSync(made, { force: true });
     throw fault;
+  }
+};
+
+/** Reads a file that is given up if it cannot be read. One I/O error says nothing about the file, so only a second one is thrown. */
+export const readWhole = (file: string): Buffer => {
+  try {
+    return readFileSync(file);
+  } catch (error) {
+    if (!(error instanceof Error && codeOf(error) === 'EIO')) throw error;
+    return readFileSync(file);
   }
 };
 

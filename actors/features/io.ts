@@ -1,8 +1,7 @@
 /** Saves the relations between hosts, so that after a restart monitors are not taken for scanners, nor cameras for floods. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { writeWhole } from '#native/disk.ts';
+import { readWhole, writeWhole } from '#native/disk.ts';
 import { isShortage } from '#native/shortage.ts';
 import type { Io } from '#runtime/actor.ts';
 import type { FeaturesConfig } from './config.ts';
@@ -38,7 +37,7 @@ export const io: Io<FeaturesConfig, Self, Commands> = (_config, port) => {
       recall: () => {
         let relations: Relations | undefined;
         try {
-          relations = decoded(readFileSync(file));
+          relations = decoded(readWhole(file));
         } catch (cause) {
           // The file may be sound, and what is learnt anew would replace it at the next save.
           if (isShortage(cause)) throw cause;

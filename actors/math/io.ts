@@ -1,9 +1,8 @@
 /** Saves the habits of hosts, so that a restart does not lose a day of history. */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { crypto } from '#native/crypto.ts';
-import { writeWhole } from '#native/disk.ts';
+import { readWhole, writeWhole } from '#native/disk.ts';
 import { isShortage } from '#native/shortage.ts';
 import type { Io } from '#runtime/actor.ts';
 import type { MathConfig } from './config.ts';
@@ -41,7 +40,7 @@ const read = (
 ): Habits | undefined => {
   let bytes: Buffer;
   try {
-    bytes = readFileSync(file);
+    bytes = readWhole(file);
   } catch (cause) {
     if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return undefined;
     throw cause;

@@ -11,7 +11,7 @@ import { captureReader } from '#actors/telemetry/capture/reader.ts';
 import { BATCH_MAX } from '#proto/flow-batch.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { coreDriver, drained } from '#test/kit/actors/core-driver.ts';
-import { shortOfFiles } from '#test/kit/machine/shortage.ts';
+import { failingOnce, shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { captureOf } from '#test/lab/packet.ts';
 import { address, newScene } from '#test/lab/scene.ts';
@@ -160,4 +160,10 @@ test.each([
 test('a sensor that finds no file descriptor for them does not start without them', async () => {
   const folder = await used();
   await expect(shortOfFiles(folder, () => live(folder))).rejects.toThrow('EMFILE');
+});
+
+test('one I/O error does not cost the relations, and a lasting one does not prevent the start', async () => {
+  const folder = await used();
+  expect((await failingOnce('readFileSync', folder, () => live(folder))).warnings).toEqual([]);
+  expect((await shortOfFiles(folder, () => live(folder), 'EIO')).warnings).toHaveLength(1);
 });

@@ -11,7 +11,7 @@ import { DOUBT } from '#proto/doubts.ts';
 import { entriesOf, type Lru } from '#proto/lru.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { recorder } from '#runtime/recorder.ts';
-import { shortOfFiles } from '#test/kit/machine/shortage.ts';
+import { failingOnce, shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { batchOf, calls, type Flow, MASTER } from './contacts.ts';
 
 const settings = config.parse({});
@@ -236,4 +236,11 @@ test('an engine that finds no file descriptor for its habits does not start with
   const folder = temporaryFolder();
   (await live(folder)).end();
   await expect(shortOfFiles(folder, () => live(folder))).rejects.toThrow('EMFILE');
+});
+
+test('one I/O error does not cost the habits, and a lasting one does not prevent the start', async () => {
+  const folder = temporaryFolder();
+  (await live(folder)).end();
+  expect((await failingOnce('readFileSync', folder, () => live(folder))).warnings).toEqual([]);
+  expect((await shortOfFiles(folder, () => live(folder), 'EIO')).warnings).toHaveLength(1);
 });

@@ -54,3 +54,26 @@ export const shortOfFiles = async <T>(
     syncBuiltinESMExports();
   }
 };
+
+/** While `work` runs, the first call of the synchronous function `name` on a path that contains `below` fails with `code`. */
+export const failingOnce = async <T>(
+  name: 'readFileSync' | 'mkdtempSync',
+  below: string,
+  work: () => T | Promise<T>,
+  code: Code = 'EIO',
+): Promise<T> => {
+  const restore = (): void => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  };
+  const spy = refusing(fs, name, below, code, (fault) => {
+    restore();
+    throw fault;
+  });
+  syncBuiltinESMExports();
+  try {
+    return await work();
+  } finally {
+    restore();
+  }
+};
