@@ -49,17 +49,26 @@ const UNDEFINED_TABLE = '42P01';
 const EMBEDDED_ROOM_BYTES = 16 << 20;
 
 /**
- * Replaces the embedded database with an empty one, but only if that opens. Otherwise the machine is at fault, as when it has no
- * temporary folder or too few descriptors, and the old database may well be intact.
+ * Opens the embedded database after a failure, and replaces it with an empty one only if it fails again although that one opens. If
+ * neither opens, the machine is at fault, as when it has no temporary folder or too few descriptors, and the old one may well be intact.
  */
-const replaceEmbedded = async (settings: DatabaseSettings): Promise<void> => {
+const reopenEmbedded = async (
+  settings: DatabaseSettings,
+  replaced: (error: unknown) => void,
+): Promise<Database> => {
   const trial = `${settings.folder}.trial`;
   const remove = (folder: string): void => rmSync(folder, { recursive: true, force: true });
   remove(trial); // A killed start may have left one.
   try {
     await (await openDatabase({ ...settings, folder: trial })).close();
-    remove(settings.folder);
-    renameSync(trial, settings.folder);
+    // A fault of the machine may have passed since the first attempt.
+    return await openDatabase(settings).catch((error: unknown) => {
+      settings.signal?.throwIfAborted();
+      remove(settings.folder);
+      renameSync(trial, settings.folder);
+      replaced(error);
+      return openDatabase(settings);
+    });
   } finally {
     remove(trial);
   }
@@ -87,12 +96,11 @@ const open = async (
     if (!hasRoom(folder, EMBEDDED_ROOM_BYTES)) throw new DiskFullError(folder, error);
     if (isDiskReadOnly(folder)) throw new DiskReadOnlyError(folder, error);
     if (!existsSync(folder)) throw error;
-    await replaceEmbedded(settings);
-    const reason = explainFault(error, url);
-    port.log('warn', 'the embedded database does not open: it is rebuilt from the chain', {
-      reason,
-    });
-    return await openDatabase(settings);
+    return await reopenEmbedded(settings, (fault) =>
+      port.log('warn', 'the embedded database does not open: it is rebuilt from the chain', {
+        reason: explainFault(fault, url),
+      }),
+    );
   }
 };
 

@@ -26,6 +26,7 @@ import { controlMessage } from '#test/kit/chain/control-messages.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
 import { anomalyTx } from '#test/kit/chain/messages.ts';
 import { ackRecord, dumpOf, genesis, sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
+import { failingOnce } from '#test/kit/machine/shortage.ts';
 import { hasPostgres, NEEDS_POSTGRES, postgresServer } from '#test/kit/servers/postgres.ts';
 import { type SqlServer, sqlServer } from '#test/kit/servers/sql-server.ts';
 import { isRoot } from '#test/kit/test-run/skips.ts';
@@ -218,7 +219,8 @@ test('an embedded database that is damaged is made anew and filled from the chai
   vi.stubEnv('TMPDIR', join(folder, 'missing'));
   await Promise.resolve(again.commands.open(null)).finally(() => vi.unstubAllEnvs());
   const refusal = again.mailbox.splice(0);
-  await again.commands.open(null);
+  // This fault is over by the time that a new database is tried.
+  await failingOnce('mkdtempSync', 'cybermesh-sql-', () => again.commands.open(null), 'EMFILE');
   expect(again.mailbox).toMatchObject([{ kind: 'opened', height: 4 }]);
   const reason = expect.stringMatching(/its socket cannot be made in .*missing.* TMPDIR/);
   expect(refusal).toEqual([{ kind: 'unavailable', reason }]);
