@@ -24,12 +24,15 @@ const deliver = (port: IoPort<Self>, message: Self): void => {
 const groupCommit = (store: SignerStore, port: IoPort<Self>) => {
   let steps: (() => Self)[] = [];
   let flushing: Promise<void> | undefined;
+  let isClosing = false;
   const flush = async (): Promise<void> => {
     await new Promise((resolve) => setImmediate(resolve));
     const batch = steps;
     steps = [];
     flushing = undefined;
     const results = store.transaction(() => batch.map((one) => one()));
+    // An actor that has ended takes no results. The next one finds them in the store.
+    if (isClosing) return;
     for (const message of results) deliver(port, message);
   };
   return {
@@ -38,7 +41,10 @@ const groupCommit = (store: SignerStore, port: IoPort<Self>) => {
       flushing ??= flush();
       return flushing;
     },
-    settled: async (): Promise<void> => flushing,
+    close: async (): Promise<void> => {
+      isClosing = true;
+      await flushing;
+    },
   };
 };
 
@@ -109,9 +115,6 @@ export const io: Io<SignerConfig, Self, Commands> = (config, port) => {
         }),
       prune: ({ beforeMs, countMax }) => store.transaction(() => store.prune(beforeMs, countMax)),
     },
-    close: async () => {
-      await writes.settled();
-      store.close();
-    },
+    close: () => writes.close().finally(store.close),
   };
 };

@@ -78,3 +78,16 @@ test('without its key the signer does not start, and says which file is missing'
   const folder = mkdtempSync(path.join(tmpdir(), 'signer-io-'));
   expect(() => io(config.parse({}), port(folder).port)).toThrow(/detector\.pem/);
 });
+
+test('a signer that has ended while writes were waiting stores them and closes in peace', async () => {
+  const folder = newFolder();
+  const adapter = await io(config.parse({}), { ...port(folder).port, deliver: () => false });
+  const accept = { detection: detection(1), epoch: 1, seq: 1, room: true, sinceMs: START_MS };
+  const accepting = adapter.commands.accept(accept);
+  await Promise.all([adapter.close?.(), accepting]);
+  const second = port(folder);
+  const again = await io(config.parse({}), second.port);
+  await again.commands.load({});
+  expect(second.delivered).toMatchObject([{ kind: 'loaded', waiting: [{ seq: 1 }] }]);
+  await again.close?.();
+});
