@@ -1,5 +1,6 @@
 /** A running node gives freed memory back to the system. A program that uses the library decides that for itself. */
 import { setEnvironmentData } from 'node:worker_threads';
+import { isShortage } from '#native/shortage.ts';
 import type { CollectingKey } from '#runtime/thread/quiet-garbage.ts';
 
 const TRIM_EVERY_MS = 60_000;
@@ -17,5 +18,7 @@ export const keepTrimming = (unable: (reason: string) => void): void => {
     trim();
     setInterval(trim, TRIM_EVERY_MS).unref();
   };
-  setTimeout(() => begin().catch((fault: unknown) => unable(String(fault))), TRIM_EVERY_MS).unref();
+  const failed = (fault: unknown): void =>
+    isShortage(fault) ? keepTrimming(unable) : unable(String(fault));
+  setTimeout(() => begin().catch(failed), TRIM_EVERY_MS).unref();
 };
