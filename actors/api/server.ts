@@ -31,6 +31,7 @@ import { dropForwardedPorts } from './http/forwarded.ts';
 import { rememberChanges } from './http/idempotency.ts';
 import { listen } from './http/listening.ts';
 import { follow, liveFrames } from './http/live.ts';
+import { limitedLog } from './http/log-limit.ts';
 import { anyOf } from './http/networks.ts';
 import { allowOrigins } from './http/origins.ts';
 import { addPage } from './http/page.ts';
@@ -243,12 +244,15 @@ const addOverview = (
 type Record = (call: ApiCall) => Promise<void>;
 
 /** Every attempted change and every refusal passes through here. */
-const tellOfCall = async (port: IoPort<Self>, call: ApiCall, record: Record): Promise<void> => {
-  if (call.outcome === 'refused') {
-    if (call.method !== 'GET') port.emit('writes_refused', 1);
-    port.log('warn', 'a call is refused', { ...call });
-  }
-  await record(call);
+const tellingOfCalls = (port: IoPort<Self>, record: Record): Record => {
+  const log = limitedLog(port.log);
+  return async (call) => {
+    if (call.outcome === 'refused') {
+      if (call.method !== 'GET') port.emit('writes_refused', 1);
+      log('warn', 'a call is refused', { ...call });
+    }
+    await record(call);
+  };
 };
 
 const REMEDIES: { readonly [code: string]: string } = {
@@ -289,7 +293,7 @@ export const buildServer = async (
   note: Record = async () => undefined,
 ): Promise<Built> => {
   const app = newApp(config, port);
-  followCalls(app, port.now, (call) => tellOfCall(port, call, record));
+  followCalls(app, port.now, tellingOfCalls(port, record));
   guard(app, config, port, LIVE);
   refuseForgeries(app, config.allowedOrigins);
   await allowOrigins(app, config.allowedOrigins);

@@ -7,6 +7,7 @@ import type { IoPort } from '#runtime/actor.ts';
 import type { ApiConfig } from '../config.ts';
 import type { Self } from '../core.ts';
 import { newBudget } from './budget.ts';
+import { limitedLog } from './log-limit.ts';
 import { isLoopback, namesThisMachine } from './loopback.ts';
 import { READING } from './methods.ts';
 import { anyOf, plainAddress } from './networks.ts';
@@ -16,7 +17,6 @@ import { newRush } from './shared-answers.ts';
 
 const REQUEST_ID = 'x-request-id';
 const LOGGED_CHARACTERS_MAX = 256;
-const LOGGED_A_SECOND_MAX = 100;
 const FEW_A_SECOND = 100;
 /** The shortest interval between two readings of the thread's CPU time, each of which is a system call. */
 const LOOK_MS = 50;
@@ -123,26 +123,18 @@ export const clientError = (error: Error & { readonly code?: string }, socket: S
   socket.destroySoon();
 };
 
-/** Logs each request when it ends. Above the rate limit requests are only counted, and the next line reports the count. */
+/** Logs each request when it ends. */
 const requestLog = (port: IoPort<Self>) => {
-  let [second, lines, unlogged] = [0, 0, 0];
+  const log = limitedLog(port.log);
   return (request: FastifyRequest, reply: FastifyReply): void => {
     port.emit('request_seconds', reply.elapsedTime / 1000);
-    const now = Math.floor(performance.now() / 1000);
-    if (now !== second) [second, lines] = [now, 0];
-    if (++lines > LOGGED_A_SECOND_MAX) {
-      unlogged += 1;
-      return;
-    }
-    port.log('info', 'request', {
+    log('info', 'request', {
       requestId: request.id,
       method: request.method,
       path: request.url.slice(0, LOGGED_CHARACTERS_MAX),
       status: reply.statusCode,
       ms: Math.round(reply.elapsedTime * 10) / 10,
-      ...(unlogged > 0 && { unlogged }),
     });
-    unlogged = 0;
   };
 };
 

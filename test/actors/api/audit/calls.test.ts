@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fastify } from 'fastify';
-import { afterAll, afterEach, expect, test } from 'vitest';
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { type ApiCall, followCalls } from '#actors/api/audit/calls.ts';
 import {
   isRecording,
@@ -56,6 +56,19 @@ test('a refusal is told with what the client was told', async () => {
   await host.get('/control/kill-switch', write('Bearer wrong'));
   expect(host.calls).toMatchObject([{ outcome: 'refused', status: 401, identity: undefined }]);
   expect(host.calls[0]!.reason).not.toBe('');
+});
+
+test("a flood of refusals does not fill the node's log, which says how many it leaves out", async () => {
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => clock.mockRestore());
+  host = await openHttp({ settings: { operatorTokenFile } });
+  const refuse = () => host.get('/control/kill-switch', write('Bearer wrong'));
+  for (let k = 0; k < 103; k++) await refuse();
+  clock.mockReturnValue(1000);
+  await refuse();
+  const lines = host.log.filter(({ text }) => text === 'a call is refused');
+  expect([lines.length, host.calls.length]).toEqual([101, 104]);
+  expect(lines.at(-1)!.fields).toMatchObject({ unlogged: 3 });
 });
 
 test('a call whose connection is reset before it is read has an address that the log can take', async () => {
