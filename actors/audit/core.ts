@@ -16,7 +16,7 @@ import {
 } from './heads.ts';
 import type { Letter } from './inbox.ts';
 import type { Surplus } from './log-file.ts';
-import { type audit, auditing, INTERRUPTED } from './protocol.ts';
+import { type audit, auditing, DROPPED, INTERRUPTED } from './protocol.ts';
 
 type FromOthers = MessagesTo<typeof audit>;
 type List = Extract<FromOthers, { readonly kind: 'list' }>;
@@ -152,6 +152,7 @@ const take = (state: State, waiting: Waiting, fx: Fx, atMs: number): void => {
   if (state.waiting.length >= state.config.waitingMax) {
     state.lostCount++;
     fx.emit('lost', 1);
+    if (waiting.replyTo !== undefined) fx.reply(waiting.replyTo, { seq: DROPPED });
   } else enqueue(state, waiting);
   write(state, fx, atMs);
   fx.gauge('waiting', state.waiting.length);

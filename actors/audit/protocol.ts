@@ -12,6 +12,9 @@ export type Outcome = (typeof OUTCOMES)[number];
 /** Begins the reason of a call that the API did not live to answer. */
 export const INTERRUPTED = 'the call was interrupted, and may have taken effect';
 
+/** The `seq` of an action for which there was no room while the disk was not writable. */
+export const DROPPED = -1;
+
 /** Reads entries on the pool of threads (list-task.ts). */
 export const LIST_TASK = new URL('./list-task.ts', import.meta.url);
 
@@ -41,7 +44,7 @@ export const audit = address('audit', {
       /** Id of the request, as it is in the node's log. */
       request: str,
     },
-    /** `seq` is 0 if the entry was only counted, because this minute had too many refusals. */
+    /** `seq` is 0 if the entry was only counted, because this minute had too many of its kind. See also DROPPED. */
     { seq: f64 },
   ),
   /**

@@ -4,7 +4,7 @@
  */
 import type { Answered, Effects, Listing } from '#runtime/actor.ts';
 import { withoutSecrets } from '#runtime/topology/secrets.ts';
-import type { audit, auditing, Via } from '../../audit/protocol.ts';
+import { type audit, type auditing, DROPPED, type Via } from '../../audit/protocol.ts';
 import { isOfSession } from '../accounts/identity.ts';
 import type { ApiCall } from './calls.ts';
 
@@ -12,7 +12,10 @@ const PREFIX = '/api/v1';
 const RECORD_MS = 1000;
 /** A question that expires in the mailbox of a busy or suspended audit actor is never read, so it has to outlast the client's wait. */
 const QUESTION_MS = 7 * 86_400_000;
-/** Further questions expire with the client's wait. An actor can have only 4096 open ones, and the brake needs one. */
+/**
+ * An actor can have only 4096 open questions, and the brake needs one. Beyond this many, changes wait for their turn, and the questions
+ * about other calls expire with the client's wait.
+ */
 const LASTING_MAX = 1024;
 const RETRY_MS = 1000;
 /** How many calls are buffered while the audit actor is absent. On a node without one, the oldest are simply dropped. */
@@ -89,8 +92,9 @@ const keep = ({ kept }: Recording, id: number, call: ApiCall): void => {
 };
 
 const record = (state: Recording, { id, call }: Omit<Called, 'kind'>, fx: Fx): void => {
-  if (state.auditor !== undefined) {
-    const ms = state.asked.size < LASTING_MAX ? QUESTION_MS : RECORD_MS;
+  const hasRoom = state.asked.size < LASTING_MAX;
+  if (state.auditor !== undefined && (hasRoom || call.note === undefined)) {
+    const ms = hasRoom ? QUESTION_MS : RECORD_MS;
     state.asked.add(id);
     fx.ask(state.auditor, deedOf(call), { kind: 'recorded', id, call }, ms);
     return fx.after(RECORD_MS, { kind: 'recordLate', id, requestId: call.requestId });
@@ -104,6 +108,13 @@ const recordKept = (state: Recording, fx: Fx): void => {
   for (const one of all.sort((a, b) => a.id - b.id)) record(state, one, fx);
 };
 
+/** Gives the place of a question that has ended to the oldest change that waits. */
+const recordNext = (state: Recording, fx: Fx): void => {
+  if (state.auditor === undefined || state.asked.size >= LASTING_MAX) return;
+  const next = state.kept.changes.shift();
+  if (next !== undefined) record(state, next, fx);
+};
+
 export const stepRecording = (state: Recording, message: RecordingSelf, fx: Fx): void => {
   switch (message.kind) {
     case 'called':
@@ -115,15 +126,16 @@ export const stepRecording = (state: Recording, message: RecordingSelf, fx: Fx):
     case 'recorded': {
       const { id, call, result } = message;
       state.asked.delete(id);
-      if (result.ok && call.note !== undefined) fx.io('removeNote', { note: call.note });
+      const isInLog = result.ok && result.value.seq !== DROPPED;
+      if (isInLog && call.note !== undefined) fx.io('removeNote', { note: call.note });
       fx.io('recorded', { id });
-      if (result.ok) return;
+      if (result.ok) return recordNext(state, fx);
       fx.log('warn', 'a call is not in the audit log yet', {
         requestId: call.requestId,
         why: result.error,
       });
       // After a timeout, the entry may be waiting for the disk in the audit actor. After any other failure, it has not arrived.
-      if (result.error === 'timeout') return;
+      if (result.error === 'timeout') return recordNext(state, fx);
       keep(state, id, call);
       return fx.after(RETRY_MS, { kind: 'recordAgain' }, 'record-again');
     }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { config } from '#actors/audit/config.ts';
 import { type Commands, core, type Self, type State } from '#actors/audit/core.ts';
 import type { Deed, Entry } from '#actors/audit/entry.ts';
-import { INTERRUPTED } from '#actors/audit/protocol.ts';
+import { DROPPED, INTERRUPTED } from '#actors/audit/protocol.ts';
 import { coreDriver, type Driver, drained } from '#test/kit/actors/core-driver.ts';
 import { deed } from './deeds.ts';
 
@@ -83,6 +83,7 @@ test('of what has no room while the disk is full an entry tells how many are mis
   const disk = begin({ waitingMax: 16 });
   disk.isFull = true;
   for (let n = 0; n < 20; n++) record(disk, `${n}`);
+  expect(disk.answers.map(({ seq }) => seq)).toEqual(Array(4).fill(DROPPED));
   disk.isFull = false;
   disk.driver.advance(1000);
   const last = disk.entries.at(-1)!;

@@ -12,7 +12,7 @@ import {
   type RecordingSelf,
   stepRecording,
 } from '#actors/api/audit/recording.ts';
-import { audit } from '#actors/audit/protocol.ts';
+import { audit, DROPPED } from '#actors/audit/protocol.ts';
 import { TEXT_BYTES_MAX } from '#native/lanes/codecs.ts';
 import { err, ok } from '#proto/result.ts';
 import { recorder } from '#runtime/recorder.ts';
@@ -186,6 +186,24 @@ test('a log that does not answer cannot use up the questions that the brake need
   expect(lasting).toHaveLength(1024);
 });
 
+test('every change of a long backlog reaches a log that was suspended', () => {
+  const state = { ...newRecording(), auditor: audit };
+  const fx = recorder<RecordingSelf, RecordingCommands>();
+  const change = (id: number) => ({ id, call: { ...call, note: `n${id}` } });
+  for (let id = 0; id < 1100; id++) stepRecording(state, { kind: 'called', ...change(id) }, fx);
+  const recorded: number[] = [];
+  for (let effects = fx.take(); effects.length > 0; effects = fx.take()) {
+    for (const one of effects.filter(({ effect }) => effect === 'ask')) {
+      const { id } = one.resume as { readonly id: number };
+      // A question that has expired in the mailbox is never read.
+      const result = one.deadlineMs === 1000 ? err('timeout' as const) : ok({ seq: id });
+      if (result.ok) recorded.push(id);
+      stepRecording(state, { kind: 'recorded', ...change(id), result }, fx);
+    }
+  }
+  expect(recorded).toEqual(Array.from({ length: 1100 }, (_, id) => id));
+});
+
 test('refusals do not push out a change that waits for the log, and its note goes once it is recorded', () => {
   const state = newRecording();
   const fx = recorder<RecordingSelf, RecordingCommands>();
@@ -196,6 +214,7 @@ test('refusals do not push out a change that waits for the log, and its note goe
   const removed = () =>
     fx.take().filter((one) => one.effect === 'io' && one.command === 'removeNote');
   stepRecording(state, { kind: 'recorded', ...change, result: err('timeout') }, fx);
+  stepRecording(state, { kind: 'recorded', ...change, result: ok({ seq: DROPPED }) }, fx);
   expect(removed()).toEqual([]);
   stepRecording(state, { kind: 'recorded', ...change, result: ok({ seq: 1 }) }, fx);
   expect(removed()).toMatchObject([{ argument: { note: 'n' } }]);
