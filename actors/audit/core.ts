@@ -79,6 +79,8 @@ export type State = {
   fault: string;
   /** The refusals and failures of the current minute. Those above the limit are only counted. */
   refusals: { count: number; last: string; sinceMs: number };
+  /** The logins and logouts of the current minute by account, with the address of the last one. */
+  readonly logins: Map<string, { readonly count: number; readonly from: string }>;
   isOpen: boolean;
   isPausing: boolean;
   isEnding: boolean;
@@ -92,6 +94,14 @@ const LOOK_MS = 1000;
 const MINUTE_MS = 60_000;
 /** How many refusals and failures per minute get their own entry. */
 const REFUSALS_MAX = 100;
+/** How many logins and logouts of one account per minute get their own entry. */
+const LOGINS_MAX = 10;
+/** The actions that succeed without a role that may change something. */
+const LOGINS: ReadonlySet<string> = new Set([
+  'POST /login',
+  'POST /logout',
+  'GET /login/oidc/callback',
+]);
 
 /** Creates an entry about the log itself. */
 const own = (action: string, atMs: number, about: Partial<Deed> = {}): Deed => ({
@@ -118,9 +128,14 @@ const write = (state: State, fx: Fx, atMs: number): void => {
   fx.io('write', { entries });
 };
 
-/** Limits refusals and failures, so that a flood of them cannot push other entries out of the log. */
-const isLeftOut = ({ refusals }: State, deed: Deed, atMs: number): boolean => {
-  const { outcome, reason, who, from } = deed;
+/** Limits refusals, failures and logins, so that a flood of them cannot push other entries out of the log. */
+const isLeftOut = ({ refusals, logins }: State, deed: Deed, atMs: number): boolean => {
+  const { action, outcome, reason, who, from } = deed;
+  if (outcome === 'done' && LOGINS.has(action)) {
+    const count = (logins.get(who)?.count ?? 0) + 1;
+    logins.set(who, { count, from });
+    return count > LOGINS_MAX;
+  }
   if (outcome === 'done' || reason.startsWith(INTERRUPTED)) return false;
   refusals.count++;
   if (refusals.count <= REFUSALS_MAX) return false;
@@ -130,6 +145,12 @@ const isLeftOut = ({ refusals }: State, deed: Deed, atMs: number): boolean => {
 };
 
 const tellLeftOut = (state: State, atMs: number): void => {
+  for (const [target, { count, from }] of state.logins) {
+    if (count <= LOGINS_MAX) continue;
+    const reason = `${count - LOGINS_MAX} more logins and logouts within a minute, the last one from ${from}`;
+    state.waiting.push({ deed: own('audit.omit', atMs, { target, reason }) });
+  }
+  state.logins.clear();
   const { count, last, sinceMs } = state.refusals;
   state.refusals = { count: 0, last: '', sinceMs: 0 };
   if (sinceMs === 0) return;
@@ -264,6 +285,7 @@ export const core: Core<AuditConfig, State, Self, Commands> = {
       fault: '',
     },
     refusals: { count: 0, last: '', sinceMs: 0 },
+    logins: new Map(),
     ...{ isOpen: false, isPausing: false, isEnding: false },
   }),
   start: (_state, fx) => fx.io('open', null),

@@ -174,6 +174,26 @@ test('a flood of refusals pushes nothing out of the log: from the hundredth in a
   expect(disk.entries.at(-1)).toMatchObject({ who: 'eve' });
 });
 
+test("an account that logs in again and again pushes nothing out of the log, and hides nobody's login", () => {
+  const disk = begin();
+  const actions = ['POST /login', 'POST /logout', 'GET /login/oidc/callback'];
+  for (let n = 0; n < 300; n++) record(disk, `${n}`, { who: 'eve', action: actions[n % 3]! });
+  record(disk, 'a', { who: 'ada', action: 'POST /login' });
+  record(disk, 'b', { who: 'eve' });
+  expect(disk.answers).toHaveLength(302);
+  expect(disk.entries.slice(1).map(({ who }) => who)).toEqual([
+    ...Array(10).fill('eve'),
+    ...['ada', 'eve'],
+  ]);
+  disk.driver.send({ kind: 'minute' });
+  expect(disk.entries.at(-1)).toMatchObject({
+    ...{ action: 'audit.omit', target: 'eve', outcome: 'done' },
+    reason: '290 more logins and logouts within a minute, the last one from 10.0.0.7',
+  });
+  record(disk, 'c', { who: 'eve', action: 'POST /login' });
+  expect(disk.entries.at(-1)).toMatchObject({ who: 'eve' });
+});
+
 test('a call that may have taken effect has its own entry even in a flood of refusals', () => {
   const disk = begin();
   for (let n = 0; n < 100; n++) record(disk, `${n}`, { outcome: 'refused', who: 'eve' });
