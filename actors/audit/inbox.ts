@@ -50,14 +50,23 @@ const UNREADABLE: Omit<Deed, 'atMs' | 'target' | 'request'> = {
   ...{ reason: 'the file in which a command has said what it does cannot be read' },
 };
 
-/** Returns undefined while the file's command is still running. */
-const letterIn = (inbox: string, name: string, nowMs: number): Letter | undefined => {
+/** Whether a file that the system has just failed to read is left for a later poll. */
+type IsRetried = (name: string) => boolean;
+
+/** Returns undefined while the file's command is still running, or the file is to be read again. */
+const letterIn = (
+  inbox: string,
+  name: string,
+  nowMs: number,
+  isRetried: IsRetried,
+): Letter | undefined => {
   let value: unknown;
   try {
     value = JSON.parse(readFileSync(join(inbox, name), 'utf8'));
   } catch (fault) {
     // A file that is recorded as unreadable is then deleted, and this one is sound.
     if (isShortage(fault)) throw fault;
+    if (!(fault instanceof SyntaxError) && isRetried(name)) return undefined;
     value = undefined;
   }
   const parsed = posted.safeParse(value);
@@ -77,6 +86,7 @@ export const lettersIn = (
   folder: string,
   isTaken: (name: string) => boolean,
   nowMs: number,
+  isRetried: IsRetried = () => false,
 ): readonly Letter[] => {
   const inbox = inboxOf(folder);
   if (!existsSync(inbox)) return [];
@@ -84,7 +94,7 @@ export const lettersIn = (
     .filter((name) => NAME.test(name) && !isTaken(name))
     .sort()
     .slice(0, TAKEN_MAX)
-    .flatMap((name) => letterIn(inbox, name, nowMs) ?? []);
+    .flatMap((name) => letterIn(inbox, name, nowMs, isRetried) ?? []);
 };
 
 export const discard = (folder: string, name: string): void =>

@@ -8,6 +8,9 @@ import { newest } from './reading.ts';
 /** How many recent entries are searched for duplicates. No batch of inbox files is larger. */
 const RECENT_MAX = 1000;
 
+/** A file that cannot be read for this long is recorded as unreadable, and deleted. */
+const UNREADABLE_MS = 60_000;
+
 const EVERYTHING = { before: 0, who: '', action: '', target: '', outcome: '' };
 
 export type Inbox = {
@@ -19,6 +22,8 @@ export const openInbox = (folder: string, now: () => number): Inbox => {
   const taken = new Set<string>();
   /** The request ids that are already in the log. Their inbox files remain if a crash prevented their deletion. */
   let written: ReadonlySet<string> | undefined;
+  /** The files that the last poll could not read, and since when that is so. */
+  let failing = new Map<string, number>();
   const discard: Inbox['discard'] = async (names) => {
     const inbox = await import('./inbox.ts');
     for (const name of names) {
@@ -38,7 +43,14 @@ export const openInbox = (folder: string, now: () => number): Inbox => {
       let letters: readonly Letter[] = [];
       try {
         const { lettersIn } = await import('./inbox.ts');
-        letters = lettersIn(folder, (name) => taken.has(name), now());
+        const [before, nowMs] = [failing, now()];
+        failing = new Map();
+        const isRetried = (name: string): boolean => {
+          const sinceMs = before.get(name) ?? nowMs;
+          failing.set(name, sinceMs);
+          return nowMs - sinceMs < UNREADABLE_MS;
+        };
+        letters = lettersIn(folder, (name) => taken.has(name), nowMs, isRetried);
         if (letters.length === 0) return [];
         // Mark the files first, because searching a long log can outlast the polling interval.
         for (const { name } of letters) taken.add(name);

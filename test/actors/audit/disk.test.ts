@@ -118,6 +118,20 @@ test.each([
   },
 );
 
+test('the file of a command outlasts a read error, and is given up only after a minute of them', async () => {
+  let nowMs = 0;
+  const inbox = openInbox(folder, () => nowMs);
+  const failing = () => shortOfFiles('inbox/', inbox.take, 'EIO');
+  post(made.path, folder, { ...begun(), outcome: 'done' });
+  expect(await failing()).toEqual([]);
+  expect(await inbox.take()).toMatchObject([{ deed: { who: 'ada', action: 'panic' } }]);
+  post(made.path, folder, { ...begun(), outcome: 'done' });
+  nowMs += 3_600_000;
+  expect(await failing()).toEqual([]);
+  nowMs += 60_000;
+  expect(await failing()).toMatchObject([{ deed: { action: 'unknown' } }]);
+});
+
 test('entries are written while the oldest file, which is due for deletion, cannot be opened', async () => {
   const mailbox: Self[] = [];
   const adapter = await adapterOf(mailbox, SMALL);
