@@ -4,7 +4,8 @@ import type { Server, Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { abandon } from '#native/disk.ts';
 
-const CONNECTIONS_MAX = 16;
+/** One more closes the connection that has been silent longest, so that suspended or forgotten commands lock nobody out. */
+const CONNECTIONS_MAX = 64;
 
 export type OwnerSocket = { close(): Promise<void> };
 
@@ -12,13 +13,21 @@ export type OwnerSocket = { close(): Promise<void> };
 export const listenForOwner = async (server: Server, path: string): Promise<OwnerSocket> => {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await rm(path, { force: true });
+  /** The one that was heard last comes last. */
   const sockets = new Set<Socket>();
   server.on('connection', (socket) => {
+    const [quietest] = sockets;
+    if (quietest !== undefined && sockets.size >= CONNECTIONS_MAX) {
+      sockets.delete(quietest);
+      quietest.destroy();
+    }
     sockets.add(socket);
+    socket.on('data', () => {
+      if (sockets.delete(socket)) sockets.add(socket);
+    });
     socket.on('close', () => sockets.delete(socket));
     socket.on('error', () => socket.destroy());
   });
-  server.maxConnections = CONNECTIONS_MAX;
   await new Promise<void>((listening, failed) => {
     server.once('error', (fault: NodeJS.ErrnoException) => {
       const remedy = `the path ${path} is too long for a Unix socket: give a shorter node.dataDir`;

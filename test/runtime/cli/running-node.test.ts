@@ -144,3 +144,16 @@ test('the first command of a console after a restart of its node reaches the new
   const code = await done;
   expect([code, printed.at(-1)]).toEqual([0, expect.stringContaining('second')]);
 });
+
+test('commands that were suspended or forgotten do not lock the next one out', async () => {
+  const dataDir = path.join(made.path, 'crowded');
+  const shown = { tree: () => actorNode('crowded'), inside: {} } as Shown;
+  const node = await serveControl({ name: 'crowded', dataDir }, shown);
+  onTestFinished(() => node.close());
+  const watching = await connectControl(dataDir);
+  for (let k = 0; k < 80; k++) {
+    await (await connectControl(dataDir)).tree();
+    await watching.tree();
+  }
+  expect(await commandLine('tree', '--data', dataDir)).toMatchObject({ code: 0, err: '' });
+});
