@@ -15,6 +15,7 @@ import { offers } from '#actors/dashboard/page/words/offers.ts';
 import { outcomeSays } from '#actors/dashboard/page/words/outcome.ts';
 import { flowOf, standsStill } from '#actors/dashboard/page/words/rates.ts';
 import { steady } from '#actors/dashboard/page/words/steady.ts';
+import { policyState } from '#actors/dashboard/page/words/terms.ts';
 import { answerOf, reasonOf, thingsIn, waitingOf } from '#actors/dashboard/page/words/waiting.ts';
 import { wayOf } from '#actors/dashboard/page/words/way.ts';
 
@@ -352,4 +353,11 @@ test.each([
   ['decisions add', 'node.yaml --block 198.51.100.7 --observe', 'Observe addresses'],
 ])('the audit log calls `%s %s` "%s"', (action, target, words) => {
   expect(deed(action, target)).toBe(words);
+});
+
+test('a policy is not called taken back while the firewall refuses its removal', () => {
+  const stateAt = (reason: string) =>
+    policyState({ active: false, status: 'removed', enforcement: { status: 'removed', reason } });
+  expect(stateAt('not removed: nft has failed')).toEqual({ text: 'removal failed', tone: 'bad' });
+  expect(stateAt('removed').text).toBe('taken back');
 });

@@ -12,7 +12,7 @@ import { PolicyTable } from '../parts/policy-table.tsx';
 import { Blank, Failed } from '../parts/states.tsx';
 import { count, figure, percent } from '../words/format.ts';
 import { inForceSays } from '../words/in-force.ts';
-import { action, policyState, policyStatus } from '../words/terms.ts';
+import { action, isStuck, policyState, policyStatus } from '../words/terms.ts';
 
 const STATES = [
   ['', 'All'],
@@ -24,6 +24,7 @@ const STATES = [
 
 const fits = (policy: Policy, state: string): boolean => {
   if (state === '') return true;
+  if (isStuck(policy.enforcement)) return state === 'failed';
   if (state === 'active') return policy.active;
   return state === 'over' ? !policy.active : policy.enforcement?.status === state;
 };

@@ -1,4 +1,5 @@
 /** Plain labels for technical names. A name that is not listed is shown unchanged. */
+import { NOT_REMOVED } from '#proto/ack-codes.ts';
 import { lookupTable } from '#proto/lookup-table.ts';
 import { type Attack, isDry } from './attacks.ts';
 
@@ -53,13 +54,20 @@ export const policyStatus = (status: string, backend: string): string =>
       ? 'waiting for approval'
       : (POLICY_STATES[status]?.text ?? status);
 
+type AgentsWord = { readonly status: string; readonly reason: string };
+
+/** The committee has taken the policy back, but the firewall still has it. */
+export const isStuck = (enforcement: AgentsWord | null): boolean =>
+  enforcement?.reason.startsWith(NOT_REMOVED) === true;
+
 /** The displayed status of a policy. For an active policy it is the agent's status if there is one, and otherwise the chain's. */
 export const policyState = (policy: {
   readonly active: boolean;
   readonly status: string;
-  readonly enforcement: { readonly status: string; readonly reason: string } | null;
+  readonly enforcement: AgentsWord | null;
 }): Standing => {
   const { active, status, enforcement } = policy;
+  if (isStuck(enforcement)) return { text: 'removal failed', tone: 'bad' };
   if (!active) return POLICY_STATES[status === 'removed' ? 'removed' : 'expired']!;
   if (enforcement === null) return { text: 'agreed', tone: '' };
   const isWatched = enforcement.status === 'applied' && isDry(enforcement.reason);
