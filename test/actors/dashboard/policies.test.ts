@@ -92,14 +92,19 @@ test('a removed policy has ended when it was removed (needs chromium)', WITH_BRO
   expect(await page.locator('dt', { hasText: /^End/ }).textContent()).toBe('Ended');
 });
 
-test('a policy for some ports names them (needs chromium)', WITH_BROWSER, async () => {
-  const page = await newPage();
-  const policy = { ...policyAt(9, Date.now()), ports: ['22'], protocols: ['tcp'] };
-  await answer(page, '/policies?*', { policies: [policy], activeInState: 1, next: null });
-  await page.goto(`${host().url}/enforcement`);
-  const link = page.getByRole('link', { name: policy.targets[0]! });
-  expect(await link.textContent()).toBe(`Drop ${policy.targets[0]} tcp port 22`);
-});
+test(
+  'a policy for some ports names them, and is found by them (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    const policy = { ...policyAt(9, Date.now()), ports: ['22'], protocols: ['tcp'] };
+    await answer(page, '/policies?*', { policies: [policy], activeInState: 1, next: null });
+    await page.goto(`${host().url}/enforcement?find=tcp+port+22`);
+    expect(await page.getByText(/[01] polic\w+ shown\./).textContent()).toBe('1 policy shown.');
+    const link = page.getByRole('link', { name: policy.targets[0]! });
+    expect(await link.textContent()).toBe(`Drop ${policy.targets[0]} tcp port 22`);
+  },
+);
 
 test('missing traffic is not blamed on age alone (needs chromium)', WITH_BROWSER, async () => {
   const page = await newPage();

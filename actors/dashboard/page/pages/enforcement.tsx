@@ -1,6 +1,7 @@
 /** All policies, their status at this node's agent, and the brake. */
 import { useMemo } from 'react';
 import { useSearchParams } from 'wouter';
+import { scopeText } from '#proto/policy-scope.ts';
 import { searchable, searchFor } from '#proto/search.ts';
 import { useAllPolicies } from '../node/all-policies.ts';
 import type { Agent, Policy } from '../node/answers.ts';
@@ -32,7 +33,7 @@ const fits = (policy: Policy, state: string): boolean => {
 const textOf = (policy: Policy): string => {
   const { id, targets, type, anomaly } = policy;
   const names = [id, ...targets, type, anomaly, action(policy.action), policyState(policy).text];
-  return searchable(names);
+  return searchable([...names, scopeText(policy)]);
 };
 
 /** `knownPackets` is the number of packets from known clients that the agent's policies have stopped. */
@@ -95,7 +96,7 @@ const Filters = ({ find, state }: { find: string; state: string }) => {
       <input
         type="search"
         aria-label="Search policies"
-        placeholder="Address, action or id"
+        placeholder="Address, port, action or id"
         value={find}
         onChange={({ target }) => change({ find: target.value })}
       />
