@@ -74,9 +74,16 @@ const INDEXES = [
   'CREATE INDEX IF NOT EXISTS audit_by_height ON audit_log (block_height)',
 ];
 
+/** They are null in the rows that a release without them has written. */
+const AGENTS = [
+  'ALTER TABLE acks ADD COLUMN IF NOT EXISTS agent TEXT',
+  'ALTER TABLE acks ADD COLUMN IF NOT EXISTS producer_id BYTEA',
+];
+
 export const MIGRATIONS: readonly Migration[] = [
   { version: 1, statements: [...CHAIN, ...STATE] },
   { version: 2, statements: INDEXES },
+  { version: 3, statements: AGENTS },
 ];
 
 /** The tables that can be rebuilt from the chain, which `rebuild-sql` empties. Acknowledgements come from the bus and are kept. */

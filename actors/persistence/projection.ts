@@ -9,6 +9,7 @@ import { configHash, type Genesis } from '#proto/genesis.ts';
 import { canonicalJson } from '#proto/json.ts';
 import { type RoleBook, rolesBy } from '#proto/roles.ts';
 import { decodeState, validatorKey } from '#proto/state.ts';
+import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { verifyControl } from '#proto/wire/control.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 import type { Client, Database } from './database.ts';
@@ -19,6 +20,7 @@ import {
   type ProjectedBlock,
   projectBlock,
   type Rows,
+  sqlText,
 } from './rows.ts';
 
 /** SQL and the chain have different blocks at the same height. This is always reported, and the row is never overwritten. */
@@ -257,6 +259,44 @@ export const recordValidators = async (
   });
 };
 
+/** Agents with the same name give the same id to the same outcome. The first keeps it, and the others' rows get their key appended. */
+const ackRows = async (client: Client, acks: readonly PolicyAckEvent[]): Promise<Rows> => {
+  const stored = await client.query(
+    'SELECT ack_event_id, producer_id FROM acks WHERE ack_event_id = ANY($1)',
+    [acks.map(({ ackEventId }) => sqlText(ackEventId))],
+  );
+  const owners = new Map(
+    stored.rows.map((row) => [
+      row.ack_event_id as string,
+      row.producer_id === null ? undefined : hex(row.producer_id as Buffer),
+    ]),
+  );
+  return {
+    table: 'acks',
+    columns: [
+      'ack_event_id',
+      'policy_id',
+      'result',
+      'reason',
+      'error_code',
+      'applied_at',
+      'acked_at',
+      'agent',
+      'producer_id',
+    ],
+    key: ['ack_event_id'],
+    rows: acks.map((ack) => {
+      const [given, key] = [sqlText(ack.ackEventId), hex(ack.producerId)];
+      if (!owners.has(given)) owners.set(given, key);
+      // A row without a key may be this very acknowledgement, which is not written twice.
+      const id = (owners.get(given) ?? key) === key ? given : `${given}:${key}`;
+      const times = [dateOf(ack.appliedAtMs), dateOf(ack.ackedAtMs)] as const;
+      const agent = [ack.controllerInstance, ack.producerId] as const;
+      return [id, ack.policyId, ack.result, ack.reason, ack.errorCode, ...times, ...agent];
+    }),
+  };
+};
+
 /**
  * Writes the acknowledgements of registered enforcers. Resolves to the number of records that were
  * skipped because they are malformed, forged or from an unknown signer.
@@ -270,23 +310,8 @@ export const recordAcks = async (
     const ack = verifyControl('policy-ack', record.value, { crypto, roleOf: rolesBy(roles) });
     return ack.ok ? [ack.value] : [];
   });
-  const rows: Rows = {
-    table: 'acks',
-    columns: [
-      'ack_event_id',
-      'policy_id',
-      'result',
-      'reason',
-      'error_code',
-      'applied_at',
-      'acked_at',
-    ],
-    key: ['ack_event_id'],
-    rows: verified.map((ack) => {
-      const times = [dateOf(ack.appliedAtMs), dateOf(ack.ackedAtMs)] as const;
-      return [ack.ackEventId, ack.policyId, ack.result, ack.reason, ack.errorCode, ...times];
-    }),
-  };
-  if (rows.rows.length > 0) await database.transaction((client) => insert(client, rows));
+  if (verified.length > 0) {
+    await database.transaction(async (client) => insert(client, await ackRows(client, verified)));
+  }
   return records.length - verified.length;
 };

@@ -250,6 +250,23 @@ for (const { name, isThere, start } of SQL_ENGINES) {
       expect(await hasAcks(database)).toBe(true);
     });
 
+    test('agents that share a name, and so the id of an acknowledgement, have a row each', async () => {
+      const { publicKey } = keys.stranger;
+      const second = { ...genesis.producers.at(-1)!, name: 'second', publicKey: hex(publicKey) };
+      const both = roleBook({ ...genesis, producers: [...genesis.producers, second] });
+      const records = [keys.enforcer, keys.stranger].map((key) =>
+        ackRecord(controlMessage('policy-ack', {}, key)),
+      );
+      for (const batch of [records, records.slice(1), records.toReversed()]) {
+        expect(await recordAcks(database, batch, both)).toBe(0);
+        expect(await count('acks')).toBe(2);
+      }
+      const { rows } = await database.query('SELECT producer_id FROM acks ORDER BY ack_event_id');
+      expect(rows.map((row) => hex(row.producer_id))).toEqual(
+        [keys.enforcer.publicKey, publicKey].map(hex),
+      );
+    });
+
     test('every query of the screens finds an index', async () => {
       const queries = [
         'SELECT 1 FROM blocks WHERE block_hash = $1::bytea',
