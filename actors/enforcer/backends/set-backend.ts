@@ -99,6 +99,11 @@ type Site = {
   readonly now: () => number;
   readonly exempt: readonly Cidr[];
   wanted: DesiredElements;
+  /**
+   * Policies that have been in force, and were then acknowledged as failed because a write failed, with their expiry. They stay in
+   * `wanted`, so that the next write does not lift them, but count as in force only after they have been requested again.
+   */
+  readonly owed: Map<string, number>;
   /** Names of the sets in the kernel; undefined while it is not known what the kernel holds. */
   sets: ReadonlySet<string> | undefined;
   /** The structure of our rules as the kernel showed it right after they were written. */
@@ -221,6 +226,17 @@ const admit = (
   return { code: 'not-enforceable', reason: `more than ${SETS_MAX} kinds of rules and rates` };
 };
 
+const forget = ({ wanted, effects, owed }: Site, id: string): void => {
+  wanted.drop(id);
+  effects.drop(id);
+  owed.delete(id);
+};
+
+/** The backend is not notified when a failed policy expires, so it checks the time itself. */
+const forgetExpired = (site: Site, atMs: number): void => {
+  for (const [id, expiresMs] of site.owed) if (expiresMs <= atMs) forget(site, id);
+};
+
 /**
  * Returns one outcome for each of `entries`, then one for each of `ended`. After a failed write the state of the kernel is unknown,
  * so the next write replaces everything.
@@ -231,11 +247,15 @@ const bring = async (
   ended: readonly string[],
   atMs: number,
 ): Promise<readonly Applied[]> => {
+  forgetExpired(site, atMs);
   const faults = entries.map((entry) => admit(site, entry, atMs));
   const written = await write(site);
-  if (!written.ok) {
-    site.sets = undefined;
-    for (const { id } of entries) site.wanted.drop(id);
+  if (!written.ok) site.sets = undefined;
+  for (const { id, appliedAtMs, expiresMs } of entries) {
+    if (written.ok) site.owed.delete(id);
+    else if (appliedAtMs > 0 || site.owed.has(id)) site.owed.set(id, expiresMs);
+    // A policy that the firewall has never taken may be what it refuses, and must not make later writes fail.
+    else site.wanted.drop(id);
   }
   const outcomes = entries.map((entry, k) => {
     const fault = faults[k] ?? (written.ok ? undefined : written.error);
@@ -273,6 +293,7 @@ const remember = async (
 };
 
 const census = async (site: Site, atMs: number): Promise<Result<Inspection, Fault>> => {
+  forgetExpired(site, atMs);
   const listing = await site.driver.read(atMs);
   if (!listing.ok) return listing;
   const found = listing.value;
@@ -293,7 +314,7 @@ const census = async (site: Site, atMs: number): Promise<Result<Inspection, Faul
     return ok({ ids: new Set(), foreign: isBare ? 0 : 1, isBare, packets, effects });
   }
   const comparison = compared(site, found, atMs);
-  const ids = new Set(comparison.ids);
+  const ids = new Set(comparison.ids).difference(site.owed);
   // Missing exempt networks do not show up as a missing policy, so they are counted as a foreign change.
   const foreign = comparison.foreign + (ids.delete(EXEMPT_ID) ? 0 : 1);
   // Either write extends the elements that would expire before their policies.
@@ -318,6 +339,7 @@ export const setBackend = (
       now,
       exempt,
       wanted,
+      owed: new Map(),
       effects: policyEffects(),
       regulars: regulars(),
       observed: NOTHING_OBSERVED,
@@ -333,10 +355,7 @@ export const setBackend = (
       return bring(site, entries, [], atMs);
     },
     change: (entries, ended, atMs) => {
-      for (const id of ended) {
-        site.wanted.drop(id);
-        site.effects.drop(id);
-      }
+      for (const id of ended) forget(site, id);
       return bring(site, entries, ended, atMs);
     },
     inspect: (atMs) => census(site, atMs),

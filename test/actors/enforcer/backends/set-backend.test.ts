@@ -1,11 +1,12 @@
-/** What a firewall of sets is believed to hold, when it answers slowly. */
+/** What a firewall of sets is believed to hold, when it answers slowly or refuses. */
 import { expect, test } from 'vitest';
 import { NO_PACKETS } from '#actors/enforcer/backends/backend.ts';
 import { ipsetLayout } from '#actors/enforcer/backends/iptables/layout.ts';
 import { NOTHING_OBSERVED } from '#actors/enforcer/backends/policy-effects.ts';
+import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { type Driver, setBackend } from '#actors/enforcer/backends/set-backend.ts';
 import type { Contents, SetChange } from '#actors/enforcer/backends/set-elements.ts';
-import { ok } from '#proto/result.ts';
+import { err, ok } from '#proto/result.ts';
 import { entryOf } from '../../../integration/firewall/backends.ts';
 
 const SLOW_MS = 4000;
@@ -57,7 +58,7 @@ const slowKernel = (slow: { writeMs: number; readMs: number; isOvertaken?: boole
     },
     remove: async () => ok(undefined),
   };
-  return { clock, until, backend: setBackend(driver, () => clock.nowMs) };
+  return { clock, until, driver, backend: setBackend(driver, () => clock.nowMs) };
 };
 
 test.each([
@@ -114,3 +115,43 @@ test('a policy for which no set was left gets the set of one that has ended', as
   await backend.change([], [limits[0]!.id], clock.nowMs);
   expect(await backend.change(limits.slice(-1), [], clock.nowMs)).toMatchObject([{ ok: true }]);
 });
+
+const [OLD, REFUSED, NEW] = ['192.0.2.7', '192.0.2.8', '192.0.2.9'];
+const blockOf = (ip: string) => entryOf({ target: { ips: [ip], direction: 'ingress' } });
+
+/** An agent has blocked `OLD` and restarts, and the firewall refuses every rewrite that has `REFUSED`. */
+const afterFailedRestore = async () => {
+  const { clock, until, driver, backend: before } = slowKernel({ writeMs: 0, readMs: 0 });
+  const old = { ...blockOf(OLD), status: 'failed' as const, appliedAtMs: clock.nowMs };
+  await before.restore([old], clock.nowMs);
+  const replace: Driver['replace'] = async (sets, ...rest) =>
+    JSON.stringify(sets).includes(REFUSED)
+      ? err({ code: 'rejected', reason: '' })
+      : driver.replace(sets, ...rest);
+  const backend = setBackend({ ...driver, replace }, () => clock.nowMs);
+  const outcomes = await backend.restore([old, blockOf(REFUSED)], clock.nowMs);
+  expect(outcomes).toMatchObject([{ ok: false }, { ok: false }]);
+  const blocked = () => [...until.values()].flatMap((all) => [...all.keys()]).sort();
+  return { clock, backend, old, blocked };
+};
+
+test('a new policy after a failed restore lifts no older block, which the next comparison acknowledges', async () => {
+  const { clock, backend, old, blocked } = await afterFailedRestore();
+  const next = { ...blockOf(NEW), status: 'applied' as const };
+  expect(await backend.change([next], [], clock.nowMs)).toMatchObject([{ ok: true }]);
+  expect(blocked()).toEqual([OLD, NEW]);
+  const compared = () => reconcile(backend, [old, next], () => clock.nowMs);
+  expect(await compared()).toMatchObject({ foreign: 0, outcomes: [{ ok: true }, { ok: true }] });
+  expect(await compared()).toMatchObject({ missing: [], isEqual: true });
+});
+
+test.each(['is removed', 'expires'])(
+  'a block that %s after a failed restore is not written again',
+  async (how) => {
+    const { clock, backend, old, blocked } = await afterFailedRestore();
+    if (how === 'expires') clock.nowMs = old.expiresMs;
+    const next = { ...blockOf(NEW), expiresMs: old.expiresMs + 60_000 };
+    await backend.change([next], how === 'expires' ? [] : [old.id], clock.nowMs);
+    expect(blocked()).toEqual([NEW]);
+  },
+);
