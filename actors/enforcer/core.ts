@@ -4,7 +4,6 @@
  * its acknowledgement are on disk; after a crash before that, it is read and processed again.
  */
 import { type Crypto, signNothing } from '#proto/crypto.ts';
-import { guardrailLimits } from '#proto/policy.ts';
 import { unreachable } from '#proto/result.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Core } from '#runtime/actor.ts';
@@ -17,6 +16,7 @@ import { brakeAnswered, brakeChanged, engageBrake, releaseBrake } from './brake/
 import type { EnforcerConfig } from './config.ts';
 import { newHistory } from './guardrails/admission-history.ts';
 import { approved } from './guardrails/held-policies.ts';
+import { agentLimits } from './guardrails/never-block.ts';
 import { NO_HOST } from './guardrails/protected-addresses.ts';
 import {
   batchSaved,
@@ -74,7 +74,7 @@ const opened = (
   // The mark of the consumer group is not used: records before it may be missing here, or another agent of this name
   // may have read them.
   resumeAt(state.updates, { positions: message.positions, lastRead: message.lastRead ?? [] });
-  const limits = guardrailLimits(
+  const limits = agentLimits(
     {
       ...parameters,
       activePoliciesMax: Math.min(parameters.activePoliciesMax, config.activeMax),

@@ -3,16 +3,12 @@
  * that the operator gets the reason at once. The chain and every agent check it again. Pure.
  */
 import type { Genesis } from '#proto/genesis.ts';
-import {
-  checkGuardrails,
-  type GuardrailCode,
-  guardrailLimits,
-  type PolicyRule,
-} from '#proto/policy.ts';
+import { checkGuardrails, type GuardrailCode, type PolicyRule } from '#proto/policy.ts';
 import { err, ok, type Result, unreachable } from '#proto/result.ts';
 import { firewallRulesOf } from '../backends/firewall-rules.ts';
 import type { EnforcerConfig } from '../config.ts';
 import { parseFailsafe } from '../guardrails/failsafe-ports.ts';
+import { agentLimits } from '../guardrails/never-block.ts';
 import {
   checkProtectedAddresses,
   type HostNetwork,
@@ -85,7 +81,7 @@ export const objectionTo = (
     return err({ code: 'not-enforceable', reason: claims.error, remedy });
   }
   const own = agents.flatMap(({ config }) => config.neverBlock);
-  const limits = guardrailLimits(parameters, [...neverBlock, ...own]);
+  const limits = agentLimits(parameters, [...neverBlock, ...own]);
   const allowed = checkGuardrails(rule, limits, NOTHING_YET);
   if (!allowed.ok) return objection(allowed.error, genesis);
   const local = checkProtectedAddresses(rule, host, new Set(), 1);
