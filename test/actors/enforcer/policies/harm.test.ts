@@ -5,7 +5,7 @@ import { approve } from '#actors/enforcer/guardrails/approvals.ts';
 import { HARMS_CLIENTS } from '#proto/ack-codes.ts';
 import { decodeAck } from '#proto/wire/ack.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
-import { agentHome } from '../agents.ts';
+import { agentHome, viewsOf } from '../agents.ts';
 import { committedPolicy, updateOf } from '../policies.ts';
 
 const policy = committedPolicy();
@@ -38,3 +38,11 @@ test.each(['EMFILE', 'EIO'] as const)(
     expect(agent.acks()).toEqual(['applied']);
   },
 );
+
+test('a policy that is removed still shows how many packets of known clients it stopped', async () => {
+  const agent = await home.begin();
+  await agent.receive(updateOf(policy));
+  await agent.tell({ kind: 'reconciled', desired: [], found });
+  await agent.receive(updateOf({ ...policy, ...policy.removed }, { action: 'remove' }));
+  expect(await viewsOf(agent)).toMatchObject([{ status: 'removed', knownPackets: 5000 }]);
+});
