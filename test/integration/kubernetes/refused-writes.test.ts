@@ -81,6 +81,41 @@ test('policies that are spread over several objects stay in force when a write i
   ).toEqual([]);
 });
 
+/** Each policy weighs so much that seven fill an object. */
+const heavy = (...ips: readonly string[]): readonly Entry[] => {
+  const ports = Array.from({ length: 64 }, (_, k) => 80 + 2 * k);
+  return ips.map((ip) => entryOf({ target: { ips: [ip], ports, direction: 'ingress' } }));
+};
+const hostsOf = (network: string, count: number): readonly string[] =>
+  Array.from({ length: count }, (_, k) => `${network}.${2 * k}`);
+const FRIENDS = ['198.18.0.1', '100.64.0.1', '100.64.1.1'];
+
+const limitObjects = (max: number): void => {
+  world.api.before = ({ verb, name }) =>
+    verb === 'patch' && !world.names().includes(name) && world.names().length >= max
+      ? { status: 403 }
+      : undefined;
+};
+
+describe('with policies that need several objects', () => {
+  const [lower, upper] = [hostsOf('100.64.0', 6), hostsOf('100.64.1', 5)];
+  const deniedOf = (ips: readonly string[]) => ips.filter((ip) => !world.reaches(ip));
+  beforeEach(() => {
+    world.api.policies.clear();
+    backend = world.backend();
+  });
+
+  test('nothing stays of a batch when the quota has room for only some of its objects', async () => {
+    await bring(backend, kept, ended);
+    limitObjects(2);
+    const ips = [...lower, ...upper, ...hostsOf('100.64.2', 6)];
+    const outcomes = await backend.change(heavy(...ips), [ended.id], now());
+    expect(codes(outcomes)).toEqual([...ips.map(() => 'no-permission'), 'applied']);
+    expect(deniedOf([...ips, KEPT, ENDED, ...FRIENDS])).toEqual([KEPT]);
+    expect(world.names()).toHaveLength(1);
+  });
+});
+
 test.each([
   ['written', ({ verb }: Asked) => verb === 'list'],
   ['read', () => false],

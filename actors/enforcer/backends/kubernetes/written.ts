@@ -40,6 +40,18 @@ const touches = (spans: readonly Span[], { low, high }: Span): boolean => {
   return from < spans.length && spans[from]!.low <= high;
 };
 
+/** Returns a test of whether a network shares an address with one of the spans, which may overlap. */
+const meeting = (spans: readonly Span[]): ((network: Span) => boolean) => {
+  const joined: Record<Span['family'], Span[]> = { 4: [], 6: [] };
+  for (const span of spans.toSorted(byAddress)) {
+    const own = joined[span.family];
+    const last = own.at(-1);
+    if (last === undefined || last.high < span.low) own.push(span);
+    else if (last.high < span.high) own[own.length - 1] = { ...last, high: span.high };
+  }
+  return (network) => touches(joined[network.family], network);
+};
+
 /** Returns a test of whether the objects deny anything to every address of a network. Which ports they deny does not count. */
 const denial = (own: readonly Seen[], { direction }: Group): ((network: Span) => boolean) => {
   const isIn = direction === 'in';
@@ -49,9 +61,9 @@ const denial = (own: readonly Seen[], { direction }: Group): ((network: Span) =>
     .filter(({ ports }) => ports === undefined)
     .map(({ from, to }) => from ?? to);
   if (objects.length === 0 || allowed.includes(undefined)) return () => false;
-  const open = allowed.flatMap((peers = []) => peers.flatMap(openIn)).sort(byAddress);
-  const { 4: v4 = [], 6: v6 = [] } = Object.groupBy(open, ({ family }) => family);
-  return (network) => !touches(network.family === 4 ? v4 : v6, network);
+  // After a write that stopped halfway, two objects may allow the same addresses.
+  const isOpen = meeting(allowed.flatMap((peers = []) => peers.flatMap(openIn)));
+  return (network) => !isOpen(network);
 };
 
 /** Returns a test of whether a claim needs nothing more from the group. */
