@@ -114,6 +114,17 @@ describe('with policies that need several objects', () => {
     expect(deniedOf([...ips, KEPT, ENDED, ...FRIENDS])).toEqual([KEPT]);
     expect(world.names()).toHaveLength(1);
   });
+
+  test('a refused policy does not keep everybody shut out after somebody has deleted the base', async () => {
+    const entries = heavy(...lower, ...upper).map((entry) => having('applied', entry));
+    await bring(backend, ...entries);
+    const refused = having('failed', blocked(REFUSED));
+    world.api.before = ({ body }) => (body.includes(REFUSED) ? { status: 400 } : undefined);
+    await backend.change([refused], [], now());
+    world.api.policies.remove('web', world.names()[0]!);
+    await reconcile(backend, [...entries, refused], now);
+    expect(deniedOf([...FRIENDS, ...lower])).toEqual(lower);
+  });
 });
 
 test.each([

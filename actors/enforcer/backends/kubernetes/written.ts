@@ -56,14 +56,17 @@ const meeting = (spans: readonly Span[]): ((network: Span) => boolean) => {
 const denial = (own: readonly Seen[], { direction }: Group): ((network: Span) => boolean) => {
   const isIn = direction === 'in';
   const objects = own.filter(({ spec }) => spec.policyTypes?.includes(isIn ? 'Ingress' : 'Egress'));
-  const allowed = objects
-    .flatMap(({ spec }) => (isIn ? spec.ingress : spec.egress) ?? [])
+  const rules = objects.flatMap(({ spec }) => (isIn ? spec.ingress : spec.egress) ?? []);
+  const allowed = rules
     .filter(({ ports }) => ports === undefined)
     .map(({ from, to }) => from ?? to);
   if (objects.length === 0 || allowed.includes(undefined)) return () => false;
   // After a write that stopped halfway, two objects may allow the same addresses.
   const isOpen = meeting(allowed.flatMap((peers = []) => peers.flatMap(openIn)));
-  return (network) => !isOpen(network);
+  // If somebody has deleted the base, the addresses outside the other objects are shut out, but no policy was written for them.
+  const peers = rules.flatMap(({ from, to }) => from ?? to ?? []);
+  const isHandled = meeting(spansOf(peers.flatMap(({ ipBlock }) => ipBlock?.cidr ?? [])));
+  return (network) => isHandled(network) && !isOpen(network);
 };
 
 /** Returns a test of whether a claim needs nothing more from the group. */
