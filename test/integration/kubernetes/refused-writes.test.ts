@@ -105,6 +105,18 @@ describe('with policies that need several objects', () => {
     backend = world.backend();
   });
 
+  test('policies end under a full quota, although the rest would be spread over other objects', async () => {
+    const entries = heavy(...lower, ...upper);
+    await bring(backend, ...entries);
+    limitObjects(world.names().length);
+    const cut: string[] = [];
+    world.api.policies.onChange(() => cut.push(...deniedOf(FRIENDS)));
+    const outcomes = await backend.change([], [entries[0]!.id, entries[1]!.id], now());
+    expect(codes(outcomes)).toEqual(['applied', 'applied']);
+    expect(deniedOf([...lower, ...upper])).toEqual([...lower.slice(2), ...upper]);
+    expect(cut).toEqual([]);
+  });
+
   test('nothing stays of a batch when the quota has room for only some of its objects', async () => {
     await bring(backend, kept, ended);
     limitObjects(2);

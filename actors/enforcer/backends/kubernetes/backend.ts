@@ -20,7 +20,7 @@ import { type PolicyApi, policyApi } from './api.ts';
 import { type Connection, type ConnectionOptions, connect } from './connection.ts';
 import { isRefusal } from './faults.ts';
 import { type Ground, surveyGround } from './ground.ts';
-import { type Body, openBody, type Site } from './objects.ts';
+import { type Body, blocksIn, openBody, type Site } from './objects.ts';
 import { type Wish, wishOf } from './refusals.ts';
 import { beside, beyond, bodiesFor, groupsFor, idsAbout, type Refused } from './wanted.ts';
 import { compareAll, readAll, settle, type View, type Wanted } from './writing.ts';
@@ -89,14 +89,24 @@ const giveUp = (held: Held, refused: Refused, faults: Map<string, Fault>): void 
   }
 };
 
-/** The objects that should exist. Of the policies in `frozen`, they have only what is written already. */
-const wantedIn = ({ wishes, options }: Held, view: View, frozen: ReadonlySet<string>): Wanted => {
+/**
+ * The objects that should exist. Of the policies in `frozen`, they have only what is written already. With `isInPlace`, they include no
+ * shard that does not exist yet.
+ */
+const wantedIn = (
+  { wishes, options }: Held,
+  view: View,
+  frozen: ReadonlySet<string>,
+  isInPlace = false,
+): Wanted => {
   const made = new Map<string, readonly Body[]>();
   return (group) => {
     const key = `${group.namespace} ${group.direction}`;
     const own = view.own.get(group.namespace) ?? [];
+    const names = own.map(({ name }) => name);
+    const spread = isInPlace ? blocksIn(options, group, names) : undefined;
     const bodies =
-      made.get(key) ?? bodiesFor(options, group, asWritten(wishes, frozen, own, group));
+      made.get(key) ?? bodiesFor(options, group, asWritten(wishes, frozen, own, group), spread);
     made.set(key, bodies);
     return bodies;
   };
@@ -148,10 +158,15 @@ const prune = async (held: Held): Promise<Result<ReadonlySet<string>, Fault>> =>
   const lacking = new Set<string>();
   let first: Fault | undefined;
   for (const namespace of options.namespaces) {
-    const pruned = await settle(link.value.api, options, [namespace], (view) => {
-      for (const id of unwritten(wishes, view.own.get(namespace) ?? [], namespace)) lacking.add(id);
-      return wantedIn(held, view, all);
-    });
+    const attempt = (isInPlace: boolean): Promise<Result<void, Fault>> =>
+      settle(link.value.api, options, [namespace], (view) => {
+        for (const id of unwritten(wishes, view.own.get(namespace) ?? [], namespace))
+          lacking.add(id);
+        return wantedIn(held, view, all, isInPlace);
+      });
+    let pruned = await attempt(false);
+    // Fewer exceptions may be spread over other objects than before, and a full quota lets none be created.
+    if (!pruned.ok && isRefusal(pruned.error)) pruned = await attempt(true);
     if (pruned.ok) continue;
     first ??= pruned.error;
     // A server that does not answer would take as long again for each namespace.

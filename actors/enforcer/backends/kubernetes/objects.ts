@@ -15,7 +15,7 @@ import {
   remaining,
 } from './pieces.ts';
 import type { Selector } from './selectors.ts';
-import { type Shard, shardsOf } from './shards.ts';
+import { type Shard, shardsAmong, shardsOf } from './shards.ts';
 
 export type Labels = { readonly [key: string]: string };
 export type Peer = {
@@ -101,6 +101,24 @@ export const baseName = (site: Site, group: string): string => `${namePrefix(sit
 
 const shardName = (base: string, { family, low, prefix }: Network): string =>
   `${base}-v${family}-${low.toString(16).padStart(family === 4 ? 8 : 32, '0')}-${prefix}`;
+
+/** The blocks of those of our objects that are shards of a group. It reverses `shardName`. */
+export const blocksIn = (
+  site: Site,
+  { direction }: Group,
+  names: readonly string[],
+): readonly Network[] => {
+  const start = `${baseName(site, groupName(site, direction))}-v`;
+  return names
+    .filter((name) => name.startsWith(start))
+    .map((name) => {
+      const [family, low, prefix] = name.slice(start.length).split('-');
+      return { family: family === '4' ? 4 : 6, low: BigInt(`0x${low}`), prefix: Number(prefix) };
+    });
+};
+
+/** How exceptions are spread over objects: by the maximum weight of an object, or over the given blocks and the base. */
+export type Spread = number | readonly Network[];
 
 const GROUP_AND_SHARD = new RegExp(
   `^(?:in|out)-[0-9a-f]{${HASH_CHARS}}(?:-v[46]-[0-9a-f]+-\\d+)?$`,
@@ -196,13 +214,15 @@ export const bodiesOf = (
   group: Group,
   claims: readonly FirewallRule[],
   untilMs: number,
-  weightMax: number = WEIGHT_MAX,
+  spread: Spread = WEIGHT_MAX,
 ): readonly Body[] => {
   if (claims.length === 0) return [];
   const { direction } = group;
   const base = baseName(site, groupName(site, direction));
   const shards = ([4, 6] as const).map((family) =>
-    shardsOf(family, piecesOf(claims, family), weightMax),
+    typeof spread === 'number'
+      ? shardsOf(family, piecesOf(claims, family), spread)
+      : shardsAmong(family, piecesOf(claims, family), spread),
   );
   const inner = shards.flatMap((list) => list.slice(0, -1));
   const roots = shards.map((list) => list.at(-1)!);

@@ -64,3 +64,30 @@ export const shardsOf = (
   const { weight: _, ...rest } = pack(block, pieces);
   return [...done, { block, ...rest }];
 };
+
+/** Like `shardsOf`, but uses no other blocks than `blocks`, however heavy they become. A block without pieces gets no shard. */
+export const shardsAmong = (
+  family: Family,
+  pieces: readonly Piece[],
+  blocks: readonly Network[],
+): readonly Shard[] => {
+  const done: Shard[] = [];
+  let left: Omit<Shard, 'block'> = { pieces, carved: [] };
+  const own = blocks.filter((block) => block.family === family);
+  for (const block of own.sort((a, b) => b.prefix - a.prefix)) {
+    const end = block.low + sizeOf(block);
+    const isInside = ({ low, prefix }: Network): boolean =>
+      prefix >= block.prefix && low >= block.low && low < end;
+    if (!left.pieces.some(isInside)) continue;
+    done.push({
+      block,
+      pieces: left.pieces.filter(isInside),
+      carved: left.carved.filter(isInside),
+    });
+    left = {
+      pieces: left.pieces.filter((one) => !isInside(one)),
+      carved: [...left.carved.filter((one) => !isInside(one)), block],
+    };
+  }
+  return [...done, { block: everything(family), ...left }];
+};

@@ -1,7 +1,7 @@
 /** Collects the policies that should be in force, and which of them can be. Pure. */
 import type { Fault } from '../backend.ts';
 import type { Direction } from '../firewall-rules.ts';
-import { type Body, bodiesOf, type Group, type Site } from './objects.ts';
+import { type Body, bodiesOf, type Group, type Site, type Spread } from './objects.ts';
 import { piecesOf } from './pieces.ts';
 import type { Wish } from './refusals.ts';
 import { rivalOf, rivalReason } from './rivals.ts';
@@ -108,10 +108,15 @@ export const beyond = (
 export const isDry = ({ entry }: Wish): boolean => entry.rule.guardrails.dry_run === true;
 
 /** Builds the objects of a group, with inner blocks first and the base last. */
-export const bodiesFor = (site: Site, group: Group, wishes: Wishes): readonly Body[] => {
+export const bodiesFor = (
+  site: Site,
+  group: Group,
+  wishes: Wishes,
+  spread?: Spread,
+): readonly Body[] => {
   const own = [...wishes.values()].filter((wish) => !isDry(wish) && isAbout(wish, group));
   const untilMs = own.reduce((latest, { entry }) => Math.max(latest, entry.expiresMs), 0);
-  return bodiesOf(site, group, claimsIn(own, group), untilMs);
+  return bodiesOf(site, group, claimsIn(own, group), untilMs, spread);
 };
 
 /** The ids of the policies that apply to a group. */
