@@ -6,6 +6,12 @@ import { whileAlive } from './threads.ts';
 export const isAlive = (m: Member): boolean => m.state === 'running' || m.state === 'starting';
 
 /**
+ * A supervisor's plan leaves out a living stand-in. Its actor is supervised on its own node and keeps running, and a stand-in that was
+ * stopped would start again only with the next connection to that node.
+ */
+export const isSpared = (m: Member): boolean => m.spec.at !== undefined && isAlive(m);
+
+/**
  * Closes an actor within its shutdownMs. Resolves to false if that times out or fails, and the thread must then be terminated. With
  * brutal_kill the thread ends at once, unless other actors run on it.
  */

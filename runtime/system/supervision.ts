@@ -16,7 +16,7 @@ import { Judgement } from './judgement.ts';
 import type { Member } from './member.ts';
 import { Newcomers } from './newcomers.ts';
 import type { Population } from './population.ts';
-import { endEmptyThreads, isAlive, stopActor } from './stopping.ts';
+import { endEmptyThreads, isAlive, isSpared, stopActor } from './stopping.ts';
 import { groupAt } from './supervision-tree.ts';
 
 type Death = {
@@ -293,7 +293,8 @@ export class Supervision {
   }
 
   private async carryOut(plan: Plan, reason: Reason, dead: readonly Member[]): Promise<void> {
-    const find = (paths: readonly string[]): Member[] => paths.map((p) => this.byPath.get(p)!);
+    const find = (paths: readonly string[]): Member[] =>
+      paths.map((p) => this.byPath.get(p)!).filter((m) => !isSpared(m));
     for (const path of plan.escalated) this.on.report({ kind: 'escalated', path });
     const stopped = find(plan.stop).filter((m) => m.state === 'running' || this.busy.has(m));
     const gone = find(plan.gone);

@@ -1,42 +1,19 @@
 /** What metrics and the console say of an actor on another node. */
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { OPERATIONS } from '#actors/api/requests/operations.ts';
-import { writeKeyPair } from '#native/crypto.ts';
 import { inspect } from '#runtime/cli/inspect.ts';
 import type { Asking } from '#runtime/cli/verb.ts';
-import { startSystem } from '#runtime/library.ts';
 import { topLines, topRows } from '#runtime/live/top-view.ts';
 import { until } from '#test/kit/actors/system.ts';
-import { freePort } from '#test/kit/machine/ports.ts';
-import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { run, scriptedLine, who } from '../scripts.ts';
+import { startPair } from './pair.ts';
 
-const openPair = async () => {
-  const folder = temporaryFolder('operators-');
-  const nodeOf = async (name: string) => {
-    mkdirSync(join(folder.path, name));
-    const { publicKey } = writeKeyPair(join(folder.path, name, 'node.pem'));
-    const address = `/ip4/127.0.0.1/tcp/${await freePort()}`;
-    return { address, key: Buffer.from(publicKey).toString('hex') };
-  };
-  const nodes = { home: await nodeOf('home'), away: await nodeOf('away') };
-  const children = ['far', 'brief'].map((name) =>
-    scriptedLine(name, { at: 'away', thread: '.nodes', restart: 'transient' } as const),
-  );
-  const begin = (name: string) => {
-    const options = { name, nodes, dataDir: join(folder.path, name), spares: 0, children };
-    return startSystem({ ...options, unreachableMs: 600_000 }, () => {});
-  };
-  const [home, away] = await Promise.all([begin('home'), begin('away')]);
-  onTestFinished(async () => {
-    await Promise.all([home.stop(), away.stop()]);
-    folder.remove();
+const openPair = () =>
+  startPair({
+    children: ['far', 'brief'].map((name) =>
+      scriptedLine(name, { at: 'away', thread: '.nodes', restart: 'transient' } as const),
+    ),
   });
-  await until(async () => (await who(home, 'far')) === 'far');
-  return { home, away };
-};
 
 test('an actor on another node is not shown as up once it has ended or its node is away', async () => {
   const { home, away } = await openPair();
