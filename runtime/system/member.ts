@@ -17,6 +17,9 @@ export type Member = {
   layouts?: string;
 };
 
+/** The path of the child with which these actors were started at run time. */
+export const lineOf = ([first]: readonly Member[]): string => first?.place.origin ?? '';
+
 /** The time limit for closing the io of a `brutal_kill` actor, which has no limit of its own. */
 const CLOSE_MS = 1000;
 

@@ -8,7 +8,7 @@ import { PHASE_DEFAULT, type ShutdownPhase } from '../spec.ts';
 import { withDeadline } from '../thread/port.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
-import { closeActor, closedAfterCrash } from './stopping.ts';
+import { closeActor, closedAfterCrash, markLeaving } from './stopping.ts';
 import { whileAlive } from './threads.ts';
 
 export type ShutdownTimes = {
@@ -128,9 +128,7 @@ export const shutDown = async (
   const stoppedBefore = new Set(population.members.filter((m) => m.state === 'stopped'));
   const course: Course = { stoppedBefore, order: [], late: new Set(), stuck: [] };
   const { order, late, stuck } = course;
-  for (const member of population.members) {
-    if (!population.isGone(member)) population.register.leave(member.place.index);
-  }
+  markLeaving(population);
   let drainedMs = beganMs;
   for (const phase of phases) {
     drainedMs += phase.deadlineMs;

@@ -11,6 +11,13 @@ export const isAlive = (m: Member): boolean => m.state === 'running' || m.state 
  */
 export const isSpared = (m: Member): boolean => m.spec.at !== undefined && isAlive(m);
 
+/** The whole system is about to stop. Other nodes must not take the ends that follow as permanent, because it may start again. */
+export const markLeaving = (population: Population): void => {
+  for (const member of population.members) {
+    if (!population.isGone(member)) population.register.leave(member.place.index);
+  }
+};
+
 /**
  * Closes an actor within its shutdownMs. Resolves to false if that times out or fails, and the thread must then be terminated. With
  * brutal_kill the thread ends at once, unless other actors run on it.

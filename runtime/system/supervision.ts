@@ -13,10 +13,10 @@ import { parentOf } from './directory.ts';
 import { FirstStart } from './first-start.ts';
 import { Grants } from './grants.ts';
 import { Judgement } from './judgement.ts';
-import type { Member } from './member.ts';
+import { lineOf, type Member } from './member.ts';
 import { Newcomers } from './newcomers.ts';
 import type { Population } from './population.ts';
-import { endEmptyThreads, isAlive, isSpared, stopActor } from './stopping.ts';
+import { endEmptyThreads, isAlive, isSpared, markLeaving, stopActor } from './stopping.ts';
 import { groupAt } from './supervision-tree.ts';
 
 type Death = {
@@ -42,9 +42,6 @@ export type SupervisionListener = {
   /** The root gave up, or its significant child ended. */
   readonly end: (outcome: 'shutdown' | 'failed') => void;
 };
-
-/** The path of the child with which these actors were started at run time. */
-const lineOf = ([first]: readonly Member[]): string => first?.place.origin ?? '';
 
 export class Supervision {
   private readonly strategy: SupervisorSpec['strategy'];
@@ -173,7 +170,9 @@ export class Supervision {
   }
 
   private plan(members: readonly Member[], exit: Death['exit']): Plan {
-    return this.judgement.of({ ...exit, paths: members.map((m) => m.place.path) });
+    const plan = this.judgement.of({ ...exit, paths: members.map((m) => m.place.path) });
+    if (plan.system !== 'goes on') markLeaving(this.population);
+    return plan;
   }
 
   /** Called when an actor has crashed and its thread restarts it under a grant. */

@@ -9,9 +9,9 @@ const fall = (): never => {
   throw new Error('told to fall');
 };
 
-test('a supervisor that gives up leaves the actors of another node reachable', async () => {
+test('a group that gives up leaves the actors of another node reachable, and deliveries wait for a node whose root gives up', async () => {
   const mixed = { intensity: { restarts: 0 }, children: [line('l', 'home'), line('r', 'away')] };
-  const { home } = await startPair({
+  const { home, away } = await startPair({
     intensity: { restarts: 1 },
     children: [
       ...[line('watcher', 'home'), line('far', 'away')],
@@ -23,4 +23,19 @@ test('a supervisor that gives up leaves the actors of another node reachable', a
   await until(() => numbersOf(home, 'again.l')!.restarts === 1);
   await until(async () => (await who(home, 'once.l')) === 'no-such-actor');
   expect([await who(home, 'again.r'), await who(home, 'once.r')]).toEqual(['again.r', 'once.r']);
+
+  // The root of `away` gives up, and that node may be started again.
+  await away.inside.suspend('far');
+  await run(home, 'watcher', ({ fx, to }) => {
+    fx.deliver(to('far'), { kind: 'job', key: '', n: 1 }, 1, { kind: 'done' });
+  });
+  await who(home, 'watcher');
+  await run(away, 'again.r', fall);
+  await until(() => numbersOf(away, 'again.r')!.restarts === 1);
+  await run(away, 'again.r', fall);
+  expect(await away.whenStopped).toMatchObject({ reason: 'failed' });
+  await until(() => home.tree().children!.find(({ name }) => name === 'far')!.state !== 'running');
+  expect(await who(home, 'far')).toBe('target-restarted');
+  await who(home, 'watcher');
+  expect(numbersOf(home, 'watcher')!.counters.done_no_such_actor).toBeUndefined();
 });
