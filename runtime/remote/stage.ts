@@ -225,6 +225,8 @@ export class Stage {
       mailbox.close();
     }
     machine.register.end(actor, isForGood ? 'gone' : 'down', reason);
+    // The main thread reports the program's waiting tells as not handled, and the actor runs again when its node restarts.
+    if (isForGood) this.ground.host.program.queues.forget(actor);
     this.stir();
   }
 

@@ -232,6 +232,8 @@ export class Residence implements ThreadControl {
   }
 
   tell(actor: number, message: Message, n: number): Promise<void> {
+    // The main thread counts this tell as not handled, so a remote actor must not get it after the restart of its node.
+    if (this.machine.register.life(actor) === 'gone') return Promise.resolve();
     return this.host.program.tell(actor, message, n);
   }
 

@@ -166,3 +166,30 @@ test('a question that an actor asks right after its restart is answered', async 
   suspend('bob', false);
   expect(await asked).toBe('ok');
 });
+
+test('tells of the program that were left when an actor ended for good do not reach it after the restart of its node', async () => {
+  const { network, notes, begin, meet } = await openPair();
+  const [home, away] = [nodeOf('ann'), nodeOf('bob')];
+  const tell = (n: number): void => {
+    const message = { kind: 'note', n, bytes: new Uint8Array() };
+    home.tell('bob', message);
+  };
+  // The stand-in of ann waits for ben, so the credit of bob stays used up and the first tell stays on this node.
+  suspend('ben');
+  await flood('ann', 'ben', 20, 3_000);
+  await ask('amy', 'bob');
+  await flood('ann', 'bob', 1, 2 << 20);
+  await ask('ann', 'amy');
+  tell(1);
+  await away.remove('bob');
+  suspend('ben'); // This wakes the thread, which then sees the end.
+  await until(() => home.register.life(home.indexOf('bob')) === 'gone');
+  tell(2); // The main thread may have sent this one just before the end.
+  away.kill();
+  await network.end('away');
+  await begin('away');
+  await meet();
+  tell(3);
+  await until(() => notes.bob!.includes(3));
+  expect(notes.bob).toEqual([3]);
+});
