@@ -147,8 +147,8 @@ export class Children {
     const spec = childOf('children' in given ? given : { actor: of, ...given }, under);
     checkHere(spec);
     checkPhases(spec, this.spec.shutdown ?? SHUTDOWN_PHASES);
-    await this.on.load(spec);
     await predecessor;
+    await Promise.race([this.on.load(spec), line.stopped.promise]);
     this.checkWanted(line);
     this.checkOpen(under);
     line.members = this.population.census.admit(under, this.kept(spec, under));

@@ -328,3 +328,18 @@ test('children that wait for the same new thread may share a module that one imp
   const outcomes = (await Promise.all(starts)).map((started) => started.ok || started.reason);
   expect(outcomes).toEqual([true, true]);
 });
+
+test('a child is stopped without waiting for the import of its decider', async () => {
+  const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] });
+  const held = heldImport();
+  const children = [{ name: 'a', module: moduleOf('idle'), thread: '.a' }];
+  const started = system.start(a, {
+    name: 'b',
+    decider: moduleOf('slow', '', held.head),
+    children,
+  });
+  await held.begun;
+  await system.stop({ ...a, branch: '.b' });
+  expect(await started).toMatchObject({ reason: 'b was stopped while it started' });
+  held.release();
+});
