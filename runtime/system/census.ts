@@ -97,9 +97,8 @@ export class Census {
       throw new Refusal('name-taken', `${origin} is there already`);
     }
     const free = this.freePlaces.length + this.actorsMax - this.places.length;
-    if (entries.length > free - (this.guestsMax - this.lent.size)) {
-      throw new Refusal('too-many', `${STARTED_MAX} actors run that were started at run time`);
-    }
+    const left = free - (this.guestsMax - this.lent.size);
+    if (entries.length > left) throw new Refusal('too-many', this.crowdText(STARTED_MAX - left));
     const before = this.members;
     try {
       for (const entry of entries) this.settle(entry, origin);
@@ -153,6 +152,13 @@ export class Census {
       const isUsed = running.has(place.thread) || this.residents(place.thread).length > 0;
       if (!isUsed && !this.freeThreads.includes(place.thread)) this.freeThreads.push(place.thread);
     }
+  }
+
+  private crowdText(taken: number): string {
+    const running = this.members.filter(({ place }) => place.origin !== undefined).length;
+    const text = `${running} actors run that were started at run time (limit ${STARTED_MAX})`;
+    if (running === taken) return text;
+    return `${text}, and ${taken - running} have ended whose last messages still wait for their receivers`;
   }
 
   /** An actor started with a durable mailbox is wrapped in a group of the same name (durable/lines.ts). */

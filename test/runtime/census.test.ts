@@ -61,3 +61,13 @@ test('guests of other nodes have places of their own, and leave those of this no
   expect(all.lend(program, 'late')?.place).toMatchObject({ index: 1, path: 'far.late' });
   expect(all.places).toHaveLength(all.actorsMax);
 });
+
+test('a refusal says how many places belong to actors that have ended', () => {
+  const all = census();
+  const one = (n: number) => actor(`c${n}`, here, { thread: '.first' });
+  for (let n = 0; n < STARTED_MAX; n++) {
+    all.admit('', one(n));
+    if (n >= 24) all.remove(`c${n}`);
+  }
+  expect(() => all.admit('', one(STARTED_MAX))).toThrow(/^24 actors run .* 1000 have ended/);
+});
