@@ -30,7 +30,7 @@ const dueOf = (matter: Matter, state: State, atMs: number): number => {
   return matter.dueMs || Math.max(matter.toldMs + repeatMs, soonMs);
 };
 
-/** Whether the matter has been reported and needs no recovery message. */
+/** Whether the matter has been reported and needs no recovery message. One that does is kept, even for days. */
 const isDone = ({ kind, dueMs }: Matter): boolean =>
   dueMs === 0 && kind !== 'agent-silent' && kind !== 'no-quorum';
 
@@ -143,9 +143,8 @@ const leaveOut = (minute: Minute, { kind, severity, text }: Matter): void => {
   if (severity > minute.worst.severity) minute.worst = { severity, text };
 };
 
-/** A silent agent's matter is kept, so that the agent's return is reported even after days. */
-const isForgotten = ({ kind, dueMs, changedMs }: Matter, atMs: number): boolean =>
-  kind !== 'agent-silent' && dueMs === 0 && atMs - changedMs > FORGET_MS;
+const isForgotten = (matter: Matter, atMs: number): boolean =>
+  isDone(matter) && atMs - matter.changedMs > FORGET_MS;
 
 /** Returns the matters that are due, most severe first. It also deletes those that have long been unchanged. */
 const takeDue = (state: State, atMs: number): [string, Matter][] => {

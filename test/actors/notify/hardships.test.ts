@@ -148,3 +148,15 @@ test('a topic whose old records never end holds up another for five seconds at a
     expect(Array.from({ length: 5 }, isReadAfterASecond).indexOf(true)).toBe(4);
   }
 });
+
+test('a quorum that is back after the node was down for days is told', () => {
+  const before = notifier();
+  before.hear('anomalies', detection(6).value);
+  before.pass(3 * MINUTE_MS);
+  const after = notifier({}, before.disk, 3 * 24 * 60 * MINUTE_MS);
+  after.pass(10_000);
+  after.commit(detection(5));
+  after.pass(10_000);
+  const ofQuorum = [...before.sent, ...after.sent].filter(({ kind }) => kind === 'no-quorum');
+  expect(ofQuorum.map(({ change }) => change)).toEqual(['new', 'over']);
+});

@@ -105,7 +105,8 @@ export const answerOf = (agent: string, policyId: string, errorCode = '', reason
 
 type Sending = Commands['send'];
 
-export const notifier = (settings: object = {}, disk: Kept = newKept()) => {
+/** `laterMs` moves the start, as for a node that was down. */
+export const notifier = (settings: object = {}, disk: Kept = newKept(), laterMs = 0) => {
   const core = createCore(crypto);
   const parsed = config.parse({ webhook: WEBHOOK, ...settings });
   const state = core.init(parsed);
@@ -153,7 +154,7 @@ export const notifier = (settings: object = {}, disk: Kept = newKept()) => {
   };
   const step: typeof core.step = (now, message, fx, atMs) =>
     core.step(now, message, fx, atMs + world.clockOffMs);
-  const driver = coreDriver({ ...core, step }, state, { ask, io }, START_MS);
+  const driver = coreDriver({ ...core, step }, state, { ask, io }, START_MS + laterMs);
   driver.settle();
 
   /** The records have been on the bus since `timestampMs`. */
