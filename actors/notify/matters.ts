@@ -102,6 +102,7 @@ const WORDS: { readonly [kind: string]: string } = {
   'agent-refuses': 'refusals of agents',
   'agent-silent': 'silent agents',
   'no-quorum': 'times without a quorum',
+  over: 'conditions that have cleared',
 };
 
 /** Builds the summary of the messages that were left out. */
@@ -138,8 +139,9 @@ const minuteAt = (state: State, minute: Minute, fx: Fx, atMs: number): Minute =>
   return { ...NO_MINUTE, beganMs: atMs, told: isShort ? 1 : 0, leftOut: {} };
 };
 
-const leaveOut = (minute: Minute, { kind, severity, text }: Matter): void => {
-  minute.leftOut[kind] = (minute.leftOut[kind] ?? 0) + 1;
+const leaveOut = (minute: Minute, { kind, isOver, severity, text }: Matter): void => {
+  const what = isOver ? 'over' : kind;
+  minute.leftOut[what] = (minute.leftOut[what] ?? 0) + 1;
   if (severity > minute.worst.severity) minute.worst = { severity, text };
 };
 
@@ -173,11 +175,15 @@ export const tellDue = (state: State, fx: Fx, atMs: number): void => {
   if (due.length === 0 && !owesSummary) return;
   const minute = minuteAt(state, last, fx, atMs);
   for (const [key, matter] of due) {
-    if (minute.told < state.config.perMinuteMax) {
+    const isFull = minute.told >= state.config.perMinuteMax;
+    // A count closes no alert at the receiver, so the end of a matter that was sent singly waits for the next minute.
+    if (isFull && matter.isOver && matter.wasLeftOut !== true) continue;
+    if (isFull) leaveOut(minute, matter);
+    else {
       minute.told++;
       enqueue(state, noticeOf(state, key, matter, atMs), fx);
-    } else leaveOut(minute, matter);
-    told(state, key, matter, atMs);
+    }
+    told(state, key, { ...matter, wasLeftOut: isFull }, atMs);
   }
   keep(state, 'minute', 'now', minute);
 };

@@ -57,12 +57,14 @@ export type Matter = {
   toldSeverity: number;
   /** `count` at the last report. Absent before the first one, and if an earlier release stored the matter. */
   toldCount?: number;
+  /** Whether the last report was only counted in a summary. */
+  wasLeftOut?: boolean;
 };
 
 export type Minute = {
   beganMs: number;
   told: number;
-  /** How many of each kind were left out. */
+  /** How many of each kind were left out. The ends of matters are counted under `over`. */
   leftOut: { [kind: string]: number };
   worst: { readonly severity: number; readonly text: string };
 };

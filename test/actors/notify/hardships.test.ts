@@ -160,3 +160,21 @@ test('a quorum that is back after the node was down for days is told', () => {
   const ofQuorum = [...before.sent, ...after.sent].filter(({ kind }) => kind === 'no-quorum');
   expect(ofQuorum.map(({ change }) => change)).toEqual(['new', 'over']);
 });
+
+test('of many agents that are back at once, each that was named as silent is named again', () => {
+  const { hear, pass, sent } = notifier({ perMinuteMax: 2 });
+  const agents = ['a', 'b', 'c', 'd', 'e'];
+  hear('policyAcks', ...agents.map((agent) => answerOf(agent, 'p1')));
+  pass(1000);
+  hear('policyUpdates', policy('p2'));
+  pass(5 * MINUTE_MS);
+  expect(sent.splice(0).map(({ facts }) => facts.agent ?? facts.total)).toEqual(['a', 'b', 3]);
+  hear('policyAcks', answerOf('c', 'p2'), answerOf('d', 'p2'));
+  pass(10_000);
+  hear('policyAcks', answerOf('a', 'p2'), answerOf('b', 'p2'), answerOf('e', 'p2'));
+  pass(3 * MINUTE_MS);
+  const back = sent.filter(({ change }) => change === 'over').map(({ facts }) => facts.agent);
+  expect(back).toEqual(['c', 'd', 'a', 'b']);
+  const summaries = sent.filter(({ kind }) => kind === 'left-out');
+  expect(summaries.map(({ facts }) => facts)).toEqual([{ over: 1, total: 1 }]);
+});
