@@ -5,7 +5,7 @@
 import { utf8 } from '#proto/bytes.ts';
 import { uuidOf } from '#proto/wire/ai-signature.ts';
 import type { Notice } from './notice.ts';
-import { enqueue } from './outbox.ts';
+import { channelsFor, enqueue } from './outbox.ts';
 import { isQuiet } from './quiet.ts';
 import { drop, type Fx, keep, type Matter, type Minute, type State } from './state.ts';
 
@@ -42,7 +42,7 @@ const makeRoom = (state: State): void => {
     matters.entries().find(([, one]) => isDone(one)) ??
     matters.entries().reduce((least, one) => (one[1].severity < least[1].severity ? one : least));
   drop(state, 'matters', key);
-  if (matter.dueMs === 0) return;
+  if (matter.dueMs === 0 || channelsFor(state, matter.severity).length === 0) return;
   const now = minute.get('now') ?? { ...NO_MINUTE, leftOut: {} };
   leaveOut(now, matter);
   keep(state, 'minute', 'now', now);
@@ -175,6 +175,10 @@ export const tellDue = (state: State, fx: Fx, atMs: number): void => {
   if (due.length === 0 && !owesSummary) return;
   const minute = minuteAt(state, last, fx, atMs);
   for (const [key, matter] of due) {
+    if (channelsFor(state, matter.severity).length === 0) {
+      told(state, key, matter, atMs);
+      continue;
+    }
     const isFull = minute.told >= state.config.perMinuteMax;
     // A count closes no alert at the receiver, so the end of a matter that was sent singly waits for the next minute.
     if (isFull && matter.isOver && matter.wasLeftOut !== true) continue;

@@ -56,11 +56,13 @@ const put = (state: State, channel: Channel, said: Notice): void => {
   keep(state, 'queue', String(state.seq), { channel, notice, refusals: 0 });
 };
 
+/** The channels that accept messages of this severity. */
+export const channelsFor = ({ config }: State, severity: number): readonly Channel[] =>
+  CHANNELS.filter((channel) => severity >= (config[channel]?.severityMin ?? Infinity));
+
 /** Queues the notice for every channel that accepts its severity. It is sent once it is on disk. */
 export const enqueue = (state: State, notice: Notice, fx: Fx): void => {
-  for (const channel of CHANNELS) {
-    const settings = state.config[channel];
-    if (settings === undefined || notice.severity < settings.severityMin) continue;
+  for (const channel of channelsFor(state, notice.severity)) {
     put(state, channel, notice);
     makeRoom(state, channel, fx);
   }

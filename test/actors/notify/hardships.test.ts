@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { raise } from '#actors/notify/matters.ts';
 import type { State } from '#actors/notify/state.ts';
 import { decodeAnomaly, encodeAnomaly } from '#proto/wire/anomaly.ts';
-import { admittedBy, answerOf, commitBy, detection, notifier, policy } from './world.ts';
+import { admittedBy, answerOf, commitBy, detection, notifier, policy, WEBHOOK } from './world.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -177,4 +177,14 @@ test('of many agents that are back at once, each that was named as silent is nam
   expect(back).toEqual(['c', 'd', 'a', 'b']);
   const summaries = sent.filter(({ kind }) => kind === 'left-out');
   expect(summaries.map(({ facts }) => facts)).toEqual([{ over: 1, total: 1 }]);
+});
+
+test('what is too slight for every channel does not use up the limit a minute', () => {
+  const webhook = { ...WEBHOOK, severityMin: 7 };
+  const { commit, pass, sent } = notifier({ webhook, perMinuteMax: 2 });
+  for (const k of [1, 2, 3]) commit(detection(6, { source: `203.0.113.${k}` }));
+  pass(10_000);
+  commit(detection(9));
+  pass(2 * MINUTE_MS);
+  expect(sent.map(({ kind, severity }) => [kind, severity])).toEqual([['incident', 9]]);
 });
