@@ -52,6 +52,24 @@ export const inForceBy = (changes: readonly Change[], configured: Thresholds): T
   ) as Thresholds;
 };
 
+/**
+ * The raise that one threat's changes give without change `id`. Subtracting its step would be wrong where a bound has cut off an earlier
+ * revert: a raise and its lowering, reverted in that order, would leave a raise.
+ */
+const raiseWithout = (own: readonly Change[], id: number): number => {
+  const undone = new Set([id]);
+  // A revert can be reverted too, so the newest decides.
+  for (const one of own.toReversed()) {
+    if (one.reverts !== null && !undone.has(one.id)) undone.add(one.reverts);
+  }
+  return own
+    .filter((one) => one.reverts === null && !undone.has(one.id))
+    .reduce(
+      (raise, { before, after }) => Math.min(RAISE_MAX, Math.max(0, raise + after - before)),
+      0,
+    );
+};
+
 export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Changes => {
   const all = store.statement<[], Change>(
     `SELECT id, at_ms AS atMs, threat, before, after, cause, reverts FROM threshold_changes
@@ -115,9 +133,9 @@ export const openChanges = (store: Pick<Store, 'statement' | 'transaction'>): Ch
         if (change === undefined) return err(`there is no change ${id}`);
         const reverted = changes.find(({ reverts }) => reverts === id);
         if (reverted !== undefined) return err(`change ${reverted.id} has taken it back already`);
-        const { threat, before, after } = change;
-        const now = changes.findLast((one) => one.threat === threat)!.after;
-        const to = Math.min(RAISE_MAX, Math.max(0, now - (after - before)));
+        const { threat } = change;
+        const own = changes.filter((one) => one.threat === threat);
+        const [now, to] = [own.at(-1)!.after, raiseWithout(own, id)];
         return ok(add.get(atMs, threat, now, to, `${by} has taken back change ${id}`, id)!);
       }),
   };

@@ -117,6 +117,24 @@ test('a threshold that is lowered names the right incidents that it would lose',
   await host.close();
 });
 
+test('changes that are all taken back leave the configured threshold, in whatever order', async () => {
+  const folder = freshFolder();
+  const host = await detector(folder, incidents(6));
+  await host.say('wrong', 1);
+  await host.scanAt(2);
+  await host.scanAt(2 + DAY_MS);
+  await host.say('right', 3 + DAY_MS);
+  expect(await host.scanAt(2 + 2 * DAY_MS)).toBe(0.72);
+  const path: number[] = [];
+  // Change 3 is the lowering, and change 4 the first revert.
+  for (const change of ['1', '2', '3', '4', '7']) {
+    await detection(folder, 'revert', 'x.yaml', change);
+    path.push(await host.scanAt(Date.now()));
+  }
+  expect(path).toEqual([0.7, 0.7, 0.7, 0.72, 0.7]);
+  await host.close();
+});
+
 test('a month of policies that hurt clients moves nothing, and proposes a step that a person takes', async () => {
   const folder = freshFolder();
   const judged = incidents(40);
