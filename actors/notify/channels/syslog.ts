@@ -87,9 +87,10 @@ export const syslog =
   (settings: SyslogSettings, { node }: Sender): Send =>
   async (notice, signal): Promise<Attempt> => {
     const { host, port, transport, facility, format, timeoutMs } = settings;
-    const bytes = Buffer.from(syslogLine(notice, { facility, format, host: hostname(), node }));
     const ending = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
     try {
+      // Formatting can fail too, because CEF reads the version from a file.
+      const bytes = Buffer.from(syslogLine(notice, { facility, format, host: hostname(), node }));
       const place = { host, port };
       if (transport === 'tcp') await sendTcp(place, bytes, ending);
       else await Promise.race([sendUdp(place, bytes), ended(ending)]);

@@ -1,7 +1,8 @@
 import { createHmac } from 'node:crypto';
 import { createSocket, Socket } from 'node:dgram';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import fs, { writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import fc from 'fast-check';
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
@@ -295,4 +296,23 @@ test('CEF names a source or a target that is no single address', () => {
   const facts = { source: '2001:db8::/64', target: '10.0.0.0/24' };
   const line = syslogLine({ ...notice, facts }, { ...ORIGIN, format: 'cef' });
   expect(line).toMatch(/ act=new source=2001:db8::\/64 target=10\.0\.0\.0\/24$/);
+});
+
+test('CEF without a free file descriptor is a failed attempt, and no crash', async () => {
+  const { port } = await tcpReceiver((socket) => socket.resume());
+  const syslog = { host: '127.0.0.1', port, transport: 'tcp', format: 'cef' };
+  const settings = config.parse({ syslog });
+  const send = (await openChannels(settings, { node: 'n1', now: () => NOW_MS })).get('syslog')!;
+  const reading = vi.spyOn(fs, 'readFileSync').mockImplementation(() => {
+    throw Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' });
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    reading.mockRestore();
+    syncBuiltinESMExports();
+  });
+  expect(await send(notice, new AbortController().signal)).toEqual({
+    outcome: 'failed',
+    detail: 'EMFILE: too many open files',
+  });
 });
