@@ -5,7 +5,7 @@ import { hex } from '#proto/bytes.ts';
 import { plain } from '#proto/text.ts';
 import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { type News, raise, settle } from './matters.ts';
-import { bound, keep, type State } from './state.ts';
+import { type Awaited, bound, keep, type State } from './state.ts';
 
 const AGENTS_MAX = 10_000;
 const AWAITED_MAX = 10_000;
@@ -44,25 +44,26 @@ const newsOf = (event: PolicyAckEvent, name: string): News => {
   return { ...about, kind: 'agent-refuses', severity: 7, text };
 };
 
-const awaitedOf = (state: State, policyId: string) => {
-  const known = state.awaited.get(policyId) ?? { heardMs: 0, answeredBy: new Set<string>() };
-  state.awaited.set(policyId, known);
-  if (state.awaited.size > AWAITED_MAX) {
-    state.awaited.delete(state.awaited.keys().next().value!);
-  }
-  return known;
+const awaitedOf = ({ kept }: State, policyId: string): Awaited =>
+  kept.awaited.get(policyId) ?? { heardMs: 0, answeredBy: [], isChecked: false };
+
+const keepAwaited = (state: State, policyId: string, policy: Awaited): void => {
+  keep(state, 'awaited', policyId, policy);
+  bound(state, 'awaited', AWAITED_MAX);
 };
 
 export const acknowledged = (state: State, event: PolicyAckEvent, atMs: number): void => {
   const key = keyOf(event);
   const name = plain(event.controllerInstance) || key.trim();
-  const known = state.kept.agents.get(key);
-  if (known === undefined || known.isSilent) {
-    keep(state, 'agents', key, { name, heardMs: atMs, isSilent: false });
-    bound(state, 'agents', AGENTS_MAX);
-    settle(state, `silent/${key}`, `agent ${name} answers again`, atMs);
-  } else known.heardMs = atMs;
-  awaitedOf(state, event.policyId).answeredBy.add(key);
+  keep(state, 'agents', key, { name, heardMs: atMs, isSilent: false });
+  bound(state, 'agents', AGENTS_MAX);
+  settle(state, `silent/${key}`, `agent ${name} answers again`, atMs);
+  const policy = awaitedOf(state, event.policyId);
+  // Once the policy has arrived, the time of an answer shows that it came afterwards.
+  if (policy.heardMs === 0 && !policy.answeredBy.includes(key)) {
+    policy.answeredBy.push(key);
+    keepAwaited(state, event.policyId, policy);
+  }
   if (event.result === 'applied' || NO_NEWS.has(event.errorCode)) return;
   const news = newsOf(event, name);
   const group = isOfRemoval(event) ? `${news.facts.code}/removal` : news.facts.code;
@@ -72,26 +73,29 @@ export const acknowledged = (state: State, event: PolicyAckEvent, atMs: number):
 /** Registers a policy that every agent must acknowledge. */
 export const expected = (state: State, policyId: string, atMs: number): void => {
   const policy = awaitedOf(state, policyId);
-  if (policy.heardMs === 0) policy.heardMs = atMs;
+  if (policy.heardMs === 0) keepAwaited(state, policyId, { ...policy, heardMs: atMs });
 };
 
-const isOwed = (heardMs: number, readMs: number, silentMs: number): boolean =>
-  heardMs > 0 && Number.isFinite(heardMs) && readMs - heardMs >= silentMs;
+/** The time begins anew with a restart, because an agent of the same node was down too. */
+const isOwed = ({ heardMs, isChecked }: Awaited, state: State): boolean =>
+  heardMs > 0 &&
+  !isChecked &&
+  state.caughtUpMs.policyAcks - Math.max(heardMs, state.openedMs) >= state.config.silentMs;
 
 /** An agent is silent if it has not acknowledged a policy in time, nor any other since. Each policy is checked once. */
 export const watchAgents = (state: State, atMs: number): void => {
-  const { awaited, caughtUpMs, config, kept } = state;
-  for (const policy of awaited.values()) {
-    if (!isOwed(policy.heardMs, caughtUpMs.policyAcks, config.silentMs)) continue;
+  const { config, kept } = state;
+  for (const [id, policy] of kept.awaited) {
+    if (!isOwed(policy, state)) continue;
+    const answeredBy = new Set(policy.answeredBy);
     for (const [key, agent] of kept.agents) {
-      const hasAnswered = policy.answeredBy.has(key) || agent.heardMs >= policy.heardMs;
+      const hasAnswered = answeredBy.has(key) || agent.heardMs >= policy.heardMs;
       if (agent.isSilent || hasAnswered) continue;
       keep(state, 'agents', key, { ...agent, isSilent: true });
       const text = `agent ${agent.name} has not answered for ${Math.round(config.silentMs / 1000)} s: what it protects may be open`;
       const news = { kind: 'agent-silent', severity: 9, text, sign: 'silent' } as const;
       raise(state, `silent/${key}`, { ...news, facts: { agent: agent.name } }, atMs);
     }
-    policy.answeredBy.clear();
-    policy.heardMs = Number.POSITIVE_INFINITY;
+    keep(state, 'awaited', id, { ...policy, answeredBy: [], isChecked: true });
   }
 };

@@ -213,7 +213,6 @@ export const createCore = (crypto: Crypto): Core<NotifyConfig, State, Self, Comm
     roles: undefined,
     changes: new Map(),
     ...{ seq: 0, durableSeq: 0 },
-    awaited: new Map(),
     behind: new Map(),
     caughtUpMs: { anomalies: 0, evidenceRequests: 0, commits: 0, policyUpdates: 0, policyAcks: 0 },
     ...{ openedMs: 0, committedMs: 0, validatorMs: 0, latestMs: 0, aheadMs: 0 },

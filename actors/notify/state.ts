@@ -36,7 +36,16 @@ export type Detection = {
   isSettled: boolean;
 };
 
-export type Agent = { readonly name: string; heardMs: number; isSilent: boolean };
+export type Agent = { readonly name: string; readonly heardMs: number; readonly isSilent: boolean };
+
+/** A policy that every agent must acknowledge. Acknowledgements may arrive before it does. */
+export type Awaited = {
+  /** When the policy arrived, in Unix ms; 0 if only acknowledgements have. */
+  heardMs: number;
+  answeredBy: string[];
+  /** A policy is remembered after its check, because validators may publish it again and agents answer only once. */
+  isChecked: boolean;
+};
 
 /** A subject of notifications. It is reported once, and again whenever `sign` changes. */
 export type Matter = {
@@ -77,6 +86,7 @@ export type Times = Pick<State, 'committedMs' | 'validatorMs' | 'latestMs'>;
 export type Shelves = {
   detections: Detection;
   agents: Agent;
+  awaited: Awaited;
   matters: Matter;
   minute: Minute;
   queue: Queued;
@@ -89,7 +99,7 @@ export type Kept = { readonly [S in Shelf]: Map<string, Shelves[S]> };
 
 /** Empty shelves. */
 export const newKept = (): Kept => ({
-  ...{ detections: new Map(), agents: new Map(), matters: new Map() },
+  ...{ detections: new Map(), agents: new Map(), awaited: new Map(), matters: new Map() },
   ...{ minute: new Map(), queue: new Map(), dropped: new Map(), times: new Map() },
 });
 
@@ -163,8 +173,6 @@ export type State = {
   /** The sequence numbers of the newest queued message and of the newest one on disk. */
   seq: number;
   durableSeq: number;
-  /** Policies by id, with the agents that have acknowledged them. After a restart, tracking begins with the next policy. */
-  readonly awaited: Map<string, { heardMs: number; readonly answeredBy: Set<string> }>;
   /** When each topic had been read to its end last, Unix ms. */
   readonly caughtUpMs: { [T in HeardTopic]: number };
   /** For each topic with a backlog, the time on the bus of the last record that was read, and when that was read, in Unix ms. */

@@ -188,3 +188,30 @@ test('what is too slight for every channel does not use up the limit a minute', 
   pass(2 * MINUTE_MS);
   expect(sent.map(({ kind, severity }) => [kind, severity])).toEqual([['incident', 9]]);
 });
+
+test('an agent that leaves a policy unanswered is told though notify restarts meanwhile', () => {
+  const before = notifier();
+  before.hear('policyAcks', answerOf('edge-1', 'p1'), answerOf('edge-2', 'p1'));
+  before.pass(1000);
+  before.hear('policyUpdates', policy('p2'));
+  before.hear('policyAcks', answerOf('edge-2', 'p2'));
+  before.pass(MINUTE_MS);
+  // An agent of the same node was down too, so it gets its full time after the start.
+  const after = notifier({}, before.disk, 60 * MINUTE_MS);
+  after.pass(MINUTE_MS);
+  expect(after.sent).toEqual([]);
+  after.pass(2 * MINUTE_MS);
+  expect(after.sent).toMatchObject([{ kind: 'agent-silent', facts: { agent: 'edge-1' } }]);
+});
+
+test('a policy that is published again after a restart makes no agent silent that has answered it', () => {
+  const before = notifier();
+  before.hear('policyUpdates', policy('p1'));
+  before.hear('policyAcks', answerOf('edge-1', 'p1'));
+  before.pass(1000);
+  const after = notifier({}, before.disk);
+  after.pass(1000);
+  after.hear('policyUpdates', policy('p1'));
+  after.pass(3 * MINUTE_MS);
+  expect(after.sent).toEqual([]);
+});
