@@ -5,7 +5,7 @@ import { hex } from '#proto/bytes.ts';
 import { plain } from '#proto/text.ts';
 import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { type News, raise, settle } from './matters.ts';
-import { type Awaited, bound, keep, type State } from './state.ts';
+import { type Agent, type Awaited, bound, keep, type State } from './state.ts';
 
 const AGENTS_MAX = 10_000;
 const AWAITED_MAX = 10_000;
@@ -45,22 +45,26 @@ const newsOf = (event: PolicyAckEvent, name: string): News => {
 };
 
 const awaitedOf = ({ kept }: State, policyId: string): Awaited =>
-  kept.awaited.get(policyId) ?? { heardMs: 0, answeredBy: [], isChecked: false };
+  kept.awaited.get(policyId) ?? { heardMs: 0, busMs: 0, answeredBy: [], isChecked: false };
 
 const keepAwaited = (state: State, policyId: string, policy: Awaited): void => {
   keep(state, 'awaited', policyId, policy);
   bound(state, 'awaited', AWAITED_MAX);
 };
 
-export const acknowledged = (state: State, event: PolicyAckEvent, atMs: number): void => {
+export const acknowledged = (
+  state: State,
+  event: PolicyAckEvent,
+  busMs: number,
+  atMs: number,
+): void => {
   const key = keyOf(event);
   const name = plain(event.controllerInstance) || key.trim();
-  keep(state, 'agents', key, { name, heardMs: atMs, isSilent: false });
+  keep(state, 'agents', key, { name, heardMs: atMs, busMs, isSilent: false });
   bound(state, 'agents', AGENTS_MAX);
   settle(state, `silent/${key}`, `agent ${name} answers again`, atMs);
   const policy = awaitedOf(state, event.policyId);
-  // Once the policy has arrived, the time of an answer shows that it came afterwards.
-  if (policy.heardMs === 0 && !policy.answeredBy.includes(key)) {
+  if (!policy.isChecked && !policy.answeredBy.includes(key)) {
     policy.answeredBy.push(key);
     keepAwaited(state, event.policyId, policy);
   }
@@ -71,9 +75,9 @@ export const acknowledged = (state: State, event: PolicyAckEvent, atMs: number):
 };
 
 /** Registers a policy that every agent must acknowledge. */
-export const expected = (state: State, policyId: string, atMs: number): void => {
+export const expected = (state: State, policyId: string, busMs: number, atMs: number): void => {
   const policy = awaitedOf(state, policyId);
-  if (policy.heardMs === 0) keepAwaited(state, policyId, { ...policy, heardMs: atMs });
+  if (policy.heardMs === 0) keepAwaited(state, policyId, { ...policy, heardMs: atMs, busMs });
 };
 
 /** The time begins anew with a restart, because an agent of the same node was down too. */
@@ -82,6 +86,10 @@ const isOwed = ({ heardMs, isChecked }: Awaited, state: State): boolean =>
   !isChecked &&
   state.caughtUpMs.policyAcks - Math.max(heardMs, state.openedMs) >= state.config.silentMs;
 
+/** In a backlog an old acknowledgement is read after newer policies, so the times on the bus must agree. */
+const hasSpokenSince = ({ heardMs, busMs = Infinity }: Agent, policy: Awaited): boolean =>
+  heardMs >= policy.heardMs && busMs >= policy.busMs;
+
 /** An agent is silent if it has not acknowledged a policy in time, nor any other since. Each policy is checked once. */
 export const watchAgents = (state: State, atMs: number): void => {
   const { config, kept } = state;
@@ -89,7 +97,7 @@ export const watchAgents = (state: State, atMs: number): void => {
     if (!isOwed(policy, state)) continue;
     const answeredBy = new Set(policy.answeredBy);
     for (const [key, agent] of kept.agents) {
-      const hasAnswered = answeredBy.has(key) || agent.heardMs >= policy.heardMs;
+      const hasAnswered = answeredBy.has(key) || hasSpokenSince(agent, policy);
       if (agent.isSilent || hasAnswered) continue;
       keep(state, 'agents', key, { ...agent, isSilent: true });
       const text = `agent ${agent.name} has not answered for ${Math.round(config.silentMs / 1000)} s: what it protects may be open`;

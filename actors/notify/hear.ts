@@ -62,12 +62,14 @@ export const hear = (
     }
     case 'policyUpdates': {
       const event = control(state, 'policy-update', topic, record, fx);
-      if (event?.action === 'add' && event.requiresAck) expected(state, event.policyId, atMs);
+      if (event?.action === 'add' && event.requiresAck) {
+        expected(state, event.policyId, record.timestampMs, atMs);
+      }
       return;
     }
     case 'policyAcks': {
       const event = control(state, 'policy-ack', topic, record, fx);
-      if (event !== undefined) acknowledged(state, event, atMs);
+      if (event !== undefined) acknowledged(state, event, record.timestampMs, atMs);
     }
   }
 };

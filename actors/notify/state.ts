@@ -36,12 +36,21 @@ export type Detection = {
   isSettled: boolean;
 };
 
-export type Agent = { readonly name: string; readonly heardMs: number; readonly isSilent: boolean };
+export type Agent = {
+  readonly name: string;
+  /** When its last acknowledgement was read, in Unix ms. */
+  readonly heardMs: number;
+  /** The time of that acknowledgement on the bus. Absent if an earlier release stored the agent. */
+  readonly busMs?: number;
+  readonly isSilent: boolean;
+};
 
 /** A policy that every agent must acknowledge. Acknowledgements may arrive before it does. */
 export type Awaited = {
   /** When the policy arrived, in Unix ms; 0 if only acknowledgements have. */
   heardMs: number;
+  /** The time of the policy on the bus. */
+  busMs: number;
   answeredBy: string[];
   /** A policy is remembered after its check, because validators may publish it again and agents answer only once. */
   isChecked: boolean;

@@ -215,3 +215,14 @@ test('a policy that is published again after a restart makes no agent silent tha
   after.pass(3 * MINUTE_MS);
   expect(after.sent).toEqual([]);
 });
+
+test('an agent that fell silent while the node was down is told, though its last answer is read late', () => {
+  const { hearOld, pass, sent } = notifier();
+  hearOld('policyUpdates', 100, [policy('p1')]);
+  hearOld('policyUpdates', 300, [policy('p2')]);
+  hearOld('policyAcks', 200, [answerOf('edge-1', 'p1')]);
+  // This one is slow, but it still answers.
+  hearOld('policyAcks', 400, [answerOf('edge-2', 'p1')]);
+  pass(3 * MINUTE_MS);
+  expect(sent).toMatchObject([{ kind: 'agent-silent', facts: { agent: 'edge-1' } }]);
+});
