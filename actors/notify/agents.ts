@@ -52,6 +52,10 @@ const keepAwaited = (state: State, policyId: string, policy: Awaited): void => {
   bound(state, 'awaited', AWAITED_MAX);
 };
 
+/** In a backlog an old acknowledgement is read after newer policies, so the times on the bus must agree. */
+const hasSpokenSince = ({ heardMs, busMs = Infinity }: Agent, policy: Awaited): boolean =>
+  heardMs >= policy.heardMs && busMs >= policy.busMs;
+
 export const acknowledged = (
   state: State,
   event: PolicyAckEvent,
@@ -60,11 +64,16 @@ export const acknowledged = (
 ): void => {
   const key = keyOf(event);
   const name = plain(event.controllerInstance) || key.trim();
-  keep(state, 'agents', key, { name, heardMs: atMs, busMs, isSilent: false });
+  // Partitions are read in any order, so this may not be the agent's newest acknowledgement.
+  const newestMs = Math.max(busMs, state.kept.agents.get(key)?.busMs ?? 0);
+  const agent = { name, heardMs: atMs, busMs: newestMs, isSilent: false };
+  keep(state, 'agents', key, agent);
   bound(state, 'agents', AGENTS_MAX);
   settle(state, `silent/${key}`, `agent ${name} answers again`, atMs);
   const policy = awaitedOf(state, event.policyId);
-  if (!policy.isChecked && !policy.answeredBy.includes(key)) {
+  // Usually the times show that the agent has answered, and a large fleet is not saved with every policy.
+  const isEvident = policy.heardMs > 0 && hasSpokenSince(agent, policy);
+  if (!isEvident && !policy.isChecked && !policy.answeredBy.includes(key)) {
     policy.answeredBy.push(key);
     keepAwaited(state, event.policyId, policy);
   }
@@ -85,10 +94,6 @@ const isOwed = ({ heardMs, isChecked }: Awaited, state: State): boolean =>
   heardMs > 0 &&
   !isChecked &&
   state.caughtUpMs.policyAcks - Math.max(heardMs, state.openedMs) >= state.config.silentMs;
-
-/** In a backlog an old acknowledgement is read after newer policies, so the times on the bus must agree. */
-const hasSpokenSince = ({ heardMs, busMs = Infinity }: Agent, policy: Awaited): boolean =>
-  heardMs >= policy.heardMs && busMs >= policy.busMs;
 
 /** An agent is silent if it has not acknowledged a policy in time, nor any other since. Each policy is checked once. */
 export const watchAgents = (state: State, atMs: number): void => {

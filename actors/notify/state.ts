@@ -40,7 +40,7 @@ export type Agent = {
   readonly name: string;
   /** When its last acknowledgement was read, in Unix ms. */
   readonly heardMs: number;
-  /** The time of that acknowledgement on the bus. Absent if an earlier release stored the agent. */
+  /** The time of its newest acknowledgement on the bus. Absent if an earlier release stored the agent. */
   readonly busMs?: number;
   readonly isSilent: boolean;
 };
@@ -51,6 +51,7 @@ export type Awaited = {
   heardMs: number;
   /** The time of the policy on the bus. */
   busMs: number;
+  /** The agents that have answered, as far as their times do not show it. */
   answeredBy: string[];
   /** A policy is remembered after its check, because validators may publish it again and agents answer only once. */
   isChecked: boolean;
