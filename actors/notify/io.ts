@@ -30,6 +30,8 @@ const MIGRATIONS = [
      key TEXT NOT NULL, body TEXT NOT NULL, UNIQUE (shelf, key));`,
   READ_MARKS_TABLE,
   LAST_READ_TABLE,
+  // No table changes for the shelf `awaited`. The step makes a release that cannot load it refuse the store by its version.
+  'SELECT 1',
 ];
 
 const writer = (store: Store, marks: Bookmarks) => {
