@@ -147,8 +147,14 @@ export const overhear = (
 
 export type Search = { readonly domains: number; readonly lostShare: number };
 
-const note = (domains: string[], domain: string): void => {
-  if (domains.length < 2 * LOST_DOMAINS && !domains.includes(domain)) domains.push(domain);
+/**
+ * The lists are bounded, but must hold the domains of an hour of browsing and twice as many lost ones. A host that finds more has an
+ * unknown share of lost ones, and one more entry keeps it below LOST_SHARE_MIN.
+ */
+const FOUND_MAX = 256;
+
+const note = (domains: string[], domain: string, sizeMax: number): void => {
+  if (domains.length < sizeMax && !domains.includes(domain)) domains.push(domain);
 };
 
 /** Detects a host that queries many nonexistent domains, as a DGA does. */
@@ -159,8 +165,8 @@ export const search = ({ sought, answersNames }: Host, contact: Contact): Search
   if (!isWithin(HOUR_S, sought.sinceS, contact))
     Object.assign(sought, { sinceS: beganS, found: [], lost: [] });
   const { found, lost } = sought;
-  if (failed === 0) note(found, domain);
-  else if (!found.includes(domain)) note(lost, domain);
+  if (failed === 0) note(found, domain, FOUND_MAX + 1);
+  else if (!found.includes(domain)) note(lost, domain, 2 * FOUND_MAX);
   const lostShare = lost.length / (lost.length + found.length);
   const isSearch = lost.length >= LOST_DOMAINS && lostShare >= LOST_SHARE_MIN && !answersNames;
   return isSearch ? { domains: lost.length, lostShare } : undefined;

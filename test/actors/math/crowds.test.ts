@@ -71,3 +71,16 @@ test('a host that fills a verdict with its findings does not hide the only one o
   expect(findings).toHaveLength(FINDINGS_MAX);
   expect(findings.map(({ subject }) => subject)).toContain(noise.length);
 });
+
+test('browsing does not hide generated domains, and a crawler is not accused for its dead links', () => {
+  const lookups = (existing: number, lost: number): Flow[] =>
+    Array.from({ length: existing + lost }, (_, i) => {
+      // The prime keeps the numbers from spelling the same domain.
+      const domain = 1 + 100_003 * i;
+      const asked = i < existing ? { name: { domain, bytes: 3 } } : { lostDomain: domain };
+      return { atS: i / 2, to: '10.0.0.53', port: 53, ...asked };
+    });
+  expect(foundIn(...lookups(150, 310))).toEqual(['habit.lostDomains']);
+  expect(foundIn(...lookups(150, 290))).toEqual([]);
+  expect(foundIn(...lookups(1_000, 600))).toEqual([]);
+});
