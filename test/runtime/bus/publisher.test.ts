@@ -68,7 +68,7 @@ const stage = (settings: Partial<Parameters<typeof publisher>[0]> = {}) => {
   };
 };
 
-test('whatever the bus does, every record arrives, those of a key in their order, and no more are on their way than allowed', () => {
+test('whatever the bus does, every record arrives, those of a key in their order, and no more are on their first attempt than allowed', () => {
   const answer = fc.constantFrom<Answer>('ok', 'ok', 'unavailable', 'lost-answer', 'lost-question');
   const steps = fc.array(
     fc.oneof(
@@ -76,14 +76,18 @@ test('whatever the bus does, every record arrives, those of a key in their order
       fc.record({ at: fc.nat({ max: 7 }), answer }),
       fc.constant('wake' as const),
     ),
-    { maxLength: 100 },
+    { maxLength: 100, size: 'max' },
   );
   const property = fc.property(steps, fc.boolean(), (all, inOrder) => {
     const { to, asked, pauses, bus, ...world } = stage({ inFlightMax: 4, inOrder });
     const wanted: Named[] = [];
+    const failed = new Set<number>();
     const check = (): void => {
+      for (const { id } of pauses) failed.add(id);
+      // Records that are being retried may exceed the limit, so that they do not hold up the others.
+      const untried = asked.filter((id) => !failed.has(id));
       const onTheWay = [...asked, ...pauses.map(({ id }) => id)];
-      const isBounded = onTheWay.length <= 4 && new Set(onTheWay).size === onTheWay.length;
+      const isBounded = untried.length <= 4 && new Set(onTheWay).size === onTheWay.length;
       expect(isBounded && unpublished(to).length === unpublishedCount(to)).toBe(true);
     };
     for (const step of all) {
@@ -156,6 +160,15 @@ test('records that the bus never takes do not hold up the others, however many t
   while (world.asked.length > 0) world.answer(0, 'ok');
   expect(world.bus).toHaveLength(80);
   expect(world.to.failing + unpublishedCount(world.to)).toBe(0);
+});
+
+test('a record that is retried gives up its place once the bus has taken another', () => {
+  const world = stage({ inFlightMax: 4 });
+  for (let n = 0; n < 6; n++) world.publish(record(`${n}`));
+  world.answer(0, 'lost-question');
+  expect(world.open()).toEqual(['1', '2', '3']);
+  world.answer(0, 'ok');
+  expect(world.open()).toEqual(['2', '3', '4', '5']);
 });
 
 test('a bus that takes nothing is tried with one further record a round, and not with all that wait', () => {
