@@ -9,12 +9,12 @@ import { readEnds } from './flow-facts.ts';
 import type { Host } from './host.ts';
 import { heedIntrusion } from './intrusions.ts';
 import { countTurn } from './observe.ts';
-import { countPeer, hostOf, toldTimeOf } from './observe-flow.ts';
+import { advanceToTold, countPeer, hostOf } from './observe-flow.ts';
 import { noteLoggedRepeat } from './repeats.ts';
 import { noteClient, noteUnanswered } from './shared-address.ts';
 import { noteTold } from './told-services.ts';
 import { clearTurn, isWeb, type Turn } from './turn.ts';
-import { advance, burst, type Windows } from './windows.ts';
+import { burst, type Windows } from './windows.ts';
 
 const TCP = 6;
 
@@ -60,7 +60,7 @@ const count = (
 export const observeExchange = (windows: Windows, columns: DataView, row: number): void => {
   windows.isOfFlows = true;
   windows.isInMinutes = false;
-  if (!advance(windows, toldTimeOf(windows, columns, row))) return;
+  if (!advanceToTold(windows, columns, row)) return;
   const { segment: p, connections } = windows;
   const bits = FLOW.get.exchange(columns, row);
   readEnds(p, columns, row);

@@ -2,9 +2,9 @@
  * Adds a finished flow to the windows, for sources without packets. A row of a table counts at the time of its first packet. An
  * exported flow counts at the time of its last one, because exporters send flows in that order.
  */
-import { hasPresumedFlags } from '#proto/context.ts';
+import { hasPresumedFlags, isOfLog } from '#proto/context.ts';
 import { FLOW, type WindowSide } from '#proto/flow-batch.ts';
-import { delayOf } from '#proto/late-flows.ts';
+import { delayOf, LATE_MAX_S } from '#proto/late-flows.ts';
 import { areAcquainted, RETRY_WEIGHT } from './acquaintances.ts';
 import { countBot } from './bots.ts';
 import { C, plus, settle } from './counters.ts';
@@ -33,7 +33,7 @@ import { HISTOGRAM_BINS, weigh } from './sketch.ts';
 import type { Turn } from './turn.ts';
 import { weighFlow } from './unanswered-flows.ts';
 import { isCutOff } from './uplink.ts';
-import { advance, burst, open, type Windows } from './windows.ts';
+import { advance, burst, open, setBack, type Windows } from './windows.ts';
 
 const TCP = 6;
 const UDP = 17;
@@ -171,11 +171,23 @@ export const hostOf = (
 /** A flow that two routers report ends a little later than its position suggests. The flows after it must not count as late. */
 const DISORDER_S = 5;
 
-/** When a row of an exporter or a log counts, Unix us. */
-export const toldTimeOf = (windows: Windows, columns: DataView, row: number): number => {
+/**
+ * Moves the clock to a row of an exporter or a log, as `advance` does. If all rows of a log are late for longer than any flow can be,
+ * its clock has been set back. The windows then follow it, or they would stay ahead of the flows for good.
+ */
+export const advanceToTold = (windows: Windows, columns: DataView, row: number): boolean => {
   const lastUs = FLOW.get.lastUs(columns, row);
-  const delayS = delayOf(Math.floor(lastUs / 1e6), windows.second - DISORDER_S);
-  return lastUs + (delayS ?? 0) * 1e6;
+  const second = Math.floor(lastUs / 1e6);
+  const delayS = delayOf(second, windows.second - DISORDER_S);
+  if (delayS === 0) windows.delayedSecond = 0;
+  else if (delayS !== undefined && isOfLog(columns, row)) {
+    windows.delayedSecond ||= windows.second;
+    if (windows.second - windows.delayedSecond > LATE_MAX_S) {
+      setBack(windows, second, true);
+      return advance(windows, lastUs);
+    }
+  }
+  return advance(windows, lastUs + (delayS ?? 0) * 1e6);
 };
 
 /** Adds row `row` of `columns` (FLOW records) and its vector. */
@@ -186,12 +198,10 @@ export const observeFlow = (
   vectors: Float32Array,
 ): void => {
   const facts = factsOf(columns, row, vectors);
-  const timeUs = facts.isExported
-    ? toldTimeOf(windows, columns, row)
-    : FLOW.get.firstUs(columns, row);
+  const timeUs = facts.isExported ? FLOW.get.lastUs(columns, row) : FLOW.get.firstUs(columns, row);
   windows.isOfFlows = true;
   if (windows.isInMinutes && timeUs % MINUTE_US !== 0) windows.isInMinutes = false;
-  if (!advance(windows, timeUs)) return;
+  if (!(facts.isExported ? advanceToTold(windows, columns, row) : advance(windows, timeUs))) return;
   const { segment: p, moment } = windows;
   const { turn } = windows.connections;
   p.second = moment.second;

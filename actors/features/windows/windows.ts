@@ -96,6 +96,8 @@ export type Windows = {
   firstSecond: number;
   forgotSecond: number;
   lateRun: number;
+  /** The second since which all rows of a log have counted later than their own time; 0 = none. */
+  delayedSecond: number;
   /** Entropies of the host whose records are being made: the same for all its spans. */
   readonly entropies: Entropies;
 };
@@ -137,6 +139,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     firstSecond: 0,
     forgotSecond: 0,
     lateRun: 0,
+    delayedSecond: 0,
     entropies: newEntropies(),
   };
 };
@@ -151,7 +154,7 @@ const forgetTraffic = (windows: Windows): void => {
   windows.exposed.clear();
   windows.dirty.length = 0;
   windows.second = windows.firstSecond = windows.forgotSecond = windows.presumedSecond = 0;
-  windows.lateRun = 0;
+  windows.lateRun = windows.delayedSecond = 0;
 };
 
 /** Clears the state for a new epoch, including the records that have not been taken. */
@@ -269,6 +272,15 @@ const bridgeSilence = (windows: Windows, second: number): void => {
   }
 };
 
+/** Starts a new, empty timeline at an earlier second. */
+export const setBack = (windows: Windows, second: number, isSameNetwork: boolean): void => {
+  closeSecond(windows);
+  if (isSameNetwork) moveRelations(windows, second);
+  else forgetRelations(windows);
+  forgetTraffic(windows);
+  windows.second = windows.firstSecond = second;
+};
+
 /**
  * Moves the clock to capture time `timeUs`. A slightly reordered packet counts in its own second. A single late packet is dropped
  * (false). A run of late packets starts a new, empty timeline, as with the next file or a merged capture.
@@ -300,11 +312,7 @@ export const advance = (windows: Windows, timeUs: number): boolean => {
     windows.late += 1;
     return false;
   }
-  closeSecond(windows);
-  if (windows.isOfInterface) moveRelations(windows, second);
-  else forgetRelations(windows);
-  forgetTraffic(windows);
-  windows.second = windows.firstSecond = second;
+  setBack(windows, second, windows.isOfInterface);
   return true;
 };
 

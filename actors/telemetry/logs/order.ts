@@ -21,10 +21,27 @@ export type Order<T extends Timed = FlowRecord> = {
 /** This many consecutive flows this far in the past mean that time has jumped: logs were concatenated, or a clock was wrong. */
 const BACK_S = 3_600;
 const BACK_RUN = 64;
-/** A smaller jump back is recognised when all flows are too late while their times advance over this many seconds. */
+/** A smaller jump back is recognised when all flows are late while their times advance over this many seconds. */
 const BACK_TICKS = 60;
 
 const secondOf = ({ lastUs }: Timed): number => Math.floor(lastUs / 1e6);
+
+/** Returns a check, for each flow in turn, of whether time has jumped back. `next` is the first second that has not left. */
+const jumpWatch = (): ((second: number, next: number, newest: number) => boolean) => {
+  let backRun = 0;
+  /** For the current run of late flows: their oldest and newest seconds, and how often the newest has advanced. */
+  let [oldest, latest, ticks] = [Number.POSITIVE_INFINITY, 0, 0];
+  return (second, next, newest) => {
+    backRun = second < newest - BACK_S ? backRun + 1 : 0;
+    if (second >= next) [oldest, ticks] = [Number.POSITIVE_INFINITY, 0];
+    // A run may begin with idle connections from before the jump, which the new time would need minutes to pass.
+    else if (second < oldest) [oldest, latest, ticks] = [second, second, 1];
+    else if (second > latest) [latest, ticks] = [second, ticks + 1];
+    if (backRun < BACK_RUN && ticks <= BACK_TICKS) return false;
+    backRun = 0;
+    return true;
+  };
+};
 
 /** A flow may arrive up to `waitS` after its last packet. If more than `waitingMax` flows wait, the oldest leave early. */
 export const orderOf = <T extends Timed = FlowRecord>(
@@ -37,35 +54,36 @@ export const orderOf = <T extends Timed = FlowRecord>(
   let newest = 0;
   /** The first second that has not left. */
   let next = 0;
-  let backRun = 0;
-  /** For the current run of flows that are too late: their newest second, and how often it has advanced. */
-  const tooLate = { second: 0, ticks: 0 };
-  const isSetBack = (second: number): boolean => {
-    backRun = second < newest - BACK_S ? backRun + 1 : 0;
-    if (delayOf(second, next) !== undefined) tooLate.second = tooLate.ticks = 0;
-    else if (second > tooLate.second) [tooLate.second, tooLate.ticks] = [second, tooLate.ticks + 1];
-    return backRun >= BACK_RUN || tooLate.ticks > BACK_TICKS;
+  const isSetBack = jumpWatch();
+  const add = (second: number, record: T): void => {
+    const same = bySecond.get(second);
+    if (same === undefined) bySecond.set(second, [record]);
+    else same.push(record);
   };
   /** The flows that were still waiting when time jumped back. */
-  let leaving: T[] = [];
+  const leaving: T[] = [];
   const beginAt = (second: number): void => {
-    const seconds = [...bySecond.keys()].sort((a, b) => a - b);
-    leaving = [...leaving, ...seconds.flatMap((one) => bySecond.get(one)!)];
+    const earlier = [...bySecond].sort(([a], [b]) => a - b);
     bySecond.clear();
+    for (const [turn, records] of earlier) {
+      for (const record of records) {
+        // The flows that revealed the jump were taken for late ones. They belong to the new time.
+        const own = secondOf(record);
+        if (own < turn && own <= second) add(own, record);
+        else leaving.push(record);
+      }
+    }
     newest = second;
     next = 0;
-    backRun = 0;
   };
   return {
     put: (record) => {
       const second = secondOf(record);
-      if (isSetBack(second)) beginAt(second);
+      if (isSetBack(second, next, newest)) beginAt(second);
       const delayS = second < next && record.isLogged !== true ? undefined : delayOf(second, next);
       if (delayS === undefined) return 'late';
       newest = Math.max(newest, second);
-      const same = bySecond.get(second + delayS);
-      if (same === undefined) bySecond.set(second + delayS, [record]);
-      else same.push(record);
+      add(second + delayS, record);
       waiting += 1;
       return 'taken';
     },

@@ -1,4 +1,4 @@
-/** Flows that wait are analysed on time when this machine's clock is set back by minutes. */
+/** Flows that wait are analysed on time when this machine's clock, or that of a log, is set back by minutes. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -15,7 +15,8 @@ import { type Connect, topicReading } from '#actors/telemetry/topic/reading.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
 import { T, zeekRecord } from '#test/kit/kafka/topic-records.ts';
 import { packet5 } from '#test/kit/traffic/exporter-packets.ts';
-import { logFolder } from '#test/kit/traffic/judged-log.ts';
+import { judgedLog, logFolder } from '#test/kit/traffic/judged-log.ts';
+import { jsonLines } from '#test/lab/zeek.ts';
 
 const REPORT = { emit: () => undefined, log: () => undefined };
 const BACK_S = 300;
@@ -40,6 +41,35 @@ test('the last flow of a log does not wait for the clock to catch up', async () 
   const waitS = await waitOf((now) => logReading(source, { rows: 0 }, settings, REPORT, now));
   expect(waitS).toBeGreaterThan(source.waitS);
   expect(waitS).toBeLessThan(source.waitS + 30);
+});
+
+const unanswered = (at: number, from: string, fromPort: number, to: string, toPort: number) => ({
+  ...{ ts: T + at, 'id.orig_h': from, 'id.orig_p': fromPort, 'id.resp_h': to, 'id.resp_p': toPort },
+  ...{
+    proto: 'tcp',
+    history: 'S',
+    orig_pkts: 1,
+    orig_ip_bytes: 60,
+    resp_pkts: 0,
+    resp_ip_bytes: 0,
+  },
+});
+
+test("after a log's clock is set back, a client that retries is no flood, and a later scan has the new time", async () => {
+  const [backS, scanAt] = [840, 1_200];
+  // A log is read in pieces, within which flows are simply sorted. Long lines make the pieces short in time.
+  const uid = 'C'.repeat(1_000);
+  const lines = Array.from({ length: 2_100 }, (_, second) => {
+    const at = second + 0.5 - (second < 600 ? 0 : backS);
+    const probes = Array.from({ length: Math.floor(at) === scanAt ? 200 : 0 }, (_, k) =>
+      unanswered(at, '203.0.113.6', 40_000, '192.0.2.9', 1 + k),
+    );
+    return [{ ...unanswered(at, '10.0.1.1', 2_000 + second, '10.0.0.77', 8_443), uid }, ...probes];
+  });
+  const { incidents } = await judgedLog('zeek', { 'conn.log': jsonLines(lines.flat()) });
+  expect(new Set(incidents.map(({ src_ip }) => src_ip))).toEqual(new Set(['203.0.113.6']));
+  const lastMs = Math.max(...incidents.map(({ last_seen_ms }) => Number(last_seen_ms)));
+  expect(lastMs / 1e3 - T).toBeLessThan(scanAt + 10);
 });
 
 test('the last flow of a topic does not wait for the clock to catch up', async () => {

@@ -64,6 +64,26 @@ test.each([
   expect(late.at(-1)).toBeLessThanOrEqual(160);
 });
 
+test.each([
+  [200, true],
+  [840, true],
+  [1_000, true],
+  [300, false],
+])(
+  'after a step back of %i s flows go on leaving at their pace (logged: %s)',
+  (backS, isLogged) => {
+    const order = orderOf(70, 10_000);
+    const left: number[] = [];
+    for (let second = 0; second < 600; second++) {
+      order.put({ ...flow(T + second - (second < 200 ? 0 : backS)), isLogged });
+      // The last line before the step is an idle connection.
+      if (second === 199) order.put({ ...flow(T + second - 100), isLogged });
+      left.push(order.take(1_000).length);
+    }
+    expect(left.slice(340)).toEqual(Array(260).fill(1));
+  },
+);
+
 test('idle connections that are told together, far too late, leave the clock where it is', () => {
   const order = orderOf(10, 1_000);
   for (const second of [1_989, 2_000]) order.put(flow(T + second));
