@@ -163,7 +163,8 @@ export const microsecondsOf = (time: unknown): number => {
     );
   }
   const number = numberOf(typeof time === 'number' ? time : text);
-  return Math.round(number * (number > SECONDS_MAX ? 1e3 : 1e6));
+  const us = Math.round(number * (number > SECONDS_MAX ? 1e3 : 1e6));
+  return Number.isSafeInteger(us) ? us : Number.NaN;
 };
 
 /** Parses a non-negative decimal number. Anything else, such as '' or '0x1f', gives NaN. */

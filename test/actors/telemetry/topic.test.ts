@@ -102,6 +102,15 @@ describe('a record of a topic', () => {
     expect(read('')).toBe('other');
   });
 
+  test.each([
+    { ts: 1.797693134862316e305 },
+    { ts: 1.7e15 },
+    { duration: 1e303 },
+    { trans_id: 1, rcode: 0, query: 'example.org', 'id.resp_p': 53, rtt: 1e303 },
+  ])('with the impossible time of %j is refused', (over) => {
+    expect(read({ ...zeekRecord(1), ...over })).toHaveProperty('fault');
+  });
+
   test('may be anything', () => {
     const wrapped = [{ message: JSON.stringify(EVENT) }, { conn: zeekRecord(2) }];
     const base = [flowRecord(1), zeekRecord(2), ...wrapped] as { [name: string]: unknown }[];
