@@ -193,6 +193,8 @@ const attempt = async (session: Session, work: () => Promise<Self>): Promise<voi
 const claim = async (session: Session) => {
   const { config, holder, port } = session;
   const database = opened(session);
+  // A database that was empty when it was opened may have got another chain since.
+  await checkGenesis(database, session.genesis);
   const claimed = await claimLease(database, holder, config.leaseMs);
   const standing = { height: await newestHeight(database), hasAcks: await hasAcks(database) };
   // The lease is stored only after the last query that can fail. One unknown to the core would be renewed for ever, unused.
@@ -205,7 +207,6 @@ const claim = async (session: Session) => {
 const openSession = async (session: Session): Promise<Self> => {
   const { config, port, genesis } = session;
   session.database ??= await open(config, port, session.closing.signal);
-  await checkGenesis(session.database, genesis);
   const standing = await claim(session);
   if (standing.height < lastHeightIn(port.dataDir)) session.deliver({ kind: 'rewound' });
   return { kind: 'opened', validators: validatorIds(genesis), ...standing };
@@ -222,6 +223,17 @@ const project = async (session: Session, blocks: Uint8Array): Promise<Self> => {
   const height = await projectBlocks(database, blocks);
   const seconds = (performance.now() - began) / MS_PER_S;
   return { kind: 'projected', height, seconds };
+};
+
+const compare = async (session: Session, blocks: Uint8Array): Promise<Self> => {
+  const database = opened(session);
+  try {
+    return { kind: 'compared', ...(await compareBlocks(database, blocks)) };
+  } catch (error) {
+    // The blocks of another chain differ too, but the remedy is another one.
+    if (error instanceof DivergedError) await checkGenesis(database, session.genesis);
+    throw error;
+  }
 };
 
 /** Renews the lease if it is held, and otherwise tries to take it. */
@@ -318,11 +330,7 @@ export const io: Io<PersistenceConfig, Self, Commands> = (config, port) => {
       open: () => tried(() => openSession(session)),
       lease: () => inTurn(session, () => lease(session)),
       project: (blocks) => tried(() => project(session, blocks)),
-      compare: (blocks) =>
-        tried(async () => ({
-          kind: 'compared',
-          ...(await compareBlocks(opened(session), blocks)),
-        })),
+      compare: (blocks) => tried(() => compare(session, blocks)),
       validator: (row) => {
         session.validators.set(row.id, row);
         return inTurn(session, () => saveValidators(session));

@@ -4,7 +4,7 @@ import { claimLease, FencedError, fenced, renewLease } from '#actors/persistence
 import { projectBlocks } from '#actors/persistence/projection.ts';
 import type { CommittedChain } from '#test/kit/chain/committed-chain.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
-import { dumpOf, otherChain, sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
+import { dumpOf, genesis, otherChain, sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
 import {
   hasPostgres,
   NEEDS_POSTGRES,
@@ -22,8 +22,8 @@ const open = async (): Promise<Database> => {
   databases.push(database);
   return database;
 };
-const projector = async (leaseMs = 60_000, folder = freshFolder()) => {
-  const adapter = await sqlAdapter(server.url, { leaseMs }, folder);
+const projector = async (leaseMs = 60_000, folder = freshFolder(), pinned = genesis) => {
+  const adapter = await sqlAdapter(server.url, { leaseMs }, folder, pinned);
   adapters.push(adapter);
   return adapter;
 };
@@ -207,5 +207,22 @@ describe.skipIf(!hasPostgres)(`several projectors on one server ${NEEDS_POSTGRES
     const next = await projector();
     await next.commands.open(null);
     expect(next.mailbox).toMatchObject([{ kind: 'opened', holds: true }]);
+  });
+
+  test('one of another chain that opened the database while it was empty is told so, and takes no lease', async () => {
+    const staging = { ...genesis, chainId: 'staging' };
+    const [a, b] = [await projector(), await projector(60_000, freshFolder(), staging)];
+    await a.commands.open(null);
+    await b.commands.open(null);
+    const other = await otherChain();
+    await a.commands.project(other.read(1));
+    other.host.close();
+    await expire();
+    await b.commands.lease(null);
+    await b.commands.compare(chain.read(1));
+    const foreign = { kind: 'diverged', height: 0 };
+    expect(b.mailbox).toMatchObject([{ kind: 'opened' }, foreign, foreign]);
+    await a.commands.lease(null);
+    expect(a.mailbox.at(-1)).toEqual({ kind: 'leaseKept' });
   });
 });

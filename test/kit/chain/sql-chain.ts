@@ -42,10 +42,11 @@ export const sqlAdapter = async (
   url: string,
   settings: Partial<PersistenceConfig> = {},
   folder = freshFolder(),
+  pinned = genesis,
 ) => {
   const mailbox: Self[] = [];
   const said: string[] = [];
-  const port = portOf<Self>(folder, genesis, mailbox);
+  const port = portOf<Self>(folder, pinned, mailbox);
   const adapter = await io(config.parse({ ...PATIENT, ...settings }), {
     ...port,
     log: (_level, text, fields) => void said.push(`${text} ${JSON.stringify(fields ?? {})}`),
