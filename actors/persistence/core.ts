@@ -8,7 +8,7 @@
 import { unreachable } from '#proto/result.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import { type Answered, at, type Core, type Effects } from '#runtime/actor.ts';
-import { bus } from '#runtime/bus/protocol.ts';
+import { BEGINNING, bus } from '#runtime/bus/protocol.ts';
 import {
   commitMark,
   done,
@@ -127,6 +127,7 @@ const stand = (state: State, standing: Standing, fx: Fx): void => {
   if (!standing.holds || held || isDrained(state)) return;
   followValidators(state, fx);
   state.lacksAcks ||= !standing.hasAcks;
+  state.ackOffsets = standing.ackOffsets;
   if (state.unsavedAcks.length > 0) return fx.io('acks', state.unsavedAcks);
   pollAcks(state, fx);
 };
@@ -160,23 +161,32 @@ const compared = (state: State, message: Extract<Self, { kind: 'compared' }>, fx
   fx.after(COMPARE_MS, { kind: 'retry' }, 'retry');
 };
 
-/** A recreated database lacks the acknowledgements below the committed offsets, so the topic is read from the start. */
 const askAckEnds = (state: State, fx: Fx): void => {
   const { topic, group } = state.acks;
   fx.ask(bus, { kind: 'ends', topic, group }, { kind: 'ackEnds' }, STATE_DEADLINE_MS);
 };
 
+const seeksAcks = (state: State): boolean => state.lacksAcks || state.ackOffsets !== undefined;
+
 const pollAcks = (state: State, fx: Fx): void => {
   if (state.acks.polling) return;
-  if (state.lacksAcks) askAckEnds(state, fx);
+  if (seeksAcks(state)) askAckEnds(state, fx);
   else poll(state.acks, fx, { kind: 'acks' });
 };
 
+/**
+ * The writers of other databases move the group's offsets too, so those of SQL count unless the group's are lower, as they are for a
+ * recreated topic. A database that has lost acknowledgements gets the topic from its start.
+ */
 const onAckEnds = (state: State, result: Answered<typeof bus, 'ends'>, fx: Fx): void => {
-  if (!state.lacksAcks) return;
+  if (!seeksAcks(state) || state.acks.polling) return;
   if (!result.ok) return fx.after(ACKS_RETRY_MS, { kind: 'askAckEnds' }, 'acks');
+  const { ends, committed } = result.value;
+  state.acks.positions = ends.map((_, part) =>
+    state.lacksAcks ? 0 : Math.min(state.ackOffsets?.[part] ?? BEGINNING, committed[part] ?? 0),
+  );
   state.lacksAcks = false;
-  state.acks.positions = result.value.ends.map(() => 0);
+  state.ackOffsets = undefined;
   poll(state.acks, fx, { kind: 'acks' });
 };
 
@@ -367,6 +377,7 @@ export const core: Core<PersistenceConfig, State, Self, Commands> = {
     validators: [],
     unsavedAcks: [],
     lacksAcks: false,
+    ackOffsets: undefined,
     height: -1,
     head: 0,
     checked: false,

@@ -28,6 +28,7 @@ import {
   renewLease,
 } from './lease.ts';
 import {
+  ackOffsetsIn,
   checkGenesis,
   compareBlocks,
   DivergedError,
@@ -189,7 +190,7 @@ const attempt = async (session: Session, work: () => Promise<Self>): Promise<voi
   session.deliver(message);
 };
 
-/** Tries to take the lease. Resolves to whether it is held, the height in SQL, and whether SQL has acknowledgements. */
+/** Tries to take the lease. Resolves to whether it is held, the height in SQL, and which acknowledgements SQL has. */
 const claim = async (session: Session) => {
   const { config, holder, port } = session;
   const database = opened(session);
@@ -197,11 +198,12 @@ const claim = async (session: Session) => {
   await checkGenesis(database, session.genesis);
   const claimed = await claimLease(database, holder, config.leaseMs);
   const standing = { height: await newestHeight(database), hasAcks: await hasAcks(database) };
+  const ackOffsets = claimed.held ? await ackOffsetsIn(database) : undefined;
   // The lease is stored only after the last query that can fail. One unknown to the core would be renewed for ever, unused.
   session.lease = claimed.held ? claimed.lease : undefined;
   if (claimed.held)
     port.log('info', 'this node holds the SQL lease and writes', { fence: claimed.lease.fence });
-  return { holds: claimed.held, ...standing };
+  return { holds: claimed.held, ...standing, ackOffsets };
 };
 
 const openSession = async (session: Session): Promise<Self> => {

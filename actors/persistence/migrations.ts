@@ -80,10 +80,16 @@ const AGENTS = [
   'ALTER TABLE acks ADD COLUMN IF NOT EXISTS producer_id BYTEA',
 ];
 
+/** How far this database has the topic of acknowledgements. The consumer group cannot say that, because other databases share it. */
+const ACK_OFFSETS = [
+  'CREATE TABLE IF NOT EXISTS ack_offsets (part INT8 PRIMARY KEY, next_offset INT8 NOT NULL)',
+];
+
 export const MIGRATIONS: readonly Migration[] = [
   { version: 1, statements: [...CHAIN, ...STATE] },
   { version: 2, statements: INDEXES },
   { version: 3, statements: AGENTS },
+  { version: 4, statements: ACK_OFFSETS },
 ];
 
 /** The tables that can be rebuilt from the chain, which `rebuild-sql` empties. Acknowledgements come from the bus and are kept. */

@@ -11,6 +11,7 @@ import { type RoleBook, rolesBy } from '#proto/roles.ts';
 import { decodeState, validatorKey } from '#proto/state.ts';
 import type { PolicyAckEvent } from '#proto/wire/ack.ts';
 import { verifyControl } from '#proto/wire/control.ts';
+import { BEGINNING } from '#runtime/bus/protocol.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
 import type { Client, Database } from './database.ts';
 import {
@@ -176,6 +177,14 @@ export const hasAcks = async (database: Database): Promise<boolean> => {
   return rows.length > 0;
 };
 
+/** For each partition of the topic of acknowledgements, the first offset that this database has not been given. */
+export const ackOffsetsIn = async (database: Database): Promise<readonly number[]> => {
+  const { rows } = await database.query('SELECT part, next_offset FROM ack_offsets');
+  const known = new Map(rows.map((row) => [Number(row.part), Number(row.next_offset)]));
+  const length = Math.max(-1, ...known.keys()) + 1;
+  return Array.from({ length }, (_, part) => known.get(part) ?? BEGINNING);
+};
+
 /** A client or a pool of them. */
 type Asked = { query(text: string): Promise<Pick<pg.QueryResult, 'rows'>> };
 
@@ -297,8 +306,11 @@ const ackRows = async (client: Client, acks: readonly PolicyAckEvent[]): Promise
   };
 };
 
+const MOVE_ACK_OFFSET = `INSERT INTO ack_offsets VALUES ($1, $2)
+  ON CONFLICT (part) DO UPDATE SET next_offset = excluded.next_offset`;
+
 /**
- * Writes the acknowledgements of registered enforcers. Resolves to the number of records that were
+ * Writes the acknowledgements of registered enforcers, and how far the topic has been read. Resolves to the number of records that were
  * skipped because they are malformed, forged or from an unknown signer.
  */
 export const recordAcks = async (
@@ -310,8 +322,10 @@ export const recordAcks = async (
     const ack = verifyControl('policy-ack', record.value, { crypto, roleOf: rolesBy(roles) });
     return ack.ok ? [ack.value] : [];
   });
-  if (verified.length > 0) {
-    await database.transaction(async (client) => insert(client, await ackRows(client, verified)));
-  }
+  const offsets = new Map(records.map(({ partition, offset }) => [partition, offset + 1]));
+  await database.transaction(async (client) => {
+    if (verified.length > 0) await insert(client, await ackRows(client, verified));
+    for (const moved of offsets) await client.query(MOVE_ACK_OFFSET, moved);
+  });
   return records.length - verified.length;
 };

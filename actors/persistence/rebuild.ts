@@ -29,7 +29,7 @@ export type Rebuilt = {
  * genesis row is removed too, because a genesis with the same name may have another hash.
  */
 const empty = async (database: Database, otherChain: boolean): Promise<void> => {
-  const tables = [...PROJECTED_TABLES, 'genesis', ...(otherChain ? ['acks'] : [])];
+  const tables = [...PROJECTED_TABLES, 'genesis', ...(otherChain ? ['acks', 'ack_offsets'] : [])];
   // A DELETE would search the tables that refer to `blocks` once for each block, and miss its deadline.
   await database.transaction((client) => client.query(`TRUNCATE ${tables.join(', ')}`));
 };

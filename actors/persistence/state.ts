@@ -13,6 +13,8 @@ export type Standing = {
   readonly height: number;
   /** Whether SQL holds any acknowledgement. */
   readonly hasAcks: boolean;
+  /** How far SQL has their topic, by partition. Only the holder of the lease is told. */
+  readonly ackOffsets?: readonly number[] | undefined;
 };
 
 export type Self =
@@ -77,6 +79,8 @@ export type State = {
   unsavedAcks: readonly BusRecord[];
   /** SQL lacks acknowledgements below the committed offsets, so the next fetch begins at the start of the topic. */
   lacksAcks: boolean;
+  /** How far SQL had the topic when the lease was taken, until the next fetch has been set to begin there. */
+  ackOffsets: readonly number[] | undefined;
   /** Newest projected block; -1 before the database has opened. */
   height: number;
   head: number;

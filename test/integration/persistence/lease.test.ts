@@ -1,10 +1,25 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { config } from '#actors/persistence/config.ts';
+import { core } from '#actors/persistence/core.ts';
 import { type Database, openDatabase } from '#actors/persistence/database.ts';
 import { claimLease, FencedError, fenced, renewLease } from '#actors/persistence/lease.ts';
 import { projectBlocks } from '#actors/persistence/projection.ts';
+import type { Commands, Self } from '#actors/persistence/state.ts';
+import { ok } from '#proto/result.ts';
+import { BEGINNING } from '#runtime/bus/protocol.ts';
+import { recorder } from '#runtime/recorder.ts';
+import { keys } from '#test/kit/chain/chain-genesis.ts';
 import type { CommittedChain } from '#test/kit/chain/committed-chain.ts';
+import { controlMessage } from '#test/kit/chain/control-messages.ts';
 import { freshFolder } from '#test/kit/chain/executor-host.ts';
-import { dumpOf, genesis, otherChain, sqlAdapter, sqlChain } from '#test/kit/chain/sql-chain.ts';
+import {
+  ackRecord,
+  dumpOf,
+  genesis,
+  otherChain,
+  sqlAdapter,
+  sqlChain,
+} from '#test/kit/chain/sql-chain.ts';
 import {
   hasPostgres,
   NEEDS_POSTGRES,
@@ -31,6 +46,23 @@ const countBlocks = async (): Promise<number> =>
   Number((await server.execute('SELECT count(*) AS n FROM blocks')).rows[0]?.n);
 const expire = () =>
   server.execute("UPDATE projector_lease SET expires_at = now() - INTERVAL '1 second'");
+
+/** The offsets from which a projector that starts now reads acknowledgements, if its consumer group stands at `committed`. */
+const resumedAt = async (committed: readonly number[]): Promise<readonly number[]> => {
+  const { commands, mailbox } = await projector();
+  await expire();
+  await commands.open(null);
+  const [state, fx] = [core.init(config.parse({})), recorder<Self, Commands>()];
+  const question = (message: Self) => {
+    core.step(state, message, fx, 0);
+    const asked = fx.take().find(({ to }) => to === 'bus');
+    return asked?.message as { kind: string; positions: readonly number[] };
+  };
+  const first = question(mailbox[0]!);
+  const result = ok({ ends: committed, committed });
+  const { positions } = first.kind === 'ends' ? question({ kind: 'ackEnds', result }) : first;
+  return positions.length === 0 ? committed : positions;
+};
 
 /** All of these have begun before any of them goes on; later calls pass. */
 const meeting = (parties: number): (() => Promise<void>) => {
@@ -224,5 +256,17 @@ describe.skipIf(!hasPostgres)(`several projectors on one server ${NEEDS_POSTGRES
     expect(b.mailbox).toMatchObject([{ kind: 'opened' }, foreign, foreign]);
     await a.commands.lease(null);
     expect(a.mailbox.at(-1)).toEqual({ kind: 'leaseKept' });
+  });
+
+  test('acknowledgements that only the writer of another database has read are not passed over', async () => {
+    const { commands } = await projector();
+    await commands.open(null);
+    const ack = controlMessage('policy-ack', {}, keys.enforcer);
+    const refused = { ...ackRecord(new Uint8Array(1), 1), partition: 2 };
+    await commands.acks([ackRecord(ack, 3), ackRecord(ack, 4)]);
+    await commands.acks([refused]);
+    expect(await resumedAt([9, 7, 8])).toEqual([5, BEGINNING, 2]);
+    // The group's offsets go back with a topic that is recreated.
+    expect(await resumedAt([1])).toEqual([1]);
   });
 });
