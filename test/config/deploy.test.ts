@@ -160,6 +160,13 @@ test.each(COMPONENTS)(
   },
 );
 
+test('the agent on each node and its audit log look for the key where the Secret is mounted', async () => {
+  const view = await loaded('enforcer');
+  const key = '/etc/cybermesh-keys/enforcer.pem';
+  const signers = [...actorsOf(view, 'enforcer'), ...actorsOf(view, 'audit')];
+  expect(signers).toMatchObject([{ config: { key } }, { config: { key } }]);
+});
+
 test('validators listen where their Service and their NetworkPolicy let the others in, and nobody else gets in', async () => {
   const view = await loaded('validator', ['validator.with.name=v2', 'node.name=v2']);
   const replica = actorsOf(view, 'replica')[0]?.config as {

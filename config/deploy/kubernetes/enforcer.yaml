@@ -45,6 +45,7 @@ spec:
           env:
             - { name: CYBERMESH_NODE__DATADIR, value: /var/lib/cybermesh }
             - { name: CYBERMESH_ENFORCER__CONFIG__KEY, value: /etc/cybermesh-keys/enforcer.pem }
+            - { name: CYBERMESH_AUDIT__CONFIG__KEY, value: /etc/cybermesh-keys/enforcer.pem }
             # Each agent hears every policy: its name names its consumer group.
             - name: CYBERMESH_ENFORCER__CONFIG__INSTANCE
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
