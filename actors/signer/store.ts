@@ -136,14 +136,14 @@ const ledgerOf = (store: Store) => {
 };
 
 /**
- * A number that no earlier incarnation had. The first one is random, because the key may be older
- * than this folder.
+ * A number that sets the nonces of this incarnation apart. It is random, because the key may be
+ * older than this folder, and a copy of the folder may run on another machine.
  */
 const nextIncarnation = (store: Store): { readonly instance: number; readonly first: boolean } => {
   const before = store
     .statement<[], { instance: number }>('SELECT instance FROM incarnation')
     .get();
-  const instance = before === undefined ? randomInt(INSTANCES) : (before.instance + 1) % INSTANCES;
+  const instance = randomInt(INSTANCES);
   store
     .statement(
       `INSERT INTO incarnation VALUES (1, ?)

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -6,6 +6,8 @@ import { config } from '#actors/signer/config.ts';
 import { io } from '#actors/signer/io.ts';
 import type { Self } from '#actors/signer/messages.ts';
 import { writeKeyPair } from '#native/crypto.ts';
+import { hex } from '#proto/bytes.ts';
+import { decodeAnomaly } from '#proto/wire/anomaly.ts';
 import type { IoPort } from '#runtime/actor.ts';
 import { detection } from './incidents.ts';
 
@@ -90,4 +92,25 @@ test('a signer that has ended while writes were waiting stores them and closes i
   await again.commands.load({});
   expect(second.delivered).toMatchObject([{ kind: 'loaded', waiting: [{ seq: 1 }] }]);
   await again.close?.();
+});
+
+/** Starts a signer on the folder, and returns the nonce of its first detection. */
+const firstNonceIn = async (folder: string, n: number): Promise<string> => {
+  const { delivered, port: given } = port(folder);
+  const { commands, close } = await io(config.parse({}), given);
+  await commands.load({});
+  const { instance } = delivered[0] as Extract<Self, { kind: 'loaded' }>;
+  await commands.accept({ detection: detection(n), epoch: 1, seq: 1, room: true, sinceMs: 0 });
+  await commands.sign({ row: 1, release: { tsMs: START_MS, instance, counter: 0 } });
+  await close?.();
+  const anomaly = decodeAnomaly((delivered.at(-1) as Extract<Self, { kind: 'signed' }>).anomaly);
+  if (!anomaly.ok) throw new Error(anomaly.error.code);
+  return hex(anomaly.value.nonce);
+};
+
+test('detectors on copies of one data folder that sign in the same millisecond use different nonces', async () => {
+  const [folder, copy] = [newFolder(), newFolder()];
+  await (await io(config.parse({}), port(folder).port)).close?.();
+  cpSync(folder, copy, { recursive: true });
+  expect(await firstNonceIn(copy, 2)).not.toBe(await firstNonceIn(folder, 1));
 });
