@@ -197,6 +197,19 @@ export const enter = (
   return 'entered';
 };
 
+const STRANGER_LOG_MS = 600_000;
+const STRANGER =
+  'records are rejected because the genesis does not let their key send them: a producer has the wrong key, or another ' +
+  'deployment uses these topics, and then each needs its own bus.topics or detections are lost';
+
+/** The validators of another deployment may share our consumer group, and then move its offsets past records that we have not read. */
+const logStranger = (state: State, item: Item, detail: string, fx: Fx, atMs: number): void => {
+  const { strangerLoggedMs: lastMs } = state;
+  if (lastMs !== undefined && Math.abs(atMs - lastMs) < STRANGER_LOG_MS) return;
+  state.strangerLoggedMs = atMs;
+  fx.log('warn', STRANGER, { key: hex(item.claims[0]?.publicKey ?? EMPTY), detail });
+};
+
 /** Judges a record of a topic whose signatures have been verified. */
 export const receive = (
   state: State,
@@ -214,8 +227,10 @@ export const receive = (
     judged = verdict(state, chain, looked, atMs, false);
   }
   if (!judged.ok) {
+    const { code, detail } = judged.error;
     bury(state, item, place, judged.error, fx);
-    if (!known) reportRejected(state, item, judged.error.code, atMs);
+    if (code === 'unknown-producer') logStranger(state, item, detail, fx, atMs);
+    if (!known) reportRejected(state, item, code, atMs);
     return undefined;
   }
   const waiting = { item, message: judged.value };

@@ -189,6 +189,8 @@ export type State = {
    * Our own transactions that have not been forwarded to the peers yet, in the order of admission.
    */
   unforwarded: { readonly txId: string; readonly admittedMs: number }[];
+  /** When a record of an unknown producer was last logged. */
+  strangerLoggedMs: number | undefined;
   /** The last `pending` message that was sent to the replica. */
   told: { count: number; latestMs: number };
 };
@@ -232,6 +234,7 @@ export const initialState = (config: IngestConfig, crypto: Crypto, verify: Verif
   forwards: new Map(),
   fresh: [],
   unforwarded: [],
+  strangerLoggedMs: undefined,
   told: { count: 0, latestMs: 0 },
 });
 

@@ -376,3 +376,17 @@ test('an operator’s policy is admitted, a detector’s is not', () => {
   expect(letters(host)).toEqual(['unknown-producer@0']);
   expect(host.take()).toEqual([tx]);
 });
+
+test('records of a key outside the genesis are logged with the likely causes, but not each of them', () => {
+  const host = ingestHost();
+  const foreign = (counter: number) =>
+    host.message(anomalyTx({}, { key: keys.stranger, counter, tsMs: host.driver.nowMs }));
+  foreign(1);
+  foreign(2);
+  const text = expect.stringContaining('another deployment');
+  const warning = { level: 'warn', text, fields: { key: hex(keys.stranger.publicKey) } };
+  expect(host.logged).toMatchObject([warning]);
+  host.driver.nowMs += 600_000;
+  foreign(3);
+  expect(host.logged).toMatchObject([warning, warning]);
+});

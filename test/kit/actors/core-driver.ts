@@ -11,6 +11,7 @@ export type Hands = {
   readonly tell?: (to: string, message: Asked) => void;
   readonly reply?: (to: unknown, answer: unknown) => void;
   readonly emit?: (name: string, value: number) => void;
+  readonly log?: (effect: Recorded) => void;
   /** A line for each message that the core receives (`> kind`) and for each effect that others see. */
   readonly trace?: (line: string) => void;
 };
@@ -90,6 +91,7 @@ export const coreDriver = <
     if (one.effect === 'tell') hands.tell?.(String(one.to), one.message as Asked);
     if (one.effect === 'reply') hands.reply?.(one.to, one.answer);
     if (one.effect === 'emit') hands.emit?.(String(one.name), Number(one.value));
+    if (one.effect === 'log') hands.log?.(one);
     if (one.effect === 'cancel') timers.cancel(one.key);
     if (one.effect === 'after') {
       const dueMs = driver.nowMs + Number(one.delayMs);

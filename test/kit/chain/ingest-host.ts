@@ -25,6 +25,7 @@ export type IngestHost = {
   readonly known: Set<string>;
   /** Tells to replica and executor, and reports, in order. */
   readonly seen: Recorded[];
+  readonly logged: Recorded[];
   readonly counters: { [name: string]: number };
   /** What went in and out, as lines. */
   readonly transcript: string[];
@@ -48,7 +49,7 @@ const contextOf = (genesis: Genesis) => {
   return encodeContext({ ...rules, height: 0, headTimeMs: timeMs });
 };
 
-type World = Pick<IngestHost, 'known' | 'seen' | 'counters' | 'transcript'> & {
+type World = Pick<IngestHost, 'known' | 'seen' | 'logged' | 'counters' | 'transcript'> & {
   readonly genesis: Genesis;
   readonly desk: Desk;
   readonly driver: () => Driver<Self>;
@@ -99,6 +100,7 @@ const handsOf = (world: World): Hands => ({
     if (message.kind !== 'commit') world.seen.push({ effect: 'tell', to, message });
     else world.desk.marks.set(String(message.topic), (message.positions as number[])[0] ?? 0);
   },
+  log: (effect) => world.logged.push(effect),
   trace: (line) => world.transcript.push(line),
   reply: (to, answer) => world.answers.set(to, answer as { transactions: Uint8Array }),
   emit: (name, value) => {
@@ -131,6 +133,7 @@ export const ingestHost = (
     driver: () => driver,
     known: new Set(),
     seen: [],
+    logged: [],
     counters: {},
     transcript: [],
     answers: new Map(),
