@@ -159,9 +159,14 @@ const writable = (session: Session): Database => {
 const reasonOf = ({ port }: Session, error: unknown): string =>
   explainFault(error, port.node.database.url);
 
+const TAKEN_BY_COPY =
+  'a node on a copy of this data folder has taken the SQL lease: stop it if it runs the same validator, ' +
+  'and otherwise remove persistence/holder.id from the copy and restart it';
+
 /** Turns an error into a message: the lease is lost, SQL has diverged or lost blocks, or the database is unavailable. */
 const failure = (session: Session, error: unknown): Self => {
   if (error instanceof FencedError) {
+    if (error.isByCopy) session.port.log('error', TAKEN_BY_COPY, { holder: session.holder });
     session.lease = undefined;
     return { kind: 'fenced' };
   }

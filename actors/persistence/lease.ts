@@ -17,9 +17,12 @@ export type Claim =
 
 /** Another projector has taken the lease. The transaction wrote nothing. */
 export class FencedError extends Error {
-  constructor(lease: Lease) {
+  /** Whether it has this one's name, which means that it runs on a copy of the data folder. */
+  readonly isByCopy: boolean;
+  constructor(lease: Lease, isByCopy = false) {
     super(`the lease ${lease.fence} of the projector has passed to somebody else`);
     this.name = 'FencedError';
+    this.isByCopy = isByCopy;
   }
 }
 
@@ -35,6 +38,10 @@ const CLAIM = `INSERT INTO projector_lease (name, holder, fence, expires_at)
 const HOLD = `UPDATE projector_lease SET expires_at = now() + $4::INT8 * INTERVAL '1 millisecond'
   WHERE name = $1 AND holder = $2 AND fence = $3 AND expires_at >= $5
   RETURNING extract(epoch FROM expires_at) AS ends_s`;
+
+/** A lower token under the same name would only show that the database has lost transactions. */
+const CLAIMED_SINCE =
+  'SELECT fence FROM projector_lease WHERE name = $1 AND holder = $2 AND fence > $3';
 
 const RELEASE = `UPDATE projector_lease SET expires_at = now() - INTERVAL '1 millisecond'
   WHERE name = $1 AND holder = $2 AND fence = $3`;
@@ -69,7 +76,8 @@ const hold = async (client: Client, lease: Lease, leaseMs: number, since: Date) 
     if (rows.length === 0) continue;
     return { endsAt: new Date(Number(rows[0].ends_s) * 1000), isBroken: earliest !== since };
   }
-  throw new FencedError(lease);
+  const { rows } = await client.query(CLAIMED_SINCE, [NAME, holder, fence]);
+  throw new FencedError(lease, rows.length > 0);
 };
 
 /** Releases the lease at a clean shutdown, so that the next holder need not wait for it to expire. */

@@ -1,6 +1,8 @@
 import { join } from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openDatabase } from '#actors/persistence/database.ts';
+import { FencedError, renewLease } from '#actors/persistence/lease.ts';
 import { rebuild } from '#actors/persistence/rebuild.ts';
 import { BEGIN_READING, keyQuestion, pageOf } from '#actors/telemetry/table/query.ts';
 import { CHAIN_FILE } from '#native/chain-file.ts';
@@ -47,6 +49,9 @@ const everything = async (): Promise<void> => {
   await commands.lease(null);
   await commands.acks([ackRecord(controlMessage('policy-ack', {}, keys.enforcer))]);
   await close?.();
+  const database = await openDatabase(server.settings);
+  await expect(renewLease(database, { holder: 'gone', fence: 0 }, 1)).rejects.toThrow(FencedError);
+  await database.close();
   const lease = { holder: 'rebuilding', leaseMs: 60_000 };
   const chainFile = join(chainFolder, CHAIN_FILE);
   await rebuild({ database: server.settings, chainFile, genesis, force: true, ...lease });

@@ -1,3 +1,4 @@
+import { cpSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { config } from '#actors/persistence/config.ts';
 import { core } from '#actors/persistence/core.ts';
@@ -268,5 +269,22 @@ describe.skipIf(!hasPostgres)(`several projectors on one server ${NEEDS_POSTGRES
     expect(await resumedAt([9, 7, 8])).toEqual([5, BEGINNING, 2]);
     // The group's offsets go back with a topic that is recreated.
     expect(await resumedAt([1])).toEqual([1]);
+  });
+
+  test('two on copies of one data folder take the lease from each other, and the log says why', async () => {
+    const [folder, copy] = [freshFolder(), freshFolder()];
+    const a = await projector(60_000, folder);
+    cpSync(folder, copy, { recursive: true });
+    const [b, c] = [await projector(60_000, copy), await projector()];
+    const warnings = ({ said }: typeof a) => said.filter((line) => line.includes('a copy of'));
+    await a.commands.open(null);
+    await b.commands.open(null);
+    await a.commands.lease(null);
+    expect(warnings(a)).toHaveLength(1);
+    await expire();
+    await c.commands.open(null);
+    await b.commands.lease(null);
+    expect(b.mailbox.at(-1)).toMatchObject({ kind: 'lease', holds: false });
+    expect(warnings(b)).toEqual([]);
   });
 });
