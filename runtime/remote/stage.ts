@@ -2,11 +2,12 @@
 import { unixMs } from '#native/clock.ts';
 import type { Declaration } from '#native/lanes/fields.ts';
 import { laneView } from '#native/lanes/lane-memory.ts';
+import { DELIVERY, KIND_MASK, REPLY } from '#native/lanes/record.ts';
 import type { EndReason } from '#native/lanes/register.ts';
 import type { Result } from '#proto/result.ts';
 import type { Actor, Address, LogLevel } from '../actor.ts';
 import type { Mailbox } from '../mailbox/mailbox.ts';
-import { readAgain, stopReading } from '../mailbox/unheard.ts';
+import { lanesOf, readAgain, stopReading } from '../mailbox/unheard.ts';
 import { type LoadOf, loadsIn } from '../mailbox/work.ts';
 import type { MainControl } from '../system/thread.ts';
 import { type Birthplace, mailboxOf } from '../thread/birth.ts';
@@ -204,8 +205,10 @@ export class Stage {
   rise(actor: number, standIn: Actor): Mailbox {
     const { mailboxes, machine, shell } = this.ground;
     const entry = this.entryOf(actor);
-    machine.register.open(actor);
     const mailbox = mailboxOf(this.ground, { ...entry, actor: standIn });
+    // A sender on another thread may have seen the end late. New messages can be written as soon as the register is opened.
+    if (this.isGone(actor)) this.discardUnread(mailbox);
+    machine.register.open(actor);
     mailbox.adapter = { commands: {} }; // The thread must not block, because it reads from the network.
     mailboxes.set(actor, mailbox);
     shell.add(mailbox);
@@ -227,7 +230,23 @@ export class Stage {
     machine.register.end(actor, isForGood ? 'gone' : 'down', reason);
     // The main thread reports the program's waiting tells as not handled, and the actor runs again when its node restarts.
     if (isForGood) this.ground.host.program.queues.forget(actor);
+    if (isForGood && mailbox !== undefined) this.discardUnread(mailbox);
     this.stir();
+  }
+
+  /** Empties the lanes to an actor that has ended permanently. Their messages must not reach it after the restart of its node. */
+  private discardUnread(standIn: Mailbox): void {
+    for (const lane of lanesOf(standIn.inputs)) {
+      for (let at = lane.peek(); at >= 0; at = lane.peek()) {
+        const tag = lane.i32[at + 1]!;
+        standIn.out.readTrace(lane.i32, at);
+        lane.take(at);
+        if (tag & DELIVERY) continue; // Its sender reports it.
+        const kind = tag & REPLY ? 'answer' : (standIn.protocol.kinds[tag & KIND_MASK] ?? '');
+        this.ground.host.dead(standIn, 'actor-stopped', `#${lane.index}`, kind, tag <= KIND_MASK);
+      }
+      lane.release();
+    }
   }
 
   /** Counts a received tell that will not reach its actor as a dead letter. */

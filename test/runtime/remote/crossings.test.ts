@@ -43,11 +43,13 @@ const openPair = async (slabs?: number) => {
   const network = fakeNetwork(random(1));
   const errors: string[] = [];
   const notes: Record<string, number[]> = { ann: [], amy: [], bob: [], ben: [] };
+  const jobs: number[] = [];
   const lines = Object.entries(AT).map(([name, at]) => {
     const step: Step = ({ kind, result, done, script, ...message }, fx) => {
       done?.(result?.reason ?? result?.error ?? 'ok');
       script?.(fx);
       if (kind === 'note') notes[name]!.push(message.n);
+      if (kind === 'job') jobs.push(message.delivery.n);
       if (kind === 'job') fx.confirm(message.delivery);
       if (kind === 'fetch') fx.reply(message.replyTo, bulk(message.size));
     };
@@ -68,7 +70,7 @@ const openPair = async (slabs?: number) => {
     });
   for (const { name } of all) await begin(name);
   await meet();
-  return { network, errors, notes, begin, meet };
+  return { network, errors, notes, jobs, begin, meet };
 };
 
 test('an actor that had ended for good is reached again after the restart of its node', async () => {
@@ -192,4 +194,30 @@ test('tells of the program that were left when an actor ended for good do not re
   tell(3);
   await until(() => notes.bob!.includes(3));
   expect(notes.bob).toEqual([3]);
+});
+
+test('messages of actors that were left when an actor ended for good do not reach it after the restart of its node', async () => {
+  const { network, notes, jobs, begin, meet } = await openPair();
+  const [home, away] = [nodeOf('ann'), nodeOf('bob')];
+  // The stand-in of ann waits for ben, so the credit of bob stays used up and the messages of amy stay in their lane.
+  suspend('ben');
+  await flood('ann', 'ben', 20, 3_000);
+  await ask('amy', 'bob');
+  await flood('ann', 'bob', 1, 2 << 20);
+  await ask('ann', 'amy');
+  const deliver = (n: number): Promise<string> =>
+    outcome('amy', (fx, resume) => fx.deliver(to('bob'), { kind: 'job', ...bulk(n) }, n, resume));
+  await flood('amy', 'bob', 3, 0);
+  const first = deliver(1);
+  await ask('amy', 'ann');
+  await away.remove('bob');
+  suspend('ben'); // This wakes the thread, which then sees the end.
+  await until(() => home.register.life(home.indexOf('bob')) === 'gone');
+  expect(await first).toBe('no-such-actor');
+  away.kill();
+  await network.end('away');
+  await begin('away');
+  await meet();
+  expect(await deliver(2)).toBe('ok');
+  expect({ notes: notes.bob, jobs }).toEqual({ notes: [], jobs: [2] });
 });
