@@ -5,12 +5,6 @@ import { whileAlive } from './threads.ts';
 
 export const isAlive = (m: Member): boolean => m.state === 'running' || m.state === 'starting';
 
-/**
- * A supervisor's plan leaves out a living stand-in. Its actor is supervised on its own node and keeps running, and a stand-in that was
- * stopped would start again only with the next connection to that node.
- */
-export const isSpared = (m: Member): boolean => m.spec.at !== undefined && isAlive(m);
-
 /** The whole system is about to stop. Other nodes must not take the ends that follow as permanent, because it may start again. */
 export const markLeaving = (population: Population): void => {
   for (const member of population.members) {

@@ -16,7 +16,8 @@ import { Judgement } from './judgement.ts';
 import { lineOf, type Member } from './member.ts';
 import { Newcomers } from './newcomers.ts';
 import type { Population } from './population.ts';
-import { endEmptyThreads, isAlive, isSpared, markLeaving, stopActor } from './stopping.ts';
+import { isRemote, isSpared, revivedBy } from './stand-ins.ts';
+import { endEmptyThreads, isAlive, markLeaving, stopActor } from './stopping.ts';
 import { groupAt } from './supervision-tree.ts';
 
 type Death = {
@@ -148,7 +149,7 @@ export class Supervision {
     for (const m of alive) if (!isFailure(reason) && this.newcomers.has(m)) this.started(m, false);
     const isNew = (m: Member): boolean =>
       this.newcomers.fail(m, new Error(`${m.place.path} ended while it started`));
-    const fresh = alive.filter((m) => !isNew(m));
+    const fresh = alive.filter((m) => !isNew(m) && !isRemote(m));
     // Each supervisor is notified of its own children.
     const families = [...Map.groupBy(fresh, (m) => parentOf(m.place.path)).values()];
     for (const m of alive) m.state = 'failed';
@@ -375,6 +376,7 @@ export class Supervision {
     this.first.settle(path);
     this.newcomers.began(m);
     this.grants.began(m);
+    for (const standIn of revivedBy(this.population, m)) this.wanted.set(standIn, 0);
     this.on.report({ kind: 'started', path, incarnation: this.population.incarnation(m) });
     if (again) this.on.report({ kind: 'restarted', path, restarts: ++m.restarts });
   }

@@ -1,8 +1,8 @@
 /** Supervisors that give up on one of two nodes. */
 import { expect, test } from 'vitest';
 import { until } from '#test/kit/actors/system.ts';
-import { numbersOf, run, scriptedLine, who } from '../scripts.ts';
-import { startPair } from './pair.ts';
+import { counted, numbersOf, run, scriptedLine, who } from '../scripts.ts';
+import { nodesOf, startPair } from './pair.ts';
 
 const line = (name: string, at: string) => scriptedLine(name, { at, thread: '.nodes' });
 const fall = (): never => {
@@ -38,4 +38,29 @@ test('a group that gives up leaves the actors of another node reachable, and del
   expect(await who(home, 'far')).toBe('target-restarted');
   await who(home, 'watcher');
   expect(numbersOf(home, 'watcher')!.counters.done_no_such_actor).toBeUndefined();
+});
+
+test('whoever watches an actor on a node that never comes hears of it, and the death of the network thread is no failure of that actor', async () => {
+  const strict = { intensity: { restarts: 0 }, restart: 'temporary' } as const;
+  const verdicts: string[] = [];
+  const children = [
+    ...[line('watcher', 'home'), line('far', 'away')],
+    { ...strict, name: 'remote', children: [line('r', 'away')] },
+    { ...strict, name: 'mixed', children: [line('l', 'home'), line('r', 'away')] },
+  ];
+  const begin = await nodesOf(['home', 'away']);
+  const home = await begin('home', { children, unreachableMs: 1_000 }, (event) => {
+    if (event.kind === 'escalated' || event.kind === 'ended') verdicts.push(event.path);
+  });
+  await run(home, 'watcher', ({ fx, to }) => fx.watch(to('far'), { kind: 'ended' }));
+  await counted(home, 'watcher', 'ended_unreachable', 1);
+
+  await run(home, 'mixed.l', fall);
+  await until(() => verdicts.includes('mixed.l'));
+  await home.kill('nodes.away');
+  await until(() => numbersOf(home, 'far')!.restarts === 1);
+  expect(verdicts).toEqual(['mixed', 'mixed.l']);
+  for (const path of ['remote.r', 'mixed.r']) {
+    await until(() => numbersOf(home, path)!.restarts === 1);
+  }
 });

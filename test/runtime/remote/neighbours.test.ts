@@ -318,16 +318,6 @@ test('a durable mailbox there recognises what the namesake of such an actor repe
   expect(numbersOf(away, 'ledger')!.counters.job).toBe(1);
 });
 
-test('whoever watches an actor on a node that never comes hears of it', async () => {
-  const nodes = { lone: await nodeOf('lone'), absent: await nodeOf('absent') };
-  const children = [line('watcher', 'lone'), line('far', 'absent')];
-  const options = { name: 'lone', nodes, dataDir: join(folder.path, 'lone'), spares: 0, children };
-  const lone = await startSystem({ ...options, unreachableMs: 1_000 }, () => {});
-  await run(lone, 'watcher', ({ fx, to }) => fx.watch(to('far'), { kind: 'ended' }));
-  await counted(lone, 'watcher', 'ended_unreachable', 1);
-  await lone.stop();
-});
-
 test('when a node stops, what its program has told is still handled, and what its actors have told is counted', async () => {
   const nodes = { brief: await nodeOf('brief'), lasting: await nodeOf('lasting') };
   const narrow = { mailbox: { depth: 16 } };
