@@ -181,7 +181,8 @@ export class Sink {
   }
 
   watch(to: Address, message: Message): void {
-    this.mailbox.watches.add(targetsOf(this.routes.to(to)), message);
+    const route = this.routes.to(to);
+    this.mailbox.watches.add(targetsOf(route), message, route.pool !== undefined);
   }
 
   unwatch(to: Address): void {

@@ -19,6 +19,8 @@ export type Lives = {
 type Watch = Ticket & {
   /** One actor, or all members of a pool. */
   readonly targets: readonly number[];
+  /** The watch is on one actor and not on a pool, so a restart makes it fire too. */
+  readonly isSingle: boolean;
   readonly incarnation: number;
   readonly obituary: Message;
   fired: boolean;
@@ -41,11 +43,13 @@ export class Watches {
     return this.items.length;
   }
 
-  /** Adds a watch. With several targets, it fires when all have stopped permanently. With no targets, it fires at once. */
-  add(targets: readonly number[], obituary: Message): void {
+  /** Adds a watch. On a pool of any size, it fires when all members have stopped permanently. With no targets, it fires at once. */
+  add(targets: readonly number[], obituary: Message, isPool = false): void {
+    const isSingle = !isPool && targets.length === 1;
     const watch: Watch = {
       targets,
-      incarnation: targets.length === 1 ? this.watched(targets[0]!) : 0,
+      isSingle,
+      incarnation: isSingle ? this.watched(targets[0]!) : 0,
       obituary,
       withdrawn: false,
       fired: false,
@@ -92,9 +96,9 @@ export class Watches {
   }
 
   private look(watch: Watch): void {
-    const { targets, incarnation } = watch;
+    const { targets, isSingle, incarnation } = watch;
     // The incarnation is read first: once a termination is visible, `gone` reliably shows whether it was permanent.
-    const restarted = targets.length === 1 && this.lives.incarnation(targets[0]!) !== incarnation;
+    const restarted = isSingle && this.lives.incarnation(targets[0]!) !== incarnation;
     const gone = targets.every((actor) => this.lives.gone(actor));
     if (!gone && !restarted) return;
     watch.fired = true;
@@ -104,8 +108,8 @@ export class Watches {
   }
 
   /** Describes the incarnation that ended: the watched one, or the previous one if the watched one never started. */
-  private endOf({ targets, incarnation }: Watch): Terminated {
-    if (targets.length !== 1) return { incarnation };
+  private endOf({ targets, isSingle, incarnation }: Watch): Terminated {
+    if (!isSingle) return { incarnation };
     const last = this.lives.incarnation(targets[0]!) - 1;
     // No reason is known if the actor has never run, or if a later incarnation has ended since.
     if (last < this.lives.first(targets[0]!) || last > incarnation) return { incarnation };

@@ -174,6 +174,21 @@ test('a pool whose members have all ended: watchers learn it with the last, mess
   expect(letters() - before).toBe(2);
 });
 
+test('a watch on a pool of one member does not fire when that member restarts', async () => {
+  const { run, wait, heard, system } = await withPool({ size: 1, route: 'round-robin' });
+  run('sender', ({ fx, to, say }) => {
+    fx.watch(to('worker'), { kind: 'over' } as never);
+    say('watching');
+  });
+  await wait('watching');
+  await system.inside.restart('worker.worker-1');
+  run('sender', ({ fx, to }) => fx.tell(to('worker'), { kind: 'note', n: 0, key: '' }));
+  await wait('note');
+  expect(heard('over')).toEqual([]);
+  run('worker-1', ({ fx }) => fx.stop('halt'));
+  expect((await wait('over')).data).toMatchObject({ terminated: { forGood: true } });
+});
+
 test('a pool that hashes by a field which some message lacks is refused at the start, by name', async () => {
   const pool = poolOf(puppet('worker'), { size: 2, route: 'consistent-hash', by: 'flow' });
   await expect(theatre([pool])).rejects.toThrow(/pool worker: its message note has no field flow/);
