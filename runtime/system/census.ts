@@ -56,10 +56,13 @@ export class Census {
   /** Places that guests have, or have left and that are not free yet. */
   private readonly lent = new Set<number>();
   private readonly guestsMax: number;
+  private readonly isOnlyNode: boolean;
   private threads: number;
 
-  constructor(root: SupervisorSpec) {
+  /** `isOnlyNode` is true if `nodes` lists only this node, which then has no network thread. */
+  constructor(root: SupervisorSpec, isOnlyNode = false) {
     this.root = root;
+    this.isOnlyNode = isOnlyNode;
     const entries = actorsOf(root);
     this.members = placesOf(root).map((place, k) => memberOf(entries[k]!, place));
     this.places = this.members.map((m) => m.place);
@@ -175,7 +178,8 @@ export class Census {
     const { path, spec, pool, member } = entry;
     const home = hostOf(path, spec.thread);
     const host = this.hostAt(home);
-    if (spec.thread !== 'own' && host === undefined) {
+    const isOwn = spec.thread === 'own' || (spec.thread === SPEAKING && this.isOnlyNode);
+    if (!isOwn && host === undefined) {
       throw new Refusal('failed', `${path}: thread ${spec.thread} is not a running actor`);
     }
     const thread = host?.place.thread ?? this.freeThreads.shift() ?? this.threads;

@@ -72,7 +72,7 @@ export class Population {
     this.spec = spec;
     this.main = main;
     this.on = on;
-    this.census = new Census(spec.root);
+    this.census = new Census(spec.root, spec.nodes?.all.length === 1);
     const { places, threadsMax, actorsMax } = this.census;
     this.memory = sharedMemory(spec.slabs, threadsMax, actorsMax);
     this.loadWith = loadsIn(this.memory);

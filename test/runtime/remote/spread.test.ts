@@ -3,6 +3,9 @@ import { spread } from '#runtime/remote/spread.ts';
 import type { ChildSpec, Nodes, SupervisorSpec } from '#runtime/spec.ts';
 import { actorsOf } from '#runtime/system/directory.ts';
 import { actor, supervisor } from '#test/kit/actors/system.ts';
+import { scripted } from '../fixtures/scripted.ts';
+import { scriptedLine } from '../scripts.ts';
+import { nodesOf } from './pair.ts';
 
 const here = new URL(import.meta.url);
 const all = ['home', 'away', 'attic'].map((name) => ({ name, address: '', key: '' }));
@@ -33,6 +36,13 @@ test('an actor can share the thread that speaks with the other nodes, whatever t
   expect(threadOf(nodes('home'))).toBe('.nodes.away');
   expect(threadOf({ ...nodes('home'), all: all.slice(0, 1) })).toBe('own');
   expect(threadOf(nodes('attic'))).toBe('.nodes.home'); // as all stand-ins do
+});
+
+test('a child that is started at run time may ask for the network thread of a node that has no others', async () => {
+  const begin = await nodesOf(['home']);
+  const home = await begin('home', { children: [scriptedLine('a', { at: 'home' })] });
+  const started = await home.start(scripted, scriptedLine('b', { thread: '.nodes' }));
+  expect(started.ok || started.reason).toBe(true);
 });
 
 test('what cannot be spread is refused by its name', () => {
