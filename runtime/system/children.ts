@@ -14,7 +14,7 @@ import { withOwnMailboxes } from '../durable/lines.ts';
 import { type ChildSpec, SHUTDOWN_PHASES, type SystemSpec } from '../spec.ts';
 import { Refusal } from './census.ts';
 import { isAtOrBelow, joinPath, parentOf } from './directory.ts';
-import { dropFolders, type Member } from './member.ts';
+import { CLOSE_MS, dropFolders, type Member } from './member.ts';
 import type { Population } from './population.ts';
 import { drainOne } from './shutdown.ts';
 import { closedAfterCrash } from './stopping.ts';
@@ -208,10 +208,24 @@ export class Children {
     await Promise.all(members.map((m) => closedAfterCrash(this.population, m)));
     // The system's shutdown stops all actors that are still in the tree, and their threads.
     if (this.supervision.halted) return;
-    dropFolders(this.spec.node.dataDir, path, members);
+    this.dropFoldersOf(line);
     this.on.removed(this.population.census.remove(path));
     this.supervision.forget(members);
     this.left(members);
     await this.vacancies.add(members);
+  }
+
+  /** Nobody waits for the io of a `brutal_kill` actor, so on a thread that lives on it may still be closing and need its folder. */
+  private dropFoldersOf(line: Line): void {
+    const { path, members } = line;
+    const drop = (): void => dropFolders(this.spec.node.dataDir, path, members);
+    const mayBeClosing = (m: Member): boolean =>
+      m.spec.shutdownMs === 'brutal_kill' && this.population.thread(m)?.alive() === true;
+    if (!members.some(mayBeClosing)) return drop();
+    const later = (): void => {
+      // By now the folder may belong to a namesake, in this system or the next.
+      if (!this.supervision.halted && (this.lineAt(path) ?? line) === line) drop();
+    };
+    setTimeout(later, CLOSE_MS).unref();
   }
 }

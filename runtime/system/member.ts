@@ -21,7 +21,7 @@ export type Member = {
 export const lineOf = ([first]: readonly Member[]): string => first?.place.origin ?? '';
 
 /** The time limit for closing the io of a `brutal_kill` actor, which has no limit of its own. */
-const CLOSE_MS = 1000;
+export const CLOSE_MS = 1000;
 
 /** Removes the folders of the child at `path` that are empty. Every actor with an io gets one, and names may never repeat. */
 export const dropFolders = (dataDir: string, path: string, members: readonly Member[]): void => {

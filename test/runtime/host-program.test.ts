@@ -1,6 +1,6 @@
 /** What a program that has a life of its own gets from its actors: their errors, their output, and the closing of their io. */
 import { randomUUID } from 'node:crypto';
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { connectControl } from '#runtime/control/control.ts';
@@ -307,6 +307,24 @@ test('a child that has crashed on a shared thread keeps its folder while its io 
   const isSaved = (): boolean => existsSync(path.join(folder.path, 'saving', 'saved'));
   await until(() => isSaved() || crashesIn(seen).length > 1);
   expect([isSaved(), crashesIn(seen)]).toEqual([true, ['out of luck']]);
+});
+
+test('a brutal_kill child on a shared thread keeps its folder while its io closes, and loses it afterwards', async () => {
+  // The io closes only after the child has left the tree.
+  const io = `io: (_, { system, dataDir }) => ({
+    commands: {},
+    close: async () => {
+      while ((await system.tree()).children.length > 1);
+      writeFileSync(dataDir + '-had-folder', String(existsSync(dataDir)));
+    },
+  })`;
+  const module = moduleOf('brutal', io, "import { existsSync, writeFileSync } from 'node:fs';");
+  const system = await start({ children: [{ name: 'a', module: moduleOf('idle') }] });
+  await system.start(a, { name: 'brutal', module, thread: '.a', shutdownMs: 'brutal_kill' });
+  await system.stop({ ...a, branch: '.brutal' });
+  const file = path.join(folder.path, 'brutal-had-folder');
+  expect(await until(() => existsSync(file) && readFileSync(file, 'utf8'))).toBe('true');
+  await until(() => !existsSync(path.join(folder.path, 'brutal')));
 });
 
 test('children that wait for the same new thread may share a module that one imports and one requires', async () => {
