@@ -4,9 +4,10 @@
  */
 import { type Declaration, type Declared, isDelivery } from '#native/lanes/fields.ts';
 import { encodeNested } from '#native/lanes/nested.ts';
+import { oncePer } from '#proto/once-per.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Message } from '../mailbox/message.ts';
-import { fieldsFrom, layoutsOf, misfit } from '../remote/wire.ts';
+import { fieldsFrom, jsonOf, layoutsOf, misfit } from '../remote/wire.ts';
 
 export type Letter = {
   /** Path of the sender, and its own number for this message. */
@@ -23,6 +24,8 @@ export type Letter = {
 /** Bounds the layout cache, so that external input cannot exhaust memory. A program has fewer message kinds than this. */
 const KNOWN_MAX = 1024;
 
+const layoutOf = oncePer((declared: Declared) => ({ text: jsonOf(declared) }));
+
 export const sealed = (
   declaration: Declaration,
   { kind, ...fields }: Message,
@@ -30,7 +33,7 @@ export const sealed = (
 ): Letter => {
   const at = Object.keys(declaration).indexOf(kind);
   const body = encodeNested(kind, layoutsOf(declaration)[at]!.message, fields);
-  return { ...from, kind, layout: JSON.stringify(declaration[kind]), body };
+  return { ...from, kind, layout: layoutOf(declaration[kind]!).text, body };
 };
 
 type Theirs = Result<ReturnType<typeof layoutsOf>[number], string>;

@@ -22,7 +22,7 @@ import { Roster } from './roster.ts';
 import { NOW, type Stage } from './stage.ts';
 import { plainItem, type StandIn, standInOf, type Way } from './stand-in.ts';
 import { Travellers } from './travellers.ts';
-import { costOf, FIRST_GUEST, ITEMS_MAX, type Item, itemsFrom, itemsTo } from './wire.ts';
+import { costOf, FIRST_GUEST, ITEMS_MAX, type Item, itemsFrom, itemsTo, jsonOf } from './wire.ts';
 
 /** The outbox is flushed as a frame once its bodies reach this size. */
 const FRAME_BYTES = 1 << 18;
@@ -129,7 +129,7 @@ export class Line implements Way, Outbox {
   private greet(wanted: readonly number[] = []): void {
     const { stage, session, theirs: known } = this;
     const hello = helloOf(stage, { session, known, wants: this.roster.wants() }, wanted);
-    this.write(Buffer.concat([Buffer.from([HELLO]), Buffer.from(JSON.stringify(hello))]));
+    this.write(Buffer.concat([Buffer.from([HELLO]), Buffer.from(jsonOf(hello))]));
   }
 
   private met(hello: Hello): void {

@@ -189,6 +189,21 @@ export const fieldsFrom = (layout: Field<unknown>, body: Uint8Array): object => 
   return fields;
 };
 
+/**
+ * Like `JSON.stringify`, for values that contain layouts. An address field may lead back to the protocol that contains it, and such a
+ * circle ends in an empty object. Only the name of an address matters to its reader.
+ */
+export const jsonOf = (root: object): string => {
+  const above: unknown[] = [];
+  return JSON.stringify(root, function (this: unknown, _: string, value: unknown): unknown {
+    if (typeof value !== 'object') return value;
+    above.length = above.indexOf(this) + 1;
+    if (above.includes(value)) return {};
+    above.push(value);
+    return value;
+  });
+};
+
 const wayOf = (declared: Declared): string =>
   isQuestion(declared) ? 'a question' : isDelivery(declared) ? 'a delivery' : 'told';
 
@@ -198,7 +213,7 @@ const fieldMisfit = (where: string, a: Field<unknown>, b: Field<unknown>): strin
   if (a.code === 'address' && b.code === 'address' && a.of!.name === b.of!.name) return undefined;
   const isWrapped = a.code === 'list' || a.code === 'optional';
   if (isWrapped && a.code === b.code) return fieldMisfit(where, a.item!, b.item!);
-  return JSON.stringify(a) === JSON.stringify(b) ? undefined : `${where} differs`;
+  return jsonOf(a) === jsonOf(b) ? undefined : `${where} differs`;
 };
 
 /** A kind or a field may have a name that every object inherits, such as `constructor`. */
@@ -221,7 +236,7 @@ const misfitOf = (where: string, ours: Fields, theirs: Fields): string | undefin
 /** A hash of 16 hexadecimal digits, which is equal for releases with the same message layouts. */
 export const fingerprintOf = (declaration: Declaration): string => printed(declaration).digits;
 const printed = oncePer((declaration: Declaration) => ({
-  digits: Buffer.from(crypto.sha256(Buffer.from(JSON.stringify(declaration))))
+  digits: Buffer.from(crypto.sha256(Buffer.from(jsonOf(declaration))))
     .toString('hex')
     .slice(0, 16),
 }));

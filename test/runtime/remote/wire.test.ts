@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import {
   address,
+  addressOf,
   list,
   oneOf,
   optional,
@@ -11,7 +12,15 @@ import {
   u32,
 } from '#runtime/actor.ts';
 import { plainItem } from '#runtime/remote/stand-in.ts';
-import { fieldsFrom, itemsFrom, itemsTo, layoutsOf, misfit } from '#runtime/remote/wire.ts';
+import {
+  fieldsFrom,
+  fingerprintOf,
+  itemsFrom,
+  itemsTo,
+  jsonOf,
+  layoutsOf,
+  misfit,
+} from '#runtime/remote/wire.ts';
 import { random } from '#test/kit/simulator/random.ts';
 
 const of = (declaration: Parameters<typeof address>[1]) =>
@@ -44,6 +53,21 @@ test.each(['toString', 'constructor'])(
     }
   },
 );
+
+test('a protocol may carry an address of its own kind, and other protocols keep their text', () => {
+  const ringOf = (name: string, more = {}) => {
+    const self = address(name, {});
+    return Object.assign(self.declaration, { link: { next: addressOf(self), ...more } });
+  };
+  const [ours, newer] = [ringOf('ring'), ringOf('ring', { hint: optional(str) })];
+  expect(fingerprintOf(ours)).toBe(fingerprintOf(ringOf('ring')));
+  expect(fingerprintOf(ours)).not.toBe(fingerprintOf(newer));
+  expect(misfit(ours, JSON.parse(jsonOf(newer)))).toBeUndefined();
+  expect(misfit(ours, ringOf('chain'))).toBe('link.next differs');
+  const other = addressOf(address('other', { score: fields }));
+  const plain = of({ score: fields, pair: { first: other, second: other } });
+  expect(jsonOf(plain)).toBe(JSON.stringify(plain));
+});
 
 test('a body that no lane could take is refused', () => {
   const [layout] = layoutsOf(of({ note: { text: str, way: oneOf('in', 'out') } }));
