@@ -2,7 +2,6 @@
 import type { Entry } from '../policies/registry.ts';
 import {
   type Applied,
-  applied,
   type Backend,
   type Fault,
   failed,
@@ -41,7 +40,7 @@ const retry = async (
   atMs: number,
 ): Promise<readonly Applied[]> => {
   const retried = new Map((await backend.change(missing, [], atMs)).map((one) => [one.id, one]));
-  return desired.map((entry) => retried.get(entry.id) ?? applied(entry));
+  return desired.map(({ id, reason }) => retried.get(id) ?? { id, ok: true, reason });
 };
 
 export const reconcile = async (

@@ -62,6 +62,7 @@ const recordOutcome = (
     return ackApplied(entry, signer, atMs);
   }
   entry.status = 'failed';
+  entry.failedWith = outcome.code;
   fx.emit('failed', 1);
   const { code, reason } = outcome;
   fx.log('warn', 'a policy is not in force', { id: entry.id, code, reason });
@@ -155,7 +156,13 @@ const retrySoon = (state: State, fx: Fx): void => compareIn(RETRY_MS, state, fx)
 const compareIn = (ms: number, state: State, fx: Fx): void =>
   fx.after(Math.min(ms, state.config.reconcileMs), { kind: 'reconcile' }, 'reconcile');
 
-/** Only changes of status are acknowledged. For an unchanged policy, the earlier acknowledgement remains valid. */
+/** Failures are compared by their codes, because the firewall may word its refusal differently at every retry. */
+const isNews = ({ status, reason, failedWith }: Entry, outcome: Applied): boolean =>
+  outcome.ok
+    ? status !== 'applied' || reason !== outcome.reason
+    : status !== 'failed' || failedWith !== outcome.code;
+
+/** Only changes are acknowledged. For an unchanged policy, the earlier acknowledgement remains valid. */
 export const reconciled = (
   state: State,
   message: Extract<Self, { kind: 'reconciled' }>,
@@ -171,8 +178,7 @@ export const reconciled = (
   for (const [k, outcome] of found.outcomes.entries()) {
     const entry = message.desired[k]!;
     const isKnown = state.registry.entries.get(entry.id) === entry && desired(entry, atMs);
-    const isNews = outcome.ok ? entry.status !== 'applied' : entry.status !== 'failed';
-    if (!isKnown || !isNews) continue;
+    if (!isKnown || !isNews(entry, outcome)) continue;
     // Identical outcomes have the same acknowledgement id. A new turn gives a recurring outcome a new id.
     entry.turn++;
     drafts.push(recordOutcome(state, entry, outcome, fx, atMs));

@@ -27,6 +27,8 @@ export type Entry = CommittedPolicy & {
   status: EntryStatus;
   /** 'noop', 'dry_run', or why it failed. */
   reason: string;
+  /** The code of its last failure. An earlier release stored none. */
+  failedWith?: string;
   appliedAtMs: number;
   endedAtMs: number;
   /** How often it has come into force or out of it again since it was first acknowledged. */

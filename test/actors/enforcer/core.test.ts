@@ -233,7 +233,7 @@ test('a policy that the backend lost and cannot restore fails, and one that come
     return acks.map((ack) => decodeAck(ack.bytes)).map((ack) => ack.ok && ack.value);
   };
   const lost: Applied = { id: entry.id, ok: false, code: 'no-capability', reason: 'EPERM' };
-  const back: Applied = { id: entry.id, ok: true, reason: '' };
+  const back: Applied = { id: entry.id, ok: true, reason: 'noop' };
   expect(found(back)).toEqual([]);
   expect(state.coverage).toBe(0);
   expect(found(lost)).toMatchObject([{ result: 'failed', errorCode: 'no-capability' }]);

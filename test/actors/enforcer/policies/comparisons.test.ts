@@ -1,11 +1,12 @@
 /** When the agent compares the firewall with its policies, and what it does first. */
 import { expect, test } from 'vitest';
-import { failed } from '#actors/enforcer/backends/backend.ts';
+import { type Applied, failed, NO_PACKETS } from '#actors/enforcer/backends/backend.ts';
 import { noopBackend } from '#actors/enforcer/backends/noop.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { config } from '#actors/enforcer/config.ts';
 import { type Commands, createCore, type Self } from '#actors/enforcer/core.ts';
 import { crypto } from '#native/crypto.ts';
+import { decodeAck } from '#proto/wire/ack.ts';
 import { recorder } from '#runtime/recorder.ts';
 import { keys } from '#test/kit/chain/chain-genesis.ts';
 import { entryOf } from '../../../integration/firewall/backends.ts';
@@ -56,4 +57,48 @@ test('a policy that has expired since the last tick is not taken for a foreign c
     }
   }
   expect(found).toMatchObject([{ foreign: 0, isEqual: true }]);
+});
+
+const id = 'policy';
+const inForce = (reason: string): Applied => ({ id, ok: true, reason });
+const fails = (code: string, reason: string): Applied => ({ id, ok: false, code, reason });
+
+test.each([
+  ['a real backend replaces noop', [inForce('noop'), inForce(''), inForce('')], ['noop', '']],
+  ['noop replaces a real backend', [inForce(''), inForce('noop')], ['', 'noop']],
+  [
+    'the firewall refuses it after the brake',
+    [fails('panic', 'by ada'), fails('rejected', 'line 3'), fails('rejected', 'line 4')],
+    ['by ada', 'line 3'],
+  ],
+])('a policy is acknowledged and saved once more when %s', (_, outcomes, reasons) => {
+  const core = createCore(crypto);
+  const state = core.init(config.parse({}));
+  state.signer = { pair: keys.enforcer, instance: 'agent', crypto };
+  const entry = { ...entryOf({ target: { ips: ['192.0.2.7'] } }), id };
+  state.registry.entries.set(id, entry);
+  const fx = recorder<Self, Commands>();
+  const nothing = { missing: [], foreign: 0, packets: NO_PACKETS, effects: new Map() };
+  for (const outcome of outcomes) {
+    const found = { ...nothing, outcomes: [outcome], isEqual: false, fault: undefined };
+    core.step(state, { kind: 'reconciled', desired: [entry], found }, fx, entry.committedMs);
+  }
+  const saves = fx.take().filter(({ command }) => command === 'save');
+  const acks = saves.flatMap(({ argument }) => (argument as Commands['save']).acks);
+  expect(acks.map(({ bytes }) => decodeAck(bytes))).toMatchObject(
+    reasons.map((reason) => ({ value: { reason } })),
+  );
+  expect(entry.reason).toBe(reasons.at(-1));
+});
+
+test('the retry of a failed policy does not change what is said of the others', async () => {
+  const backend = noopBackend();
+  const block = entryOf({ target: { ips: ['192.0.2.7'] } });
+  await backend.restore([block], block.committedMs);
+  const desired = [
+    { ...block, status: 'applied' as const, reason: 'noop' },
+    { ...block, id, status: 'failed' as const },
+  ];
+  const { outcomes } = await reconcile(backend, desired, () => block.committedMs);
+  expect(outcomes.map(({ reason }) => reason)).toEqual(['noop', 'noop']);
 });
