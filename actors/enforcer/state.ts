@@ -7,6 +7,7 @@ import type { Answered, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { StampedPosition } from '#runtime/bus/last-read.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
 import type { Publisher, PublisherMessage } from '#runtime/bus/publisher.ts';
+import type { Passed } from '#runtime/bus/read-marks.ts';
 import type { Subscription } from '#runtime/bus/subscription.ts';
 import type { Ack, PostedAck, Signer } from './acks/acks.ts';
 import type { Applied, Brake, Fault, Inspection } from './backends/backend.ts';
@@ -27,7 +28,7 @@ export type Verifications = readonly Result<VerifiedUpdate, Refusal>[];
 /** One fetch of the bus that is not judged yet. */
 export type FetchedBatch = {
   readonly id: number;
-  readonly positions: readonly StampedPosition[];
+  readonly positions: readonly Passed[];
   /** undefined while the thread pool is verifying the batch. */
   verifications: Verifications | undefined;
   /** When the agent received the batch, Unix ms. */
@@ -47,7 +48,7 @@ export type Batch = {
   readonly refused: readonly Refusal[];
   /** The admissions of the policies in `apply` that come into force here for the first time. */
   readonly admitted: readonly Admission[];
-  readonly positions: readonly StampedPosition[];
+  readonly positions: readonly Passed[];
   /** When the agent learned of these changes, Unix ms. */
   readonly sinceMs: number;
 };
@@ -98,7 +99,7 @@ export type Self =
   | { readonly kind: 'enforced'; readonly batch: Batch; readonly outcomes: readonly Applied[] }
   | {
       readonly kind: 'saved';
-      readonly positions: readonly StampedPosition[];
+      readonly positions: readonly Passed[];
       readonly acks: readonly Ack[];
     }
   | { readonly kind: 'tick' }
@@ -127,7 +128,7 @@ export type Commands = {
     readonly acks: readonly Ack[];
     readonly forgotten: readonly string[];
     readonly admitted: readonly Admission[];
-    readonly positions: readonly StampedPosition[];
+    readonly positions: readonly Passed[];
   };
   /** Forgets how far the topic of policies has been read. */
   rewind: null;

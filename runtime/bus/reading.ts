@@ -92,7 +92,7 @@ export const saveSoon = <T extends string>({ saving, saveMs }: Reading<T>, fx: F
  * The partitions in which a fetch began before `asked`, because the topic was replaced. One that stays empty would otherwise keep its
  * old bookmark, and the next start would take the topic for another one and read all of it again.
  */
-const setBack = (asked: readonly number[], first: readonly number[]): readonly Passed[] =>
+export const setBack = (asked: readonly number[], first: readonly number[]): readonly Passed[] =>
   asked.flatMap((next, partition) => {
     const begin = first[partition] ?? BEGINNING;
     return begin < next ? { partition, offset: begin - 1 } : [];

@@ -9,6 +9,8 @@ import { ok } from '#proto/result.ts';
 import type { Answered } from '#runtime/actor.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
+import { setBack } from '#runtime/bus/reading.ts';
+import { firstOffsets } from '#runtime/bus/record.ts';
 import {
   askWhetherSame,
   onRecognized,
@@ -66,15 +68,16 @@ export const fetched = (
   fx: Fx,
   atMs: number,
 ): void => {
+  const asked = state.updates.positions;
   const { records, retryMs } = onFetched(state.updates, result);
   if (retryMs > 0) return fx.after(retryMs, { kind: 'poll' }, 'poll');
-  if (records.length === 0) return pollUpdates(state, fx);
+  const back = setBack(asked, firstOffsets(records, state.updates.positions));
+  if (records.length + back.length === 0) return pollUpdates(state, fx);
   const id = ++state.fetchedCount;
-  const positions = records.map(({ partition, offset, timestampMs }) => ({
-    partition,
-    offset,
-    timestampMs,
-  }));
+  const positions = [
+    ...back,
+    ...records.map(({ partition, offset, timestampMs }) => ({ partition, offset, timestampMs })),
+  ];
   const isForPool = records.length >= POOL_MIN;
   const verify = verifierOf(state.chain!, state.crypto);
   const verifications = isForPool ? undefined : records.map(({ value }) => verify(value));

@@ -116,3 +116,25 @@ test.each([
   });
   expect(found).toBe(expected);
 });
+
+test.each([
+  ['has no record yet', 0],
+  ['has a record in its first partition', 1],
+])(
+  'a topic that is replaced while it is read and %s leaves no old offset behind',
+  async (_, count) => {
+    const fetch = async (agent: Agent, partitions: readonly number[], positions: number[]) => {
+      const records = partitions.map((partition) => {
+        const value = updateOf(policies[partition]!);
+        return { partition, offset: 0, timestampMs: appendedMs++, key: '', headers: {}, value };
+      });
+      const value = { outcome: 'ok', records: encodeRecords(records), positions } as const;
+      await agent.tell({ kind: 'fetched', result: { ok: true, value } });
+    };
+    const agent = await home.begin();
+    await fetch(agent, [0, 1], [1, 1]);
+    await fetch(agent, Array(count).fill(0), [count, 0]);
+    await home.end();
+    expect((await home.begin()).readsFrom()).toEqual([count, 0]);
+  },
+);
