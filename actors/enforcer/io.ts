@@ -7,9 +7,9 @@ import { crypto, readPrivateKey } from '#native/crypto.ts';
 import { readGenesis } from '#native/genesis-file.ts';
 import { genesisCommittee } from '#proto/genesis.ts';
 import type { Io, IoPort } from '#runtime/actor.ts';
-import { type Backend, type Fault, failed, gone } from './backends/backend.ts';
+import type { Backend, Fault } from './backends/backend.ts';
 import { backendOf } from './backends/choice.ts';
-import { reconcile, restore, suspend } from './backends/reconciliation.ts';
+import { changeSuspended, reconcile, restore, suspend } from './backends/reconciliation.ts';
 import { brakeCommands, brakeReader } from './brake/commands.ts';
 import type { EnforcerConfig } from './config.ts';
 import type { Commands, Self } from './core.ts';
@@ -122,7 +122,7 @@ export const io: Io<EnforcerConfig, Self, Commands> = async (config, port) => {
           const outcomes =
             why === undefined
               ? await backend.change(batch.apply, ended, port.now())
-              : [...batch.apply.map((entry) => failed(entry, why)), ...gone(ended, why.code)];
+              : await changeSuspended(backend, batch.apply, ended, why);
           deliver({ kind: 'enforced', batch, outcomes });
         }),
       save: (work) => {

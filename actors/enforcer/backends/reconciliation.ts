@@ -5,8 +5,10 @@ import {
   type Backend,
   type Fault,
   failed,
+  gone,
   type Inspection,
   NO_PACKETS,
+  takenOut,
 } from './backend.ts';
 
 export type Reconciled = {
@@ -86,4 +88,20 @@ export const suspend = async (
     isEqual: cleared.ok,
     fault: cleared.ok ? undefined : cleared.error,
   };
+};
+
+/**
+ * Takes the place of `backend.change` while the brake is engaged. The backend may still hold a policy that has ended, because clearing it
+ * has failed or is not due yet.
+ */
+export const changeSuspended = async (
+  backend: Backend,
+  entries: readonly Entry[],
+  ended: readonly string[],
+  why: Fault,
+): Promise<readonly Applied[]> => {
+  const outcomes = entries.map((entry) => failed(entry, why));
+  if (ended.length === 0) return outcomes;
+  const cleared = await backend.clear();
+  return [...outcomes, ...(cleared.ok ? gone(ended, why.code) : takenOut(ended, cleared))];
 };

@@ -3,6 +3,7 @@ import fs, { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import type { z } from 'zod';
 import { brakeCommands } from '#actors/enforcer/brake/commands.ts';
 import { auditFile, engageBrake, readBrake } from '#actors/enforcer/brake/file.ts';
 import { config } from '#actors/enforcer/config.ts';
@@ -13,12 +14,13 @@ import { parseIp } from '#proto/ip.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
 import { type Agent, agentIn } from '../../../integration/firewall/agent.ts';
+import { viewsOf } from '../agents.ts';
 import { committedPolicy, genesis, updateOf } from '../policies.ts';
 
 const policy = committedPolicy();
 let folder: ReturnType<typeof temporaryFolder>;
 let nowMs: number;
-const begin = (settings: { readonly killSwitch?: boolean } = {}): Promise<Agent> =>
+const begin = (settings: z.input<typeof config> = {}): Promise<Agent> =>
   agentIn({
     dataDir: folder.path,
     genesis,
@@ -206,5 +208,19 @@ test.each([
   engageBrake(folder.path, { atMs: nowMs, untilMs: nowMs + 5000, by: 'root', reason: '' });
   await shortOfFiles(folder.path, () => agent.tell({ kind: 'tick' }));
   expect(agent.acks()).toEqual(['failed panic']);
+  await agent.close();
+});
+
+test('under the brake, a removal is not confirmed while the rules cannot be removed', async () => {
+  const kubernetes = {
+    kubeconfig: path.join(folder.path, 'missing'),
+    namespaces: ['shop'],
+    clusterNetworks: ['10.0.0.0/8'],
+  };
+  const agent = await begin({ killSwitch: true, backend: 'kubernetes', kubernetes });
+  await agent.receive(updateOf(policy));
+  await agent.receive(updateOf({ ...policy, ...policy.removed }, { action: 'remove' }));
+  expect(agent.acks()).toEqual(['failed kill-switch', 'failed bad-kubeconfig']);
+  expect(await viewsOf(agent)).toMatchObject([{ reason: expect.stringMatching(/^not removed/) }]);
   await agent.close();
 });
