@@ -122,16 +122,17 @@ export const enforced = (
   if (unsaid > 0) {
     fx.signal({ kind: 'notice', topic: 'policy', text: `and ${unsaid} more policies` });
   }
-  for (const [k, entry] of batch.remove.entries()) {
-    const outcome = outcomes[batch.apply.length + k]!;
-    if (entry.rule.action === 'remove') drafts.push(recordRemoval(state, entry, outcome, fx, atMs));
-    else end(entry, atMs, fx);
-  }
   for (const refused of batch.refused) {
     fx.emit('refused', 1);
     fx.log('warn', 'a policy is refused', { ...refused });
     // A message without a policy id cannot be acknowledged, so it is only counted and logged.
     if (refused.policyId !== '') drafts.push(ackFailed(refused, state.signer!, atMs));
+  }
+  // Removals come after refusals, because readers take the last acknowledgement of a policy for its state.
+  for (const [k, entry] of batch.remove.entries()) {
+    const outcome = outcomes[batch.apply.length + k]!;
+    if (entry.rule.action === 'remove') drafts.push(recordRemoval(state, entry, outcome, fx, atMs));
+    else end(entry, atMs, fx);
   }
   const waitMs = outcomes.some((one) => !one.ok)
     ? RETRY_MS

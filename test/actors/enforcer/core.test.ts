@@ -120,8 +120,8 @@ test('not even while the removal is still under way', () => {
   const { batch, acks } = receive([removal(), updateOf(policy)]);
   expect(batch.apply).toEqual([]);
   expect(acks).toMatchObject([
-    { result: 'applied', reason: 'removed (noop)' },
     { result: 'failed', errorCode: 'proof-old' },
+    { result: 'applied', reason: 'removed (noop)' },
   ]);
 });
 

@@ -32,6 +32,15 @@ test('a policy that is held and deleted in one fetch does not wait for approval 
   expect(await statusOf(await home.begin())).toEqual({ [added.policyId]: 'removed' });
 });
 
+test('the last acknowledgement of a policy that is held and deleted in one fetch is that of its removal', async () => {
+  const { added, removal } = orderedPolicy({
+    guardrails: { ttl_seconds: 600, approval_required: true },
+  });
+  const agent = await home.begin();
+  await agent.receive(updateOf(added), removal);
+  expect(agent.acks()).toEqual(['failed approval-required', 'applied']);
+});
+
 test('a policy that takes the id of one that has just expired is written and acknowledged', async () => {
   const chain = chainOf(genesis);
   const first = provenBlock(chain, policyTx({ guardrails: { ttl_seconds: 2 } }));
