@@ -172,7 +172,10 @@ export const judgeHeldForHost = (state: State, fx: Fx, atMs: number): void => {
   for (const { id } of waiting) entries.delete(id);
   const verifications = waiting.map((entry) => ok({ ...entry, action: 'add' } as const));
   const batch = judgeAll(state, verifications, fx, atMs);
+  const refusals = new Map(batch.refused.map((one) => [one.policyId, one]));
   for (const entry of waiting.filter(({ id }) => !entries.has(id))) {
+    const why = refusals.get(entry.id);
+    if (why !== undefined) entry.reason = `${why.code}: ${why.reason}`;
     Object.assign(entry, { status: 'removed', endedAtMs: atMs });
     entries.set(entry.id, entry);
     batch.held.push(entry);

@@ -113,10 +113,10 @@ export const enforced = (
     fx.emit('heard_to_applied_seconds', (atMs - batch.sinceMs) / MS_PER_S);
   }
   for (const [k, entry] of batch.apply.entries()) {
-    const { status } = entry;
+    const { status, reason } = entry;
     drafts.push(recordOutcome(state, entry, outcomes[k]!, fx, atMs, k < NOTICES_MAX));
     // A policy that ended while it was being written stays ended, because its removal is already queued.
-    if (status === 'removed' || status === 'expired') entry.status = status;
+    if (status === 'removed' || status === 'expired') Object.assign(entry, { status, reason });
   }
   const unsaid = outcomes.slice(NOTICES_MAX, batch.apply.length).filter(({ ok }) => ok).length;
   if (unsaid > 0) {
@@ -284,6 +284,7 @@ export const endProhibited = (
     // A held policy is checked again when it is approved, but an allowance may be over by then.
     if (entry.status === 'held' && why.code !== 'allowed' && why !== EARLIER_CHAIN) continue;
     entry.status = 'removed';
+    entry.reason = `${why.code}: ${why.reason}`;
     entry.endedAtMs = atMs;
     remove.push(entry);
     refused.push({ policyId: entry.id, ...why, ruleHash: entry.ruleHash });

@@ -109,3 +109,15 @@ test('approve says when nothing is held, and that a policy goes on waiting for t
   await agent.receive(updateOf(policy));
   expect(await approving()).toMatch(/approved \(was held: host-unseen.*\n.*stays held.*iproute2/);
 });
+
+test.each([
+  ['in force', NO_HOST],
+  ['held for the host', unseen],
+])('a policy that is %s and then forbidden is listed with what forbids it', async (_, host) => {
+  const agent = await begin();
+  await look(agent, host);
+  await agent.receive(updateOf(policy));
+  await look(agent, { ...NO_HOST, services: [hostCidr(parseIp('198.51.100.7')!)] });
+  await home.end();
+  expect(await statusOf(await begin())).toEqual([expect.stringMatching(/^removed node-service: /)]);
+});
