@@ -13,7 +13,7 @@ import {
   touched,
 } from '#proto/policy.ts';
 import { ok, type Result } from '#proto/result.ts';
-import { type Entry, inForce } from '../policies/registry.ts';
+import { desired, type Entry } from '../policies/registry.ts';
 import { type Refusal, refusal, type VerifiedUpdate } from '../proof/verification.ts';
 import {
   type CutOffPeers,
@@ -173,7 +173,8 @@ export const judge = (
   if (entry.expiresMs <= atMs) {
     return isSame ? known : refusal(id, 'expired', 'its time is over', ruleHash);
   }
-  if (isSame && inForce(previous)) return ok({ kind: 'apply', entry });
+  // A policy that has failed was admitted, and the backend may still have it. Holding it now would not take it out.
+  if (isSame && desired(previous, atMs)) return ok({ kind: 'apply', entry });
   // A policy that was removed for an allowance or a protected address stays removed, however late another proof arrives.
   if (isSame && previous.status === 'removed') return known;
   // The policy has used up its lifetime, even if a clock that is behind says otherwise.

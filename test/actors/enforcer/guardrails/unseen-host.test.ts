@@ -121,3 +121,11 @@ test.each([
   await home.end();
   expect(await statusOf(await begin())).toEqual([expect.stringMatching(/^removed node-service: /)]);
 });
+
+test('a later proof of a policy that has failed does not make it wait for the host', async () => {
+  const agent = await begin({ killSwitch: true });
+  await agent.receive(updateOf(policy));
+  await look(agent, unseen);
+  await agent.receive(updateOf(policy, { commitProof: policy.later }, 'v2'));
+  expect(agent.acks()).toEqual(['failed kill-switch', 'failed kill-switch']);
+});
