@@ -2,6 +2,7 @@
  * Detects chained logins: an intruder goes from one machine to the next and on to a third, and stays logged in to all of them.
  * Administrators use one jump host, and programs that log in everywhere do so from one place.
  */
+import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import type { Contact } from '../habits/contact.ts';
 
 /** A login session from `source` to `target`. Times are in seconds. */
@@ -13,8 +14,12 @@ type Session = {
   endedS: number;
 };
 
-/** The newest last. */
-export type Chains = Session[];
+/** By host, the sessions from and to it, the most recently active last. A busy host thus evicts only its own. */
+export type Chains = {
+  readonly sessions: Lru<string, readonly Session[]>;
+  readonly hostsMax: number;
+};
+export const newChains = (hostsMax: number): Chains => ({ sessions: newLru(), hostsMax });
 
 /** SSH, Telnet, RDP, VNC and WinRM. */
 const PORTS: ReadonlySet<number> = new Set([22, 23, 3389, 5900, 5985, 5986]);
@@ -34,18 +39,21 @@ const leadsTo = (before: Session, next: Session): boolean =>
   before.beganS < next.beganS &&
   before.endedS > next.beganS;
 
-/** The length of the longest chain that begins or ends with `session`, following at most `left` further logins. */
+const sessionsOf = ({ sessions }: Chains, host: string): readonly Session[] =>
+  peek(sessions, host) ?? [];
+
+/** The length of the longest chain that goes on from this `end` of `session`, following at most `left` further logins. */
 const lengthFrom = (
   chains: Chains,
   session: Session,
-  isNext: (one: Session, other: Session) => boolean,
+  end: 'source' | 'target',
   left: number,
 ): number => {
   let longest = 0;
   if (left === 0) return 1;
-  for (const one of chains) {
-    if (!isNext(session, one)) continue;
-    longest = Math.max(longest, lengthFrom(chains, one, isNext, left - 1));
+  for (const one of sessionsOf(chains, session[end])) {
+    const isNext = end === 'target' ? leadsTo(session, one) : leadsTo(one, session);
+    if (isNext) longest = Math.max(longest, lengthFrom(chains, one, end, left - 1));
   }
   return longest + 1;
 };
@@ -53,17 +61,18 @@ const lengthFrom = (
 const add = (chains: Chains, contact: Contact): Session => {
   const { source, target, fromPort, beganS, endedS, isBegun } = contact;
   // Long conversations come in several pieces. A later login may use the same port again.
-  const known = chains.findLast(
-    (one) => one.source === source && one.target === target && one.fromPort === fromPort,
-  );
-  if (known !== undefined && !(isBegun && beganS > known.endedS + REUSED_AFTER_S)) {
-    known.beganS = Math.min(known.beganS, beganS);
-    known.endedS = Math.max(known.endedS, endedS);
-    return known;
+  const isSame = (one: Session): boolean =>
+    one.source === source && one.target === target && one.fromPort === fromPort;
+  const known =
+    sessionsOf(chains, source).findLast(isSame) ?? sessionsOf(chains, target).findLast(isSame);
+  const goesOn = known !== undefined && !(isBegun && beganS > known.endedS + REUSED_AFTER_S);
+  const session = goesOn ? known : { source, target, fromPort, beganS, endedS };
+  session.beganS = Math.min(session.beganS, beganS);
+  session.endedS = Math.max(session.endedS, endedS);
+  for (const host of [source, target]) {
+    const others = sessionsOf(chains, host).filter((one) => one !== session);
+    touch(chains.sessions, host, [...others, session].slice(-SESSIONS_KEPT), chains.hostsMax);
   }
-  const session = { source, target, fromPort, beganS, endedS };
-  chains.push(session);
-  if (chains.length > SESSIONS_KEPT) chains.shift();
   return session;
 };
 
@@ -75,8 +84,8 @@ export const goThrough = (chains: Chains, contact: Contact): number | undefined 
   }
   const session = add(chains, contact);
   const further = CHAIN_LOGINS - 1;
-  const after = lengthFrom(chains, session, leadsTo, further);
-  const before = lengthFrom(chains, session, (next, one) => leadsTo(one, next), further);
+  const after = lengthFrom(chains, session, 'target', further);
+  const before = lengthFrom(chains, session, 'source', further);
   const logins = before + after - 1;
   return logins >= CHAIN_LOGINS ? logins : undefined;
 };

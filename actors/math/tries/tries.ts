@@ -14,7 +14,7 @@ import { type Home, isHome } from '../habits/home.ts';
 import type { Reason, Reasons } from '../habits/reasons.ts';
 import { type Alike, LOGIN_PORTS, newAlike, repeat } from './alike.ts';
 import { CENSUS_HOSTS, CENSUS_PORTS, type Census, newCensus, takeStock } from './census.ts';
-import { CHAIN_LOGINS, type Chains, goThrough, SESSION_PORTS } from './chains.ts';
+import { CHAIN_LOGINS, type Chains, goThrough, newChains, SESSION_PORTS } from './chains.ts';
 import { type Colleagues, PERSISTENT_LOGINS, persist } from './colleagues.ts';
 import {
   COPIED_BYTES,
@@ -50,7 +50,7 @@ export const newTries = ({ habitHostsMax, habitPairsMax }: MathConfig): Tries =>
   looks: newLooks(habitPairsMax),
   domain: newDomain(),
   colleagues: newLru(),
-  chains: [],
+  chains: newChains(habitHostsMax),
   surges: new Map(),
 });
 

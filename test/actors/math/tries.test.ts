@@ -255,3 +255,20 @@ test('a flood of ticket requests is not remembered one by one', () => {
   judgeTries(settings, tries, newHome(), batch);
   expect(tries.domain.tickets.values.flat().length).toBeLessThan(flood.length / 4);
 });
+
+test('the sessions of other hosts do not hide a chain of logins', () => {
+  const login = (from: string, to: string, atS: number): Flow => ({
+    atS,
+    from,
+    to,
+    port: 22,
+    segments: 40,
+  });
+  const desktops = (atS: number): Flow[] =>
+    Array.from({ length: 100 }, (_, i) => ({ ...login(`10.0.1.${i}`, SERVER, atS), port: 3_389 }));
+  const flows = [1, 2, 3].flatMap((n) => [
+    ...desktops(30 * n),
+    login(`10.0.0.${n}`, `10.0.0.${n + 1}`, 30 * n),
+  ]);
+  expect(judge(flows, [], false, 90)).toEqual([[302, 'malware_c2', 'habit.chainedLogins']]);
+});
