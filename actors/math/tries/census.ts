@@ -9,7 +9,13 @@ import type { Contact } from '../habits/contact.ts';
 import { type Kept, keptAt, newKept, settleAt } from '../habits/kept.ts';
 
 /** The bytes that a host has read from directory servers, and the hosts that it has since contacted over SMB. */
-type Stock = { sinceS: number; toldBytes: number; readonly asked: Map<string, number> };
+type Stock = {
+  sinceS: number;
+  toldBytes: number;
+  /** When `toldBytes` last reached its limit, s. `sinceS` may be that of an ordinary query long before. */
+  readS: number;
+  readonly asked: Map<string, number>;
+};
 
 export type Census = { readonly stocks: Kept<Stock> };
 export const newCensus = (hostsMax: number): Census => ({ stocks: newKept(hostsMax) });
@@ -34,17 +40,19 @@ export const takeStock = ({ stocks }: Census, contact: Contact): number | undefi
     const stock = keptAt(stocks, source, () => ({
       sinceS: beganS,
       toldBytes: 0,
+      readS: 0,
       asked: new Map(),
     }));
     if (!isRecent(stock.sinceS, beganS)) Object.assign(stock, { sinceS: beganS, toldBytes: 0 });
     stock.toldBytes += downBytes;
-    if (stock.toldBytes >= TOLD_BYTES_MIN) settleAt(stocks, source);
+    if (stock.toldBytes < TOLD_BYTES_MIN) return undefined;
+    Object.assign(stock, { sinceS: beganS, toldBytes: 0, readS: beganS });
+    settleAt(stocks, source);
     return undefined;
   }
   if (!SHARES.has(toPort) || upBytes + downBytes > ASKED_BYTES_MAX) return undefined;
   const stock = peek(stocks.settled, source);
-  if (stock === undefined || stock.toldBytes < TOLD_BYTES_MIN) return undefined;
-  if (!isRecent(stock.sinceS, beganS)) return undefined;
+  if (stock === undefined || !isRecent(stock.readS, beganS)) return undefined;
   renew(stock.asked, target, beganS, HOSTS_KEPT);
   const hosts = [...stock.asked.values()].filter((atS) => isRecent(atS, beganS)).length;
   return hosts >= CENSUS_HOSTS ? hosts : undefined;

@@ -175,6 +175,15 @@ test('who reads the directory and then asks all hosts for their shares takes sto
   expect(judge([read(9_000), ...shares])).toEqual([]);
 });
 
+test('the half hour begins with the large read, whatever else the host asks the directory', () => {
+  const read = (atS: number, down = 9_000): Flow => ({ atS, to: SERVER, port: 389, down });
+  const shares = (atS: number): Flow[] =>
+    Array.from({ length: 12 }, (_, i) => ({ atS: atS + i, to: `10.0.0.${i + 100}`, port: 445 }));
+  const past = [read(0), read(1_700, 900_000), read(1_750), read(1_900)];
+  expect(judge([...past, ...shares(2_000)])).toEqual([[15, 'malware_c2', 'habit.censusHosts']]);
+  expect(judge([...past, ...shares(3_510)])).toEqual([]);
+});
+
 test('a host that copies the directory is found, unless it has one itself', () => {
   const copies = { doubts: DOUBT.bindsCopies | DOUBT.getsThird, down: 90_000 };
   const copy: Flow = { atS: 9, from: '10.0.0.20', to: SERVER, port: 49_667, ...copies };
