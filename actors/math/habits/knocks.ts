@@ -13,7 +13,13 @@ import { networkOf } from './home.ts';
 import { areAlike } from './strange-keys.ts';
 
 /** One short TLS connection: its start time, s, the server's network, and the bytes sent. Lists have the newest last. */
-type Knock = { readonly atS: number; readonly network: string; readonly upBytes: number };
+type Knock = {
+  readonly atS: number;
+  readonly network: string;
+  readonly upBytes: number;
+  /** The server's address. Habits that an earlier version saved lack it. */
+  readonly target?: string;
+};
 /** By host. The least recently seen host is evicted. */
 export type Knocks = Lru<string, Knock[]>;
 
@@ -40,10 +46,13 @@ export const heedKnock = (
   contact: Contact,
 ): number | undefined => {
   if (!isKnock(contact)) return undefined;
-  const { source, beganS, upBytes } = contact;
+  const { source, target, beganS, upBytes } = contact;
   const network = networkOf(contact.to);
   const before = (peek(knocks, source) ?? []).filter(({ atS }) => isWithin(WITHIN_S, atS, contact));
-  const known = [...before, { atS: beganS, network, upBytes }].slice(-KNOCKS_KEPT);
+  // Two connections show that a server is contacted again. More would let one polling program outweigh all the other sites.
+  const newest = before.findLast((one) => one.target === target);
+  const others = before.filter((one) => one.target !== target || one === newest);
+  const known = [...others, { atS: beganS, network, upBytes, target }].slice(-KNOCKS_KEPT);
   touch(knocks, source, known, hostsMax);
   const networks = new Set(known.map((one) => one.network)).size;
   // Malware that works through a list contacts each site only once.

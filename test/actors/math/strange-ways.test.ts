@@ -92,6 +92,19 @@ test('the same few words for a hundred sites, once each, hide which of them coun
   expect(accusedOf(...various)).toEqual([]);
 });
 
+test('an agent that reports to its own server does not hide such a list', () => {
+  const reports = (count: number): Flow[] =>
+    knocks(count, { to: '198.51.100.9', up: 2_000 }).map((one, i) => ({
+      ...one,
+      atS: 1 + 7 * i + (i ** 2 % 6),
+    }));
+  const inOrder = (...flows: Flow[]): Flow[] => flows.toSorted((a, b) => a.atS - b.atS);
+  expect(accusedOf(...inOrder(...reports(10), ...knocks(45)))).toEqual(['malware_c2 knocks']);
+  // A program that asks each of its sites twice has no such list.
+  const twice = knocks(45).flatMap((one) => [one, { ...one, atS: one.atS + 2 }]);
+  expect(accusedOf(...twice)).toEqual([]);
+});
+
 test('a server tells others of the same news, and is called itself', () => {
   const called: Flow = { atS: 0.5, from: '198.51.100.9', to: '10.0.0.20', port: 443 };
   const [first, ...rest] = knocks(45);
