@@ -57,6 +57,8 @@ export type Hosts = {
   readonly popular: Lru<string, string[]>;
   readonly clock: Clock;
   readonly sizeMax: number;
+  /** How many known hosts have left, and the watched time of that count, s. Missing until it is needed. */
+  departed?: { readonly count: number; readonly atS: number };
 };
 
 export const newHosts = (sizeMax: number): Hosts => ({
@@ -112,8 +114,8 @@ const AUDIENCE_MAX = 32;
 const POPULAR_SHARE = 0.1;
 const POPULAR_FROM = 2;
 
-const rareMaxOf = (known: Hosts['known']): number =>
-  Math.min(Math.max(POPULAR_FROM, POPULAR_SHARE * sizeOf(known)), AUDIENCE_MAX - 1);
+const rareMaxOf = (hostCount: number): number =>
+  Math.min(Math.max(POPULAR_FROM, POPULAR_SHARE * hostCount), AUDIENCE_MAX - 1);
 
 /** Records that the host contacts `place` (an address, network or domain), and returns the number of hosts that do. */
 export const noteAudience = (
@@ -126,7 +128,7 @@ export const noteAudience = (
     audience = remove(popular, place) ?? [];
     const evicted = sizeOf(audiences) < 4 * sizeMax ? undefined : evict(audiences);
     // In a large network countless places have a few visitors, and they must not evict the popular ones.
-    const few = sizeOf(popular) < sizeMax ? POPULAR_FROM : rareMaxOf(known);
+    const few = sizeOf(popular) < sizeMax ? POPULAR_FROM : rareMaxOf(sizeOf(known));
     if (evicted && evicted[1].length > few) touch(popular, ...evicted, sizeMax);
   }
   if (audience.length < AUDIENCE_MAX && !audience.includes(host)) audience.push(host);
@@ -134,9 +136,30 @@ export const noteAudience = (
   return audience.length;
 };
 
+const RECOUNTED_AFTER_S = 3_600;
+
+const hasLeft = (host: Host | undefined, nowS: number): boolean =>
+  host === undefined || nowS - (host.seenS ?? nowS) > MARK_LASTS_S;
+
+/** Guests and reassigned addresses add up over months, and would make a service rare that all remaining hosts use. */
+const isPopularNow = (hosts: Hosts, audience: readonly string[]): boolean => {
+  const { known, clock } = hosts;
+  const nowS = watchedAt(clock, clock.nowS);
+  if (hosts.departed === undefined || Math.abs(nowS - hosts.departed.atS) > RECOUNTED_AFTER_S) {
+    hosts.departed = { count: known.values.filter((one) => hasLeft(one, nowS)).length, atS: nowS };
+  }
+  const rareMax = rareMaxOf(sizeOf(known) - hosts.departed.count);
+  if (audience.length <= rareMax) return false;
+  return audience.filter((key) => !hasLeft(peek(known, key), nowS)).length > rareMax;
+};
+
 /** Records that the host contacts `place`, and returns whether hardly any other host does. */
-export const isRare = (hosts: Hosts, place: string, host: string): boolean =>
-  noteAudience(hosts, place, host) <= rareMaxOf(hosts.known);
+export const isRare = (hosts: Hosts, place: string, host: string): boolean => {
+  const count = noteAudience(hosts, place, host);
+  if (count <= POPULAR_FROM) return true;
+  if (count > rareMaxOf(sizeOf(hosts.known))) return false;
+  return !isPopularNow(hosts, peek(hosts.audiences, place)!);
+};
 
 /** Marks the host as suspect. Only the first reason is kept. */
 export const suspect = (host: Host, why: Suspicion, atS: number): void => {

@@ -125,3 +125,17 @@ test('the points against an address end after eight days without contact', () =>
   expect(foundAfter([mining, { ...mining, atS: 7 * DAY_S }], 14 * DAY_S, [visit])).toEqual(C2);
   expect(foundAfter([mining], 9 * DAY_S, [visit])).toEqual([]);
 });
+
+test('guests who have left do not make a server rare that the remaining hosts share', () => {
+  const guests = many(300, (i) => ({ from: `10.1.${i >> 8}.${i & 255}`, to: '198.51.100.1' }));
+  const polls = (hosts: number): Flow[] =>
+    Array.from({ length: hosts }, (_, n) => calls(25, 60, { from: `10.0.0.${20 + n}` }, n))
+      .flat()
+      .toSorted((a, b) => a.atS - b.atS);
+  expect(foundAfter([], 9 * DAY_S, polls(8))).toEqual([]);
+  expect(foundAfter(guests, 9 * DAY_S, polls(8))).toEqual([]);
+  expect(foundAfter(guests, 7 * DAY_S, polls(8))).toEqual(C2);
+  // Nor do the guests' own visits make it popular.
+  const visits = guests.slice(0, 8).map((one) => ({ ...one, to: MASTER }));
+  expect(foundAfter([...guests, ...visits], 9 * DAY_S, polls(1))).toEqual(C2);
+});
