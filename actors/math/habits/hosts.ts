@@ -33,8 +33,11 @@ export type Host = {
   readonly sought: { sinceS: number; found: string[]; lost: string[] };
   /** The internal hosts that it contacts on administration ports, each with the time of the first contact, s. */
   readonly administers: Map<string, number>;
-  /** When `administers` first overflowed, s. */
+  /** For the same hosts, the watched time of the latest contact, s. Habits that an earlier version saved lack it. */
+  administeredS?: Map<string, number>;
+  /** When `administers` began to overflow, s, and the watched time of the latest contact with an evicted host, s. */
   overflowS?: number;
+  evictedS?: number;
   /** When the host was last seen, and when each of its marks was last confirmed, in watched time, s. */
   seenS?: number;
   confirmedS?: { [M in Mark]?: number };

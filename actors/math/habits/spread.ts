@@ -16,15 +16,31 @@ const HOSTS_MAX = 64;
 const WITHIN_S = 3_600;
 export const HOSTS_MIN = 5;
 
+/** An evicted host counts as new again after this long without contact, which is enough for a monthly round. */
+const EVICTED_FOR_S = 40 * 86_400;
+
+/** Makes the target the newest administered host, and notes whether the list is too short for the hosts that are still in use. */
+const administer = (host: Host, { target, beganS }: Contact, sinceS: number): void => {
+  const { administers, seenS: nowS = host.sinceS } = host;
+  // What was saved without a time counts from now.
+  host.administeredS ??= new Map([...administers.keys()].map((key) => [key, nowS]));
+  if (administers.size === HOSTS_MAX && !administers.has(target)) {
+    host.overflowS ??= beganS;
+    host.evictedS = host.administeredS.values().next().value ?? nowS;
+  }
+  renew(administers, target, sinceS, HOSTS_MAX);
+  renew(host.administeredS, target, nowS, HOSTS_MAX);
+  if (host.overflowS === undefined) return;
+  host.evictedS ??= nowS;
+  if (nowS - host.evictedS > EVICTED_FOR_S) delete host.overflowS;
+};
+
 /** Returns the number of hosts that a suspected host has begun to administer within an hour, if it reaches the limit. */
 export const follow = (host: Host, peer: Host, contact: Contact): number | undefined => {
   if (!ADMINISTRATION.has(contact.toPort) || !contact.isBegun) return undefined;
   const { administers, suspectS } = host;
   const sinceS = administers.get(contact.target) ?? contact.beganS;
-  if (administers.size === HOSTS_MAX && !administers.has(contact.target)) {
-    host.overflowS ??= contact.beganS;
-  }
-  renew(administers, contact.target, sinceS, HOSTS_MAX);
+  administer(host, contact, sinceS);
   if (suspectS === 0 || sinceS < suspectS) return undefined;
   // If the list overflowed before the suspicion arose, new hosts cannot be distinguished from evicted ones.
   if (host.overflowS !== undefined && host.overflowS < suspectS) return undefined;

@@ -139,3 +139,22 @@ test('guests who have left do not make a server rare that the remaining hosts sh
   const visits = guests.slice(0, 8).map((one) => ({ ...one, to: MASTER }));
   expect(foundAfter([...guests, ...visits], 9 * DAY_S, polls(1))).toEqual(C2);
 });
+
+test('a host that has administered many others is excused only while it keeps doing so', () => {
+  const servers = (everyS: number, fromS = 0): Flow[] =>
+    Array.from({ length: 70 }, (_, i) => ({
+      atS: fromS + i * everyS,
+      to: `10.0.1.${i}`,
+      port: 22,
+    }));
+  const isFound = (past: readonly Flow[], atS: number): boolean => {
+    const habits = newHabits(settings);
+    foundAfter(past, atS, [{ atS: 0, to: MASTER, clues: CLUE.pushed }], habits);
+    return foundAfter([], 0, servers(5, atS + 1).slice(0, 6), habits).length > 0;
+  };
+  expect(isFound([], 45 * DAY_S)).toBe(true);
+  expect(isFound(servers(5), 45 * DAY_S)).toBe(true);
+  expect(isFound(servers(DAY_S), 71 * DAY_S)).toBe(true);
+  // A monthly round.
+  expect(isFound([...servers(5), ...servers(5, 31 * DAY_S)], 62 * DAY_S)).toBe(false);
+});
