@@ -9,7 +9,7 @@ import { DOUBT } from '#proto/doubts.ts';
 import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { isWithin } from './clock.ts';
 import type { Contact } from './contact.ts';
-import { type Hosts, isRare } from './hosts.ts';
+import { type Hosts, isRare, MARK_LASTS_S } from './hosts.ts';
 import { favourAt, type Kept, keptAt, newKept, settleAt } from './kept.ts';
 import { type Point, pointsIf, sumOf } from './points.ts';
 import { isService, isTlsPort, WEB } from './services.ts';
@@ -191,8 +191,9 @@ export const carryOff = (
   }
   load.upBytes += upBytes;
   load.downBytes += downBytes;
-  // If the capture does not identify the client, it counts as a tool unless the host has loaded a page of a drop site.
-  const isUnseen = (doubts & DOUBT.halfHello) !== 0 && !lookers.has(source);
+  // If the capture does not identify the client, it counts as a tool unless the host has lately loaded a page of a drop site.
+  const hasLooked = isWithin(MARK_LASTS_S, lookers.get(source) ?? 0, contact);
+  const isUnseen = (doubts & DOUBT.halfHello) !== 0 && !hasLooked;
   load.doubts |= doubts | (isUnseen ? DOUBT.tool : 0);
   load.clues |= clues;
   load.isOddPort ||= !WEB.has(toPort) && !isService(toPort) && !isTlsPort(toPort);

@@ -158,3 +158,10 @@ test('a host that has administered many others is excused only while it keeps do
   // A monthly round.
   expect(isFound([...servers(5), ...servers(5, 31 * DAY_S)], 62 * DAY_S)).toBe(false);
 });
+
+test('a page of a drop site excuses uploads by an unknown client only for eight days', () => {
+  const upload: Flow = { ...UPLOAD, clues: CLUE.hello, doubts: DOUBT.dropPlace | DOUBT.halfHello };
+  const page = [{ ...upload, up: 900, down: 9e5 }];
+  expect(foundAfter(page, 7 * DAY_S, [upload])).toEqual([]);
+  expect(foundAfter(page, 9 * DAY_S, [upload])).toEqual(['data_exfil']);
+});
