@@ -9,7 +9,7 @@ import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
 import { FLOW, PACKET, QUESTION } from '#proto/flow-batch.ts';
 import { contextOfName, doubtsOfName } from '#proto/kinds-of-names.ts';
-import { holds, type Lru, newLru, peek, put, remove, sizeOf, touch } from '#proto/lru.ts';
+import { holds, type Lru, newLru, peek, remove, sizeOf, touch } from '#proto/lru.ts';
 import { CUT_OFF, networkAt } from '#proto/named-networks.ts';
 import { isPrivateAt } from '#proto/private-networks.ts';
 import { hashAddress } from '../windows/sketch.ts';
@@ -69,14 +69,14 @@ export const newIntroductions = (): Introductions => ({
 const note = ({ places }: Introductions, network: number, kind: number): void => {
   if (network === 0 || network === CUT_OFF) return;
   const known = peek(places, network);
-  if (known === kind || known === 0) return;
-  put(places, network, kind, PLACES_MAX);
+  if (known === 0 && kind !== 0) return;
+  touch(places, network, kind, PLACES_MAX);
 };
 
 const noteContext = ({ contexts }: Introductions, network: number, context: number): void => {
   if (network === 0 || network === CUT_OFF) return;
   if (context === 0) remove(contexts, network);
-  else put(contexts, network, context, PLACES_MAX);
+  else touch(contexts, network, context, PLACES_MAX);
 };
 
 /** An IPv4 address is its own key. IPv6 addresses are hashed whole, because sites number both subnets and hosts from 1. */
@@ -84,13 +84,11 @@ const clientAt = (view: DataView, at: number): number =>
   view.getUint32(at) === 0 ? view.getUint32(at + 12, true) : hashAddress(view, at) >>> 0;
 
 const clientOf = ({ clients }: Introductions, key: number): Client => {
-  const known = peek(clients, key);
-  if (known !== undefined) return known;
-  const client = {
+  const client = peek(clients, key) ?? {
     ...{ ownUs: 0, lastUs: 0, lastKind: 0, isPerson: false },
     ...{ lost: 0, lostDomain: 0, lostSinceUs: 0, searchedUs: 0 },
   };
-  put(clients, key, client, CLIENTS_MAX);
+  touch(clients, key, client, CLIENTS_MAX);
   return client;
 };
 

@@ -123,3 +123,19 @@ test('one answer that was cut off hides unnamed addresses for a day only', () =>
   answer(3 * DAY_S, CUT_OFF);
   expect(call(3 * DAY_S + 9, SITE)).toBe(0);
 });
+
+test('a name and a client that are in use outlast any number of others that came once', () => {
+  const { answer, call } = listen();
+  const first = networkOf('60.0.0.1');
+  answer(0, networkOf(SITE));
+  for (let i = 0; i < 17_000; i += 1) {
+    if (i === 16_000) answer(i, networkOf(SITE));
+    answer(i, first + i);
+  }
+  expect(call(17_000, SITE)).toBe(0);
+  for (let i = 0; i < 8_500; i += 1) {
+    if (i === 8_000) answer(17_000, networkOf(SITE));
+    answer(17_000, 0, 0, `61.0.${i >> 8}.${i & 255}`);
+  }
+  expect(call(17_001, '198.51.100.7')).toBe(DOUBT.unnamed);
+});
