@@ -155,7 +155,11 @@ const hasShared = ({ sharers, peers }: Introductions, host: number, timeUs: numb
 
 /** Whether the host with this address (four words of a FlowTable key) has shared files lately, maybe after its flow began. */
 export const isSharer = (heard: Introductions, words: Uint32Array, timeUs: number): boolean =>
-  hasShared(heard, (words[3]! ^ words[1]!) >>> 0, timeUs);
+  hasShared(
+    heard,
+    words[0] === 0 ? words[3]! : clientAt(new DataView(words.buffer), words.byteOffset),
+    timeUs,
+  );
 
 /** The DOUBT bits of a new flow between the addresses at `from` and `to`. */
 export const doubtsOfPlace = (

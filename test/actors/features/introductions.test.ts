@@ -4,6 +4,7 @@ import {
   doubtsOfPlace,
   hearName,
   hearSharer,
+  isSharer,
   newIntroductions,
 } from '#actors/features/meter/introductions.ts';
 import { DOUBT } from '#proto/doubts.ts';
@@ -139,3 +140,13 @@ test('a name and a client that are in use outlast any number of others that came
   }
   expect(call(17_001, '198.51.100.7')).toBe(DOUBT.unnamed);
 });
+
+test.each([ME, '2001:db8:0:1::2'])(
+  '%s is a file sharer also in flows that it began before',
+  (host) => {
+    const heard = newIntroductions();
+    hearSharer(heard, packetOf(host, SITE), 0, 1e6);
+    const words = new Uint32Array(Uint8Array.from(parseIp(host)!).buffer);
+    expect(isSharer(heard, words, 2e6)).toBe(true);
+  },
+);
