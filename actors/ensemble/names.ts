@@ -1,13 +1,13 @@
 /** The addresses at one end of an incident, each with the number of sightings that name it. */
 
-/** Further addresses are not kept. */
+/** Further addresses are not kept. Their sightings count as those without an address, so that the shares of the others stay true. */
 export const NAMES_MAX = 16;
 /** The address behind this share of the sightings is the address of the incident. */
 const SOLE_SHARE = 0.9;
 
 export const addName = (names: Map<string, number>, name: string): void => {
-  const count = names.get(name) ?? 0;
-  if (count > 0 || names.size < NAMES_MAX) names.set(name, count + 1);
+  const key = names.size < NAMES_MAX || names.has(name) ? name : '';
+  names.set(key, (names.get(key) ?? 0) + 1);
 };
 
 /** The one address that nearly all sightings name; '' where there are several. */

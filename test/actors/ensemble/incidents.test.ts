@@ -9,7 +9,7 @@ import {
   newIncidents,
   sight,
 } from '#actors/ensemble/incidents.ts';
-import { soleName } from '#actors/ensemble/names.ts';
+import { addName, NAMES_MAX, soleName } from '#actors/ensemble/names.ts';
 import type { Engine } from '#actors/ensemble/protocol.ts';
 import { isProven, type Subject } from '#actors/ensemble/subjects.ts';
 import { holds, sizeOf } from '#proto/lru.ts';
@@ -279,6 +279,14 @@ test('an address is named only when nearly all sightings name it', () => {
     ),
   ).toBe('');
   expect(soleName(new Map([['', 3]]))).toBe('');
+});
+
+test('the sightings of addresses that are not kept count against a sole address', () => {
+  const names = new Map<string, number>();
+  for (let i = 0; i < 200; i += 1) addName(names, 'a');
+  for (let i = 0; i < 2_000; i += 1) addName(names, `b${i}`);
+  expect(soleName(names)).toBe('');
+  expect(names.size).toBeLessThanOrEqual(NAMES_MAX + 1);
 });
 
 test('incidents are bounded, the least recent gives way', () => {
