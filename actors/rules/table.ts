@@ -3,10 +3,17 @@ import { parseDocument, visit } from 'yaml';
 import { z } from 'zod';
 import { err, ok, type Result } from '#proto/result.ts';
 import { THREATS } from '#proto/threats.ts';
-import { NETWORK_SPAN_MS, WINDOW_SIDES, type WindowStatistic } from '#proto/window.ts';
+import {
+  NETWORK_SPAN_MS,
+  WINDOW_SIDES,
+  WINDOW_SPANS_MS,
+  type WindowStatistic,
+} from '#proto/window.ts';
 import { FLOW_STATISTICS, type FlowStatistic, WINDOW_STATISTICS } from './statistics.ts';
 
-const name = z.string().regex(/^[a-z][a-z0-9_]{0,63}$/, 'lower case, digits and _');
+const name = z
+  .string()
+  .regex(/^[a-z][a-z0-9_]{0,63}$/, 'begins with a letter, and has up to 64 of a-z, 0-9 and _');
 const technique = z.string().regex(/^T\d{4}(\.\d{3})?$/, 'an ATT&CK technique, as T1046');
 
 const conditionSchema = z.strictObject({
@@ -32,7 +39,7 @@ const schema = z.strictObject({
       z.strictObject({
         ...common,
         side: z.enum(WINDOW_SIDES),
-        spanMs: z.union([z.literal(1_000), z.literal(10_000), z.literal(60_000)]),
+        spanMs: z.literal(WINDOW_SPANS_MS),
         value: z.string(),
         where: z.array(conditionSchema).max(8).default([]),
         severity: z
@@ -141,7 +148,9 @@ export const parseRules = (text: string, sha256: string): Result<RuleSet, string
   if (aliases.length > 0) return err(aliases.join('\n'));
   const parsed = schema.safeParse(document.toJS({ maxAliasCount: 0 }));
   if (!parsed.success) {
-    const lines = parsed.error.issues.map((i) => `${i.path.join('.') || 'file'}: ${i.message}`);
+    const lines = parsed.error.issues.map(
+      (i) => `${z.core.toDotPath(i.path) || 'file'}: ${i.message}`,
+    );
     return err(lines.join('\n'));
   }
   const problems: string[] = [];

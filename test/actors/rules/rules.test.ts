@@ -79,7 +79,11 @@ test('every mistake of a table is named, with its place', () => {
     .replace('{ statistic: isBroadcast, atLeast: 1 }', '{ statistic: nonsense }');
   expect(problemsOf(broken)).toMatch(/windows\[0\]\.value: no statistic is called halfOpenn/);
   expect(problemsOf(broken)).toMatch(/where\[0\]: no statistic is called nonsense/);
-  expect(problemsOf(text.replace('limit: 45', 'limit: -1'))).toMatch(/windows\.0\.limit/);
+  expect(problemsOf(text.replace('limit: 45', 'limit: -1'))).toMatch(/windows\[0\]\.limit/);
+  expect(problemsOf(text.replace('spanMs: 1000\n', 'spanMs: 5000\n'))).toMatch(
+    /windows\[0\]\.spanMs: .*1000.*10000.*60000/,
+  );
+  expect(problemsOf(text.replace('name: syn_flood', 'name: 4xx'))).toMatch(/begins with a letter/);
   expect(problemsOf(text.replace('name: stray_flood', 'name: syn_flood'))).toMatch(/two rules/);
   expect(problemsOf(text.replace('version: 1', 'version: 1\nextra: 2'))).toMatch(/extra/);
   const network = 'side: network\n    spanMs: ';
