@@ -15,12 +15,16 @@ const RATE_MAX = 200;
 const SEARCH_BYTES_MAX = 256;
 const KEY_BYTES_MAX = 512;
 const ID_BYTES_MAX = 128;
-const ONCE = 'give it once';
+
+/** A parameter that is not text is either missing, or a list because it was repeated. */
+const single = z.string({
+  error: ({ input }) =>
+    input === undefined ? 'a value, but it is missing' : 'one value; give it once',
+});
 
 /** Accepts digits only, because `1e3`, ` 5` and `0x5` are usually mistakes. */
 const integer = (from: number, to: number) =>
-  z
-    .string({ error: ONCE })
+  single
     .regex(/^\d{1,16}$/, `a whole number from ${from} to ${to}`)
     .transform(Number)
     .refine((n) => n >= from && n <= to, `a whole number from ${from} to ${to}`)
@@ -30,18 +34,14 @@ const height = integer(1, Number.MAX_SAFE_INTEGER);
 const limit = (max: number, otherwise: number) =>
   integer(1, max).default(otherwise).describe('The largest number of entries to return');
 const text = (bytesMax: number) =>
-  z
-    .string({ error: ONCE })
-    .refine((s) => s !== '' && utf8Bytes(s) <= bytesMax, `1 to ${bytesMax} bytes of text`);
-const state = z
-  .string({ error: ONCE })
+  single.refine((s) => s !== '' && utf8Bytes(s) <= bytesMax, `1 to ${bytesMax} bytes of text`);
+const state = single
   .transform((word) => word.toUpperCase())
   .pipe(z.enum(STATES, { error: `one of ${STATES.join(', ')}` }))
   .meta({ enum: STATES });
 const flag = z.enum(['true', 'false'], { error: 'true or false' }).transform((s) => s === 'true');
 
-const before = z
-  .string({ error: ONCE })
+const before = single
   .regex(/^\d{1,16}\..{1,128}$/, 'the one that `next` of the page before names')
   .optional()
   .describe('The cursor from `next` of the previous page');

@@ -1,5 +1,6 @@
 /** What openapi.json tells generated clients has to be accepted from them. */
 import { expect, test } from 'vitest';
+import { wordsIn } from '#actors/api/requests/decode.ts';
 import { PARAMETERS } from '#actors/api/requests/parameters.ts';
 
 test('a client may spell out the default of every parameter', () => {
@@ -10,4 +11,13 @@ test('a client may spell out the default of every parameter', () => {
     return !query.safeParse(Object.fromEntries(words)).success;
   });
   expect(refused.map(([path]) => path)).toEqual([]);
+});
+
+test('a parameter that is missing is told apart from one that is given twice', () => {
+  expect(wordsIn('/policies/acks', {}, {})).toMatchObject({
+    error: { detail: 'policy: expected a value, but it is missing' },
+  });
+  expect(wordsIn('/blocks', {}, { limit: ['1', '2'] })).toMatchObject({
+    error: { detail: 'limit: expected one value; give it once' },
+  });
 });
