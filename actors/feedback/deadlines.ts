@@ -1,6 +1,6 @@
 /**
- * Ends the anomalies that have missed a deadline. That is final, so the reports that are on the bus by then are read first: after a
- * stop or an outage the answer may have been there all along. While the bus cannot be read, no deadline applies.
+ * Ends the anomalies that have missed a deadline. Only a commit undoes that, so the reports that are on the bus by then are read first:
+ * after a stop or an outage the answer may have been there all along. While the bus cannot be read, no deadline applies.
  * Nor does one apply to an anomaly until it is saved, because the store answers with the reports that came before it.
  */
 import { bus } from '#runtime/bus/protocol.ts';

@@ -4,7 +4,7 @@
  */
 import type { Store } from '#native/store.ts';
 import type { EarlyReport } from './ledger.ts';
-import { type Anomaly, hasCounted, isTerminal, type Report } from './lifecycle.ts';
+import { type Anomaly, hasCounted, type Report } from './lifecycle.ts';
 
 export const EARLY_REPORTS_TABLE = `
   CREATE TABLE early_reports (seq INTEGER PRIMARY KEY, anomaly TEXT NOT NULL, body TEXT NOT NULL);
@@ -23,12 +23,11 @@ export const openEarlyReports = (store: Pick<Store, 'statement'>) => {
     'SELECT body FROM early_reports WHERE anomaly = ? ORDER BY seq',
   );
   return {
-    /** Has to be called in the transaction that saves `anomalies`. Those with a final state need their reports no longer. */
-    save: (reports: readonly EarlyReport[], anomalies: Iterable<Anomaly>): void => {
+    save: (reports: readonly EarlyReport[]): void => {
       for (const { id, word } of reports) add.run(id, JSON.stringify(word));
-      for (const { id, state } of anomalies) if (isTerminal(state)) remove.run(id);
       if (reports.length > 0) trim.run(REPORTS_MAX);
     },
+    forget: (id: string): void => void remove.run(id),
     /** The stored reports that these anomalies have not counted yet. */
     missedBy: (anomalies: Iterable<Anomaly>): readonly EarlyReport[] =>
       [...anomalies].flatMap((anomaly) =>

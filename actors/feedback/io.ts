@@ -5,6 +5,7 @@ import { openStore, type Store } from '#native/store.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
 import type { Io } from '#runtime/actor.ts';
 import { type Bookmark, type Bookmarks, bookmarks } from '#runtime/bus/read-marks.ts';
+import { type AnomalyWriter, anomalyWriter } from './anomaly-writer.ts';
 import type { FeedbackConfig } from './config.ts';
 import { type EarlyReports, openEarlyReports } from './early-reports.ts';
 import { type Judgements, openJudgements } from './judging/judgements.ts';
@@ -19,9 +20,9 @@ import {
   type HeightWords,
   type PolicyTrack,
 } from './ledger.ts';
-import { type Anomaly, type AnomalyView, isTerminal, viewOf } from './lifecycle.ts';
+import { type Anomaly, type AnomalyView, viewOf } from './lifecycle.ts';
 import { type Listing, openListing } from './listing.ts';
-import { type LifecycleMirror, openMirror } from './mirror.ts';
+import { openMirror } from './mirror.ts';
 import type { LifecycleState } from './protocol.ts';
 import {
   type Commands,
@@ -64,11 +65,7 @@ const policyWriter = (store: Store) => {
   };
 };
 
-const writer = (store: Store, marks: Bookmarks, early: EarlyReports, mirror: LifecycleMirror) => {
-  const anomaly = store.statement<[string, string, number, number, number, string]>(
-    `INSERT INTO anomalies VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO UPDATE SET
-     state = excluded.state, ended = excluded.ended, body = excluded.body`,
-  );
+const writer = (store: Store, marks: Bookmarks, anomalies: AnomalyWriter) => {
   const height = store.statement<[number, string]>(
     'INSERT INTO heights VALUES (?, ?) ON CONFLICT (height) DO UPDATE SET body = excluded.body',
   );
@@ -79,18 +76,13 @@ const writer = (store: Store, marks: Bookmarks, early: EarlyReports, mirror: Lif
   );
   const forget = store.statement<[number]>('DELETE FROM acks WHERE heard_ms < ?');
   const harm = store.statement<[string, number]>('INSERT OR REPLACE INTO harms VALUES (?, ?)');
-  return (changes: Changes, records: readonly Finished[]): Missed =>
+  return (changes: Changes, records: readonly Finished[], atMs: number): Missed =>
     store.transaction(() => {
       for (const topic of HEARD) {
         marks.move(
           TOPICS[topic],
           records.filter((one) => one.topic === topic),
         );
-      }
-      for (const a of changes.anomalies.values()) {
-        const ended = isTerminal(a.state) ? 1 : 0;
-        anomaly.run(a.id, a.state, a.severity, a.detectedAtMs, ended, JSON.stringify(a));
-        mirror.due(a.id);
       }
       for (const h of changes.heights.values()) height.run(h.height, JSON.stringify(h));
       const acks = [...changes.policies.values()].flatMap(policy);
@@ -100,10 +92,16 @@ const writer = (store: Store, marks: Bookmarks, early: EarlyReports, mirror: Lif
         forget.run(heardAtMs - ACKS_KEPT_MS);
       }
       for (const [id, heardAtMs] of changes.harms) harm.run(id, heardAtMs);
-      early.save(changes.early, changes.anomalies.values());
-      return { reports: early.missedBy(changes.anomalies.values()), acks };
+      return { ...anomalies(changes, atMs), acks };
     });
 };
+
+/** The newest final states, true = committed, oldest first. */
+const outcomesIn = (listing: Listing, { acceptanceWindow }: FeedbackConfig): readonly boolean[] =>
+  listing
+    .newest({ states: OUTCOMES, severityMin: 0, before: 0, limit: acceptanceWindow })
+    .found.map((row) => row.state === 'COMMITTED')
+    .reverse();
 
 const reader = (
   store: Store,
@@ -139,15 +137,12 @@ const reader = (
     return {
       bookmarks: Object.fromEntries(marked) as Record<HeardTopic, Bookmark>,
       open: anomalies,
-      missed: { reports: early.missedBy(anomalies), acks: [] },
+      missed: { reports: early.missedBy(anomalies), acks: [], committedLate: [] },
       finished: finished
         .all(FINISHED_MAX)
         .map((row) => [row.id, row.state as LifecycleState] as const)
         .reverse(),
-      outcomes: listing
-        .newest({ states: OUTCOMES, severityMin: 0, before: 0, limit: config.acceptanceWindow })
-        .found.map((row) => row.state === 'COMMITTED')
-        .reverse(),
+      outcomes: outcomesIn(listing, config),
       heights: recent.reverse(),
       policies: tracks.filter((track) => track.acked === '' || kept.has(track.height)),
     };
@@ -191,7 +186,7 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
   const mirror = await openMirror(store, config.redis, port);
   const marks = bookmarks(store);
   const early = openEarlyReports(store);
-  const save = writer(store, marks, early, mirror);
+  const save = writer(store, marks, anomalyWriter(store, early, mirror, genesis.validators.length));
   const listing = openListing(store);
   const load = reader(store, marks, early, listing, config);
   const judgements = openJudgements(store);
@@ -212,8 +207,9 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
       open: () => deliver({ kind: 'opened', genesis, ...load() }),
       rewind: marks.rewind,
       save: ({ changes: changed, records }) => {
-        const missed = save(changed, records);
-        deliver({ kind: 'saved', records, missed });
+        const missed = save(changed, records, port.now());
+        const anew = missed.committedLate.length > 0 && { outcomes: outcomesIn(listing, config) };
+        deliver({ kind: 'saved', records, missed: { ...missed, ...anew } });
         mirror.flush();
       },
       list: (question) => deliver({ kind: 'listed', replyTo: question.replyTo, ...list(question) }),

@@ -40,7 +40,7 @@ export type AgentWord = {
   readonly heardAtMs: number;
 };
 
-/** A report that was read before the anomaly with this id. */
+/** A report that was read while the anomaly with this id was not open, usually before it. */
 export type EarlyReport = { readonly id: string; readonly word: Report };
 
 export type Changes = {
@@ -61,12 +61,12 @@ export type Ledger = {
   /** Reports on anomalies that have not been read from the bus yet, by id, oldest first. */
   readonly early: Map<string, Report[]>;
   /**
-   * Final states by id, oldest first. Further reports on these anomalies change nothing. `disputed` means that a validator has
-   * contradicted the final state, and that this has been logged.
+   * Final states by id, oldest first. Only commits can still change these anomalies. `disputed` means that a validator has
+   * rejected a committed one, and that this has been logged.
    */
   readonly finished: Map<string, LifecycleState | 'disputed'>;
   /** The newest final states, true = committed, oldest first. */
-  readonly outcomes: boolean[];
+  outcomes: boolean[];
   changes: Changes;
 };
 
@@ -119,13 +119,11 @@ const bounded = <K, V>(map: Map<K, V>, max: number): void => {
   if (map.size > max) map.delete(map.keys().next().value as K);
 };
 
-/** Returns the final state if this report is the first to contradict it. The anomaly keeps that state. */
-export const disputes = (ledger: Ledger, id: string, word: Report): LifecycleState | undefined => {
-  const final = ledger.finished.get(id);
-  if (final === undefined || final === 'disputed' || word.kind === 'admitted') return undefined;
-  if ((word.kind === 'committed') === (final === 'COMMITTED')) return undefined;
+/** Whether this report is the first rejection of a committed anomaly. The anomaly keeps its state. */
+export const disputes = (ledger: Ledger, id: string, word: Report): boolean => {
+  if (word.kind !== 'rejected' || ledger.finished.get(id) !== 'COMMITTED') return false;
   ledger.finished.set(id, 'disputed');
-  return final;
+  return true;
 };
 
 /** Applies a validator's report on an anomaly. A report that arrives before its anomaly is held until then. */
@@ -136,7 +134,13 @@ export const say = (
   context: { readonly validators: number; readonly windowMax: number; readonly atMs: number },
 ): ReturnType<typeof report> => {
   const anomaly = ledger.open.get(id);
-  if (ledger.finished.has(id)) return [];
+  const final = ledger.finished.get(id);
+  if (final !== undefined) {
+    const isCommitted = final === 'COMMITTED' || final === 'disputed';
+    // Only the store still has the anomaly, and applies the commit.
+    if (word.kind === 'committed' && !isCommitted) ledger.changes.early.push({ id, word });
+    return [];
+  }
   if (anomaly === undefined) {
     const words = ledger.early.get(id) ?? [];
     if (words.some((one) => one.kind === word.kind && one.validator === word.validator)) return [];

@@ -5,17 +5,21 @@
 import type { Band } from './learning/calibration.ts';
 import { type Judgement, type LifecycleState, shortText } from './protocol.ts';
 
+/** A block outweighs any other end: validators that were away commit what has waited, and some may refuse what the others commit. */
 const NEXT: { readonly [S in LifecycleState]: readonly LifecycleState[] } = {
   DETECTED: ['PUBLISHED'],
   PUBLISHED: ['ADMITTED', 'REJECTED', 'TIMEOUT', 'EXPIRED'],
   ADMITTED: ['COMMITTED', 'REJECTED', 'EXPIRED'],
   COMMITTED: [],
-  REJECTED: [],
-  TIMEOUT: [],
-  EXPIRED: [],
+  REJECTED: ['COMMITTED'],
+  TIMEOUT: ['COMMITTED'],
+  EXPIRED: ['COMMITTED'],
 };
 
-export const isTerminal = (state: LifecycleState): boolean => NEXT[state].length === 0;
+const OPEN: readonly LifecycleState[] = ['DETECTED', 'PUBLISHED', 'ADMITTED'];
+
+/** Whether no report is awaited any more in this state. */
+export const isTerminal = (state: LifecycleState): boolean => !OPEN.includes(state);
 export const mayFollow = (from: LifecycleState, to: LifecycleState): boolean =>
   NEXT[from].includes(to);
 
@@ -114,7 +118,8 @@ export const report = (
   validators: number,
   atMs: number,
 ): readonly LifecycleState[] => {
-  if (isTerminal(anomaly.state)) return [];
+  if (anomaly.state === 'COMMITTED') return [];
+  if (isTerminal(anomaly.state) && word.kind !== 'committed') return [];
   count(anomaly, word);
   const needed = believersNeeded(validators);
   const moved: LifecycleState[] = [];

@@ -47,12 +47,11 @@ const context = (state: State, atMs: number) => ({
 /** Applies a validator's report on an anomaly, and emits counters and latencies for the resulting transitions. */
 const tell = (state: State, id: string, word: Report, record: BusRecord, fx: Fx, atMs: number) => {
   const before = state.ledger.open.get(id);
-  const final = disputes(state.ledger, id, word);
-  if (final !== undefined) {
+  if (disputes(state.ledger, id, word)) {
     const { kind: said, validator } = word;
     fx.emit('words_against_final_states', 1);
     fx.log('info', 'a validator contradicts the final state of a detection, which is kept', {
-      ...{ anomaly: id, state: final, said, validator },
+      ...{ anomaly: id, state: 'COMMITTED', said, validator },
     });
   }
   for (const moved of say(state.ledger, id, word, context(state, atMs))) {
@@ -64,14 +63,21 @@ const tell = (state: State, id: string, word: Report, record: BusRecord, fx: Fx,
 };
 
 /** Applies the answers that the store has kept. The records behind them were verified when they were read. */
-export const recall = (state: State, { reports, acks }: Missed, fx: Fx, atMs: number): void => {
+export const recall = (state: State, missed: Missed, fx: Fx, atMs: number): void => {
+  const { ledger } = state;
+  const { reports, acks, committedLate, outcomes } = missed;
+  for (const id of committedLate) {
+    if (ledger.finished.has(id)) ledger.finished.set(id, 'COMMITTED');
+    fx.emit('anomalies_committed', 1);
+  }
+  if (outcomes !== undefined) ledger.outcomes = [...outcomes];
   for (const { id, word } of reports) {
-    for (const moved of say(state.ledger, id, word, context(state, atMs))) {
+    for (const moved of say(ledger, id, word, context(state, atMs))) {
       fx.emit(`anomalies_${moved.toLowerCase()}`, 1);
     }
   }
   for (const { id, acked } of acks) {
-    const track = state.ledger.policies.get(id);
+    const track = ledger.policies.get(id);
     if (track?.acked === '') track.acked = acked;
   }
 };

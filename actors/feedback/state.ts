@@ -49,10 +49,14 @@ export type Backlog = {
   readonly ends: { [T in ReportingTopic]?: readonly number[] };
 };
 
-/** What the store knows about open anomalies and policies, and memory does not. */
+/** What the store knows about anomalies and policies, and memory does not. */
 export type Missed = {
   readonly reports: readonly EarlyReport[];
   readonly acks: readonly Pick<PolicyTrack, 'id' | 'acked'>[];
+  /** The ids of anomalies that had ended without a block, and are committed now. */
+  readonly committedLate: readonly string[];
+  /** The outcomes for the acceptance rate, if those in memory are no longer right. */
+  readonly outcomes?: readonly boolean[];
 };
 
 export type Opened = {

@@ -32,13 +32,13 @@ const seenOf = ({ detectedAtMs, chain }: AnomalyDetail): readonly Event[] => {
 
 /**
  * A transition has the time at which this node heard of it, which may be after the firewall has acted, or after an outage. The commit
- * therefore takes the time of its block, and the admission cannot be later than that.
+ * therefore takes the time of its block, and what came between the publication and the commit cannot be later than that.
  */
 const detectionOf = ({ transitions, chain }: AnomalyDetail): readonly Event[] => {
   const blockMs = chain?.committedMs ?? undefined;
   return transitions.map(({ state, atMs }) => {
-    const isByBlock =
-      blockMs !== undefined && (state === 'COMMITTED' || (state === 'ADMITTED' && atMs > blockMs));
+    const isHeard = state !== 'DETECTED' && state !== 'PUBLISHED';
+    const isByBlock = blockMs !== undefined && isHeard && (state === 'COMMITTED' || atMs > blockMs);
     return { ...STATES[state], ...(isByBlock ? { atMs: blockMs, by: CHAIN } : { atMs, by: NODE }) };
   });
 };

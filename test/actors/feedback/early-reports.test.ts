@@ -11,11 +11,11 @@ test('a report whose anomaly never arrives is dropped after a million newer ones
   const reports = openEarlyReports(store);
   const kept = store.statement<[], { anomaly: string }>('SELECT anomaly FROM early_reports');
   const ids = () => kept.all().map(({ anomaly }) => anomaly);
-  reports.save([reportOf('first'), reportOf('second')], []);
+  reports.save([reportOf('first'), reportOf('second')]);
   // One row stands for those in between: only the numbers count.
   store.statement<[]>("INSERT INTO early_reports VALUES (999999, 'between', '{}')").run();
-  reports.save([reportOf('millionth')], []);
+  reports.save([reportOf('millionth')]);
   expect(ids()).toContain('first');
-  reports.save([reportOf('one more')], []);
+  reports.save([reportOf('one more')]);
   expect(ids().sort()).toEqual(['between', 'millionth', 'one more', 'second']);
 });

@@ -4,6 +4,7 @@ import { config } from '#actors/feedback/config.ts';
 import { createCore } from '#actors/feedback/core.ts';
 import { io } from '#actors/feedback/io.ts';
 import { EARLY_MAX, say, settle, unacked, unseenPolicies } from '#actors/feedback/ledger.ts';
+import type { AnomalyView } from '#actors/feedback/lifecycle.ts';
 import type { Commands, HeardTopic, Self } from '#actors/feedback/state.ts';
 import { crypto } from '#native/crypto.ts';
 import { ok } from '#proto/result.ts';
@@ -46,9 +47,14 @@ const start = async (folder = freshFolder()) => {
     await adapter.close?.();
     return folder;
   };
+  const stored = async (): Promise<AnomalyView> => {
+    await adapter.commands.one({ kind: 'one', id, replyTo: {} as never });
+    const { anomaly: json } = mailbox.pop() as Extract<Self, { kind: 'found' }>;
+    return JSON.parse(new TextDecoder().decode(json));
+  };
   await adapter.commands.open(null);
   await save();
-  return { state, ledger: state.ledger, step, hear, save, stop };
+  return { state, ledger: state.ledger, step, hear, save, stop, stored };
 };
 
 /** The commits of the anomaly were read before a restart, and the anomaly has just been read. */
@@ -85,6 +91,41 @@ test('they count after a crash just when their anomaly was saved', async () => {
   const { ledger } = await start(await (await restarted()).stop());
   expect(ledger.finished.get(id)).toBe('COMMITTED');
 });
+
+const REJECTIONS = [0, 1].map((validator) => verdict(validator, false, 'timestamp'));
+
+test('a detection that is committed after its timeout is COMMITTED, but not on the word of one validator', async () => {
+  const first = await start();
+  await first.hear('anomalies', anomaly());
+  await first.save();
+  first.state.backlog = { asOfMs: LATE_MS, ends: { commits: [0], evidenceRequests: [0] } };
+  await first.step({ kind: 'sweep' });
+  await first.save();
+  await first.hear('commits', commit(0), commit(0));
+  await first.save();
+  expect((await first.stored()).state).toBe('TIMEOUT');
+  const { ledger, hear, save, stored } = await start(await first.stop());
+  await hear('commits', commit(1), commit(2));
+  await save();
+  const { state, height, transitions } = await stored();
+  expect([state, height, transitions.at(-2)?.state]).toEqual(['COMMITTED', 1, 'TIMEOUT']);
+  expect([ledger.finished.get(id), ledger.outcomes]).toEqual(['COMMITTED', [true]]);
+});
+
+test.each(['arc', 'rca', 'c-ar', 'ar-c'])(
+  'commits outweigh rejections, read in the order %s (a dash is a restart)',
+  async (order) => {
+    let host = await start();
+    for (const letter of order) {
+      if (letter === '-') host = await start(await host.stop());
+      if (letter === 'a') await host.hear('anomalies', anomaly());
+      if (letter === 'r') await host.hear('evidenceRequests', ...REJECTIONS);
+      if (letter === 'c') await host.hear('commits', commit(0), commit(1));
+    }
+    for (let saves = 0; saves < 2; saves++) await host.save();
+    expect([(await host.stored()).state, host.ledger.outcomes]).toEqual(['COMMITTED', [true]]);
+  },
+);
 
 test('an early report is held once, and applied once', async () => {
   const { ledger, hear, save } = await start();

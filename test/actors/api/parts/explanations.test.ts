@@ -144,6 +144,18 @@ test('a commit has the time of its block, however late this node heard of it', (
   ]);
 });
 
+test('a timeout comes before the commit that follows it, although the clock of the chain stood still', () => {
+  const transitions = [
+    { state: 'TIMEOUT', atMs: NOW - 7000 },
+    { state: 'COMMITTED', atMs: NOW - 6000 },
+  ];
+  const late = { transitions, chain: { committedMs: NOW - 7900 } } as unknown as AnomalyDetail;
+  expect(eventsOf(late, undefined, NOW).map(([event]) => event)).toEqual([
+    'unanswered',
+    'committed',
+  ]);
+});
+
 test('the commit of a policy stays in the timeline when the state has overwritten or forgotten it', () => {
   const ofBlock = { transitions: [], chain: { policy } } as unknown as AnomalyDetail;
   const removed = { ...policy, status: 'removed', committedMs: NOW - 50, acks: [] };
