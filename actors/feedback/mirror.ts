@@ -98,6 +98,12 @@ const checkMark = async (mirror: Mirror): Promise<void> => {
   if (mark !== ours.mark || Number(batches) < ours.batches) await refill(mirror);
 };
 
+/** The mark is not compared, or the nodes that share a Redis would fill it in turns. */
+const checkBatches = async (mirror: Mirror): Promise<void> => {
+  const batches = await mirror.link.run((redis) => redis.get(KEYS.batches));
+  if (Number(batches) < markIn(mirror).batches) await refill(mirror);
+};
+
 /** Writes the anomalies in one idempotent Redis transaction. */
 const writeAnomalies = (mirror: Mirror, anomalies: readonly Anomaly[]) =>
   mirror.link.run((redis) => {
@@ -205,6 +211,7 @@ const flusherOf = (mirror: Mirror, url: string) => {
 
   const work = async (): Promise<void> => {
     if (!isMarked) await checkMark(mirror);
+    else if (mayHoldOld) await checkBatches(mirror);
     const written = await catchUp(mirror, () => isClosed);
     if (isClosed) return;
     if (!isMarked) port.log('info', 'the state of detections is written to Redis', { written });
@@ -243,7 +250,7 @@ const flusherOf = (mirror: Mirror, url: string) => {
     isMarked = false;
     flush();
   };
-  // Entries grow old even while nothing is written.
+  // Entries grow old, and Redis may be emptied, even while nothing is written.
   const ageing = setInterval(() => {
     mayHoldOld = true;
     flush();

@@ -187,6 +187,17 @@ describe.skipIf(!hasRedis)(`the lifecycle in Redis ${NEEDS_REDIS}`, () => {
     await expect.poll(() => count(lastPruned)).toBe(0);
   });
 
+  test('a Redis that is emptied while nothing is detected is filled again', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    closing.push(() => void vi.useRealTimers());
+    const { put, said } = await feedbackOf(settings());
+    put(anomaly('a', 'PUBLISHED'));
+    await expect.poll(() => said.join('\n')).toContain('is written to Redis');
+    await server.send('FLUSHALL');
+    vi.advanceTimersByTime(3_600_000);
+    await expect.poll(() => count('PUBLISHED')).toBe(1);
+  });
+
   test('a stop does not wait for a backlog, which the next run writes', async () => {
     const dataDir = freshFolder();
     const first = await feedbackOf(settings(), dataDir);
