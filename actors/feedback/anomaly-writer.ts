@@ -1,7 +1,7 @@
 /** Stores anomalies and the reports on them. Memory holds only open anomalies, so a commit of one that has ended is applied here. */
 import type { Store } from '#native/store.ts';
 import type { EarlyReports } from './early-reports.ts';
-import type { Changes } from './ledger.ts';
+import type { Changes, EarlyReport } from './ledger.ts';
 import { type Anomaly, isTerminal, report } from './lifecycle.ts';
 import type { LifecycleMirror } from './mirror.ts';
 import type { LifecycleState } from './protocol.ts';
@@ -9,11 +9,14 @@ import type { Missed } from './state.ts';
 
 type Ended = { readonly state: LifecycleState; readonly body: string };
 
+const commitsOf = ({ id, committedBy }: Anomaly): readonly EarlyReport[] =>
+  committedBy.map((one) => ({ id, word: { ...one, kind: 'committed' } }));
+
 /** Has to be called within a transaction. */
 export type AnomalyWriter = (
   changes: Pick<Changes, 'anomalies' | 'early'>,
   atMs: number,
-) => Pick<Missed, 'reports' | 'committedLate'>;
+) => Pick<Missed, 'reports' | 'repeated' | 'committedLate'>;
 
 export const anomalyWriter = (
   store: Store,
@@ -42,7 +45,12 @@ export const anomalyWriter = (
   };
   return (changes, atMs) => {
     const anomalies = [...changes.anomalies.values()];
-    for (const anomaly of anomalies) write(anomaly);
+    // Memory forgets the older anomalies that have ended, and takes one that is read again for new. Only its commits may be news.
+    const again = new Set(anomalies.filter(({ id }) => ended.get(id) !== undefined));
+    for (const anomaly of anomalies) {
+      if (again.has(anomaly)) early.save(commitsOf(anomaly));
+      else write(anomaly);
+    }
     early.save(changes.early);
     const committedLate: string[] = [];
     for (const id of new Set([...anomalies, ...changes.early].map((one) => one.id))) {
@@ -53,6 +61,7 @@ export const anomalyWriter = (
       }
       early.forget(id);
     }
-    return { reports: early.missedBy(anomalies), committedLate };
+    const repeated = [...again].map(({ id }) => [id, ended.get(id)!.state] as const);
+    return { reports: early.missedBy(anomalies), repeated, committedLate };
   };
 };

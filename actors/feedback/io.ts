@@ -137,7 +137,7 @@ const reader = (
     return {
       bookmarks: Object.fromEntries(marked) as Record<HeardTopic, Bookmark>,
       open: anomalies,
-      missed: { reports: early.missedBy(anomalies), acks: [], committedLate: [] },
+      missed: { reports: early.missedBy(anomalies), acks: [], repeated: [], committedLate: [] },
       finished: finished
         .all(FINISHED_MAX)
         .map((row) => [row.id, row.state as LifecycleState] as const)
@@ -208,7 +208,8 @@ export const io: Io<FeedbackConfig, Self, Commands> = async (config, port) => {
       rewind: marks.rewind,
       save: ({ changes: changed, records }) => {
         const missed = save(changed, records, port.now());
-        const anew = missed.committedLate.length > 0 && { outcomes: outcomesIn(listing, config) };
+        const isStale = missed.committedLate.length + missed.repeated.length > 0;
+        const anew = isStale && { outcomes: outcomesIn(listing, config) };
         deliver({ kind: 'saved', records, missed: { ...missed, ...anew } });
         mirror.flush();
       },

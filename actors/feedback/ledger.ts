@@ -101,17 +101,29 @@ export const takeChanges = (ledger: Ledger): Changes => {
   return changes;
 };
 
+export const finish = (ledger: Ledger, id: string, state: LifecycleState): void => {
+  ledger.open.delete(id);
+  ledger.finished.set(id, state);
+  bounded(ledger.finished, FINISHED_MAX);
+};
+
+const countOutcome = ({ outcomes }: Ledger, { state }: Anomaly, windowMax: number): void => {
+  if (!isTerminal(state) || state === 'EXPIRED') return;
+  outcomes.push(state === 'COMMITTED');
+  if (outcomes.length > windowMax) outcomes.shift();
+};
+
 export const touched = (ledger: Ledger, anomaly: Anomaly, windowMax: number): void => {
   ledger.changes.anomalies.set(anomaly.id, anomaly);
   if (!isTerminal(anomaly.state)) return;
-  ledger.open.delete(anomaly.id);
-  ledger.finished.set(anomaly.id, anomaly.state);
-  if (ledger.finished.size > FINISHED_MAX) {
-    ledger.finished.delete(ledger.finished.keys().next().value!);
-  }
-  if (anomaly.state === 'EXPIRED') return;
-  ledger.outcomes.push(anomaly.state === 'COMMITTED');
-  if (ledger.outcomes.length > windowMax) ledger.outcomes.shift();
+  finish(ledger, anomaly.id, anomaly.state);
+  countOutcome(ledger, anomaly, windowMax);
+};
+
+/** Takes the store's outcomes. Anomalies may have ended while it was saving, and those are added. */
+export const recount = (ledger: Ledger, stored: readonly boolean[], windowMax: number): void => {
+  ledger.outcomes = [...stored];
+  for (const anomaly of ledger.changes.anomalies.values()) countOutcome(ledger, anomaly, windowMax);
 };
 
 /** Drops the oldest entry of a map at its bound: insertion order is age. */

@@ -8,7 +8,7 @@ import { decodeControl, verifyControl } from '#proto/wire/control.ts';
 import { verifyDetection } from '#proto/wire/detection-copy.ts';
 import type { ControlKind } from '#proto/wire/topics.ts';
 import type { BusRecord } from '#runtime/bus/record.ts';
-import { disputes, sawAck, sawPolicy, say, sayHeight, touched } from './ledger.ts';
+import { disputes, finish, recount, sawAck, sawPolicy, say, sayHeight, touched } from './ledger.ts';
 import { type Anomaly, type Report, report } from './lifecycle.ts';
 import { shortText } from './protocol.ts';
 import type { Fx, HeardTopic, Missed, State } from './state.ts';
@@ -65,12 +65,13 @@ const tell = (state: State, id: string, word: Report, record: BusRecord, fx: Fx,
 /** Applies the answers that the store has kept. The records behind them were verified when they were read. */
 export const recall = (state: State, missed: Missed, fx: Fx, atMs: number): void => {
   const { ledger } = state;
-  const { reports, acks, committedLate, outcomes } = missed;
+  const { reports, acks, repeated, committedLate, outcomes } = missed;
+  for (const [id, final] of repeated) finish(ledger, id, final);
   for (const id of committedLate) {
     if (ledger.finished.has(id)) ledger.finished.set(id, 'COMMITTED');
     fx.emit('anomalies_committed', 1);
   }
-  if (outcomes !== undefined) ledger.outcomes = [...outcomes];
+  if (outcomes !== undefined) recount(ledger, outcomes, state.config.acceptanceWindow);
   for (const { id, word } of reports) {
     for (const moved of say(ledger, id, word, context(state, atMs))) {
       fx.emit(`anomalies_${moved.toLowerCase()}`, 1);

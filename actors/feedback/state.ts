@@ -53,6 +53,8 @@ export type Backlog = {
 export type Missed = {
   readonly reports: readonly EarlyReport[];
   readonly acks: readonly Pick<PolicyTrack, 'id' | 'acked'>[];
+  /** The anomalies that were taken for new although they had ended, with their final states. */
+  readonly repeated: Opened['finished'];
   /** The ids of anomalies that had ended without a block, and are committed now. */
   readonly committedLate: readonly string[];
   /** The outcomes for the acceptance rate, if those in memory are no longer right. */

@@ -4,13 +4,16 @@ import {
   EARLY_MAX,
   type Ledger,
   newLedger,
+  recount,
   sawAck,
   sawPolicy,
   sayHeight,
   settle,
   takeChanges,
+  touched,
 } from '#actors/feedback/ledger.ts';
 import { NOT_CANARY } from '#proto/ack-codes.ts';
+import { stored } from './host.ts';
 
 const applied = { result: 'applied', errorCode: '' } as const;
 const elsewhere = { result: 'failed', errorCode: NOT_CANARY } as const;
@@ -36,6 +39,14 @@ test('of acknowledgements whose policy is not known the newest are kept, so many
   settle(ledger, 1);
   expect(ledger.policies.size).toBe(1 + EARLY_MAX);
   expect(['open', 'p0', 'p1'].map((id) => ledger.policies.has(id))).toEqual([true, false, true]);
+});
+
+test('an anomaly that ends while the store recounts the outcomes still counts', () => {
+  const ledger = newLedger();
+  touched(ledger, { ...stored('a'), state: 'REJECTED' }, 10);
+  touched(ledger, stored('open'), 10);
+  recount(ledger, [true], 10);
+  expect(ledger.outcomes).toEqual([true, false]);
 });
 
 /** Enough blocks that the first ones are no longer in memory. */

@@ -127,6 +127,20 @@ test.each(['arc', 'rca', 'c-ar', 'ar-c'])(
   },
 );
 
+test('a detection that is read again keeps its end, although memory has forgotten it', async () => {
+  const { ledger, hear, save, stored } = await start();
+  await hear('anomalies', anomaly());
+  await hear('commits', commit(0), commit(1));
+  await save();
+  const ended = await stored();
+  // This is what FINISHED_MAX newer detections do.
+  ledger.finished.clear();
+  await hear('anomalies', anomaly());
+  await save();
+  expect(await stored()).toEqual(ended);
+  expect([ledger.open.size, ledger.outcomes]).toEqual([0, [true]]);
+});
+
 test('an early report is held once, and applied once', async () => {
   const { ledger, hear, save } = await start();
   await hear('evidenceRequests', verdict(0, true), verdict(0, true));
