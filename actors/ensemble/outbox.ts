@@ -5,7 +5,7 @@
  */
 
 import type { signer } from '#actors/signer/protocol.ts';
-import { clear, type Lru, newLru, peek, put } from '#proto/lru.ts';
+import { clear, type Lru, newLru, peek, put, touch } from '#proto/lru.ts';
 import type { MessagesTo } from '#runtime/actor.ts';
 import { payloadBytes, type Telling } from './evidence.ts';
 
@@ -101,6 +101,10 @@ export const answered = (outbox: Outbox, seq: number, id: string, kept: boolean)
   if (report.telling === 1) {
     put(outbox.ids, report.incident, kept ? id : '', outbox.idsMax);
     outbox.awaited.delete(report.incident);
+  } else {
+    // An incident that lasts must not lose its id to the many that begin and end meanwhile.
+    const first = peek(outbox.ids, report.incident);
+    if (first !== undefined) touch(outbox.ids, report.incident, first, outbox.idsMax);
   }
   return true;
 };

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { config } from '#actors/ensemble/config.ts';
 import { ensembleCore, type Self } from '#actors/ensemble/core.ts';
+import type { Telling } from '#actors/ensemble/evidence.ts';
+import { answered, type Detection, due, enqueue, newOutbox } from '#actors/ensemble/outbox.ts';
 import { ENGINES, type Engine } from '#actors/ensemble/protocol.ts';
 import { feedback } from '#actors/feedback/protocol.ts';
 import type { Self as SignerSelf } from '#actors/signer/messages.ts';
@@ -108,6 +110,22 @@ test('a growing incident cites the id of its first telling, once that is known',
   const [second] = told(h.step(published(1, 'id-1')), 'signer');
   expect(second).toMatchObject({ seq: 2 });
   expect(payloadOf(second!)).toMatchObject({ previous: 'id-1' });
+});
+
+test('an incident that lasts cites its first telling, however many others are reported meanwhile', () => {
+  const outbox = newOutbox(2);
+  const tell = (incident: number, telling: number): unknown => {
+    const report = { incident, telling, payload: {} } as Telling;
+    enqueue(outbox, 1, [report]);
+    const [{ seq, payload }] = due(outbox) as [Detection];
+    answered(outbox, seq, `id-${seq}`, true);
+    return JSON.parse(new TextDecoder().decode(payload)).previous;
+  };
+  tell(1, 1);
+  for (const other of [2, 3, 4]) {
+    tell(other, 1);
+    expect(tell(1, other)).toBe('id-1');
+  }
 });
 
 /** One batch with the scans of so many hosts; returns what it led to. */
