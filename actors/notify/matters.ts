@@ -7,9 +7,11 @@ import { uuidOf } from '#proto/wire/ai-signature.ts';
 import type { Notice } from './notice.ts';
 import { channelsFor, enqueue } from './outbox.ts';
 import { isQuiet } from './quiet.ts';
-import { drop, type Fx, keep, type Matter, type Minute, type State } from './state.ts';
+import { drop, type Fx, type Kept, keep, type Matter, type Minute, type State } from './state.ts';
 
 const MATTERS_MAX = 5000;
+/** A retired agent stays silent for ever. At the limit, the matters of silent agents keep only this much of the room. */
+const SILENT_MAX = MATTERS_MAX / 2;
 const POLICIES_MAX = 64;
 const MINUTE_MS = 60_000;
 /** A matter that has not changed for this long is deleted. A later event starts a new matter. */
@@ -34,11 +36,19 @@ const dueOf = (matter: Matter, state: State, atMs: number): number => {
 const isDone = ({ kind, dueMs }: Matter): boolean =>
   dueMs === 0 && kind !== 'agent-silent' && kind !== 'no-quorum';
 
-/** At the limit, evicts the oldest finished matter, or else the least severe. An unreported one is counted in the summary. */
+/** The oldest reported silence, if they are too many. One that was only counted goes first, because no receiver waits for its end. */
+const spareSilence = (matters: Kept['matters']): [string, Matter] | undefined => {
+  const silent = [...matters].filter(([, one]) => one.kind === 'agent-silent' && one.dueMs === 0);
+  if (silent.length <= SILENT_MAX) return undefined;
+  return silent.find(([, one]) => one.wasLeftOut === true) ?? silent[0];
+};
+
+/** At the limit, evicts a spare silence, the oldest finished matter, or else the least severe. An unreported one is counted in the summary. */
 const makeRoom = (state: State): void => {
   const { matters, minute } = state.kept;
   if (matters.size <= MATTERS_MAX) return;
   const [key, matter] =
+    spareSilence(matters) ??
     matters.entries().find(([, one]) => isDone(one)) ??
     matters.entries().reduce((least, one) => (one[1].severity < least[1].severity ? one : least));
   drop(state, 'matters', key);

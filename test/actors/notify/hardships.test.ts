@@ -95,6 +95,27 @@ test('a flood of incidents does not make it forget a silent agent', () => {
   expect(sent.at(-1)).toMatchObject({ kind: 'agent-silent', change: 'over' });
 });
 
+test('thousands of retired agents leave room for incidents, and one that was named can still be back', () => {
+  const { commit, hear, pass, sent, state } = notifier();
+  hear('policyAcks', answerOf('edge-1', 'p1'));
+  pass(1000);
+  hear('policyUpdates', policy('p2'));
+  pass(3 * MINUTE_MS);
+  const news = { kind: 'agent-silent', severity: 9, text: '', facts: {}, sign: 'silent' } as const;
+  for (let k = 1; k < 5000; k++) raise(state, `silent/${k}`, news, state.latestMs);
+  pass(70_000);
+  sent.length = 0;
+  commit(detection(6));
+  commit(detection(5, { source: '203.0.113.10' }));
+  hear('policyAcks', answerOf('edge-1', 'p2'));
+  pass(10_000);
+  expect(sent.map(({ kind, change }) => `${kind} ${change}`)).toEqual([
+    'agent-silent over',
+    'incident new',
+    'incident new',
+  ]);
+});
+
 test('of a flood in quiet hours the most severe is told afterwards, and all others are counted', () => {
   const { commit, pass, sent, state } = notifier({ quiet: { from: '12:00', to: '12:02' } });
   commit(detection(8));
