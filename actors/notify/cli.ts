@@ -33,8 +33,8 @@ const tryAll = async (topology: TopologyView): Promise<readonly Result[]> => {
   for (const actor of actorsOf(topology, 'notify')) {
     const channels = await openChannels(config.parse(actor.config), { node, now: Date.now });
     for (const [channel, send] of channels) {
-      const attempt = await send(testNotice(node), new AbortController().signal);
-      results.push({ channel, ...attempt });
+      const { outcome, detail } = await send(testNotice(node), new AbortController().signal);
+      results.push({ channel, outcome, detail });
     }
   }
   return results;

@@ -92,8 +92,8 @@ export const io: Io<NotifyConfig, Self, Commands> = async (config, port) => {
         deliver({ kind: 'saved', records, seq });
       },
       send: async ({ channel, key, notice }) => {
-        const { outcome, detail } = await channels.get(channel)!(notice, end.signal);
-        if (!end.signal.aborted) deliver({ kind: 'sent', channel, key, outcome, detail });
+        const attempt = await channels.get(channel)!(notice, end.signal);
+        if (!end.signal.aborted) deliver({ kind: 'sent', channel, key, ...attempt });
       },
     },
     close: () => {

@@ -96,8 +96,8 @@ const tellDropped = (state: State, channel: Channel, atMs: number): void => {
   });
 };
 
-const pause = (line: Line, channel: Channel, fx: Fx): void => {
-  const pauseMs = Math.min(RETRY_FIRST_MS * 2 ** line.failures, RETRY_LAST_MS);
+const pause = (line: Line, channel: Channel, askedMs: number, fx: Fx): void => {
+  const pauseMs = Math.min(Math.max(RETRY_FIRST_MS * 2 ** line.failures, askedMs), RETRY_LAST_MS);
   line.failures = Math.min(line.failures + 1, 16);
   line.isPausing = true;
   fx.after(pauseMs, { kind: 'retry', channel }, `retry-${channel}`);
@@ -118,7 +118,7 @@ const refused = (state: State, key: string, detail: string, fx: Fx): void => {
 
 export const sent = (
   state: State,
-  { channel, key, outcome, detail }: Extract<Self, { kind: 'sent' }>,
+  { channel, key, outcome, detail, retryAfterMs = 0 }: Extract<Self, { kind: 'sent' }>,
   fx: Fx,
   atMs: number,
 ): void => {
@@ -147,7 +147,7 @@ export const sent = (
       }
       line.fault = detail;
       if (outcome === 'refused') refused(state, key, detail, fx);
-      pause(line, channel, fx);
+      pause(line, channel, retryAfterMs, fx);
       break;
     default:
       return unreachable(outcome);

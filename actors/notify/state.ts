@@ -148,6 +148,7 @@ export type Self =
       readonly key: string;
       readonly outcome: Outcome;
       readonly detail: string;
+      readonly retryAfterMs?: number;
     }
   | { readonly kind: 'retry'; readonly channel: Channel };
 

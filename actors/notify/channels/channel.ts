@@ -5,7 +5,12 @@ import type { Notice } from '../notice.ts';
 import type { Outcome } from '../state.ts';
 
 /** `detail` is for people: what came back, or what is wrong and what to do. */
-export type Attempt = { readonly outcome: Outcome; readonly detail: string };
+export type Attempt = {
+  readonly outcome: Outcome;
+  readonly detail: string;
+  /** The pause that the receiver asks for, if it does. */
+  readonly retryAfterMs?: number;
+};
 
 /** Never rejects. `signal` ends an attempt early. */
 export type Send = (notice: Notice, signal: AbortSignal) => Promise<Attempt>;

@@ -6,9 +6,13 @@ import { MASK } from '#runtime/topology/secrets.ts';
 import { type Attempt, failure } from './channel.ts';
 
 const ANSWER_MAX = 1024;
+const MS_PER_S = 1000;
 
 /** These statuses reject the message itself. Any other failure may be temporary. */
 const REFUSALS: ReadonlySet<number> = new Set([400, 413, 415, 422]);
+
+/** With these statuses, `Retry-After` says when the receiver takes messages again. */
+const BUSY: ReadonlySet<number> = new Set([429, 503]);
 
 export type Post = {
   readonly url: string;
@@ -64,6 +68,14 @@ const finish = (answer: IncomingMessage): void => {
   answer.on('error', () => undefined).resume();
 };
 
+/** `Retry-After` is a number of seconds or a date. A date is compared with the receiver's own clock, which may differ from ours. */
+const pauseIn = ({ headers }: IncomingMessage): Pick<Attempt, 'retryAfterMs'> => {
+  const { 'retry-after': after = '', date = '' } = headers;
+  const isSeconds = /^\d+$/.test(after);
+  const retryAfterMs = isSeconds ? Number(after) * MS_PER_S : Date.parse(after) - Date.parse(date);
+  return retryAfterMs > 0 ? { retryAfterMs } : {};
+};
+
 const judge = async (answer: IncomingMessage, url: string): Promise<Attempt> => {
   const { statusCode: status = 0, headers } = answer;
   if (status >= 200 && status < 300) {
@@ -80,6 +92,7 @@ const judge = async (answer: IncomingMessage, url: string): Promise<Attempt> => 
   }
   const words = shown(await wordsOf(answer), url);
   const detail = words === '' ? `HTTP ${status}` : `HTTP ${status}: ${words}`;
+  if (BUSY.has(status)) return { outcome: 'failed', detail, ...pauseIn(answer) };
   return { outcome: REFUSALS.has(status) ? 'refused' : 'failed', detail };
 };
 

@@ -101,6 +101,17 @@ test.for([
   expect(attempt).toEqual({ outcome, detail });
 });
 
+test.for([
+  [429, '30', 30_000],
+  [503, 'Fri, 02 Jan 2026 03:06:00 GMT', 120_000],
+  [429, 'soon', undefined],
+  [500, '30', undefined],
+] as const)('HTTP %i with Retry-After: %s asks for a pause of %s ms', async ([code, after, ms]) => {
+  const headers = { 'retry-after': after, date: 'Fri, 02 Jan 2026 03:04:00 GMT' };
+  const { url } = await httpReceiver(status(code, '', headers));
+  expect((await sendBy('webhook', { url, secretFile })).retryAfterMs).toBe(ms);
+});
+
 test('where no address of a host can be reached, the reason names each', () => {
   const tried = ['connect ETIMEDOUT 192.0.2.1:443', 'connect ENETUNREACH 2001:db8::1:443'];
   // Node gives this error the code of the first attempt, and no message.

@@ -268,6 +268,20 @@ test('what a channel did not take is tried again, later each time, and delivered
   expect(answers).toEqual([]);
 });
 
+test.for([
+  [MINUTE_MS, MINUTE_MS],
+  [600 * MINUTE_MS, 5 * MINUTE_MS],
+] as const)('a receiver that asks for a pause of %i ms gets one of %i ms', ([asked, granted]) => {
+  const { commit, pass, sent, answers, world } = notifier();
+  answers.push('failed');
+  world.retryAfterMs = asked;
+  commit(detection(6));
+  pass(granted);
+  expect([answers, sent]).toEqual([[], []]);
+  pass(10_000);
+  expect(sent).toHaveLength(1);
+});
+
 test('a message that its receiver refuses again and again holds up no other', () => {
   const { commit, pass, sent, answers } = notifier();
   answers.push('refused', 'refused', 'refused', 'refused', 'refused');

@@ -117,7 +117,7 @@ export const notifier = (settings: object = {}, disk: Kept = newKept(), laterMs 
   const answers: Outcome[] = [];
   const away = new Set<Channel>();
   /** `isWriting`: what is to be saved gets to the disk; else it waits for `write`. */
-  const world = { isUp: true, isWriting: true, clockOffMs: 0 };
+  const world = { isUp: true, isWriting: true, clockOffMs: 0, retryAfterMs: 0 };
   const unwritten: Commands['save'][] = [];
 
   const write = ({ changes, records, seq }: Commands['save']): void => {
@@ -146,7 +146,8 @@ export const notifier = (settings: object = {}, disk: Kept = newKept(), laterMs 
       const outcome = away.has(one.channel) ? 'failed' : (answers.shift() ?? 'delivered');
       if (outcome === 'delivered') sent.push(one.notice);
       const { channel, key } = one;
-      driver.deliver({ kind: 'sent', channel, key, outcome, detail: 'HTTP' });
+      const { retryAfterMs } = world;
+      driver.deliver({ kind: 'sent', channel, key, outcome, detail: 'HTTP', retryAfterMs });
     }
   };
   const ask = (message: Asked, resume: Asked): void => {
