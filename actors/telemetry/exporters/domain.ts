@@ -2,6 +2,7 @@
  * The state of each exporter and of each of its observation domains, such as a line card, which number their templates and packets
  * separately. All of it is bounded, and the one that was silent longest is evicted.
  */
+import { renew } from '#proto/bounded-map.ts';
 import { newLru } from '#proto/lru.ts';
 import { newScale, type Scale } from './scaled-counts.ts';
 import { newSequence, type Sequence } from './sequence.ts';
@@ -176,9 +177,10 @@ export const takeUnread = (
   return taken.map((set) => ({ ...set, template: byId.get(set.id)! }));
 };
 
+/** Exporters repeat the rates that are in use, so at the limit the one that was announced longest ago is forgotten. */
 export const setSampling = (domain: Domain, sampler: number, every: number): void => {
   for (const { samplings } of sampler === 0 ? [domain] : [domain, domain.exporter]) {
-    if (samplings.size < SAMPLERS_MAX || samplings.has(sampler)) samplings.set(sampler, every);
+    renew(samplings, sampler, every, SAMPLERS_MAX);
   }
 };
 

@@ -217,3 +217,16 @@ test('sFlow: a packet whose length is left to segmentation offload is as long as
   read(packetSflow(1, frameSample(1, frame)));
   expect(flows[0]?.forward.bytes).toBe(9_000);
 });
+
+test('the rate of a new sampler is learned after the exporter has announced many others', () => {
+  const rate: Cell = [34, 4, 100];
+  const { read, flows } = readOf(ipfix(FLOW));
+  // Each restart or change of the configuration brings another port and another id.
+  for (let id = 1; id <= 100; id++) {
+    const [sampler, sender] = [[302, 4, id] as const, { address: '192.0.2.1', port: 40_000 + id }];
+    const options = optionsIpfix(300, fieldsOf([sampler]), fieldsOf([rate]));
+    read(packetIpfix(HEAD, options, dataOf(300, [sampler, rate])), sender);
+    read(ipfix([...FLOW, sampler], 256), sender);
+  }
+  expect(flows.slice(1).map(({ sampling }) => sampling)).toEqual(Array(100).fill(100));
+});
