@@ -152,14 +152,22 @@ export const domainOf = (
   return entry;
 };
 
-/** Keeps a set until its template comes. */
-export const keepUnread = (domains: Domains, domain: Domain, set: Unread): void => {
-  if (domains.unreadBytes + set.bytes.length > UNREAD_BYTES_MAX) return domains.giveUp(1, domain);
-  domain.unread.push(set);
-  domains.unreadBytes += set.bytes.length;
-  if (domain.unread.length <= UNREAD_MAX) return;
+const giveUpOldest = (domains: Domains, domain: Domain): void => {
   domains.unreadBytes -= domain.unread.shift()!.bytes.length;
   domains.giveUp(1, domain);
+};
+
+/** Keeps a set until its template comes. The domains that were silent longest make room, because theirs may never come. */
+export const keepUnread = (domains: Domains, domain: Domain, set: Unread): void => {
+  domain.unread.push(set);
+  domains.unreadBytes += set.bytes.length;
+  if (domain.unread.length > UNREAD_MAX) giveUpOldest(domains, domain);
+  for (const one of domains.byName.values()) {
+    if (domains.unreadBytes <= UNREAD_BYTES_MAX) return;
+    while (one.unread.length > 0 && domains.unreadBytes > UNREAD_BYTES_MAX) {
+      giveUpOldest(domains, one);
+    }
+  }
 };
 
 /** Removes and returns the waiting sets of options, or of flows, whose templates are known by now. */

@@ -87,3 +87,16 @@ test('samples of sFlow that show no packet of IP are counted', () => {
   read(packetSflow(1, other, cutOff, frameSample(9, frame)));
   expect([flows.length, counters.exporter_samples_skipped]).toEqual([1, 2]);
 });
+
+test('records wait for their template although ports that fell silent have left many behind', () => {
+  const { read, flows, counters } = reader();
+  const records = packet9(HEAD, data(256, FIELDS, ...Array<typeof FLOW>(56).fill(FLOW)));
+  for (let port = 1; port <= 50; port++) {
+    for (let k = 0; k < 64; k++) read(records, { address: '192.0.2.9', port });
+  }
+  const lost = counters.exporter_sets_unread ?? 0;
+  read(records);
+  read(packet9(HEAD, set(0, template(256, FIELDS))));
+  expect(flows).toHaveLength(56);
+  expect([lost > 0, counters.exporter_sets_unread]).toEqual([true, lost + 1]);
+});
