@@ -26,14 +26,31 @@ const INBOX_BYTES_MAX = 64 << 20;
 /** The memory overhead of each packet. */
 const PACKET_BYTES = 256;
 
-/** Logs the first few occurrences of each warning, and then every thousandth. */
-const sayingOf = (report: Reporter) => {
-  const counts = new Map<string, number>();
+const HOUR_MS = 3_600_000;
+/** Sender addresses can be forged, so only this many are named in an hour for each warning. */
+const NAMED_MAX = 16;
+
+/** How often a warning has occurred, and whom it has named in `hour`. */
+type Said = { count: number; hour: number; readonly named: Set<string> };
+
+/**
+ * Logs the first few occurrences of each warning, and then every thousandth. It also logs each exporter's first one of an hour,
+ * because otherwise a few old faults would hide all later ones.
+ */
+const sayingOf = (report: Reporter, now: () => number) => {
+  const kinds = new Map<string, Said>();
   return (text: string, about: string): void => {
     const kind = text.replace(/-?\d[\d.]*/g, '#');
-    const count = (counts.get(kind) ?? 0) + 1;
-    counts.set(kind, count);
-    if (isSampled(count)) report.log('warn', text, { exporter: about, count });
+    const hour = Math.floor(now() / HOUR_MS);
+    const said = kinds.get(kind) ?? { count: 0, hour, named: new Set<string>() };
+    kinds.set(kind, said);
+    if (said.hour !== hour) said.named.clear();
+    said.hour = hour;
+    said.count += 1;
+    const { count, named } = said;
+    const isNews = named.size < NAMED_MAX && !named.has(about);
+    if (isNews) named.add(about);
+    if (isNews || isSampled(count)) report.log('warn', text, { exporter: about, count });
   };
 };
 
@@ -53,7 +70,7 @@ export const collectorOf = (
   report: Reporter,
   now: () => number,
 ): Collector => {
-  const say = sayingOf(report);
+  const say = sayingOf(report, now);
   const waiting = conversations(source.waitS, source.flowsMax);
   const decode = decoder({
     count: (name, value) => report.emit(name, value),
@@ -92,7 +109,7 @@ const SLOW =
 /** Keeps packets of the senders that the settings allow. */
 const receiving = (source: ExporterConfig, { inbox, report, now }: Collector) => {
   const allowed = source.from.map((text) => parseNetwork(text)!);
-  const say = sayingOf(report);
+  const say = sayingOf(report, now);
   /** The sender of the previous packet, cached because the next packet usually has the same one. */
   let newest = { text: '', sender: { address: '', port: 0 } };
   const senderOf = (text: string, port: number): Sender | undefined => {
@@ -120,8 +137,8 @@ const DROPPED =
 const DROPS_EVERY_MS = 1_000;
 
 /** Reports kernel drops periodically. Returns a function that stops the reporting. */
-const heedDrops = (socket: AddressInfo, report: Reporter): (() => void) => {
-  const say = sayingOf(report);
+const heedDrops = (socket: AddressInfo, { report, now }: Collector): (() => void) => {
+  const say = sayingOf(report, now);
   const about = `${socket.address} port ${socket.port}`;
   let known = 0;
   const look = (): void => {
@@ -148,7 +165,7 @@ const open = (source: ExporterConfig, collector: Collector) => {
   socket.on('message', receiving(source, collector));
   socket.on('listening', () => {
     const { address, port } = socket.address();
-    heeded = heedDrops(socket.address(), report);
+    heeded = heedDrops(socket.address(), collector);
     report.log('info', 'waiting for flows of exporters', { host: address, port });
   });
   socket.on('error', (error) => {

@@ -6,6 +6,7 @@ import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { config, type ExporterConfig } from '#actors/telemetry/config.ts';
 import { collectorOf } from '#actors/telemetry/exporters/listening.ts';
+import type { Reporter } from '#actors/telemetry/step.ts';
 import { FLOW, FLOW_MARK, recordsOf } from '#proto/flow-batch.ts';
 import { type Flow5, packet5 } from '#test/kit/traffic/exporter-packets.ts';
 import { addressText } from '#test/kit/traffic/metering.ts';
@@ -152,4 +153,25 @@ test('flows that still wait when the source stops are counted, and the log says 
   await reader.adapter.close?.();
   expect(reader.counters.exporter_flows_abandoned).toBe(1);
   expect(reader.log.join('\n')).toMatch(/are not analysed.*"flows":1/);
+});
+
+test('the log names a faulty exporter although others had the same fault before, and only so many an hour', async () => {
+  const named: unknown[] = [];
+  const log: Reporter['log'] = (_level, _text, fields) => void named.push(fields?.exporter);
+  const source = config.parse({ source: { kind: 'netflow' } }).source as ExporterConfig;
+  let nowMs = 1_700_000_000_000;
+  const { inbox } = collectorOf(source, { emit: () => undefined, log }, () => nowMs);
+  const namedOf = async (addresses: readonly string[]): Promise<unknown[]> => {
+    for (const address of addresses) {
+      inbox.put({ bytes: new Uint8Array(8), sender: { address, port: 2_055 } }, 1, nowMs);
+    }
+    await expect.poll(inbox.oldestMs, { interval: 1 }).toBeUndefined();
+    return named.splice(0);
+  };
+  const [one, other] = ['192.0.2.1', '192.0.2.2'];
+  expect(await namedOf([...Array<string>(9).fill(one), other])).toEqual([one, one, one, other]);
+  const many = Array.from({ length: 200 }, (_, k) => `198.51.100.${k}`);
+  expect((await namedOf(many)).length).toBeLessThan(20);
+  nowMs += 30 * 86_400_000;
+  expect(await namedOf([one, one])).toEqual([one]);
 });
