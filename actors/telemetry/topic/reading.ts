@@ -58,6 +58,9 @@ type Work = {
 /** Larger than any fetch response, so that records that arrive together are merged together. */
 const RECORDS_MAX = 100_000;
 
+/** A topic has no end and no rotation, so the reasons for leaving records out are forgotten after this time, and logged again. */
+const REASONS_MS = 3_600_000;
+
 const LATE = 'a flow arrived too long after its last packet: raise source.waitS';
 
 const leaveOut = (work: Work, why: string, partition: number, offset: number): void => {
@@ -190,6 +193,7 @@ async function* steps(
   const { topic, group } = source;
   const driver = await connect();
   let newsMs = now();
+  let reasonsMs = newsMs;
   /** The time from the last new flow to the latest successful fetch; 0 during a backlog, which may hold earlier flows. */
   let quietMs = 0;
   let positions = startsOf(work.from);
@@ -201,6 +205,10 @@ async function* steps(
       continue;
     }
     const page = await driver.fetch(topic, group, positions, RECORDS_MAX);
+    if (now() - reasonsMs >= REASONS_MS) {
+      work.reasons.clear();
+      reasonsMs = now();
+    }
     if (page.outcome === 'ok') {
       // Suricata writes statistics every few seconds, also when no flow ends.
       if (take(work, read, paced(work, page)) > 0) newsMs = now();

@@ -1,6 +1,7 @@
 /** After an outage, the partitions of a topic hold the same hours in different numbers of records. */
 import { expect, test } from 'vitest';
 import { config, type TopicConfig } from '#actors/telemetry/config.ts';
+import type { Reporter } from '#actors/telemetry/step.ts';
 import { type Connect, topicReading } from '#actors/telemetry/topic/reading.ts';
 import { FLOW, recordsOf } from '#proto/flow-batch.ts';
 import type { Bus } from '#runtime/bus/driver.ts';
@@ -65,4 +66,36 @@ test.each([
 test('a partition whose records cannot be had does not hold up the other for good', async () => {
   const { flows } = await caughtUp((_, partition) => partition === 0, 1_000);
   expect(flows).toBeGreaterThanOrEqual(1_000);
+});
+
+test('a reason for leaving records out is logged again when it returns after a long time', async () => {
+  const source = { kind: 'kafka', brokers: ['127.0.0.1:9092'], topic: 'flows' };
+  const settings = config.parse({ source, batchDelayMs: 10 });
+  const writtenAtDay = [0, 0, 90, 90];
+  const allRead = Promise.withResolvers<void>();
+  let nowMs = T * 1e3;
+  const fetch: Bus['fetch'] = async (_topic, _group, [offset = 0]) => {
+    const day = writtenAtDay[offset];
+    if (day === undefined) {
+      allRead.resolve();
+      return await new Promise(() => undefined);
+    }
+    nowMs = (T + day * 86_400) * 1e3;
+    const record = { partition: 0, offset, timestampMs: nowMs, key: '', headers: {} };
+    const records = [{ ...record, value: Buffer.from('no JSON') }];
+    return { outcome: 'ok', records, positions: [offset + 1] };
+  };
+  const open: Connect = async () => ({ fetch, close: async () => undefined }) as Bus;
+  const offsets: unknown[] = [];
+  const log: Reporter['log'] = (level, _text, fields) => {
+    if (level === 'warn') offsets.push(fields?.offset);
+  };
+  const [topic, report] = [settings.source as TopicConfig, { emit: () => undefined, log }];
+  const reading = topicReading(topic, { rows: 0 }, settings, report, () => nowMs, open);
+  const readOn = async (): Promise<never> => {
+    for (;;) await reading.next();
+  };
+  await Promise.race([readOn(), allRead.promise]);
+  await reading.close();
+  expect(offsets).toEqual([0, 2]);
 });
