@@ -34,14 +34,16 @@ const WANTED_MIN = 40;
  */
 const OF_ROUTER_MIN = 200;
 const SEEKERS_MIN = 5;
+/** Over the months any host is asked for by that many. A week outlasts the days on which nobody is at work. */
+const SOUGHT_US = 7 * 86_400e6;
 const WANTED_KEPT = 4_096;
 const ASKERS_MAX = 256;
 
 type Asker = {
   sinceUs: number;
   readonly wanted: Set<number>;
-  /** Hosts that have asked for this host, up to SEEKERS_MIN. */
-  readonly seekers: Set<number>;
+  /** When the last SEEKERS_MIN hosts asked for this host, the least recent first. */
+  readonly seekers: Map<number, number>;
 };
 /** By address, the least recent first. */
 type Askers = Map<number, Asker>;
@@ -61,7 +63,7 @@ const messageAt = ({ view, at, captured }: Frame): number => {
 const askerAt = (askers: Askers, address: number, timeUs: number): Asker => {
   const known = askers.get(address);
   const isRecent = known !== undefined && Math.abs(timeUs - known.sinceUs) <= WITHIN_US;
-  const seekers = known?.seekers ?? new Set<number>();
+  const seekers = known?.seekers ?? new Map<number, number>();
   const asker = isRecent ? known : { sinceUs: timeUs, wanted: new Set<number>(), seekers };
   renew(askers, address, asker, ASKERS_MAX);
   return asker;
@@ -79,6 +81,9 @@ type Message = {
   readonly timeUs: number;
 };
 
+const isRouter = ({ seekers }: Asker, timeUs: number): boolean =>
+  seekers.size >= SEEKERS_MIN && timeUs - seekers.values().next().value! <= SOUGHT_US;
+
 /** Counts the message, and returns whether it is part of a sweep. */
 const isOfSearch = (askers: Askers, { isAsked, sender, other, timeUs }: Message): boolean => {
   // Ignore address probes and gratuitous ARP.
@@ -87,9 +92,8 @@ const isOfSearch = (askers: Askers, { isAsked, sender, other, timeUs }: Message)
   if (!isAsked) asker.wanted.delete(sender);
   else if (asker.wanted.size < WANTED_KEPT) asker.wanted.add(other);
   const sought = isAsked ? askers.get(other)?.seekers : undefined;
-  if (sought !== undefined && sought.size < SEEKERS_MIN) sought.add(sender);
-  const isRouter = asker.seekers.size >= SEEKERS_MIN;
-  return asker.wanted.size >= (isRouter ? OF_ROUTER_MIN : WANTED_MIN);
+  if (sought !== undefined) renew(sought, sender, timeUs, SEEKERS_MIN);
+  return asker.wanted.size >= (isRouter(asker, timeUs) ? OF_ROUTER_MIN : WANTED_MIN);
 };
 
 const putPacket = (out: DataView, base: number, source: number, destination: number): void => {

@@ -65,3 +65,19 @@ test.each([
 ])('questions for neighbours are left out: %s', (_, messages) => {
   expect(keptOf(messages)).toEqual([]);
 });
+
+test('a host is no router because five others have asked for it over the months', () => {
+  const DAY_S = 86_400;
+  const sweepAfter = (apartS: number, seekers: readonly number[]): string[] => {
+    const past = seekers.map((last, i) => ({
+      from: [192, 168, 1, last],
+      to: ASKER,
+      atS: i * apartS,
+    }));
+    const now = sweep(41).map((one) => ({ ...one, atS: seekers.length * apartS }));
+    return keptOf([{ to: [192, 168, 1, 1], atS: 0 }, ...past, ...now]);
+  };
+  expect(sweepAfter(30 * DAY_S, [2, 3, 4, 5, 6])).toEqual(keptOf(sweep(41)));
+  const daily = Array.from({ length: 100 }, (_, day) => 2 + (day % 5));
+  expect(sweepAfter(DAY_S, daily)).toEqual([]);
+});
