@@ -5,6 +5,7 @@
 import { readlinkSync } from 'node:fs';
 import { z } from 'zod';
 import { type Address, type Cidr, formatIp, hostCidr, parseIp } from '#proto/ip.ts';
+import { entriesOf, newLru, touch } from '#proto/lru.ts';
 import { err, ok, type Result } from '#proto/result.ts';
 import type { Fault } from '../backends/backend.ts';
 import { fileReader, program } from '../backends/program.ts';
@@ -55,28 +56,28 @@ export type SurveyOptions = {
   readonly pidNamespace?: string;
 };
 
-/** Peers are remembered for five minutes. */
+/** Peers are remembered for five minutes. At the limit, those that left longest ago are forgotten. */
 const peerMemory = (now: () => number) => {
-  const seen = new Map<string, { readonly peer: Address; readonly atMs: number }>();
+  const seen = newLru<string, { readonly peer: Address; readonly atMs: number }>();
   return (peers: readonly Address[]): readonly Address[] => {
     const atMs = now();
-    for (const peer of peers.slice(-PEERS_MAX)) seen.set(formatIp(peer), { peer, atMs });
-    for (const [key, one] of seen) {
-      if (one.atMs < atMs - PEER_MEMORY_MS || seen.size > PEERS_MAX) seen.delete(key);
+    for (const peer of peers.slice(-PEERS_MAX)) {
+      touch(seen, formatIp(peer), { peer, atMs }, PEERS_MAX);
     }
-    return [...seen.values()].map((one) => one.peer);
+    return entriesOf(seen).flatMap(([, one]) =>
+      one.atMs < atMs - PEER_MEMORY_MS ? [] : [one.peer],
+    );
   };
 };
 
 /** Services are remembered for the life of this process, because a service that is disconnected will be needed again. */
 const serviceMemory = () => {
-  const services = new Map<string, Cidr>();
+  const services = newLru<string, Cidr>();
   return (sockets: Sockets): readonly Cidr[] => {
     for (const one of servicesOf(sockets, new Set(socketsOf('/', 'self')))) {
-      services.set(formatIp(one), hostCidr(one));
+      touch(services, formatIp(one), hostCidr(one), PEERS_MAX);
     }
-    while (services.size > PEERS_MAX) services.delete(services.keys().next().value!);
-    return [...services.values()];
+    return entriesOf(services).map(([, one]) => one);
   };
 };
 

@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:f
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { surveyor } from '#actors/enforcer/guardrails/host-survey.ts';
-import { formatCidr } from '#proto/ip.ts';
+import { formatCidr, hostCidr } from '#proto/ip.ts';
 import { until } from '#test/kit/actors/system.ts';
 import { hasPrograms } from '#test/kit/machine/programs.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
@@ -222,3 +222,28 @@ test('in a named namespace a read of the connections that fails in passing costs
   const withoutIpv6 = `echo 'cat: /proc/net/tcp6: No such file or directory' >&2; exit 1`;
   expect(await adminsIf(withoutIpv6)).toEqual([]);
 });
+
+test.skipIf(!hasPrograms('ip'))(
+  'a peer that stays connected is not forgotten in favour of those that have left (needs ip)',
+  async () => {
+    const survey = surveyor({ netns: '', sshConnection: '', now: () => nowMs, root: folder.path });
+    const peersWith = async (network: string): Promise<string[]> => {
+      const visitors = Array.from({ length: 2_500 }, (_, k) => {
+        const peer = `${k.toString(16).toUpperCase().padStart(4, '0')}${network}`;
+        return `   2: 0100007F:01BB ${peer}:9C40 01 0:0 00:0 0  0  0 ${5_000 + k} 1\n`;
+      });
+      write('proc/net/tcp', CONNECTIONS + visitors.join(''));
+      const { peers } = await until(async () => {
+        const found = await survey();
+        return found.ok ? found.value : undefined;
+      });
+      return peers.map((one) => formatCidr(hostCidr(one)));
+    };
+    await peersWith('12C6');
+    nowMs += MINUTE_MS;
+    const recent = await peersWith('13C6');
+    expect([recent.includes(ADMIN), recent.length]).toEqual([true, 4_096]);
+    nowMs += 6 * MINUTE_MS;
+    expect(await peersWith('000A')).toHaveLength(2_502);
+  },
+);
