@@ -2,7 +2,7 @@
  * Checks passwords so that they cannot be guessed, and their owner cannot be locked out. Failures count against the address that
  * they come from, and a browser that has logged in before has its own allowance.
  */
-import { randomBytes } from 'node:crypto';
+import { createHmac, randomBytes } from 'node:crypto';
 import { normalizeIP } from '@fastify/rate-limit';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { ProblemError } from '../http/conventions.ts';
@@ -12,9 +12,9 @@ import { hashOf } from './tokens.ts';
 
 const MINUTE_MS = 60_000;
 export const WRONG_MAX = 10;
-const DEVICES_MAX = 10_000;
 const WAITING_MAX = 32;
 const DEVICE_BYTES = 16;
+const SEAL_KEY_BYTES = 32;
 
 /**
  * Runs one password check at a time, because each briefly takes a core and 32 MiB, and its thread pool also writes to the disk.
@@ -64,7 +64,10 @@ declare module 'fastify' {
 
 /** `app` must have the rate limit plugin registered. */
 export const checkPasswords = (app: FastifyInstance): PasswordCheck => {
-  const devices = new Map<string, string>();
+  // A browser's secret proves whose it is. From a table of secrets, a script that logs in often would evict those of the browsers.
+  const sealKey = randomBytes(SEAL_KEY_BYTES);
+  const sealed = (id: string, user: string): string =>
+    `${id}.${createHmac('sha256', sealKey).update(`${id}.${user}`).digest('base64url')}`;
   const count = app.createRateLimit({
     max: WRONG_MAX,
     timeWindow: MINUTE_MS,
@@ -74,7 +77,9 @@ export const checkPasswords = (app: FastifyInstance): PasswordCheck => {
   return {
     isRight: async (request, { user, password, device = '' }) => {
       const key = hashOf(device);
-      const isKnown = user !== undefined && devices.get(key) === user.name;
+      const [id = ''] = device.split('.');
+      // Hashes are compared, so that the time tells nothing about the right seal.
+      const isKnown = key === hashOf(sealed(id, user?.name ?? '')) && user !== undefined;
       if (isKnown) request.allowanceOf = `device ${key}`;
       // Count the attempt before checking it, or concurrent attempts would all pass the limit. A right password is refunded.
       const taken = await count(request);
@@ -88,12 +93,6 @@ export const checkPasswords = (app: FastifyInstance): PasswordCheck => {
       }
       return isRight && user !== undefined;
     },
-    newDevice: (user) => {
-      const secret = randomBytes(DEVICE_BYTES).toString('base64url');
-      const [oldest] = devices.keys();
-      if (devices.size >= DEVICES_MAX) devices.delete(oldest!);
-      devices.set(hashOf(secret), user);
-      return secret;
-    },
+    newDevice: (user) => sealed(randomBytes(DEVICE_BYTES).toString('base64url'), user),
   };
 };

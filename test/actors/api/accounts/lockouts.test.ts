@@ -3,11 +3,14 @@
 import { chownSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { Server, Socket } from 'node:net';
 import path from 'node:path';
-import { afterAll, afterEach, expect, test } from 'vitest';
+import rateLimit from '@fastify/rate-limit';
+import fastify, { type FastifyRequest } from 'fastify';
+import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
 import { limitConnections } from '#actors/api/accounts/connections.ts';
-import { changeAccounts } from '#actors/api/accounts/file.ts';
+import { changeAccounts, type User } from '#actors/api/accounts/file.ts';
 import { FAILURES_MAX } from '#actors/api/accounts/operator-token.ts';
-import { WRONG_MAX } from '#actors/api/accounts/password-check.ts';
+import { checkPasswords, WRONG_MAX } from '#actors/api/accounts/password-check.ts';
+import { NOBODY } from '#actors/api/accounts/passwords.ts';
 import { hashOf } from '#actors/api/accounts/tokens.ts';
 import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { temporaryFolder } from '#test/kit/node/processes.ts';
@@ -99,4 +102,23 @@ test('the addresses of one IPv6 /64 share their allowance of connections', () =>
   expect(from.map(isServed)).toEqual([true, true, false, true]);
   const mapped = ['::ffff:192.0.2.1', '::ffff:192.0.2.2', '::ffff:192.0.2.3'];
   expect(mapped.map(isServed)).toEqual([true, true, true]);
+});
+
+test('a browser keeps its own allowance however often a script logs in', async () => {
+  const app = fastify();
+  onTestFinished(() => app.close());
+  await app.register(rateLimit, { global: false });
+  const passwords = checkPasswords(app);
+  const allowanceOf = async (name: string, device: string): Promise<string | undefined> => {
+    const request = { ip: '198.51.100.7', routeOptions: { config: {} } } as FastifyRequest;
+    // A cheap hash saves time, and the password is wrong anyway.
+    const user = { name, role: 'admin', password: NOBODY.replace(/ln=\d+/, 'ln=4') } as User;
+    await passwords.isRight(request, { user, password: 'a guess', device });
+    return request.allowanceOf;
+  };
+  const browser = passwords.newDevice('admin');
+  for (let k = 0; k < 10_000; k++) passwords.newDevice('script');
+  expect(await allowanceOf('admin', browser)).toBeDefined();
+  expect(await allowanceOf('script', browser)).toBeUndefined();
+  expect(await allowanceOf('admin', `${browser}=`)).toBeUndefined();
 });
