@@ -56,6 +56,13 @@ const onFile = (state: State, text: string, sha256: string, fx: Fx): void => {
       countMax: EVENTS_MAX,
     });
   }
+  for (const { name, where } of [...windows, ...flows]) {
+    for (const { statistic, atLeast, atMost } of where) {
+      if (atLeast <= atMost) continue;
+      const text = 'a condition can never hold, so its rule never reports: atLeast is above atMost';
+      fx.log('warn', text, { rule: name, statistic, atLeast, atMost });
+    }
+  }
 };
 
 /**

@@ -85,3 +85,14 @@ test.each([
   const { findings } = evaluate(engineOf([], [rule]).state.table!, newMemory(), batch);
   expect(findings.map((one) => one.threat)).toEqual([threat]);
 });
+
+test('a condition that can never hold is warned about, and the other rules are in force', () => {
+  const window = { ...RULE, name: 'window', side: 'source', spanMs: 1_000, value: 'packets' };
+  const linesOf = (atLeast: number): string[] => {
+    const flows = [{ ...ANY_FLOW, where: [{ ...ANY_FLOW.where[0], atLeast, atMost: 5 }] }];
+    const windows = [{ ...window, where: [{ statistic: 'packets', atLeast, atMost: 5 }] }];
+    return engineOf(flows, windows).lines.filter((line) => line.includes('can never hold'));
+  };
+  expect(linesOf(6)).toHaveLength(2);
+  expect(linesOf(5)).toEqual([]);
+});
