@@ -2,7 +2,7 @@
 
 import { loadTopology } from '#runtime/topology/load.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
-import { warningsOf } from '#runtime/topology/warnings.ts';
+import { genesisWarnings, warningsOf } from '#runtime/topology/warnings.ts';
 import { readArguments } from './arguments.ts';
 import { type Command, EXIT, refuse } from './command.ts';
 import { loadOptionsOf, TOPOLOGY_OPTIONS, TOPOLOGY_USAGE } from './options.ts';
@@ -31,7 +31,11 @@ ${TOPOLOGY_USAGE}`,
       return EXIT.configuration;
     }
     const { view, root, notes } = topology.value;
-    const warnings = [...warningsOf(root), ...topology.value.warnings()];
+    const warnings = [
+      ...warningsOf(root),
+      ...genesisWarnings(topology.value),
+      ...topology.value.warnings(),
+    ];
     const actors = view.actors.length;
     const threads = new Set(view.actors.map((one) => one.thread)).size;
     const nodes = new Set(view.actors.flatMap((one) => one.at ?? [])).size;

@@ -2,13 +2,14 @@
  * Warns about things that a topology allows and that are probably not intended. `check` prints
  * them, and nothing is refused.
  */
+import { readGenesis } from '#native/genesis-file.ts';
 import { supervisorOf } from '#runtime/system/supervision-tree.ts';
 import { restartsInLoop } from '#supervisors/crash-loop.ts';
 import type { Supervisor } from '#supervisors/tree.ts';
-import { get } from './document.ts';
+import { get, nearest } from './document.ts';
 import type { Problem } from './problem.ts';
 import { supervisorOf as specOf } from './system-spec.ts';
-import type { CheckedLine } from './topology.ts';
+import type { CheckedLine, Topology } from './topology.ts';
 
 type Group = CheckedLine & { readonly kind: 'group' };
 
@@ -78,6 +79,18 @@ const ignored = (group: Group): Problem[] =>
     const message = `has no effect: ${nameOf(group)} has autoShutdown: never`;
     return [{ at, path: `${child.line.path}.significant`, message }, ...inner];
   });
+
+/** This is no error, because a topology is also checked on machines that do not run it, and before the genesis is copied. */
+export const genesisWarnings = ({ view, document }: Topology): readonly Problem[] => {
+  if (view.genesis.create) return [];
+  try {
+    readGenesis(view.genesis);
+    return [];
+  } catch (fault) {
+    const message = `${(fault as Error).message}; correct genesis.file or genesis.sha256 before the start`;
+    return [{ at: nearest(document, ['genesis']).at, path: 'genesis', message }];
+  }
+};
 
 export const warningsOf = (root: Group): readonly Problem[] => [
   ...multiplied(root),

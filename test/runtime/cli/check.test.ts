@@ -1,10 +1,15 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { crypto } from '#native/crypto.ts';
+import { hex } from '#proto/bytes.ts';
+import { encodeGenesis } from '#proto/genesis.ts';
 import { command } from '#runtime/cli/check.ts';
 import { command as configShow } from '#runtime/cli/config-show.ts';
 import { terminal } from '#runtime/cli/terminal.ts';
+import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
+import { temporaryFolder } from '#test/kit/node/processes.ts';
 
 const deep = `genesis: { create: true }
 supervise:
@@ -121,4 +126,27 @@ test.each([
   expect(err).toMatch(/deep\.yaml:4:\d+ one\.config\S*: warning: /);
   expect(err).toContain(words);
   expect(await check(false, line('{}'))).toMatchObject({ code: 0, err: '' });
+});
+
+test('a genesis that is missing or not the pinned one is a warning, because it may be copied later', async () => {
+  const folder = temporaryFolder();
+  onTestFinished(() => folder.remove());
+  const file = path.join(folder.path, 'genesis.json');
+  const pinning = (sha256: string) =>
+    check(
+      false,
+      `genesis: { file: ${JSON.stringify(file)}, sha256: "${sha256}" }
+supervise: { children: [{ name: bus, actor: bus }] }
+`,
+    );
+  const unset = '0'.repeat(64);
+  expect(await pinning(unset)).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/deep\.yaml:1:\d+ genesis: warning: .*genesis\.json cannot be read/),
+  });
+  const bytes = encodeGenesis(testGenesis());
+  writeFileSync(file, bytes);
+  const sha256 = hex(crypto.sha256(bytes));
+  expect(await pinning(unset)).toMatchObject({ code: 0, err: expect.stringContaining(sha256) });
+  expect(await pinning(sha256)).toMatchObject({ code: 0, err: '' });
 });
