@@ -26,6 +26,7 @@ import {
   type PolicyEffects,
   policyEffects,
 } from './policy-effects.ts';
+import { type Refusals, type RefusedSets, refusedSets, type Trials } from './refused-sets.ts';
 import { CLIENT_MS, type Regulars, regulars } from './regulars.ts';
 import {
   type Contents,
@@ -61,12 +62,11 @@ export type Listing = {
 type Outcome = Promise<Result<void, Fault>>;
 
 /** One kind of firewall. A driver never changes rules and sets of others. */
-export type Driver = {
+export type Driver = Trials & {
   readonly name: BackendName;
   readonly layout: Layout;
   /** Says why the firewall cannot enforce these rules; undefined when it can. */
   readonly refuses: (rules: readonly FirewallRule[]) => string | undefined;
-  readonly probe: () => Outcome;
   readonly limitations: Backend['limitations'];
   /** Repeats a failed probe of the SYN proxy. Returns true if it succeeds now, in which case the rules still lack the proxy. */
   readonly findsProxy: () => Promise<boolean>;
@@ -104,6 +104,7 @@ type Site = {
    * `wanted`, so that the next write does not lift them, but count as in force only after they have been requested again.
    */
   readonly owed: Map<string, number>;
+  readonly refused: RefusedSets;
   /** Names of the sets in the kernel; undefined while it is not known what the kernel holds. */
   sets: ReadonlySet<string> | undefined;
   /** The structure of our rules as the kernel showed it right after they were written. */
@@ -237,6 +238,26 @@ const forgetExpired = (site: Site, atMs: number): void => {
   for (const [id, expiresMs] of site.owed) if (expiresMs <= atMs) forget(site, id);
 };
 
+/** Writes the pending changes without the policies that need a set which the kernel refuses, and returns their faults by id. */
+const writeAccepted = async (site: Site) => {
+  const { wanted, refused, sets: held } = site;
+  const leftOut = new Map<string, Fault>();
+  const leaveOut = (refusals: Refusals): void => {
+    for (const [name, fault] of refusals) {
+      for (const id of wanted.idsIn(name)) {
+        forget(site, id);
+        leftOut.set(id, fault);
+      }
+    }
+  };
+  leaveOut(await refused.retry(wanted.sets()));
+  const written = await write(site);
+  if (written.ok || written.error.code === 'timed-out') return { written, leftOut };
+  const found = await refused.find(wanted.sets().filter(({ name }) => held?.has(name) !== true));
+  leaveOut(found);
+  return { written: found.size === 0 ? written : await write(site), leftOut };
+};
+
 /**
  * Returns one outcome for each of `entries`, then one for each of `ended`. After a failed write the state of the kernel is unknown,
  * so the next write replaces everything.
@@ -249,7 +270,7 @@ const bring = async (
 ): Promise<readonly Applied[]> => {
   forgetExpired(site, atMs);
   const faults = entries.map((entry) => admit(site, entry, atMs));
-  const written = await write(site);
+  const { written, leftOut } = await writeAccepted(site);
   if (!written.ok) site.sets = undefined;
   for (const { id, appliedAtMs, expiresMs } of entries) {
     if (written.ok) site.owed.delete(id);
@@ -258,7 +279,7 @@ const bring = async (
     else site.wanted.drop(id);
   }
   const outcomes = entries.map((entry, k) => {
-    const fault = faults[k] ?? (written.ok ? undefined : written.error);
+    const fault = faults[k] ?? leftOut.get(entry.id) ?? (written.ok ? undefined : written.error);
     return fault === undefined ? applied(entry) : failed(entry, fault);
   });
   return [...outcomes, ...takenOut(ended, written)];
@@ -340,6 +361,7 @@ export const setBackend = (
       exempt,
       wanted,
       owed: new Map(),
+      refused: refusedSets(driver),
       effects: policyEffects(),
       regulars: regulars(),
       observed: NOTHING_OBSERVED,

@@ -117,6 +117,14 @@ export const desiredElements = (layout: Layout) => {
     drop,
     has: (id: string): boolean => policies.has(id),
     ids: (): IterableIterator<string> => policies.keys(),
+    /** The sets that some policy needs. */
+    sets: (): SetSpec[] =>
+      [...tables.values()].filter((table) => !isEmpty(table)).map(({ set }) => set),
+    /** The policies that need the set of this name. */
+    idsIn: (name: string): string[] =>
+      [...policies]
+        .filter(([, { members }]) => members.some(({ set }) => set.name === name))
+        .map(([id]) => id),
     setNames: (): IterableIterator<string> => tables.keys(),
     /** Sets of exempt addresses are not counted, so that no number of blocks can crowd them out. Nor are empty sets, which a new set replaces. */
     setCount: (): number =>

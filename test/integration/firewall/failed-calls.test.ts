@@ -1,4 +1,4 @@
-/** One call of a program fails, once. After the next comparison the firewall is as if it had not. */
+/** Calls of the firewall's programs fail, either once or for every rule of one kind. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -39,6 +39,13 @@ exec ${programOf(name)} "$@"`;
     vi.unstubAllEnvs();
     folder.remove();
   });
+};
+
+/** From now on a program refuses every script that contains `word`, as it does when the kernel lacks a module. */
+const lacking = (name: string, word: string): void => {
+  const refuse = `case "$script" in *'${word}'*) ${refusal('no such module')} ;; esac`;
+  const pass = `echo "$script" | ${programOf(name)} "$@"; exit`;
+  failing(name, '', '$n -gt 0', `script=$(cat); ${refuse}; ${pass}`);
 };
 
 describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset and ping)', () => {
@@ -88,6 +95,33 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
       expect(await reconcile(backend, limits, now)).toMatchObject({ isEqual: true });
       expect(shown().match(/wscale \d+/)?.[0]).toBe('wscale 14');
       expect(backend.limitations()).toEqual([]);
+    },
+  );
+
+  test.each([
+    ['nftables', 'nft', 'limit rate', 'rate_limit'],
+    ['nftables', 'nft', 'reject with', 'reject'],
+    ['iptables', 'ip6tables-restore', 'hashlimit', 'rate_limit'],
+    ['iptables', 'iptables-restore', '-j REJECT', 'reject'],
+  ] as const)(
+    '%s enforces other policies while %s refuses `%s`',
+    async (name, program, word, action) => {
+      const { backend, shown } = flooded(name);
+      const block = entryOf({ target: { ips: ['192.0.2.7'], direction: 'ingress' } });
+      const ips = [VICTIM[4], VICTIM[6]];
+      const both = [block, entryOf({ action, target: { ips, direction: 'ingress' } })];
+      lacking(program, word);
+      const outcomes = [{ ok: true }, { reason: expect.stringContaining('no such module') }];
+      expect(await backend.restore(both, now())).toMatchObject(outcomes);
+      both[0]!.status = 'applied';
+      both[1]!.status = 'failed';
+      expect(await reconcile(backend, both, now)).toMatchObject({ isEqual: true, outcomes });
+      vi.unstubAllEnvs();
+      expect(await reconcile(backend, both, now)).toMatchObject({
+        isEqual: true,
+        outcomes: [{ ok: true }, { ok: true }],
+      });
+      expect(shown()).toContain(word);
     },
   );
 

@@ -15,7 +15,7 @@ import type { Family } from '../firewall-rules.ts';
 import { type Program, program } from '../program.ts';
 import { NO_PROXY, type ProxyOptions, probeProxy } from '../proxy-options.ts';
 import { bringsIn, type FirewallOptions, type Listing, setBackend } from '../set-backend.ts';
-import type { SetChange } from '../set-elements.ts';
+import type { SetChange, SetSpec } from '../set-elements.ts';
 import { clientSetNames, rememberScript } from './clients.ts';
 import { ipsetLayout, refuses, SET_PREFIX } from './layout.ts';
 import { parseObserved, parseRules, parseSets, type Rules } from './listing.ts';
@@ -30,6 +30,8 @@ import {
   presenceScript,
   removalScript,
   rulesScript,
+  setTrialScript,
+  TRIAL_CHAIN,
   trialScript,
 } from './script.ts';
 import { proxyTrial } from './syn-proxy.ts';
@@ -199,6 +201,22 @@ const trySets = async (tools: Tools): Promise<Result<void, Fault>> => {
   return tried.ok ? gone : tried;
 };
 
+/** The rules are deleted in a second transaction, because iptables-legacy shows the kernel only the result of each. */
+const trySet = async (tools: Tools, set: SetSpec): Promise<Result<void, Fault>> => {
+  // The set itself may be in force. Its copy has a `t` in place of the direction, because a name must not get longer.
+  const copy = { ...set, name: `${SET_PREFIX}t${set.name.slice(SET_PREFIX.length + 1)}` };
+  const { restore } = tools.families[set.family === 4 ? 0 : 1];
+  const made = await ipset(tools, fillScript([{ set: copy, gone: [], fresh: [] }], 0));
+  const hasRules = made.ok && !(set.family === 6 && tools.lacksIpv6);
+  const tried = hasRules ? await restore(RESTORE, setTrialScript(copy)) : made;
+  // If cleaning up fails, the next rewrite deletes what is left.
+  if (hasRules && tried.ok) {
+    await restore(RESTORE, removalScript('filter', { jumps: [], chains: [TRIAL_CHAIN] }));
+  }
+  await ipset(tools, destroyScript([...meterNames([copy]), copy.name]));
+  return tried.ok ? ok(undefined) : tried;
+};
+
 const tryProxy = async (tools: Tools, options: ProxyOptions): Promise<Result<void, Fault>> => {
   for (const { family, restore } of tools.families) {
     if (family === 6 && tools.lacksIpv6) continue;
@@ -298,6 +316,7 @@ export const iptablesBackend = (options: FirewallOptions): Backend => {
         if (!rules.ok) return rules;
         return trySets(tools);
       },
+      trySet: (set) => trySet(tools, set),
       limitations: () => [
         ...(tools.lacksIpv6 ? [NO_IPV6] : []),
         ...(tools.hasUnlisted ? [UNLISTED] : []),

@@ -251,16 +251,23 @@ const hookRules = (
   return rules;
 };
 
-const endings = (family: Family): readonly string[] => [
+/** Rejecting needs a kernel module of its own, so these rules are written only for a policy that needs them. */
+const rejectRules = (family: Family, sets: readonly SetSpec[]): readonly string[] => {
+  if (!sets.some((set) => stageOf(set) === 'REJECT')) return [];
+  const answer = family === 4 ? 'icmp-admin-prohibited' : 'icmp6-adm-prohibited';
+  return [
+    `-A ${CHAIN}-DO-REJECT -p tcp -j REJECT --reject-with tcp-reset`,
+    `-A ${CHAIN}-DO-REJECT -j REJECT --reject-with ${answer}`,
+  ];
+};
+
+const endings = (family: Family, sets: readonly SetSpec[]): readonly string[] => [
   ...['DROP', 'REJECT', 'LIMIT'].map(
     (stage) => `-A ${CHAIN}-DO-${stage} ${countFor(hitsOf(family), 'src', isClient(family))}`,
   ),
   `-A ${CHAIN}-DO-DRY -j RETURN`,
   `-A ${CHAIN}-DO-DROP -j DROP`,
-  `-A ${CHAIN}-DO-REJECT -p tcp -j REJECT --reject-with tcp-reset`,
-  `-A ${CHAIN}-DO-REJECT -j REJECT --reject-with ${
-    family === 4 ? 'icmp-admin-prohibited' : 'icmp6-adm-prohibited'
-  }`,
+  ...rejectRules(family, sets),
   `-A ${CHAIN}-DO-LIMIT -j DROP`,
 ];
 
@@ -294,7 +301,7 @@ export const rulesScript = (
     '*filter',
     ...[...CHAINS, ...stale].map((name) => `:${name} - [0:0]`),
     ...stale.map((name) => `-X ${name}`),
-    ...endings(family),
+    ...endings(family, own),
     ...ordered.flatMap(setRules),
     // These come last, because a packet that passes the limit on a victim leaves the chain.
     ...ordered.flatMap((set) => victimRules(set, exempt)),
@@ -338,14 +345,33 @@ export const lateScript = (
   ].join('\n');
 };
 
+export const TRIAL_CHAIN = `${CHAIN}-TRIAL`;
+
+/** Writes the rules of a set into a chain that no packet reaches. They jump nowhere, because our other chains may be missing. */
+export const setTrialScript = (set: SetSpec): string => {
+  const rules = [
+    ...setRules(set),
+    ...victimRules(set, undefined),
+    ...rejectRules(set.family, [set]),
+  ];
+  return [
+    '*filter',
+    `:${TRIAL_CHAIN} - [0:0]`,
+    ...rules.map((rule) =>
+      rule.replace(/^-A \S+/, `-A ${TRIAL_CHAIN}`).replace(/-j \S+-DO-\S+$/, '-j RETURN'),
+    ),
+    'COMMIT\n',
+  ].join('\n');
+};
+
 /** Tests whether the kernel accepts a rule, in a temporary chain that the same transaction deletes. */
 export const trialScript = (table: Table, rule: string): string =>
   [
     `*${table}`,
-    `:${CHAIN}-TRIAL - [0:0]`,
-    `-A ${CHAIN}-TRIAL ${rule}`,
-    `-F ${CHAIN}-TRIAL`,
-    `-X ${CHAIN}-TRIAL`,
+    `:${TRIAL_CHAIN} - [0:0]`,
+    `-A ${TRIAL_CHAIN} ${rule}`,
+    `-F ${TRIAL_CHAIN}`,
+    `-X ${TRIAL_CHAIN}`,
     'COMMIT\n',
   ].join('\n');
 

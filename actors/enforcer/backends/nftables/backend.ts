@@ -11,7 +11,7 @@ import { bringsIn, type FirewallOptions, type Listing, setBackend } from '../set
 import { renewClients } from './clients.ts';
 import { nftLayout } from './layout.ts';
 import { parseListing } from './listing.ts';
-import { changeScript, removalScript, tableScript } from './script.ts';
+import { changeScript, removalScript, tableScript, trialScript } from './script.ts';
 import { proxyProbe } from './syn-proxy.ts';
 import { FAMILY, OURS } from './table.ts';
 
@@ -52,6 +52,7 @@ export const nftablesBackend = (firewall: FirewallOptions): Backend => {
           : undefined,
       // With `-c`, nft checks the script against the kernel and changes nothing.
       probe: () => script(`add table ${OURS}`, '-c'),
+      trySet: (set) => script(trialScript(set), '-c'),
       limitations: () => (lacksProxy ? [NO_PROXY] : []),
       findsProxy: async () => lacksProxy && (await findProxy()),
       read: (atMs) => read(nft, atMs),

@@ -1,6 +1,6 @@
 /** Writes the scripts for `nft -f -`: either the whole table, or changes to the elements of its sets. Pure. */
 import { type FailsafePorts, portList } from '../../guardrails/failsafe-ports.ts';
-import { type Inspection, PACKET_COUNTS } from '../backend.ts';
+import { type Inspection, NO_PACKETS, PACKET_COUNTS } from '../backend.ts';
 import type { Direction } from '../firewall-rules.ts';
 import type { ProxyOptions } from '../proxy-options.ts';
 import { type Contents, exemptSetOf, type SetChange, type SetSpec } from '../set-elements.ts';
@@ -31,9 +31,16 @@ const blockingRule = (set: SetSpec): string => {
   return `add rule ${OURS} ${set.direction}_${stage} ${matchOf(set, side)} ${end}`;
 };
 
+/** Rejecting needs a kernel module of its own, so these rules are written only for a policy that needs them. */
+const REJECTING: readonly string[] = [
+  `add rule ${OURS} do_reject meta l4proto tcp reject with tcp reset`,
+  `add rule ${OURS} do_reject reject with icmpx type admin-prohibited`,
+];
+
 const rulesOf = (set: SetSpec, all: readonly SetSpec[]): readonly string[] => {
-  const { action } = set.effect;
+  const { action, dryRun } = set.effect;
   if (action === 'allow') return [];
+  if (action === 'reject' && !dryRun) return [...REJECTING, blockingRule(set)];
   return action === 'rate_limit'
     ? limitRules(set, exemptSetOf(all, set.family))
     : [blockingRule(set)];
@@ -104,8 +111,6 @@ const skeleton = ({ failsafe, packets, proxyOptions }: TableParts): string[] => 
     `add rule ${OURS} do_drop counter name dropped drop`,
     `add rule ${OURS} do_limit counter name limited drop`,
     `add rule ${OURS} do_reject counter name rejected`,
-    `add rule ${OURS} do_reject meta l4proto tcp reject with tcp reset`,
-    `add rule ${OURS} do_reject reject with icmpx type admin-prohibited`,
     ...hooks.flatMap((hook) => [
       `add chain ${OURS} ${hook} { type filter hook ${hook} priority ${PRIORITY}; policy accept; }`,
       ...hookRules(hook, failsafe, proxyOptions !== undefined),
@@ -149,7 +154,7 @@ export const tableScript = (
       atMs,
     ),
     ...specs.map(declare),
-    // Limits of one kind share their chains, which are written once.
+    // Rejections share their chain, and so do limits of one kind. Its rules are written once.
     ...new Set(specs.flatMap((set) => rulesOf(set, specs))),
     ...(proxyOptions === undefined ? [] : proxyRules(specs, failsafe, proxyOptions)),
     ...NOTING_TALKERS.map((rule) => `add rule ${OURS} in_limit ${rule}`),
@@ -158,6 +163,14 @@ export const tableScript = (
       .map((one) => addElements(one.set.name, one.fresh, atMs)),
   ].join('\n');
 };
+
+/** A table of another name that has only this set, for nft to check and not to apply. */
+export const trialScript = (set: SetSpec): string =>
+  tableScript(
+    [{ set, gone: [], fresh: [] }],
+    { failsafe: [], packets: NO_PACKETS, clients: new Map(), proxyOptions: undefined },
+    0,
+  ).replaceAll(OURS, `${OURS}_probe`);
 
 /** The table is added first, because deleting a missing table fails, while adding an existing table does not. */
 export const removalScript = `add table ${OURS}\ndelete table ${OURS}`;

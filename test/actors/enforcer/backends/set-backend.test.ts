@@ -1,11 +1,11 @@
 /** What a firewall of sets is believed to hold, when it answers slowly or refuses. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { NO_PACKETS } from '#actors/enforcer/backends/backend.ts';
 import { ipsetLayout } from '#actors/enforcer/backends/iptables/layout.ts';
 import { NOTHING_OBSERVED } from '#actors/enforcer/backends/policy-effects.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { type Driver, setBackend } from '#actors/enforcer/backends/set-backend.ts';
-import type { Contents, SetChange } from '#actors/enforcer/backends/set-elements.ts';
+import type { Contents, SetChange, SetSpec } from '#actors/enforcer/backends/set-elements.ts';
 import { err, ok } from '#proto/result.ts';
 import { entryOf } from '../../../integration/firewall/backends.ts';
 
@@ -30,6 +30,7 @@ const slowKernel = (slow: { writeMs: number; readMs: number; isOvertaken?: boole
     probe: async () => ok(undefined),
     limitations: () => [],
     findsProxy: async () => false,
+    trySet: async () => ok(undefined),
     read: async (atMs) => {
       clock.nowMs += slow.readMs;
       const shown = until
@@ -155,3 +156,54 @@ test.each(['is removed', 'expires'])(
     expect(blocked()).toEqual([NEW]);
   },
 );
+
+const NO_MODULE = { code: 'no-kernel-support', reason: 'no REJECT' } as const;
+
+/** A kernel that refuses the action `reject`, and the next `kernel.failures` writes, trials and probes. */
+const withoutReject = () => {
+  const { clock, until, driver } = slowKernel({ writeMs: 0, readMs: 0 });
+  const kernel = { failures: 0 };
+  const answer = (sets: readonly SetSpec[]) => {
+    if (kernel.failures-- > 0) return err({ code: 'rejected', reason: 'busy' } as const);
+    return sets.some(({ effect }) => effect.action === 'reject') ? err(NO_MODULE) : ok(undefined);
+  };
+  const replace = vi.fn<Driver['replace']>(async (sets, ...rest) => {
+    const taken = answer(sets.map(({ set }) => set));
+    return taken.ok ? driver.replace(sets, ...rest) : taken;
+  });
+  const backend = setBackend(
+    { ...driver, replace, trySet: async (set) => answer([set]), probe: async () => answer([]) },
+    () => clock.nowMs,
+  );
+  const blocked = () => [...until.values()].flatMap((all) => [...all.keys()]).sort();
+  return { clock, until, kernel, replace, backend, blocked };
+};
+
+test('a kind of rule that the kernel refuses fails only its own policies, and causes no rewrites', async () => {
+  const { clock, until, replace, backend, blocked } = withoutReject();
+  const old = { ...blockOf(OLD), status: 'applied' as const };
+  const next = { ...blockOf(NEW), status: 'applied' as const };
+  const reject = entryOf({ action: 'reject', target: { ips: [REFUSED] } });
+  const refused = { ...reject, status: 'failed' as const, appliedAtMs: clock.nowMs };
+  const outcomes = [{ ok: true }, NO_MODULE, { ok: true }];
+  await backend.restore([old], clock.nowMs);
+  expect(await backend.change([refused, next], [], clock.nowMs)).toMatchObject(outcomes.slice(1));
+  const compared = () => reconcile(backend, [old, refused, next], () => clock.nowMs);
+  replace.mockClear();
+  expect(await compared()).toMatchObject({ missing: [refused], foreign: 0, outcomes });
+  expect(replace).not.toHaveBeenCalled();
+  until.clear();
+  expect(await compared()).toMatchObject({ outcomes });
+  expect(blocked()).toEqual([OLD, NEW]);
+});
+
+test.each([1, 2, 3, 4])('%i failed calls in a row lift no block', async (failures) => {
+  const { clock, kernel, backend, blocked } = withoutReject();
+  const old = { ...blockOf(OLD), appliedAtMs: clock.nowMs };
+  await backend.restore([old], clock.nowMs);
+  kernel.failures = failures;
+  await backend.restore([old], clock.nowMs);
+  kernel.failures = 0;
+  await backend.change([blockOf(NEW)], [], clock.nowMs);
+  expect(blocked()).toEqual([OLD, NEW]);
+});
