@@ -51,7 +51,10 @@ const ADVICE: { readonly [code in FaultCode]?: string } = {
 const faultOf = (name: string, text: string): Fault & { readonly text: string } => {
   const code = MEANINGS.find(([pattern]) => pattern.test(text))?.[1] ?? 'rejected';
   const advice = ADVICE[code];
-  const line = (text.split('\n').find((one) => one.trim() !== '') ?? 'it failed').trim();
+  const lines = text.split('\n').map((one) => one.trim());
+  const [first = 'it failed', second = ''] = lines.filter((one) => one !== '');
+  // When the kernel refuses a rule, iptables prints only its version in the first line, and the cause in the second.
+  const line = first.endsWith(':') ? `${first} ${second}`.trim() : first;
   const said = `${name}: ${line.slice(0, REASON_CHARS_MAX)}`;
   return { code, reason: advice === undefined ? said : `${said}; ${advice}`, text };
 };

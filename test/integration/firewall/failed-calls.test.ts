@@ -125,6 +125,15 @@ describe.skipIf(!hasIptables)('(needs root and ip and nft and iptables and ipset
     },
   );
 
+  test('the cause of a refusal is reported when iptables puts it below its version', async () => {
+    const { backend } = flooded('iptables');
+    const said = 'iptables-restore v1.8.9 (nf_tables): \\nline 3: RULE_APPEND failed\\n';
+    failing('iptables-restore', '', '$n -gt 0', `printf '${said}' >&2; exit 4`);
+    expect(await backend.probe()).toMatchObject({
+      error: { reason: expect.stringContaining('line 3: RULE_APPEND failed') },
+    });
+  });
+
   test('a listing that nft breaks off is a fault of the comparison, and does not stop the brake', async () => {
     const { backend, limits, shown } = flooded('nftables');
     await backend.restore(limits, now());
