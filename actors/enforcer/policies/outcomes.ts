@@ -157,11 +157,16 @@ const retrySoon = (state: State, fx: Fx): void => compareIn(RETRY_MS, state, fx)
 const compareIn = (ms: number, state: State, fx: Fx): void =>
   fx.after(Math.min(ms, state.config.reconcileMs), { kind: 'reconcile' }, 'reconcile');
 
-/** Failures are compared by their codes, because the firewall may word its refusal differently at every retry. */
+/**
+ * Failures are compared by their codes, because the firewall may word its refusal differently at every retry. The reason of the brake
+ * is compared too, because it says when the brake ends.
+ */
 const isNews = ({ status, reason, failedWith }: Entry, outcome: Applied): boolean =>
   outcome.ok
     ? status !== 'applied' || reason !== outcome.reason
-    : status !== 'failed' || failedWith !== outcome.code;
+    : status !== 'failed' ||
+      failedWith !== outcome.code ||
+      (outcome.code === 'panic' && reason !== outcome.reason);
 
 /** Only changes are acknowledged. For an unchanged policy, the earlier acknowledgement remains valid. */
 export const reconciled = (

@@ -71,6 +71,11 @@ test.each([
     [fails('panic', 'by ada'), fails('rejected', 'line 3'), fails('rejected', 'line 4')],
     ['by ada', 'line 3'],
   ],
+  [
+    'the brake is extended',
+    [fails('panic', 'until 9'), fails('panic', 'until 10'), fails('panic', 'until 10')],
+    ['until 9', 'until 10'],
+  ],
 ])('a policy is acknowledged and saved once more when %s', (_, outcomes, reasons) => {
   const core = createCore(crypto);
   const state = core.init(config.parse({}));
