@@ -164,6 +164,8 @@ export const judge = (
   const isSame = previous?.height === update.height;
   if (previous !== undefined && update.anchorHeight <= previous.anchorHeight) {
     if (isSame || update.anchorHeight === previous.anchorHeight) return known;
+    // Another policy has taken the id since, and readers would take a refusal for the state of that one.
+    if (previous.rule.action !== 'remove') return known;
     const reason = `anchor ${update.anchorHeight}, seen ${previous.anchorHeight}`;
     return refusal(id, 'proof-old', reason, ruleHash);
   }

@@ -71,3 +71,14 @@ test('the approval of a policy that has expired does not pass to one that takes 
   await agent.receive(updateOf(second));
   expect(await statusOf(agent)).toEqual({ [first.policyId]: 'held' });
 });
+
+test('a late proof of the policy that had the id before is not acknowledged as a failure of the one in force', async () => {
+  const chain = chainOf(genesis);
+  const first = provenBlock(chain, policyTx({ guardrails: { ttl_seconds: 2 } }));
+  const again = policyTx({ target: { ips: ['203.0.113.9'] } }, { counter: 2 });
+  const second = provenBlock(chain, again, { timeMs: first.state.expiresMs });
+  const agent = await home.begin();
+  await agent.receive(updateOf(second));
+  await agent.receive(updateOf(first, {}, 'v2'));
+  expect(agent.acks()).toEqual(['applied']);
+});
