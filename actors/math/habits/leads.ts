@@ -11,9 +11,18 @@ import { type Contact, has, isOpen, isUnheard } from './contact.ts';
 import { type Hosts, isRare, MARK_LASTS_S } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 import { isService, WEB } from './services.ts';
+import { withSigns } from './signs.ts';
 
 /** The totals for one host and one server port, since a connection to it began in an unknown protocol. */
-type Lead = { orders: number; pulses: number; upBytes: number; downBytes: number };
+type Lead = {
+  orders: number;
+  pulses: number;
+  upBytes: number;
+  downBytes: number;
+  /** The times of the newest orders and pulses, s. Those that were saved without a time count from the next one. */
+  orderedS?: readonly number[];
+  pulsedS?: readonly number[];
+};
 
 export type Leads = {
   readonly leads: Kept<Lead>;
@@ -107,22 +116,27 @@ export const obey = (
   const lead = leadOf(leads, contact);
   if (lead === undefined) return undefined;
   notePartner(leads, hosts, contact);
-  lead.orders += Math.min(wakes, upSegments);
+  const answered = Math.min(wakes, upSegments);
+  lead.orders += answered;
   const pulses = pulsesOf(contact);
   lead.pulses += pulses;
   lead.upBytes += upBytes;
   lead.downBytes += downBytes;
-  if (wakes + pulses === 0 || !isRare(hosts, contact.target, contact.source)) return undefined;
+  if (wakes + pulses === 0) return undefined;
+  lead.orderedS = withSigns(lead.orderedS ?? [], lead.orderedS ? answered : lead.orders, contact);
+  lead.pulsedS = withSigns(lead.pulsedS ?? [], lead.pulsedS ? pulses : lead.pulses, contact);
+  if (!isRare(hosts, contact.target, contact.source)) return undefined;
   if ((peek(leads.partners, contact.source)?.length ?? 0) > PARTNERS_MAX) return undefined;
-  const { orders } = lead;
+  const { orders, orderedS, pulsedS } = lead;
   if (!isInside && !isWeb) {
-    if (orders >= ORDERS_MIN) return { kind: 'orders', count: orders, countMin: ORDERS_MIN };
-    if (lead.pulses < PULSES_MIN) return undefined;
+    if (orderedS.length >= ORDERS_MIN)
+      return { kind: 'orders', count: orders, countMin: ORDERS_MIN };
+    if (pulsedS.length < PULSES_MIN) return undefined;
     return { kind: 'pulses', count: lead.pulses, countMin: PULSES_MIN };
   }
   const isTelling =
     lead.upBytes >= Math.max(TOLD_PER_ASKED * lead.downBytes, TOLD_BYTES_MIN * orders) &&
     lead.upBytes <= TOLD_BYTES_MAX;
-  if (orders < ORDERS_USUAL_MIN || !isTelling) return undefined;
+  if (orderedS.length < ORDERS_USUAL_MIN || !isTelling) return undefined;
   return { kind: 'orders', count: orders, countMin: ORDERS_USUAL_MIN };
 };

@@ -10,15 +10,20 @@ import { rhythmOf } from './callbacks.ts';
 import { type Contact, has, isOpen } from './contact.ts';
 import { type Hosts, isRare } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
+import { isFresh, withSigns } from './signs.ts';
 
 /** A host's recent requests to one web server, newest last. */
 type Talk = {
   /** Hashes of the random-looking paths that the host posted to. */
   readonly madeUp: number[];
+  /** When it last did so, s. Habits that an earlier version saved lack it. */
+  madeUpS?: number;
   readonly asked: { readonly atS: number; readonly path: number; readonly downBytes: number }[];
   /** The numbers of connections in which the host posted to a script, and in which it fetched anything. */
   reports: number;
   looks: number;
+  /** The times of the newest of these posts, s. Those that were saved without a time count from the next request. */
+  reportedS?: readonly number[];
   /** The IRC client began with capability negotiation, as people's clients do. */
   isPersons?: boolean;
 };
@@ -44,7 +49,9 @@ export const isOddPort = ({ toPort }: Contact): boolean => !WEB_PORTS.has(toPort
 
 const madeUpOf = (talk: Talk, contact: Contact): MadeUp | undefined => {
   if (!has(contact, CLUE.sends, CLUE.madeUp)) return undefined;
-  const { madeUp } = talk;
+  const { madeUp, madeUpS = contact.beganS } = talk;
+  if (!isFresh(madeUpS, contact)) madeUp.length = 0;
+  talk.madeUpS = contact.beganS;
   if (!madeUp.includes(contact.path)) madeUp.push(contact.path);
   if (madeUp.length > MADE_UP_KEPT) madeUp.shift();
   return {
@@ -67,13 +74,16 @@ export type Reports = { readonly reports: number; readonly reportsMin: number };
 const reportsOf = (talk: Talk, contact: Contact): Reports | undefined => {
   // Plain HTTP on the TLS port is meant to bypass a firewall, so the path does not matter.
   const isHidden = has(contact, CLUE.sends) && contact.toPort === TLS_PORT;
+  const before = talk.reports ?? 0;
   if (has(contact, CLUE.looks)) talk.looks = (talk.looks ?? 0) + 1;
-  else if (isHidden || (has(contact, CLUE.reports) && !isOpen(contact)))
-    talk.reports = (talk.reports ?? 0) + 1;
-  const { reports = 0, looks = 0 } = talk;
+  else if (isHidden || (has(contact, CLUE.reports) && !isOpen(contact))) talk.reports = before + 1;
+  const { reports = 0, looks = 0, reportedS } = talk;
+  if (reports === 0) return undefined;
+  talk.reportedS = withSigns(reportedS ?? [], reportedS ? reports - before : reports, contact);
   const isOdd = has(contact, CLUE.numbered) || contact.toPort === TLS_PORT;
   const reportsMin = isOdd ? REPORTS_ODD_MIN : REPORTS_MIN;
-  const isBlind = reports >= reportsMin && looks <= LOOKS_PER_REPORT_MAX * reports;
+  // The share is taken of the totals, because a page that was loaded long ago may still be open.
+  const isBlind = talk.reportedS.length >= reportsMin && looks <= LOOKS_PER_REPORT_MAX * reports;
   return isBlind ? { reports, reportsMin } : undefined;
 };
 
@@ -140,6 +150,7 @@ const isByLot = (asked: readonly Asked[]): boolean => {
 const sameAnswersOf = ({ asked }: Talk, contact: Contact): SameAnswers | undefined => {
   const { beganS, path, downBytes } = contact;
   if (!has(contact, CLUE.asks) || !contact.isBegun) return undefined;
+  asked.splice(0, asked.findLastIndex(({ atS }) => !isFresh(atS, contact)) + 1);
   asked.push({ atS: beganS, path, downBytes });
   // A connection whose end the sensor missed is reported minutes late, and would break the rhythm if it stayed out of order.
   asked.sort((a, b) => a.atS - b.atS);

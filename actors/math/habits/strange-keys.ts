@@ -9,6 +9,7 @@ import { type Hosts, isRare } from './hosts.ts';
 import { type Kept, keptAt, newKept, settleAt } from './kept.ts';
 import { isByTheClock, middleOf } from './orders.ts';
 import { isService, isTlsPort } from './services.ts';
+import { isFresh } from './signs.ts';
 
 /** The newest short connections from one host to one server: their start times, s, and their payload, bytes. */
 type Series = { calls: number; readonly atS: number[]; readonly bytes: number[] };
@@ -44,6 +45,13 @@ export const areAlike = (sizes: readonly number[]): boolean => {
   return alike.length >= SAME_SHARE_MIN * sizes.length;
 };
 
+const forgetOld = (series: Series, contact: Contact): void => {
+  const old = series.atS.findLastIndex((atS) => !isFresh(atS, contact)) + 1;
+  if (old === 0) return;
+  for (const values of [series.atS, series.bytes]) values.splice(0, old);
+  series.calls = series.atS.length;
+};
+
 /** Returns the signs against the server once there are enough such connections. `isInside` means that both ends are internal. */
 export const heedKeys = (
   { series: kept }: StrangeKeys,
@@ -58,6 +66,7 @@ export const heedKeys = (
   if (isInside && isService(toPort)) return undefined;
   const key = `${contact.source}${contact.target}`;
   const series = keptAt(kept, key, () => ({ calls: 0, atS: [], bytes: [] }));
+  forgetOld(series, contact);
   series.calls += 1;
   series.atS.push(beganS);
   series.bytes.push(bytes);

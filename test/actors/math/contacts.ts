@@ -33,6 +33,8 @@ export type Flow = {
   readonly lostDomain?: number;
   /** A question for a new name of so many characters, below a domain that exists. */
   readonly name?: { readonly domain: number; readonly bytes: number };
+  /** The hash of the requested HTTP path. */
+  readonly path?: number;
   /** A later part of a long conversation. */
   readonly isLater?: boolean;
 };
@@ -65,6 +67,7 @@ export const batchOf = (flows: readonly Flow[]) => {
         segments = 9,
         lostDomain,
         name,
+        path = 0,
         isLater = false,
       },
       row,
@@ -73,6 +76,7 @@ export const batchOf = (flows: readonly Flow[]) => {
       set.doubts(view, row, doubts);
       set.context(view, row, context);
       set.wakes(view, row, wakes);
+      set.domainHead(view, row, path);
       if (lostDomain !== undefined) {
         set.questions(view, row, 1);
         set.noSuchNames(view, row, 1);

@@ -165,3 +165,32 @@ test('a page of a drop site excuses uploads by an unknown client only for eight 
   expect(foundAfter(page, 7 * DAY_S, [upload])).toEqual([]);
   expect(foundAfter(page, 9 * DAY_S, [upload])).toEqual(['data_exfil']);
 });
+
+const POSTS = CLUE.asks | CLUE.sends;
+
+test.each<[string, number, (i: number) => Partial<Flow>]>([
+  ['calls to an untrusted server', 4, () => ({ port: 4_782, clues: CLUE.lone })],
+  ['posts to a script', 4, () => ({ port: 80, clues: POSTS | CLUE.reports })],
+  ['posts to random paths', 2, (i) => ({ port: 80, clues: POSTS | CLUE.madeUp, path: 1 + i })],
+  ['equal answers', 12, (i) => ({ port: 80, clues: CLUE.asks, path: 1 + (i % 3) })],
+  ['messages that a server sends first', 3, () => ({ ...LED, wakes: 1 })],
+])('rare %s do not add up over weeks', (_, count, flowOf) => {
+  const foundIn = (gapS: number): readonly string[] => {
+    const flows = many(count, (i) => ({ to: MASTER, ...flowOf(i) })).map((one, i) => ({
+      ...one,
+      atS: gapS * (i + (i * i) / 8),
+    }));
+    const last = flows.pop()!;
+    return foundAfter(flows, last.atS, [{ ...last, atS: 0 }]);
+  };
+  expect(foundIn(DAY_S / 4)).toEqual(C2);
+  expect(foundIn((count > 2 ? 5 : 9) * DAY_S)).toEqual([]);
+});
+
+test('a few tiny messages a week are not the pulse of a bot', () => {
+  const tiny = { port: LED.port!, isLater: true, segments: 2, up: 4, down: 4 };
+  const foundIn = (gapS: number): readonly string[] =>
+    foundAfter([{ ...LED, wakes: 0 }, ...calls(2, gapS, tiny, 1)], 2 * gapS, calls(1, 0, tiny));
+  expect(foundIn(120)).toEqual(C2);
+  expect(foundIn(7 * DAY_S)).toEqual([]);
+});
