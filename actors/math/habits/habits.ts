@@ -11,7 +11,7 @@ import type { MathConfig } from '../config.ts';
 import { type Customs, newCustoms } from '../forest/customs.ts';
 import { type Fetches, isAfterProgram } from './after-program.ts';
 import { type Callbacks, listen, newCallbacks } from './callbacks.ts';
-import { tick } from './clock.ts';
+import { tick, watchedAt } from './clock.ts';
 import { type Contact, contactOf } from './contact.ts';
 import { type Control, grasp, newControl } from './control.ts';
 import { type DeadEnds, heedDeadEnd } from './dead-ends.ts';
@@ -283,7 +283,8 @@ const judgeContact = (
   subject: number,
 ): Accusation[] => {
   const { home, hosts } = habits;
-  acquaint(home, contact.from, contact.to);
+  const nowS = watchedAt(hosts.clock, hosts.clock.nowS);
+  acquaint(home, contact.from, contact.to, nowS);
   const isNear = networkOf(contact.from) === networkOf(contact.to);
   const staysIn = isHome(home, contact.to) || isNear;
   // Inbound attacks are detected in windows, except for those that are too slow for a window.

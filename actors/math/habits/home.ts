@@ -8,19 +8,22 @@ import type { Address } from '#proto/ip.ts';
 import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { endsInV4 } from '#proto/nat64.ts';
 import { isPrivate } from '#proto/private-networks.ts';
+import { MARK_LASTS_S } from './hosts.ts';
 
 const NETWORKS_MAX = 2_048;
-/** A network that has talked to this many others counts as local. */
+/** A network that has talked to this many others within MARK_LASTS_S counts as local. */
 const OTHERS_MIN = 24;
 
 export type Home = {
-  /** Networks with which each public network has talked, up to OTHERS_MIN of them. */
+  /** Networks with which each public network has talked, up to OTHERS_MIN of them, the latest last. */
   readonly networks: Lru<string, string[]>;
+  /** In the same order, when it last did so, in watched time, s. */
+  readonly metS: Lru<string, number[]>;
   /** Domain controllers: hosts that receive Kerberos or LDAP connections (tries/domain.ts). */
   readonly controllers: Lru<string, true>;
 };
 
-export const newHome = (): Home => ({ networks: newLru(), controllers: newLru() });
+export const newHome = (): Home => ({ networks: newLru(), metS: newLru(), controllers: newLru() });
 
 /** A cache of the names of the 65,536 IPv4 networks, which are needed several times per flow. */
 const v4Names: (string | undefined)[] = new Array(65_536).fill(undefined);
@@ -35,22 +38,36 @@ export const networkOf = (address: Address): string => {
   return known;
 };
 
-const meet = ({ networks }: Home, network: string, other: string): void => {
+/** A site whose prefix changes is a new network each time. Its earlier prefixes must not make the servers that it uses local. */
+const meet = ({ networks, metS }: Home, network: string, other: string, nowS: number): void => {
   const others = peek(networks, network) ?? [];
-  if (others.length < OTHERS_MIN && !others.includes(other)) others.push(other);
+  // What was saved without a time counts from now.
+  const times = peek(metS, network) ?? others.map(() => nowS);
+  const at = others.lastIndexOf(other);
+  if (at >= 0) {
+    others.splice(at, 1);
+    times.splice(at, 1);
+  }
+  others.push(other);
+  times.push(nowS);
+  while (others.length > OTHERS_MIN || nowS - times[0]! > MARK_LASTS_S) {
+    others.shift();
+    times.shift();
+  }
+  touch(metS, network, times, NETWORKS_MAX);
   touch(networks, network, others, NETWORKS_MAX);
 };
 
 export const isHome = ({ networks }: Home, address: Address): boolean =>
   isPrivate(address) || (peek(networks, networkOf(address))?.length ?? 0) >= OTHERS_MIN;
 
-/** Learns from one conversation. */
-export const acquaint = (home: Home, a: Address, b: Address): void => {
+/** Learns from one conversation. `nowS` is watched time. */
+export const acquaint = (home: Home, a: Address, b: Address, nowS: number): void => {
   if (isPrivate(a) || isPrivate(b)) return;
   const [own, other] = [networkOf(a), networkOf(b)];
   if (own === other) return;
-  meet(home, own, other);
-  meet(home, other, own);
+  meet(home, own, other, nowS);
+  meet(home, other, own, nowS);
 };
 
 /** Flows with these marks do not show reliably who initiated them and how they ended. */

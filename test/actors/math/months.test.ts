@@ -194,3 +194,17 @@ test('a few tiny messages a week are not the pulse of a bot', () => {
   expect(foundIn(120)).toEqual(C2);
   expect(foundIn(7 * DAY_S)).toEqual([]);
 });
+
+test('a network does not become internal because the prefix of the site changes daily', () => {
+  const to = '2001:db8:ffff::9';
+  const from = (day: number): string => `2001:db8:${day + 1}::20`;
+  const visits = many(30, () => ({ to })).map((one, i) => ({
+    ...{ ...one, atS: i * DAY_S, from: from(i) },
+  }));
+  const report: Flow = { atS: 0, from: from(30), to: '2001:db8:ffff::a', clues: CLUE.tells };
+  expect(foundAfter([], 30 * DAY_S, [report])).toEqual(C2);
+  expect(foundAfter(visits, 30 * DAY_S, [report])).toEqual(C2);
+  // A network that talks to so many others at a time is the site's own, even after the sensor was off for a month.
+  const own = visits.map((one, i) => ({ ...one, atS: i - 30 * DAY_S }));
+  expect(foundAfter(own, 0, [report])).toEqual([]);
+});
