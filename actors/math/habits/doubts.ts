@@ -8,7 +8,7 @@ import { renew } from '#proto/bounded-map.ts';
 import { CLUE } from '#proto/clues.ts';
 import { CONTEXT } from '#proto/context.ts';
 import { DOUBT } from '#proto/doubts.ts';
-import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
+import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { type Fetches, isSoonAfter } from './after-program.ts';
 import { rhythmOf } from './callbacks.ts';
 import { watchedAt } from './clock.ts';
@@ -16,7 +16,7 @@ import type { Contact } from './contact.ts';
 import { type DeadEnds, isSearching, isStillSearching } from './dead-ends.ts';
 import { type Hosts, isRare, MARK_LASTS_S } from './hosts.ts';
 import { isRenewedAt, type Kept, keptAt, newKept, settleAt } from './kept.ts';
-import { isSubmission, type Readers } from './mailings.ts';
+import { isReader, isSubmission, type Readers } from './mailings.ts';
 import { type Point, pointsIf, sumOf } from './points.ts';
 import { isMessenger, isService, isTlsPort, WEB } from './services.ts';
 
@@ -232,11 +232,11 @@ const ofPlace = ({ doubts, clues }: Dealing): Point[] => {
 };
 
 /** Spyware looks up its public IP address and mails what it has captured. A person who sends mail also reads some. */
-const isOnlyWriting = ({ doubts, ports, atS, isReader }: Dealing): boolean =>
+const isOnlyWriting = ({ doubts, ports, atS, isReader: reads }: Dealing): boolean =>
   (doubts & DOUBT.knowsItself) !== 0 &&
   atS.length > 1 &&
   ports.every(isSubmission) &&
-  isReader !== true;
+  reads !== true;
 
 const ofDelivery = (dealing: Dealing): Point[] => {
   const { doubts } = dealing;
@@ -361,7 +361,7 @@ export const doubt = (
   }));
   if (dealing.atS.length === 0) dealing.isAfterProgram = isSoonAfter(fetches, source, beganS);
   dealing.isFound ||= isSearching(deadEnds, source, beganS);
-  dealing.isReader = holds(readers, source);
+  dealing.isReader = isReader(readers, source, seenS);
   dealing.isServer = peek(hosts.known, source)?.isCalled === true;
   add(dealing, contact);
   dealing.metS ??= beganS;

@@ -296,7 +296,7 @@ const judgeContact = (
     if (staysIn) return judgeStranger(habits, contact, subject);
   }
   const host = hostAt(hosts, contact.source, contact.beganS);
-  heedReader(habits.readers, hosts.sizeMax, contact);
+  heedReader(habits.readers, hosts.sizeMax, contact, nowS);
   const named = judgeNames(habits, host, contact, subject);
   if (named.length > 0) return named;
   if (!staysIn) {

@@ -7,6 +7,7 @@ import { DOUBT } from '#proto/doubts.ts';
 import { type Lru, peek, touch } from '#proto/lru.ts';
 import type { Contact } from './contact.ts';
 import { networkOf } from './home.ts';
+import { MARK_LASTS_S } from './hosts.ts';
 
 /** The networks to which one host has sent mail within an hour. */
 type Mailing = { readonly sinceS: number; readonly servers: string[]; readonly accounts: string[] };
@@ -14,7 +15,7 @@ type Mailing = { readonly sinceS: number; readonly servers: string[]; readonly a
 /** By host. The least recently seen host is evicted. */
 export type Mailings = Lru<string, Mailing>;
 
-/** Hosts that fetch mail from any server, each with the time of its last fetch, s. */
+/** Hosts that fetch mail from any server, each with the watched time of its last fetch, s. */
 export type Readers = Lru<string, number>;
 
 const HOUR_S = 3_600;
@@ -23,9 +24,18 @@ const MAIL = 25;
 const SUBMISSION: ReadonlySet<number> = new Set([465, 587]);
 export const MAIL_SERVERS = 12;
 
-export const heedReader = (readers: Readers, hostsMax: number, contact: Contact): void => {
-  if (FETCHES_MAIL.has(contact.toPort)) touch(readers, contact.source, contact.beganS, hostsMax);
+export const heedReader = (
+  readers: Readers,
+  hostsMax: number,
+  contact: Contact,
+  nowS: number,
+): void => {
+  if (FETCHES_MAIL.has(contact.toPort)) touch(readers, contact.source, nowS, hostsMax);
 };
+
+/** Whether the host has fetched mail lately. Its address may have been another machine's before. */
+export const isReader = (readers: Readers, host: string, nowS: number): boolean =>
+  nowS - (peek(readers, host) ?? Number.NEGATIVE_INFINITY) <= MARK_LASTS_S;
 
 /** Whether the port is for authenticated mail submission. */
 export const isSubmission = (port: number): boolean => SUBMISSION.has(port);

@@ -208,3 +208,11 @@ test('a network does not become internal because the prefix of the site changes 
   const own = visits.map((one, i) => ({ ...one, atS: i - 30 * DAY_S }));
   expect(foundAfter(own, 0, [report])).toEqual([]);
 });
+
+test('a host that has read mail is excused for sending some only for eight days', () => {
+  const read: Flow = { atS: 0, to: '203.0.113.7', port: 993 };
+  const mails = calls(2, 600, { port: 587, clues: CLUE.hello, doubts: DOUBT.knowsItself });
+  expect(foundAfter([read, { ...read, atS: 7 * DAY_S }], 14 * DAY_S, mails)).toEqual([]);
+  expect(foundAfter([{ ...read, atS: -30 * DAY_S }], 0, mails)).toEqual([]);
+  expect(foundAfter([read], 9 * DAY_S, mails)).toEqual(C2);
+});
