@@ -6,6 +6,7 @@
 import { renew } from '#proto/bounded-map.ts';
 import { LOGIN_DOUBT, WINDOW, windowSide } from '#proto/flow-batch.ts';
 import { digitsAt } from '#proto/known-addresses.ts';
+import { entriesOf, type Lru, newLru, remove, touch } from '#proto/lru.ts';
 import { WEB_PORTS } from '#proto/service-ports.ts';
 import type { Contact } from '../habits/contact.ts';
 import type { Accusation } from '../habits/habits.ts';
@@ -59,7 +60,6 @@ const KEPT_PER_MINUTE = 0.5 ** (1 / 60);
 const CONFIRMED_AFTER_MS = 5_000;
 const FORGOTTEN_AFTER_MS = 10 * MINUTE_MS;
 const SERVERS_MAX = 512;
-const SURPLUSES_MAX = 128;
 
 /** One symptom at one server. */
 type Level = {
@@ -70,8 +70,8 @@ type Level = {
   usual: number;
   /** When the count was last below its limit. */
   calmMs: number;
-  /** By client, the part of the server's count that is left out. */
-  readonly surpluses: Map<string, { readonly count: number; readonly atMs: number }>;
+  /** By client, the part of the server's count that is left out. All hosts of the network may fail at once. */
+  readonly surpluses: Lru<string, { readonly count: number; readonly atMs: number }>;
 };
 
 type Server = {
@@ -95,7 +95,7 @@ const newServer = (atMs: number): Server => ({
     previous: 0,
     usual: 0,
     calmMs: atMs,
-    surpluses: new Map(),
+    surpluses: newLru(),
   })),
   minuteBeganMs: atMs,
   usualVisits: 0,
@@ -110,7 +110,13 @@ export const noteExternalVisit = (surges: Surges, { target }: Contact): void => 
 };
 
 /** An internal client that keeps failing does not count at all: a changed password makes all of them fail at once. */
-const noteClient = (surges: Surges, home: Home, view: DataView, row: number): void => {
+const noteClient = (
+  surges: Surges,
+  home: Home,
+  view: DataView,
+  row: number,
+  hostsMax: number,
+): void => {
   if (get.authSessions(view, row) + get.slowRequests(view, row) === 0) return;
   const server = surges.get(digitsAt(view, row * size + offset.topPeer));
   if (server === undefined) return;
@@ -118,14 +124,14 @@ const noteClient = (surges: Surges, home: Home, view: DataView, row: number): vo
   const isInternal = isHome(home, address.address(view, row));
   for (const { symptom, surpluses } of server.levels) {
     const count = symptom.countOf(view, row) - (isInternal ? 0 : symptom.perClientMax);
-    if (count > 0) renew(surpluses, client, { count, atMs: get.lastMs(view, row) }, SURPLUSES_MAX);
+    if (count > 0) touch(surpluses, client, { count, atMs: get.lastMs(view, row) }, hostsMax);
   }
 };
 
 const surplusAt = ({ surpluses }: Level, nowMs: number): number => {
   let sum = 0;
-  for (const [client, { count, atMs }] of surpluses) {
-    if (Math.abs(nowMs - atMs) > MINUTE_MS) surpluses.delete(client);
+  for (const [client, { count, atMs }] of entriesOf(surpluses)) {
+    if (Math.abs(nowMs - atMs) > MINUTE_MS) remove(surpluses, client);
     else sum += count;
   }
   return sum;
@@ -172,10 +178,11 @@ export const judgeSurge = (
   home: Home,
   view: DataView,
   row: number,
+  hostsMax: number,
 ): Surge | undefined => {
   if (get.spanMs(view, row) !== MINUTE_MS) return undefined;
   if (windowSide(view, row) === 'source') {
-    noteClient(surges, home, view, row);
+    noteClient(surges, home, view, row, hostsMax);
     return undefined;
   }
   const isBusy = Math.min(get.distinctPeers(view, row), get.handshakes(view, row)) >= CLIENTS_MIN;

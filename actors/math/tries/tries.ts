@@ -180,7 +180,7 @@ export const judgeTries = (
   const accusations = judgeFlows(tries, home, batch);
   const view = recordsOf(batch.aggregates);
   for (let row = 0; row < batch.windows; row += 1) {
-    const surge = judgeSurge(tries.surges, home, view, row);
+    const surge = judgeSurge(tries.surges, home, view, row, habitHostsMax);
     const judged = judgeLogins(tries, view, row, habitHostsMax) ?? surge;
     if (judged !== undefined) accusations.push({ subject: batch.flows + row, ...judged });
   }
