@@ -223,14 +223,23 @@ const retain = (
 
 const ROUTINES_MAX = 32;
 
+/** Calls to popular servers are excused anyway, so they are kept only while there is room, in case the server becomes rare. */
+const noteRoutine = (host: Host, key: string, rare: boolean): void => {
+  host.routines ??= new Map();
+  const { routines } = host;
+  if (routines.size >= ROUTINES_MAX && !routines.has(key)) {
+    const popular = routines.keys().find((one) => routines.get(one) === false);
+    if (popular !== undefined) routines.delete(popular);
+    else if (!rare) return;
+  }
+  renew(routines, key, rare, ROUTINES_MAX);
+};
+
 /** Polling is new if the host had been watched for so long that an earlier call would have been seen and remembered. */
 const isNewAt = (host: Host, key: string, series: Series, gapS: number): boolean => {
   const { knownForS = series.sinceS - host.sinceS, rememberedS = knownForS } = series;
   const isLate = knownForS >= Math.max(SETTLED_S, 2 * gapS) && rememberedS >= 2 * gapS;
-  if (isLate && host.routines?.has(key) !== true) return true;
-  host.routines ??= new Map();
-  renew(host.routines, key, true, ROUTINES_MAX);
-  return false;
+  return isLate && host.routines?.has(key) !== true;
 };
 
 /** Adds the contact to its series. Returns the series' statistics if it looks like beaconing and no exemption applies. */
@@ -256,6 +265,7 @@ export const listen = (
   const { median: gapS, share: gapSpread } = rhythm;
   const isExcused = isMonitor(host, key, gapS, contact.beganS) || !rare;
   const isNew = isNewAt(host, key, series, gapS);
+  if (!isNew) noteRoutine(host, key, rare);
   if (isExcused || !(gapS <= OFTEN_S || isNew)) return undefined;
   const isForNews = gapS >= NEWS_GAP_MIN_S && gapSpread <= CLOCK_SPREAD_MAX;
   if (!isNew && isForNews && series.isOrdinary === true) return undefined;

@@ -13,8 +13,8 @@ export type Host = {
   readonly sinceS: number;
   /** The keys of the services that the host polls frequently, each with the time of the last poll, s. */
   readonly polls: Map<string, number>;
-  /** Keys of its regular calls that were not new. Their series may be evicted while the host is away. */
-  routines?: Map<string, true>;
+  /** Keys of its regular calls that were not new, and whether the server is rare. Their series may be evicted while the host is away. */
+  routines?: Map<string, boolean>;
   /** When it last made a regular call that nothing excused, s. */
   beaconS?: number;
   /** Uploaded payload bytes in the current hour, the previous hour, and the largest earlier hour, whose value decays. */

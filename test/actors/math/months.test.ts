@@ -216,3 +216,23 @@ test('a host that has read mail is excused for sending some only for eight days'
   expect(foundAfter([{ ...read, atS: -30 * DAY_S }], 0, mails)).toEqual([]);
   expect(foundAfter([read], 9 * DAY_S, mails)).toEqual(C2);
 });
+
+test('popular services do not make a host forget its routine with a rare server', () => {
+  const few = config.parse({ habitPairsMax: 256 });
+  const isReported = (services: number): boolean => {
+    const popular = many(services, (i) => ({ to: `23.${i}.0.1` }));
+    const past = [
+      ...popular.flatMap((one) => [21, 22].map((n) => ({ ...one, from: `10.0.0.${n}` }))),
+      ...calls(7, 600),
+      ...popular.flatMap(({ to }, i) => calls(7, 600, { to }, 200 + i)),
+      // While the host is away, the pairs of another one replace its series.
+      ...many(140, (i) => ({ to: `30.${i}.0.1` })).flatMap(({ to }, i) =>
+        calls(2, 2, { from: '10.0.0.21', to }, 9_000 + 5 * i),
+      ),
+    ].toSorted((a, b) => a.atS - b.atS);
+    const flows = [...past, ...calls(20, 600, {}, 60_000)];
+    return judgeHabits(few, newHabits(few), batchOf(flows)).length > 0;
+  };
+  expect(isReported(5)).toBe(false);
+  expect(isReported(35)).toBe(false);
+});
