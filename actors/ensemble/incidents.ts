@@ -1,5 +1,5 @@
 /** One attack is one incident: all sightings of the same source, target and threat within the cool-down. */
-import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
+import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import { unreachable } from '#proto/result.ts';
 import type { Threat } from '#proto/threats.ts';
 import type { EnsembleConfig } from './config.ts';
@@ -21,6 +21,8 @@ export type Incidents = {
   readonly named: Lru<string, number>;
   /** By target, the key of the newest single-source flood. */
   readonly lone: Lru<string, string>;
+  /** The targets of scans and password guessing that did not fit in their incident, by `furtherKey`. */
+  readonly further: Lru<string, true>;
   readonly limits: RateLimits;
   begun: number;
   /** A cache of the last sighting. During a flood it repeats. */
@@ -30,6 +32,7 @@ export const newIncidents = (): Incidents => ({
   open: newLru(),
   named: newLru(),
   lone: newLru(),
+  further: newLru(),
   limits: newLru(),
   begun: 0,
   newest: { about: undefined, threat: undefined, keys: undefined },
@@ -131,17 +134,31 @@ const isPartOfFlood = (
   });
 };
 
+const furtherKey = ({ number }: Incident, target: string): string => `${number}>${target}`;
+
+const noteTarget = (
+  config: EnsembleConfig,
+  { further }: Incidents,
+  incident: Incident,
+  { target }: Subject,
+): void => {
+  if (incident.threat !== 'port_scan' && incident.threat !== 'brute_force') return;
+  if (incident.targets.has(target)) return;
+  touch(further, furtherKey(incident, target), true, config.incidentsMax);
+};
+
 /** Password guessing, scans and floods also look like beaconing, but their target is not a C2 server. */
 const isKnownAttack = (
   config: EnsembleConfig,
-  { open }: Incidents,
+  { open, further }: Incidents,
   { subject, vote }: Sighting,
 ): boolean => {
   const { source, target } = subject;
   if (vote.threat !== 'malware_c2' || source === '' || target === '') return false;
   return [`brute_force|${source}`, `port_scan|${source}`, `dos|${source}>${target}`].some((key) => {
     const known = peek(open, key);
-    if (known === undefined || !known.targets.has(target)) return false;
+    if (known === undefined) return false;
+    if (!known.targets.has(target) && !holds(further, furtherKey(known, target))) return false;
     return gapMs(known, subject) <= config.coolDownS * 1000;
   });
 };
@@ -242,5 +259,6 @@ export const sight = (
   const incident = known ?? newIncident(incidents.begun, sighting);
   touch(incidents.open, key, incident, config.incidentsMax);
   add(incident, sighting);
+  noteTarget(config, incidents, incident, subject);
   return reports(config, incidents.limits, incident, sighting) ? incident : undefined;
 };

@@ -104,6 +104,21 @@ test('whoever guesses, scans or floods at a steady pace does not call a master',
   }
 });
 
+test.each(['brute_force', 'port_scan'] as const)(
+  'no target of a %s is a C2 server, however many there are',
+  (threat) => {
+    const incidents = newIncidents();
+    const targets = Array.from({ length: 2 * NAMES_MAX }, (_, i) => `198.51.100.${i}`);
+    for (const target of targets) see(incidents, threat, { target });
+    expect(targets.filter((target) => see(incidents, 'malware_c2', { target }))).toEqual([]);
+    expect(see(incidents, 'malware_c2', { target: '203.0.113.5' })).toBeDefined();
+    // A later attack on others excuses nothing.
+    const later = { firstMs: 900_000, lastMs: 901_000 };
+    see(incidents, threat, later);
+    expect(see(incidents, 'malware_c2', { ...later, target: targets.at(-1)! })).toBeDefined();
+  },
+);
+
 test('an attack that goes on without growing is told again when the first policy against it has ended', () => {
   const incidents = newIncidents();
   const minutes = Array.from({ length: 22 }, (_, minute) => minute);
