@@ -25,11 +25,13 @@ const HOUR_S = 3_600;
 /** Monitors check at least every five minutes. */
 const PAUSE_MAX_S = 400;
 export const PORTS_IN_VAIN = 15;
-const PORTS_KEPT = 64;
 /** Higher ports are negotiated for file transfers and calls, and may fail only because a firewall does not know them. */
 const PORT_MAX = 10_000;
 /** A program that looks for its server on several ports succeeds on some of them. */
 const SERVED_SHARE_MAX = 0.5;
+const SERVED_MAX = 64;
+/** Enough failed ports are kept to outweigh SERVED_MAX. With one more served port the share is unknown, and stays above its limit. */
+const KEPT = { served: SERVED_MAX + 1, failed: SERVED_MAX / SERVED_SHARE_MAX } as const;
 
 const TCP = 6;
 const UNUSABLE =
@@ -63,7 +65,7 @@ export const tryPort = (
     asked.served.length = 0;
   }
   const ports = isServed ? asked.served : asked.failed;
-  const isNew = ports.length < PORTS_KEPT && !ports.includes(port);
+  const isNew = ports.length < (isServed ? KEPT.served : KEPT.failed) && !ports.includes(port);
   if (isNew) ports.push(port);
   if (isServed || asked.failed.length < 2) return undefined;
   settleAt(pairs, key);

@@ -281,3 +281,21 @@ test('the sessions of other hosts do not hide a chain of logins', () => {
   ]);
   expect(judge(flows, [], false, 90)).toEqual([[302, 'malware_c2', 'habit.chainedLogins']]);
 });
+
+test('a slow scan is found on a host with many open ports, if twice as many are closed', () => {
+  const isFound = (open: number, closed: number): boolean => {
+    const flows = Array.from({ length: 1 + open + closed }, (_, i) => ({
+      ...{ atS: 9 * i, from: STRANGER, to: SERVER, port: 1_000 + i },
+    }));
+    const batch = { ...batchOf(flows), windows: 0, aggregates: windowsOf([]) };
+    for (let row = 0; row < flows.length; row += 1) {
+      const isOpen = row > 0 && row <= open;
+      if (!isOpen) FLOW.set.handshake(recordsOf(batch.columns), row, HANDSHAKES.indexOf('syn'));
+    }
+    return judgeTries(settings, newTries(settings), newHome(), batch).length > 0;
+  };
+  expect(isFound(32, 90)).toBe(true);
+  expect(isFound(40, 90)).toBe(true);
+  expect(isFound(40, 70)).toBe(false);
+  expect(isFound(100, 150)).toBe(false);
+});
