@@ -91,7 +91,7 @@ const onBatch = (state: State, batch: Batch, fx: Fx): void => {
   heedGuesses(state.habits, batch.aggregates, batch.windows);
   const accusations = [
     ...judgeHabits(state.config, state.habits, batch),
-    ...judgeTries(state.config, state.tries, state.habits.home, batch),
+    ...judgeTries(state.config, state.tries, state.habits, batch),
   ];
   if (batch.windows === 0 && accusations.length === 0) {
     fx.tell(ensemble, { ...verdict, ...ABSTAINED });

@@ -19,8 +19,8 @@ export type Home = {
   readonly networks: Lru<string, string[]>;
   /** In the same order, when it last did so, in watched time, s. */
   readonly metS: Lru<string, number[]>;
-  /** Domain controllers: hosts that receive Kerberos or LDAP connections (tries/domain.ts). */
-  readonly controllers: Lru<string, true>;
+  /** Domain controllers: hosts that receive Kerberos or LDAP connections (tries/domain.ts), each with the watched time of its last sign, s. */
+  readonly controllers: Lru<string, number>;
 };
 
 export const newHome = (): Home => ({ networks: newLru(), metS: newLru(), controllers: newLru() });

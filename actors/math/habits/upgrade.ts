@@ -2,7 +2,7 @@
 import { lruOf } from '#proto/lru.ts';
 import type { MathConfig } from '../config.ts';
 import { upgradeCustoms } from '../forest/customs.ts';
-import { newClock } from './clock.ts';
+import { newClock, watchedAt } from './clock.ts';
 import { type Habits, newHabits } from './habits.ts';
 
 const isRecord = (value: unknown): value is { [field: string]: unknown } =>
@@ -19,6 +19,14 @@ const convertMaps = (saved: unknown, empty: unknown): void => {
   }
 };
 
+/** A domain controller that was saved without a time counts from now. */
+const dateControllers = ({ home, hosts: { clock } }: Habits): void => {
+  const { values } = home.controllers;
+  for (const [slot, atS] of values.entries()) {
+    if (typeof atS !== 'number') values[slot] = watchedAt(clock, clock.nowS);
+  }
+};
+
 /** Missing fields start empty. A table that is added inside an existing kind of habit needs a line here. */
 export const upgraded = (config: MathConfig, saved: Habits): Habits => {
   const empty = newHabits(config);
@@ -30,6 +38,7 @@ export const upgraded = (config: MathConfig, saved: Habits): Habits => {
     hosts: { ...empty.hosts, ...{ clock: newClock(saved.newestS) }, ...saved.hosts },
     thefts: { ...empty.thefts, ...saved.thefts },
   };
+  dateControllers(habits);
   upgradeCustoms(habits.customs);
   return habits;
 };

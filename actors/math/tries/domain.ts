@@ -4,9 +4,10 @@
  */
 
 import { DOUBT } from '#proto/doubts.ts';
-import { holds, type Lru, newLru, peek, touch } from '#proto/lru.ts';
+import { type Lru, newLru, peek, touch } from '#proto/lru.ts';
 import type { Contact } from '../habits/contact.ts';
 import type { Home } from '../habits/home.ts';
+import { MARK_LASTS_S } from '../habits/hosts.ts';
 
 export type Domain = {
   /** By host, the times of its newest Kerberos responses, s. The time is negated if the response was not a ticket. */
@@ -23,15 +24,20 @@ export const DOMAIN_PORTS: readonly number[] = [...OF_CONTROLLERS];
 /** A client that only translates names receives less than this. */
 export const COPIED_BYTES = 20_000;
 
-/** Returns the bytes of directory replication that a host has received although it is not a domain controller. */
+/** Returns the bytes of directory replication that a host has received although it is not a domain controller. `nowS` is watched time. */
 export const copyDirectory = (
   { controllers }: Home,
   { source, target, toPort, doubts, downBytes }: Contact,
+  nowS: number,
 ): number | undefined => {
-  if (OF_CONTROLLERS.has(toPort)) touch(controllers, target, true, HOSTS_MAX);
-  const both = DOUBT.bindsCopies | DOUBT.getsThird;
-  if ((doubts & both) !== both || downBytes < COPIED_BYTES) return undefined;
-  return holds(controllers, source) ? undefined : downBytes;
+  if (OF_CONTROLLERS.has(toPort)) touch(controllers, target, nowS, HOSTS_MAX);
+  if ((doubts & DOUBT.bindsCopies) === 0) return undefined;
+  if (nowS - (peek(controllers, source) ?? Number.NEGATIVE_INFINITY) <= MARK_LASTS_S) {
+    // The sensor may not see the clients of a controller at another site, so its replication keeps the role too.
+    touch(controllers, source, nowS, HOSTS_MAX);
+    return undefined;
+  }
+  return (doubts & DOUBT.getsThird) === 0 || downBytes < COPIED_BYTES ? undefined : downBytes;
 };
 
 const WITHIN_S = 10;

@@ -8,9 +8,10 @@ import { FLOW, floatsOf, recordsOf, WINDOW, windowSide } from '#proto/flow-batch
 import { newLru } from '#proto/lru.ts';
 import { isPrivate, isPrivateAt } from '#proto/private-networks.ts';
 import type { MathConfig } from '../config.ts';
+import { watchedAt } from '../habits/clock.ts';
 import { type Contact, contactOf } from '../habits/contact.ts';
-import type { Accusation } from '../habits/habits.ts';
-import { type Home, isHome } from '../habits/home.ts';
+import type { Accusation, Habits } from '../habits/habits.ts';
+import { isHome } from '../habits/home.ts';
 import type { Reason, Reasons } from '../habits/reasons.ts';
 import { type Alike, LOGIN_PORTS, newAlike, repeat } from './alike.ts';
 import { CENSUS_HOSTS, CENSUS_PORTS, type Census, newCensus, takeStock } from './census.ts';
@@ -68,6 +69,9 @@ const reason = (feature: string, value: number, limit: number): Reason => ({
   limit,
 });
 
+/** What these detectors use of the habits, which outlast a restart. */
+type Known = Pick<Habits, 'home' | 'hosts'>;
+
 type Judged = Omit<Accusation, 'subject'>;
 
 const accused = (
@@ -79,11 +83,11 @@ const accused = (
 /** Runs the detectors for attacks within a corporate network. */
 const judgeDomain = (
   { census, domain, chains }: Tries,
-  home: Home,
+  { home, hosts: { clock } }: Known,
   contact: Contact,
 ): Judged | undefined => {
   const hosts = takeStock(census, contact);
-  const copied = copyDirectory(home, contact);
+  const copied = copyDirectory(home, contact, watchedAt(clock, clock.nowS));
   const tickets = collectTickets(domain, contact);
   const logins = goThrough(chains, contact);
   const reasons =
@@ -94,7 +98,8 @@ const judgeDomain = (
   return reasons ? accused('malware_c2', 'source', reasons) : undefined;
 };
 
-const judgeContact = (tries: Tries, home: Home, contact: Contact): Judged | undefined => {
+const judgeContact = (tries: Tries, known: Known, contact: Contact): Judged | undefined => {
+  const { home } = known;
   const isStranger = !isHome(home, contact.from) && isHome(home, contact.to);
   if (isStranger) {
     callLogin(tries.refused, contact);
@@ -109,7 +114,7 @@ const judgeContact = (tries: Tries, home: Home, contact: Contact): Judged | unde
     const { sessions, sessionsMin } = repeated;
     return accused('brute_force', 'both', reason('alikeSessions', sessions, sessionsMin));
   }
-  return isPrivate(contact.from) ? judgeDomain(tries, home, contact) : undefined;
+  return isPrivate(contact.from) ? judgeDomain(tries, known, contact) : undefined;
 };
 
 const TCP = 6;
@@ -127,7 +132,7 @@ const isOfInterest = (columns: DataView, row: number): boolean =>
   (FLOW.get.doubts(columns, row) & DOUBT.bindsCopies) !== 0 ||
   !isPrivateAt(columns, row * FLOW.size + FLOW.offset.source);
 
-const judgeFlows = (tries: Tries, home: Home, batch: Batch): Accusation[] => {
+const judgeFlows = (tries: Tries, known: Known, batch: Batch): Accusation[] => {
   const vectors = floatsOf(batch.vectors);
   const columns = recordsOf(batch.columns);
   const accusations: Accusation[] = [];
@@ -141,7 +146,7 @@ const judgeFlows = (tries: Tries, home: Home, batch: Batch): Accusation[] => {
     }
     if (!isOfInterest(columns, subject)) continue;
     const contact = contactOf(columns, subject, vectors);
-    const judged = contact && judgeContact(tries, home, contact);
+    const judged = contact && judgeContact(tries, known, contact);
     if (judged !== undefined) accusations.push({ subject, ...judged });
   }
   return accusations;
@@ -174,13 +179,13 @@ const judgeLogins = (
 export const judgeTries = (
   { habitHostsMax }: MathConfig,
   tries: Tries,
-  home: Home,
+  known: Known,
   batch: Batch,
 ): Accusation[] => {
-  const accusations = judgeFlows(tries, home, batch);
+  const accusations = judgeFlows(tries, known, batch);
   const view = recordsOf(batch.aggregates);
   for (let row = 0; row < batch.windows; row += 1) {
-    const surge = judgeSurge(tries.surges, home, view, row, habitHostsMax);
+    const surge = judgeSurge(tries.surges, known.home, view, row, habitHostsMax);
     const judged = judgeLogins(tries, view, row, habitHostsMax) ?? surge;
     if (judged !== undefined) accusations.push({ subject: batch.flows + row, ...judged });
   }

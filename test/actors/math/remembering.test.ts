@@ -232,6 +232,31 @@ test('a domain controller is still one after a restart, when it replicates befor
   expect(await foundBy([[copy]])).toEqual([1]);
 });
 
+const DAY_S = 86_400;
+const COPY: Flow = {
+  ...{ atS: 0, to: '10.0.0.7', port: 49_667, down: 90_000 },
+  doubts: DOUBT.bindsCopies | DOUBT.getsThird,
+};
+
+/** Another host's traffic, which shows that the sensor was on. */
+const watched = (days: number, fromS = 0): Flow[] =>
+  calls(2 * days, DAY_S / 2, { from: '10.0.0.98', to: '10.0.0.99' }, fromS + DAY_S / 2);
+
+test('a host is a domain controller for eight days after it was last asked or replicated', async () => {
+  const asked: Flow = { atS: 0, from: '10.0.0.21', to: '10.0.0.20', port: 389 };
+  const foundAfter = async (...past: readonly (readonly Flow[])[]): Promise<number> => {
+    const { accused } = await live(temporaryFolder());
+    for (const flows of past) expect(accused(flows)).toBe(0);
+    return accused([{ ...COPY, atS: past.flat().at(-1)!.atS + 60 }]);
+  };
+  expect(await foundAfter([asked], watched(7))).toBe(0);
+  expect(await foundAfter([asked], watched(9))).toBe(1);
+  const small = { ...COPY, atS: 7 * DAY_S, down: 900 };
+  expect(await foundAfter([asked], watched(7), [small], watched(7, small.atS))).toBe(0);
+  // The sensor was off.
+  expect(await foundAfter([asked], watched(1, 30 * DAY_S))).toBe(0);
+});
+
 test('an engine that finds no file descriptor for its habits does not start without them', async () => {
   const folder = temporaryFolder();
   (await live(folder)).end();

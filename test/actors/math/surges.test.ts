@@ -32,13 +32,13 @@ const windowsOf = (clients: readonly string[], atS: number): Uint8Array => {
 
 /** Whether a surge is reported if these clients begin to fail at a server that mostly has external visitors. */
 const isSurge = (clients: readonly string[]): boolean => {
-  const [tries, { home }] = [newTries(settings), newHabits(settings)];
+  const [tries, habits] = [newTries(settings), newHabits(settings)];
   const visits = batchOf(calls(VISITS / 2, 0.1, { from: '198.51.100.4', to: SERVER }));
   return [0, 60, 120, 130, 140]
     .flatMap((atS) => {
       const failing = atS > 120 ? clients : [];
       const windows = { windows: failing.length + 1, aggregates: windowsOf(failing, atS) };
-      return judgeTries(settings, tries, home, { ...visits, ...windows });
+      return judgeTries(settings, tries, habits, { ...visits, ...windows });
     })
     .some(({ reasons }) => reasons[0].feature === 'habit.loginSurge');
 };

@@ -1,7 +1,7 @@
 /** What somebody tries again and again over minutes to an hour, and ordinary life that looks like it. */
 import { expect, test } from 'vitest';
 import { config } from '#actors/math/config.ts';
-import { newHome } from '#actors/math/habits/home.ts';
+import { newHabits } from '#actors/math/habits/habits.ts';
 import { judgeTries, newTries } from '#actors/math/tries/tries.ts';
 import { CLUE } from '#proto/clues.ts';
 import { DOUBT } from '#proto/doubts.ts';
@@ -62,7 +62,7 @@ const judge = (
       FLOW.set.handshake(view, row, HANDSHAKES.indexOf('syn'));
     }
   }
-  const found = judgeTries(settings, newTries(settings), newHome(), batch);
+  const found = judgeTries(settings, newTries(settings), newHabits(settings), batch);
   return found.map(({ subject, threat, reasons: [{ feature }] }) => [subject, threat, feature]);
 };
 
@@ -154,7 +154,9 @@ test.each([
     vectors[row * FEATURE_COUNT + F.rst_flag_cnt] = resets;
   }
   const whole = { ...batch, windows: 0, aggregates: windowsOf([]) };
-  expect(judgeTries(settings, newTries(settings), newHome(), whole).length > 0).toBe(isScan);
+  expect(judgeTries(settings, newTries(settings), newHabits(settings), whole).length > 0).toBe(
+    isScan,
+  );
 });
 
 test('who looks at one host after the other is found, though all of them answer', () => {
@@ -233,7 +235,7 @@ test('a herd that tries one password each is found at its victim', () => {
   }));
   const tries = newTries(settings);
   const found = (flows: readonly Flow[], windows: readonly Window[]) =>
-    judgeTries(settings, tries, newHome(), {
+    judgeTries(settings, tries, newHabits(settings), {
       ...{ ...batchOf(flows), windows: windows.length, aggregates: windowsOf(windows) },
     });
   // Callers are counted once their server has refused somebody.
@@ -261,7 +263,7 @@ test('a flood of ticket requests is not remembered one by one', () => {
   const flood = Array.from({ length: 2_000 }, (_, i) => ({ atS: i / 500, to: SERVER, port: 88 }));
   const tries = newTries(settings);
   const batch = { ...batchOf(flood), windows: 0, aggregates: windowsOf([]) };
-  judgeTries(settings, tries, newHome(), batch);
+  judgeTries(settings, tries, newHabits(settings), batch);
   expect(tries.domain.tickets.values.flat().length).toBeLessThan(flood.length / 4);
 });
 
@@ -292,7 +294,7 @@ test('a slow scan is found on a host with many open ports, if twice as many are 
       const isOpen = row > 0 && row <= open;
       if (!isOpen) FLOW.set.handshake(recordsOf(batch.columns), row, HANDSHAKES.indexOf('syn'));
     }
-    return judgeTries(settings, newTries(settings), newHome(), batch).length > 0;
+    return judgeTries(settings, newTries(settings), newHabits(settings), batch).length > 0;
   };
   expect(isFound(32, 90)).toBe(true);
   expect(isFound(40, 90)).toBe(true);
