@@ -87,13 +87,15 @@ const endsOf = ({ segment }: Windows, turn: Turn, peerHash: number): number =>
   pair(turn.fromInitiator ? segment.sourceHash : segment.destinationHash, peerHash);
 
 /** Whether the service has answered this client within the last hour. */
-export const isServed = (windows: Windows, turn: Turn, peerHash: number, port: number): boolean =>
-  areAcquainted(
-    windows.services,
-    endsOf(windows, turn, peerHash),
-    hashOfPort(windows.segment.protocol, port),
-    windows.segment.second,
+export const isServed = (windows: Windows, turn: Turn, peerHash: number, port: number): boolean => {
+  const { services, ownServices, segment } = windows;
+  const ends = endsOf(windows, turn, peerHash);
+  const portHash = hashOfPort(segment.protocol, port);
+  return (
+    areAcquainted(services, ends, portHash, segment.second) ||
+    areAcquainted(ownServices, ends, portHash, segment.second)
   );
+};
 
 /** Replaces the hash of a port to mean any port. */
 const ANY_PORT = mix(2 ** 16);
@@ -204,13 +206,18 @@ export const noteService = (
   peerHash: number,
   port: number,
 ): void => {
-  const { second, protocol, sourceHash, destinationHash } = windows.segment;
+  const { second, protocol, sourceHash, destinationHash, sourceAt, destinationAt } =
+    windows.segment;
   if (isPage(turn) && !isVisitor(windows, view, turn)) {
     const client = turn.fromInitiator ? sourceHash : destinationHash;
     acquaint(windows.services, pair(client, ANY_SERVER), mix(port), second);
   }
   if (!isSuccess(turn, protocol)) return;
-  acquaint(windows.services, endsOf(windows, turn, peerHash), hashOfPort(protocol, port), second);
+  const ends = endsOf(windows, turn, peerHash);
+  const portHash = hashOfPort(protocol, port);
+  acquaint(windows.services, ends, portHash, second);
+  if (isOneHouse(view, sourceAt, destinationAt))
+    acquaint(windows.ownServices, ends, portHash, second);
 };
 
 /**

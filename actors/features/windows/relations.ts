@@ -8,6 +8,7 @@ import { forgetRoutines, type Routines, resumeRoutines } from './routines.ts';
 type Known = {
   readonly acquaintances: Acquaintances;
   readonly services: Acquaintances;
+  readonly ownServices: Acquaintances;
   readonly lostNames: Acquaintances;
   readonly routines: Routines;
   readonly second: number;
@@ -26,11 +27,18 @@ const OVERLAP_MAX_S = 60;
 /** After a longer pause, addresses may belong to other machines. */
 const PAUSE_MAX_S = 86_400;
 
-const acquaintancesOf = ({ acquaintances, services, lostNames }: Known) =>
-  [acquaintances, services, lostNames] as const;
+const acquaintancesOf = ({ acquaintances, services, lostNames, ownServices }: Known) =>
+  [acquaintances, services, lostNames, ownServices] as const;
 
-const tablesOf = (windows: Known): readonly Uint32Array[] =>
-  [...acquaintancesOf(windows), windows.routines].map(({ words }) => words);
+/** In the order in which they are saved. What an earlier version saved ends before `ownServices`. */
+const tablesOf = ({
+  acquaintances,
+  services,
+  lostNames,
+  routines,
+  ownServices,
+}: Known): readonly Uint32Array[] =>
+  [acquaintances, services, lostNames, routines, ownServices].map(({ words }) => words);
 
 const lengthOf = (tables: readonly Uint32Array[]): number =>
   tables.reduce((sum, { length }) => sum + length, 0);
@@ -55,7 +63,7 @@ export const resumeRelations = (windows: Known, relations: Relations, second: nu
   const pauseS = second - lastSecond;
   const tables = tablesOf(windows);
   if (second <= firstSecond || pauseS < -OVERLAP_MAX_S || pauseS > PAUSE_MAX_S) return;
-  if (words.length !== lengthOf(tables)) return;
+  if (words.length !== lengthOf(tables) && words.length !== lengthOf(tables.slice(0, -1))) return;
   let at = 0;
   for (const table of tables) {
     table.set(words.subarray(at, at + table.length));

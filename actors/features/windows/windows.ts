@@ -60,6 +60,8 @@ export type Windows = {
   readonly acquaintances: Acquaintances;
   /** Clients and the services that have answered them, keyed by the hash of both addresses and the hash of the port. */
   readonly services: Acquaintances;
+  /** The same for servers at the client's own site. In a large network, browsing replaces all of `services` within minutes. */
+  readonly ownServices: Acquaintances;
   /** DNS servers and the names for which they have returned NXDOMAIN. */
   readonly lostNames: Acquaintances;
   readonly routines: Routines;
@@ -114,6 +116,7 @@ export const createWindows = (settings: WindowSettings): Windows => {
     connections: newConnections(settings.connectionsMax),
     acquaintances: newAcquaintances(),
     services: newAcquaintances(2),
+    ownServices: newAcquaintances(2),
     lostNames: newAcquaintances(),
     routines: newRoutines(),
     fragments: newFragments(),

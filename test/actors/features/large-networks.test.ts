@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { config } from '#actors/features/config.ts';
 import { core, type Self } from '#actors/features/core.ts';
+import { acquaint } from '#actors/features/windows/acquaintances.ts';
 import { WINDOWS_MAX } from '#proto/flow-batch.ts';
 import { recorder } from '#runtime/recorder.ts';
 import {
@@ -89,4 +90,26 @@ test.each([
   const effects = effectsOf(chatter(40, 4, 1), { windows: { hostsMax } });
   const counters = effects.filter(({ effect }) => effect === 'emit');
   expect(JSON.stringify(counters).includes('window_hosts_evicted')).toBe(isCounted);
+});
+
+test('the browsing of thousands does not make an outage a scan by the monitor', () => {
+  const monitor = '10.9.0.1';
+  const round = (atMs: number): Packet[] =>
+    Array.from({ length: 100 }, (_, k) => ({
+      ...{ atMs: atMs + k, from: monitor, to: `10.8.0.${k + 1}`, protocol: 17 },
+      ...{ fromPort: 40_000 + atMs / 1_000, toPort: 161 },
+    }));
+  const answered = round(0).flatMap((one) => [
+    one,
+    { ...one, from: one.to, to: monitor, fromPort: 161, toPort: 40_000 },
+  ]);
+  const windows = newWindows();
+  windowsOf(answered, windows);
+  // These are the entries that 100,000 connections to the Internet leave between two rounds.
+  for (let k = 0; k < 200_000; k += 1) acquaint(windows.services, k, 443, windows.second + 100);
+  const rows = rowsOf(windowsOf(round(600_000), windows));
+  const failed = rows
+    .filter(({ address }) => address === monitor)
+    .map(({ of }) => of('failedPairs'));
+  expect(Math.max(...failed)).toBe(0);
 });

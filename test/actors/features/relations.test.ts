@@ -142,9 +142,23 @@ test('a disk that refuses them stops nothing', async () => {
   expect(sensor.warnings).toEqual(Array(2).fill(expect.stringMatching(/cannot be saved/)));
 });
 
+const OWN_SERVICES_BYTES = 1 << 20;
+
 test('sizes and hashes of the tables stay as they are, or files of this version need a migration', async () => {
   const words = gunzipSync(readFileSync(fileIn(await used())));
-  expect(createHash('sha256').update(words).digest('hex').slice(0, 16)).toBe('5d02ed22fb342b35');
+  const hashOf = (bytes: Buffer): string =>
+    createHash('sha256').update(bytes).digest('hex').slice(0, 16);
+  expect(hashOf(words.subarray(0, -OWN_SERVICES_BYTES))).toBe('5d02ed22fb342b35');
+  expect(hashOf(words.subarray(-OWN_SERVICES_BYTES))).toBe('6602749703ea1041');
+});
+
+test('a file without the table of internal services is used', async () => {
+  const folder = await used();
+  const words = gunzipSync(readFileSync(fileIn(folder)));
+  writeFileSync(fileIn(folder), gzipSync(words.subarray(0, -OWN_SERVICES_BYTES), { level: 1 }));
+  const sensor = await live(folder);
+  sensor.hear(2, 60);
+  expect([sensor.pairs(), sensor.warnings]).toEqual([2, []]);
 });
 
 test.each([
