@@ -1,5 +1,6 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import fc from 'fast-check';
 import { afterAll, expect, test, vi } from 'vitest';
 import { launch, NODE, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
 import { runChecks } from '#test/kit/test-run/checks.ts';
@@ -76,4 +77,9 @@ test('compiled code is kept for the next run, until there is too much of it', ()
     return existsSync(path.join(compiledFolder(cache, 1), 'a'));
   });
   expect(kept).toEqual([true, false]);
+});
+
+test('properties draw arrays as long as their stated maximum allows', () => {
+  const drawn = fc.sample(fc.array(fc.boolean(), { maxLength: 100 }), { seed: 1, numRuns: 50 });
+  expect(Math.max(...drawn.map(({ length }) => length))).toBeGreaterThan(90);
 });

@@ -58,7 +58,7 @@ test(`it holds what a Map holds, in the same order, whatever is done to it (seed
     { weight: 3, arbitrary: fc.constantFrom('touch', 'put', 'remove') },
     fc.constantFrom(...(Object.keys(OPERATIONS) as (keyof typeof OPERATIONS)[])),
   );
-  const steps = fc.array(fc.tuple(name, fc.nat(7)), { minLength: 10, maxLength: 60, size: 'max' });
+  const steps = fc.array(fc.tuple(name, fc.nat(7)), { minLength: 10, maxLength: 60 });
   const property = fc.property(fc.integer({ min: 1, max: 6 }), steps, (sizeMax, all) => {
     const tables: Tables = { lru: newLru(), model: new Map() };
     for (const [value, [operation, key]] of all.entries()) {

@@ -35,7 +35,6 @@ test('quantiles are within a tenth of the true ones', () => {
     fc.property(
       fc.array(fc.double({ min: 1e-5, max: 1e4, noNaN: true }), {
         minLength: 1,
-        size: 'max',
         maxLength: 300,
       }),
       (values) => {

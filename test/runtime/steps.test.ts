@@ -59,7 +59,7 @@ const surroundings = (kinds: readonly Kind[], inRow: number, switches: number) =
 };
 
 test('steps in a row have the kind, trace, deadline and suspect that they have when they are watched one by one', () => {
-  const messages = fc.array(fc.constantFrom(...KINDS), { maxLength: 24, size: 'max' });
+  const messages = fc.array(fc.constantFrom(...KINDS), { maxLength: 24 });
   fc.assert(
     fc.property(messages, fc.integer({ min: 1, max: 24 }), (kinds, inRow) => {
       const watched = surroundings(kinds, 1, TAPPED);

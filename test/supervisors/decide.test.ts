@@ -349,7 +349,6 @@ test('over any history: orders are those of the tree, nothing gone starts, every
     fc.property(
       treeOf,
       fc.array(fc.tuple(fc.nat(), fc.constantFrom(...reasons), fc.nat(2000)), {
-        size: 'max',
         maxLength: 40,
       }),
       (tree, exits) => {

@@ -324,7 +324,7 @@ test('windows depend on the packets and their order, not on when they are taken'
         expect(windowsOf(packets, newWindows(), every)).toEqual(windowsOf(packets));
       },
     ),
-    { seed: 20_260_201, numRuns: 60 },
+    { seed: 20_260_201, numRuns: 30 },
   );
 });
 

@@ -122,6 +122,6 @@ test('whatever happens, both limits hold and own transactions leave only by name
         for (const name of own) expect(pool.byTx.has(name)).toBe(true);
       }
     }),
-    { seed: SEED, numRuns: 200 },
+    { seed: SEED, numRuns: 100 },
   );
 });

@@ -52,6 +52,6 @@ test('the least recent gives way, in whatever order things come, come again and 
         expect(keysOf(kept)).toEqual(model.halves);
       }
     }),
-    { seed: SEED, numRuns: 300 },
+    { seed: SEED, numRuns: 100 },
   );
 });

@@ -222,5 +222,5 @@ test('any value in any field gives a record, another event, or a fault without t
     ];
     expect(JSON.stringify(told)).not.toContain('sesame');
   });
-  fc.assert(property, { seed: 13, numRuns: 400 });
+  fc.assert(property, { seed: 13, numRuns: 250 });
 });

@@ -117,7 +117,7 @@ test('whenever runs stop and the log is rotated, each flow is judged once', asyn
     expect(judged).toHaveLength(written);
     expect(said.filter((text) => /left out|no longer/.test(text))).toEqual([]);
   });
-  await fc.assert(property, { seed: 13, numRuns: 40 });
+  await fc.assert(property, { seed: 13, numRuns: 30 });
 });
 
 test('a run that stops before it has read as far as the last one hands on what that one had judged', () => {

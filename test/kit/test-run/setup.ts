@@ -4,6 +4,7 @@
  */
 import { flushCompileCache } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
+import fc from 'fast-check';
 import { afterAll, expect } from 'vitest';
 import { findOwnModules } from '#runtime/own-modules.ts';
 import { COSTS_FILE, noteCost, spentS } from './processor-time.ts';
@@ -12,6 +13,8 @@ import { takeFolder } from './temporary.ts';
 // The heap of this thread has been made. Those of others are made as in a node.
 setFlagsFromString('--initial-old-space-size=0');
 findOwnModules();
+// By itself fast-check draws about ten elements at most, whatever `maxLength` allows: no queue would ever be full.
+fc.configureGlobal({ defaultSizeToMaxWhenMaxSpecified: true });
 takeFolder(expect.getState().testPath ?? '');
 afterAll(() => {
   // The embedded database turns these off. While any flag differs, V8 refuses the compiled code of Node in every new thread.

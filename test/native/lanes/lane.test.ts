@@ -108,7 +108,7 @@ const steps = fc.array(
     { weight: 1, arbitrary: fc.constant<Step>({ do: 'new producer' }) },
     { weight: 1, arbitrary: fc.constant<Step>({ do: 'new consumer' }) },
   ),
-  { maxLength: 400, size: 'max' },
+  { maxLength: 400 },
 );
 
 test('against a model: nothing lost, doubled, torn or out of order, nobody asleep for ever, over wraps and new ends', () => {

@@ -76,7 +76,7 @@ test('whatever the bus does, every record arrives, those of a key in their order
       fc.record({ at: fc.nat({ max: 7 }), answer }),
       fc.constant('wake' as const),
     ),
-    { maxLength: 100, size: 'max' },
+    { maxLength: 100 },
   );
   const property = fc.property(steps, fc.boolean(), (all, inOrder) => {
     const { to, asked, pauses, bus, ...world } = stage({ inFlightMax: 4, inOrder });

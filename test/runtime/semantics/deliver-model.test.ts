@@ -116,10 +116,8 @@ const runAll = (commands: readonly Command[], words: number, depthMax: number): 
 test('whatever is killed whenever: in order, never past an unconfirmed one, never again after its confirmation, all in the end', () => {
   const lanes = fc.constantFrom([1024, 4] as const, [1024, 1000] as const, [256, 1000] as const);
   fc.assert(
-    fc.property(
-      fc.array(command, { maxLength: 200, size: 'max' }),
-      lanes,
-      (commands, [words, depthMax]) => runAll(commands, words, depthMax),
+    fc.property(fc.array(command, { maxLength: 200 }), lanes, (commands, [words, depthMax]) =>
+      runAll(commands, words, depthMax),
     ),
     { seed: SEED, numRuns: 500 },
   );

@@ -126,7 +126,7 @@ const run = (
 
 test('a policy comes into force exactly when its own limits let it, whenever the agent was restarted', () => {
   fc.assert(
-    fc.property(fc.array(wish, { maxLength: 40, size: 'max' }), (wishes) => {
+    fc.property(fc.array(wish, { maxLength: 40 }), (wishes) => {
       run(wishes, 1000, (isLet, isAllowed) => expect(isLet).toBe(isAllowed));
     }),
     { seed: SEED, numRuns: 300 },
@@ -138,7 +138,7 @@ test('with less memory than policies an agent lets through less, never more, and
   // What was forgotten by a clock that was ahead does not come back when a restart corrects it: this one goes forward.
   const forward = wish.map((one) => ({ ...one, afterMs: Math.abs(one.afterMs) }));
   fc.assert(
-    fc.property(fc.array(forward, { maxLength: 40, size: 'max' }), (wishes) => {
+    fc.property(fc.array(forward, { maxLength: 40 }), (wishes) => {
       run(wishes, rememberedMax, (isLet, isAllowed, pace, past) => {
         if (isLet) expect(isAllowed).toBe(true);
         const newestMs = past.at(-1)?.atMs ?? 0;

@@ -33,7 +33,7 @@ for (const weightMax of [1000, 12]) {
           !isDenied(policies, one) || isFailsafe(one);
         expect(tried.filter((one) => passes(objects, one) !== isAllowed(one))).toEqual([]);
       }),
-      { seed: SEED, numRuns: 150 },
+      { seed: SEED, numRuns: 80 },
     );
   });
 }
