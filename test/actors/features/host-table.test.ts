@@ -17,7 +17,9 @@ const viewOf = (number: number): DataView => {
 const PACKETS_UNTIL_REMEMBERED = 3;
 
 test('a table finds exactly the hosts that it has not forgotten, each with its own memory', () => {
-  const step = fc.tuple(fc.nat(11), fc.integer({ min: 1, max: 50 }), fc.boolean());
+  // It forgets seldom, so that many hosts meet in the table.
+  const seldom = fc.nat(15).map((n) => n === 15);
+  const step = fc.tuple(fc.nat(11), fc.integer({ min: 1, max: 50 }), seldom);
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const table = newHostTable('source', 16);

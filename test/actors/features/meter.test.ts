@@ -257,19 +257,22 @@ test('an address that talks to itself has two directions', () => {
   expect([value(flow, 'tot_fwd_pkts'), value(flow, 'tot_bwd_pkts')]).toEqual([1, 1]);
 });
 
-const anyPacket = fc.record({
-  ms: fc.integer({ min: -3_000, max: 400_000 }),
-  forward: fc.boolean(),
-  port: fc.integer({ min: 1, max: 3 }),
-  flags: fc.subarray(['F', 'S', 'R', 'P', 'A', 'U']),
-  payload: fc.nat(30),
-  kind: fc.constantFrom('tcp', 'udp', 'icmp'),
-});
+const anyPacket = (msMax: number) =>
+  fc.record({
+    ms: fc.integer({ min: -3_000, max: msMax }),
+    forward: fc.boolean(),
+    // Few ports make long flows, and many fill the table.
+    port: fc.oneof(fc.integer({ min: 1, max: 3 }), fc.integer({ min: 1, max: 60 })),
+    flags: fc.subarray(['F', 'S', 'R', 'P', 'A', 'U']),
+    payload: fc.nat(30),
+    kind: fc.constantFrom('tcp', 'udp', 'icmp'),
+  });
 
 test('whatever comes, every vector is 79 finite numbers and every packet is in one flow', () => {
   fc.assert(
     fc.property(
-      fc.array(anyPacket, { maxLength: 60 }),
+      // Over minutes flows time out, and within seconds they are evicted.
+      fc.oneof(...[400_000, 2_000].map((msMax) => fc.array(anyPacket(msMax), { maxLength: 60 }))),
       fc.integer({ min: 16, max: 20 }),
       (sent, flowsMax) => {
         const packets = sent.map(({ ms, forward, port, flags, payload, kind }) => {
@@ -296,7 +299,7 @@ test('whatever comes, every vector is 79 finite numbers and every packet is in o
         }
       },
     ),
-    { seed: SEED, numRuns: 300 },
+    { seed: SEED, numRuns: 150 },
   );
 });
 

@@ -72,7 +72,8 @@ test('whatever the bus does, every record arrives, those of a key in their order
   const answer = fc.constantFrom<Answer>('ok', 'ok', 'unavailable', 'lost-answer', 'lost-question');
   const steps = fc.array(
     fc.oneof(
-      fc.record({ key: fc.nat({ max: 3 }) }),
+      // More keys than records may be in flight: otherwise those that keep their order never wait for room.
+      fc.record({ key: fc.nat({ max: 7 }) }),
       fc.record({ at: fc.nat({ max: 7 }), answer }),
       fc.constant('wake' as const),
     ),
