@@ -130,3 +130,17 @@ test.each(WORKLOADS)(
     expect([node.dataDir, '/tmp'].filter((folder) => !isWritable(folder))).toEqual([]);
   },
 );
+
+test('the agents have the memory that they were measured to need', () => {
+  const rows = readFileSync(path.join(ROOT, 'docs/kubernetes.md'), 'utf8').matchAll(
+    /^\| `(\S+\.yaml)` \| (\d+) MiB \| (\d+) MiB \|/gm,
+  );
+  const measured = [...rows];
+  expect(measured).toHaveLength(2);
+  const mibOf = (text = ''): number => Number.parseInt(text, 10) * (text.endsWith('Gi') ? 1024 : 1);
+  for (const [, file, lasting, peak] of measured) {
+    const [{ resources }] = workloadIn(file!).spec.template.spec.containers;
+    expect.soft(mibOf(resources.requests.memory), file).toBeGreaterThan(Number(lasting));
+    expect.soft(mibOf(resources.limits.memory), file).toBeGreaterThan(Number(peak));
+  }
+});

@@ -89,8 +89,9 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            requests: { cpu: 50m, memory: 128Mi }
-            limits: { memory: 512Mi }
+            requests: { cpu: 50m, memory: 320Mi }
+            # Reading 10,000 policies at once takes more than 512Mi (docs/kubernetes.md).
+            limits: { memory: 1Gi }
           securityContext:
             runAsUser: 0
             allowPrivilegeEscalation: false
