@@ -4,7 +4,7 @@ import path from 'node:path';
 import { expect, test } from 'vitest';
 import { loadTopology } from '#runtime/topology/load.ts';
 import { formatProblem } from '#runtime/topology/problem.ts';
-import type { TopologyView } from '#runtime/topology/view.ts';
+import { actorsOf, type TopologyView } from '#runtime/topology/view.ts';
 import { ROOT } from '#test/kit/node/processes.ts';
 import { FOLDER, manifestsOf, workloadIn } from './manifests.ts';
 
@@ -143,4 +143,18 @@ test('the agents have the memory that they were measured to need', () => {
     expect.soft(mibOf(resources.requests.memory), file).toBeGreaterThan(Number(lasting));
     expect.soft(mibOf(resources.limits.memory), file).toBeGreaterThan(Number(peak));
   }
+});
+
+test.each([
+  ['systemd/cybermesh-enforcer.service', ''],
+  ['systemd/cybermesh-node@.service', 'north'],
+])('the README has an emergency brake that empties the firewall of %s', async (file, instance) => {
+  const unit = unitOf(file, instance);
+  const data = unit.env.CYBERMESH_NODE__DATADIR!;
+  const brakes = found(textOf('README.md'), /^node runtime panic (.+)$/gm);
+  const words = brakes.find((one) => one.includes(` --data ${data} `));
+  expect(words).toBeDefined();
+  const braked = await viewOf({ words: words!, env: { CYBERMESH_NODE__DATADIR: data } });
+  expect(braked.node.dataDir).toBe((await viewOf(unit)).node.dataDir);
+  expect(actorsOf(braked, 'enforcer')).toMatchObject([{ config: { backend: 'nftables' } }]);
 });
