@@ -23,6 +23,7 @@ data:
   CYBERMESH_GENESIS__SHA256: "0000000000000000000000000000000000000000000000000000000000000000"
   CYBERMESH_GENESIS__FILE: /etc/cybermesh/genesis.json
   CYBERMESH_BUS__BROKERS: "[kafka.kafka.svc:9092]"
+  # At most as many as there are brokers.
   CYBERMESH_BUS__CREATE__REPLICATION: "3"
 ---
 apiVersion: networking.k8s.io/v1
