@@ -33,7 +33,9 @@ const surveys = (
   let last: HostNetwork = { ...NO_HOST, unseen: '' };
   return async () => {
     // noop cuts nothing off, and kubernetes protects pods, not the host that it runs on.
-    if (config.backend === 'noop' || config.backend === 'kubernetes') return NO_HOST;
+    if (config.backend === 'noop' || config.backend === 'kubernetes') {
+      return { ...NO_HOST, limitations: backend.limitations() };
+    }
     const found = await survey();
     if (found.ok) {
       const limitations = [...backend.limitations(), ...(found.value.limitations ?? [])];

@@ -81,6 +81,7 @@ spec:
             - configMapRef: { name: network-policies }
           env:
             - { name: CYBERMESH_NODE__DATADIR, value: /var/lib/cybermesh }
+            # A copy for other pods needs another name: agents of one name remove each other's NetworkPolicies.
             - { name: CYBERMESH_ENFORCER__CONFIG__INSTANCE, value: network-policies }
           # The API listens on the loopback only: the probes ask from inside.
           startupProbe:

@@ -26,6 +26,8 @@ export type Agent = {
   readonly published: readonly Uint8Array[];
   /** From where it asked the bus for policies last, by partition. */
   readonly readsFrom: () => readonly number[];
+  /** The limitations that `status` shows. */
+  readonly limitations: () => readonly string[];
   /** Answers since the last call. */
   readonly replies: () => readonly unknown[];
   readonly close: () => Promise<void>;
@@ -128,6 +130,7 @@ export const agentIn = async (options: AgentOptions): Promise<Agent> => {
     ackIds: ids,
     published,
     readsFrom: () => from,
+    limitations: () => state.host.limitations ?? [],
     replies: () => replies.splice(0),
     close: async () => adapter.close?.(),
   };

@@ -8,6 +8,7 @@ import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { cybermesh, ROOT } from '#test/kit/node/processes.ts';
 import { committedPolicy, orderedPolicy, updateOf } from '../../actors/enforcer/policies.ts';
 import { type Agent, agentIn } from '../firewall/agent.ts';
+import { entryOf } from '../firewall/backends.ts';
 import { CLUSTER_NETWORKS, type Setting, setting, stranger } from './setting.ts';
 
 const ATTACKER = '203.0.113.50';
@@ -102,6 +103,29 @@ test('what cannot be enforced is acknowledged as not-enforceable, and as applied
   expect(agent.acks()).toEqual(['failed not-enforceable']);
   expect(world.names()).toEqual(['theirs']);
   expect(new Set(agent.ackIds).size).toBe(agent.ackIds.length);
+});
+
+test('an agent says so while another one of its name writes for other pods, but not of its own former pods', async () => {
+  const limitations = async (): Promise<readonly string[]> => {
+    await agent.tell({ kind: 'reconcile' });
+    await agent.tell({ kind: 'survey' });
+    return agent.limitations();
+  };
+  const other = world.backend({ podLabels: { app: 'shop' } });
+  const write = () => other.restore([entryOf({ target: { ips: [ATTACKER] } })], Date.now());
+  await agent.close();
+  await write();
+  expect(world.names()).not.toEqual([]);
+  agent = await begin();
+  await agent.receive(updateOf(policy));
+  expect(await limitations()).toEqual([]);
+  await write();
+  expect(world.reaches(ATTACKER)).toBe(true);
+  expect(await limitations()).toEqual([
+    expect.stringMatching(/named agent-1 .* namespace web.*enforcer\.instance/),
+  ]);
+  atMs += 3_600_000;
+  expect(await limitations()).toEqual([]);
 });
 
 test('while the API server is away policies fail by name, and come into force when it is back', async () => {

@@ -23,7 +23,14 @@ import { type Ground, surveyGround } from './ground.ts';
 import { type Body, blocksIn, openBody, type Site } from './objects.ts';
 import { type Wish, wishOf } from './refusals.ts';
 import { beside, beyond, bodiesFor, groupsFor, idsAbout, type Refused } from './wanted.ts';
-import { compareAll, readAll, settle, type View, type Wanted } from './writing.ts';
+import {
+  compareAll,
+  namespaceWithOtherPods,
+  readAll,
+  settle,
+  type View,
+  type Wanted,
+} from './writing.ts';
 import { asWritten, unwritten } from './written.ts';
 
 export type KubernetesOptions = ConnectionOptions &
@@ -51,10 +58,16 @@ type Held = {
   link: { readonly connection: Connection; readonly api: PolicyApi } | undefined;
   /** The cached result of the last check of what the cluster can enforce. */
   ground: { readonly seen: Ground; readonly atMs: number } | undefined;
+  /** Whether a write has succeeded, which removes the objects of an earlier configuration. */
+  hasWritten: boolean;
+  /** Where and when objects with this agent's name, but for other pods, were last seen after that. */
+  namesake: { readonly namespace: string; readonly atMs: number } | undefined;
 };
 
 /** How long that result is cached. The network plugin of a cluster rarely changes. */
 const GROUND_MS = 30_000;
+/** How long such objects are reported. They are removed at once, and the other agent writes them again at its next comparison. */
+const NAMESAKE_MS = 600_000;
 const ALONE = 'what is neither TCP, UDP nor SCTP is denied with them';
 
 const linked = async (held: Held): Promise<Result<NonNullable<Held['link']>, Fault>> => {
@@ -120,7 +133,20 @@ type Findings = {
   isComplete: boolean;
 };
 
+const noteNamesake = (held: Held, view: View): void => {
+  const namespace = held.hasWritten ? namespaceWithOtherPods(held.options, view) : undefined;
+  if (namespace !== undefined) held.namesake = { namespace, atMs: held.options.now() };
+};
+
+const limitations = ({ namesake, options }: Held): readonly string[] =>
+  namesake === undefined || options.now() - namesake.atMs > NAMESAKE_MS
+    ? []
+    : [
+        `another agent named ${options.owner} seems to protect other pods in namespace ${namesake.namespace}, and each removes the NetworkPolicies of the other: give each its own enforcer.instance`,
+      ];
+
 const judged = (held: Held, view: View, { hidden }: Ground, findings: Findings): Wanted => {
+  noteNamesake(held, view);
   const { wishes, options, owed } = held;
   giveUp(held, beside(wishes, view.others, hidden, options), findings.faults);
   giveUp(held, beyond(wishes, options.namespaces, options.exceptionsMax), findings.faults);
@@ -212,6 +238,7 @@ const bring = async (
   }
   const findings: Findings = { faults, isComplete: false };
   const written = await write(held, findings);
+  held.hasWritten ||= written.ok;
   // What the server refuses must neither keep ended policies in force, nor make those fail that are in force.
   const pruned = !written.ok && isRefusal(written.error) ? await prune(held) : undefined;
   const stands = (id: string): boolean =>
@@ -239,6 +266,7 @@ const census = async (held: Held, atMs: number): Promise<Result<Inspection, Faul
   const { objection, hidden } = found.value;
   const view = await readAll(api, options, options.namespaces);
   if (!view.ok) return view;
+  noteNamesake(held, view.value);
   const wanted = wantedIn(held, view.value, owed);
   const { sound, foreign } = compareAll(options, view.value, options.namespaces, wanted);
   // If one object of a group differs from what is wanted, it may let through what the others deny.
@@ -305,6 +333,8 @@ export const kubernetesBackend = (options: KubernetesOptions): Backend => {
     owed: new Set(),
     link: undefined,
     ground: undefined,
+    hasWritten: false,
+    namesake: undefined,
   };
   return {
     name: 'kubernetes',
@@ -315,7 +345,7 @@ export const kubernetesBackend = (options: KubernetesOptions): Backend => {
     },
     change: (entries, gone, atMs) => bring(held, entries, gone, atMs),
     inspect: (atMs) => inspect(held, atMs),
-    limitations: () => [],
+    limitations: () => limitations(held),
     clear: () => clear(held),
     // Policies stay in force when the agent stops. A NetworkPolicy does not expire by itself, so the next start of the agent
     // removes the expired policies.

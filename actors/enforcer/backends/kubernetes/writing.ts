@@ -61,6 +61,14 @@ export const readAll = async (
 const groupOf = (site: Site, namespace: string, name: string): Group | undefined =>
   groupsFor([namespace]).find(({ direction }) => groupName(site, direction) === name);
 
+/** Finds a namespace in which objects with this agent's name select other pods than it protects. */
+export const namespaceWithOtherPods = (site: Site, { own }: View): string | undefined =>
+  [...own].find(([namespace, policies]) =>
+    [...groupsOf(policies, site.owner).keys()].some(
+      (name) => groupOf(site, namespace, name) === undefined,
+    ),
+  )?.[0];
+
 /**
  * Groups that select other pods are left over from an earlier configuration. They are deleted last, so that an address that both the
  * old and the new groups deny stays denied throughout to the pods that both select.
