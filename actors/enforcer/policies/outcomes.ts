@@ -1,9 +1,9 @@
 /** Records what became of each policy, acknowledges it, and plans the next comparison with the backend. */
 
-import { HOST_UNSEEN, NOT_REMOVED } from '#proto/ack-codes.ts';
+import { HOST_UNSEEN, holderOf, NOT_REMOVED } from '#proto/ack-codes.ts';
 import { formatCidr } from '#proto/ip.ts';
 import { ackApplied, ackFailed, signAcks, type UnsignedAck } from '../acks/acks.ts';
-import { type Applied, PACKET_COUNTS } from '../backends/backend.ts';
+import { type Applied, type FaultCode, PACKET_COUNTS } from '../backends/backend.ts';
 import type { Reconciled } from '../backends/reconciliation.ts';
 import { heldForHost } from '../guardrails/held-policies.ts';
 import type { HostNetwork } from '../guardrails/protected-addresses.ts';
@@ -157,16 +157,23 @@ const retrySoon = (state: State, fx: Fx): void => compareIn(RETRY_MS, state, fx)
 const compareIn = (ms: number, state: State, fx: Fx): void =>
   fx.after(Math.min(ms, state.config.reconcileMs), { kind: 'reconcile' }, 'reconcile');
 
-/**
- * Failures are compared by their codes, because the firewall may word its refusal differently at every retry. The reason of the brake
- * is compared too, because it says when the brake ends.
- */
-const isNews = ({ status, reason, failedWith }: Entry, outcome: Applied): boolean =>
-  outcome.ok
-    ? status !== 'applied' || reason !== outcome.reason
-    : status !== 'failed' ||
-      failedWith !== outcome.code ||
-      (outcome.code === 'panic' && reason !== outcome.reason);
+/** An overloaded backend may give another of these at every retry. */
+const TRANSIENT: ReadonlySet<string> = new Set<FaultCode>([
+  'timed-out',
+  'unreachable',
+  'too-busy',
+  'conflict',
+  'not-verified',
+]);
+
+/** Whether an outcome differs enough from the last one to be acknowledged. Retries must not acknowledge every policy again. */
+const isNews = ({ status, reason, failedWith }: Entry, outcome: Applied): boolean => {
+  if (status !== (outcome.ok ? 'applied' : 'failed')) return true;
+  if (reason === outcome.reason) return false;
+  if (outcome.ok || failedWith === undefined || holderOf(failedWith) === 'brake') return true;
+  // Only the codes are compared, because the firewall may word its refusal differently at every retry.
+  return failedWith !== outcome.code && !TRANSIENT.has(outcome.code);
+};
 
 /** Only changes are acknowledged. For an unchanged policy, the earlier acknowledgement remains valid. */
 export const reconciled = (

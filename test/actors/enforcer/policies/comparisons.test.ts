@@ -5,6 +5,7 @@ import { noopBackend } from '#actors/enforcer/backends/noop.ts';
 import { reconcile } from '#actors/enforcer/backends/reconciliation.ts';
 import { config } from '#actors/enforcer/config.ts';
 import { type Commands, createCore, type Self } from '#actors/enforcer/core.ts';
+import type { Entry } from '#actors/enforcer/policies/registry.ts';
 import { crypto } from '#native/crypto.ts';
 import { decodeAck } from '#proto/wire/ack.ts';
 import { recorder } from '#runtime/recorder.ts';
@@ -63,6 +64,28 @@ const id = 'policy';
 const inForce = (reason: string): Applied => ({ id, ok: true, reason });
 const fails = (code: string, reason: string): Applied => ({ id, ok: false, code, reason });
 
+/** The reasons that are acknowledged when comparisons find these outcomes for a policy that was stored like this. */
+const reasonsSaid = (outcomes: readonly Applied[], stored: Partial<Entry> = {}) => {
+  const core = createCore(crypto);
+  const state = core.init(config.parse({}));
+  state.signer = { pair: keys.enforcer, instance: 'agent', crypto };
+  const entry = { ...entryOf({ target: { ips: ['192.0.2.7'] } }), id, ...stored };
+  state.registry.entries.set(id, entry);
+  const fx = recorder<Self, Commands>();
+  const nothing = { missing: [], foreign: 0, packets: NO_PACKETS, effects: new Map() };
+  for (const outcome of outcomes) {
+    const found = { ...nothing, outcomes: [outcome], isEqual: false, fault: undefined };
+    core.step(state, { kind: 'reconciled', desired: [entry], found }, fx, entry.committedMs);
+  }
+  const saves = fx.take().filter(({ command }) => command === 'save');
+  const acks = saves.flatMap(({ argument }) => (argument as Commands['save']).acks);
+  const reasons = acks
+    .map(({ bytes }) => decodeAck(bytes))
+    .map((ack) => ack.ok && ack.value.reason);
+  expect(entry.reason).toBe(reasons.at(-1) ?? stored.reason);
+  return reasons;
+};
+
 test.each([
   ['a real backend replaces noop', [inForce('noop'), inForce(''), inForce('')], ['noop', '']],
   ['noop replaces a real backend', [inForce(''), inForce('noop')], ['', 'noop']],
@@ -77,23 +100,19 @@ test.each([
     ['until 9', 'until 10'],
   ],
 ])('a policy is acknowledged and saved once more when %s', (_, outcomes, reasons) => {
-  const core = createCore(crypto);
-  const state = core.init(config.parse({}));
-  state.signer = { pair: keys.enforcer, instance: 'agent', crypto };
-  const entry = { ...entryOf({ target: { ips: ['192.0.2.7'] } }), id };
-  state.registry.entries.set(id, entry);
-  const fx = recorder<Self, Commands>();
-  const nothing = { missing: [], foreign: 0, packets: NO_PACKETS, effects: new Map() };
-  for (const outcome of outcomes) {
-    const found = { ...nothing, outcomes: [outcome], isEqual: false, fault: undefined };
-    core.step(state, { kind: 'reconciled', desired: [entry], found }, fx, entry.committedMs);
-  }
-  const saves = fx.take().filter(({ command }) => command === 'save');
-  const acks = saves.flatMap(({ argument }) => (argument as Commands['save']).acks);
-  expect(acks.map(({ bytes }) => decodeAck(bytes))).toMatchObject(
-    reasons.map((reason) => ({ value: { reason } })),
-  );
-  expect(entry.reason).toBe(reasons.at(-1));
+  expect(reasonsSaid(outcomes)).toEqual(reasons);
+});
+
+test('an overloaded backend that fails in changing ways does not have its policies acknowledged at every retry', () => {
+  const codes = ['panic', 'too-busy', 'timed-out', 'too-busy', 'rejected', 'timed-out', 'rejected'];
+  const outcomes = codes.map((code) => fails(code, code));
+  expect(reasonsSaid(outcomes)).toEqual(['panic', 'too-busy', 'rejected']);
+});
+
+test('a failure that an earlier release stored without its code is acknowledged again only if it changes', () => {
+  const stored = { status: 'failed', reason: 'switched off' } as const;
+  expect(reasonsSaid([fails('kill-switch', stored.reason)], stored)).toEqual([]);
+  expect(reasonsSaid([fails('timed-out', 'late')], stored)).toEqual(['late']);
 });
 
 test('the retry of a failed policy does not change what is said of the others', async () => {
