@@ -46,6 +46,8 @@ export type Batch = {
   /** Policies that exceed a cap. `refused` has the reasons. */
   readonly held: readonly Entry[];
   readonly refused: readonly Refusal[];
+  /** The entries of `remove` whose ids newer policies of the same fetch have taken. */
+  readonly superseded?: ReadonlySet<Entry>;
   /** The admissions of the policies in `apply` that come into force here for the first time. */
   readonly admitted: readonly Admission[];
   readonly positions: readonly Passed[];

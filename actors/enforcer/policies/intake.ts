@@ -115,6 +115,14 @@ const policiesOf = (verifications: Verifications): ReadonlySet<string> => {
   return named;
 };
 
+const supersededIn = (removed: readonly Entry[], verifications: Verifications): Set<Entry> => {
+  const updates = verifications.flatMap((one) => (one.ok ? one.value : []));
+  const byId = Map.groupBy(updates, ({ id }) => id);
+  return new Set(
+    removed.filter(({ id, height }) => byId.get(id)?.some((one) => one.height > height)),
+  );
+};
+
 const judgeNext = (state: State, fx: Fx, atMs: number): void => {
   const { fetchedBatches, unsavedPolicies } = state;
   while (
@@ -129,8 +137,15 @@ const judgeNext = (state: State, fx: Fx, atMs: number): void => {
     unsavedPolicies.push(policies);
     const batch = judgeAll(state, verifications, fx, atMs);
     honourMissed(state, verifications, batch, atMs);
+    const superseded = supersededIn(batch.remove, verifications);
     followTrace(trace, fx, () =>
-      fx.io('enforce', { ...batch, apply: [...batch.apply.values()], positions, sinceMs }),
+      fx.io('enforce', {
+        ...batch,
+        apply: [...batch.apply.values()],
+        superseded,
+        positions,
+        sinceMs,
+      }),
     );
   }
   pollUpdates(state, fx);

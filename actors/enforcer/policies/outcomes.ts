@@ -128,11 +128,13 @@ export const enforced = (
     // A message without a policy id cannot be acknowledged, so it is only counted and logged.
     if (refused.policyId !== '') drafts.push(ackFailed(refused, state.signer!, atMs));
   }
-  // Removals come after refusals, because readers take the last acknowledgement of a policy for its state.
+  // Readers take the last acknowledgement of an id for its state. So a removal comes last, unless a newer policy has taken its id.
   for (const [k, entry] of batch.remove.entries()) {
     const outcome = outcomes[batch.apply.length + k]!;
-    if (entry.rule.action === 'remove') drafts.push(recordRemoval(state, entry, outcome, fx, atMs));
-    else end(entry, atMs, fx);
+    if (entry.rule.action !== 'remove') end(entry, atMs, fx);
+    else if (batch.superseded?.has(entry))
+      drafts.unshift(recordRemoval(state, entry, outcome, fx, atMs));
+    else drafts.push(recordRemoval(state, entry, outcome, fx, atMs));
   }
   const waitMs = outcomes.some((one) => !one.ok)
     ? RETRY_MS

@@ -1,6 +1,7 @@
 /** An agent that was away reads in one fetch what other agents read one by one, and must come to the same end. */
 import { expect, test } from 'vitest';
 import { approve } from '#actors/enforcer/guardrails/approvals.ts';
+import { decodeAck } from '#proto/wire/ack.ts';
 import { chainOf } from '#test/kit/chain/chain.ts';
 import { policyTx } from '#test/kit/chain/messages.ts';
 import type { Agent } from '../../../integration/firewall/agent.ts';
@@ -40,6 +41,28 @@ test('the last acknowledgement of a policy that is held and deleted in one fetch
   await agent.receive(updateOf(added), removal);
   expect(agent.acks()).toEqual(['failed approval-required', 'applied']);
 });
+
+test.each([
+  ['is held', { guardrails: { ttl_seconds: 600, approval_required: true } }, 'approval-required'],
+  ['is refused', { target: { ips: ['203.0.113.53'] } }, 'never-block'],
+  ['comes into force', {}, ''],
+])(
+  'a policy that takes the id of a deleted one in the same fetch and %s is acknowledged last',
+  async (_, rule, errorCode) => {
+    const chain = chainOf(genesis);
+    provenBlock(chain, policyTx({ guardrails: { ttl_seconds: 20 } }));
+    const removed = provenBlock(chain, policyTx({ action: 'remove' }, { counter: 2 }));
+    const timeMs = removed.state.expiresMs;
+    const again = provenBlock(chain, policyTx(rule, { counter: 3 }), { timeMs });
+    const agent = await home.begin({ neverBlock: ['203.0.113.53/32'] });
+    home.nowMs = timeMs + 100;
+    await agent.receive(updateOf(removed, { action: 'remove' }), updateOf(again));
+    expect(agent.published.map(decodeAck)).toMatchObject([
+      { value: { reason: 'removed (noop)' } },
+      { value: { errorCode } },
+    ]);
+  },
+);
 
 test('a policy that takes the id of one that has just expired is written and acknowledged', async () => {
   const chain = chainOf(genesis);
