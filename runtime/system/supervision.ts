@@ -172,7 +172,7 @@ export class Supervision {
 
   private plan(members: readonly Member[], exit: Death['exit']): Plan {
     const plan = this.judgement.of({ ...exit, paths: members.map((m) => m.place.path) });
-    if (plan.system !== 'goes on') markLeaving(this.population);
+    if (plan.system === 'failed') markLeaving(this.population);
     return plan;
   }
 

@@ -40,6 +40,17 @@ test('a group that gives up leaves the actors of another node reachable, and del
   expect(numbersOf(home, 'watcher')!.counters.done_no_such_actor).toBeUndefined();
 });
 
+test('a significant actor that ends its node by finishing has ended permanently for other nodes', async () => {
+  const job = { ...line('far', 'away'), restart: 'transient', significant: true } as const;
+  const children = [line('watcher', 'home'), job];
+  const { home, away } = await startPair({ autoShutdown: 'any_significant', children });
+  await run(home, 'watcher', ({ fx, to }) => fx.watch(to('far'), { kind: 'ended' }));
+  await who(home, 'watcher');
+  await run(away, 'far', ({ fx }) => fx.stop('normal'));
+  await counted(home, 'watcher', 'ended_normal', 1);
+  expect(await who(home, 'far')).toBe('no-such-actor');
+});
+
 test('whoever watches an actor on a node that never comes hears of it, and the death of the network thread is no failure of that actor', async () => {
   const strict = { intensity: { restarts: 0 }, restart: 'temporary' } as const;
   const verdicts: string[] = [];
