@@ -270,6 +270,8 @@ class Running {
         return this.report(event);
       case 'linked':
         return this.population.linked(event.link);
+      case 'echo': // Only `Thread.eventsRead` waits for it.
+        return;
       case 'tapped':
         return this.population.sightings.tapped(event.line);
       default:

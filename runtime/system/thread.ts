@@ -174,6 +174,8 @@ export type ThreadControl = {
   connect(links: readonly Link[], services: ServiceTable): void;
   /** Updates the places of actors that were added or removed at run time. */
   admit(places: readonly ActorPlace[]): void;
+  /** Sends the event `echo`, which arrives after all events that the thread has sent before. */
+  echo(): void;
   /** Like `load`, for actors that are added to this thread at run time. */
   lodge(residents: readonly Resident[]): Promise<readonly Sending[]>;
   /** Updates the service table with the offers of actors added at run time. */
@@ -250,6 +252,7 @@ export type ThreadEvent =
   /** The incarnation that the thread started by itself is running. */
   | { readonly kind: 'restarted'; readonly actor: number }
   | { readonly kind: 'linked'; readonly link: Link }
+  | { readonly kind: 'echo' }
   | {
       readonly kind: 'ended';
       readonly actor: number;

@@ -65,6 +65,8 @@ export type Thread = {
   waitedMs(): number;
   /** Samples the thread's stack, innermost frame first. Rejects if the thread is in native code or has ended. */
   whereabouts(): Promise<readonly string[]>;
+  /** Resolves when the events that the thread has sent so far have been handled. Answers use another port and can overtake them. */
+  eventsRead(): Promise<void>;
 };
 
 export type ThreadListener = {
@@ -166,6 +168,16 @@ const failureOf = (fault: unknown): Omit<ThreadExit, 'why'> => {
   return { error, stack: inSources(stack), reason: crashReason(fault) };
 };
 
+const eventsReadOf = (worker: Worker, control: Remote<ThreadControl>): Thread['eventsRead'] => {
+  const waiting: (() => void)[] = [];
+  onPosts(worker, ({ kind }: ThreadEvent) => {
+    if (kind === 'echo') waiting.shift()!();
+  });
+  return async () => {
+    await Promise.all([new Promise<void>((done) => waiting.push(done)), control.echo()]);
+  };
+};
+
 /** Sends a blank thread its setup, and returns a handle on the thread. */
 export const spawnThread = (
   { worker, control, calls }: Blank,
@@ -194,6 +206,7 @@ export const spawnThread = (
     nativeReturns: () => nativeReturns(setup.custody, setup.thread),
     waitedMs: () => waitedForProcessorMs(setup.custody, setup.thread),
     whereabouts: () => whereaboutsOf(worker),
+    eventsRead: eventsReadOf(worker, remote),
     terminate: async (wanted, text = '', stack = '') => {
       if (!alive) return true;
       if (why === 'own' || wanted === 'asked') why = wanted;
@@ -262,15 +275,17 @@ export const whileAlive = async <T>(
 /** Makes a call on every live thread. The result is undefined for a thread that ends meanwhile. */
 export const tellAll = <T>(
   threads: readonly Thread[],
-  tell: (control: Remote<ThreadControl>) => Promise<T>,
+  tell: (control: Remote<ThreadControl>, thread: Thread) => Promise<T>,
 ): Promise<(T | undefined)[]> =>
   Promise.all(
     threads
       .filter((thread) => thread.alive())
       .map((thread) =>
-        whileAlive(thread, tell(thread.control), 'a change of the tree').catch((error: Error) => {
-          if (thread.alive()) throw error;
-          return undefined;
-        }),
+        whileAlive(thread, tell(thread.control, thread), 'a change of the tree').catch(
+          (error: Error) => {
+            if (thread.alive()) throw error;
+            return undefined;
+          },
+        ),
       ),
   );

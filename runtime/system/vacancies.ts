@@ -1,5 +1,4 @@
 /** Places in shared memory whose actors have terminated permanently. Each is reused as soon as nothing refers to it. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { giveUpMemory } from '#native/lanes/ballast.ts';
 import type { Member } from './member.ts';
 import type { Population } from './population.ts';
@@ -21,11 +20,12 @@ export class Vacancies {
 
   /** Queues the places of actors that have left the tree. Resolves when all threads have been notified. */
   async add(members: readonly Member[]): Promise<void> {
-    await this.population.announce(members).catch((error: Error) => this.warn(error.message));
-    // The threads have now reported every lane of these actors, but on another port, which their answers can overtake. That port is
-    // read between two turns of the event loop.
-    await nextTurn();
-    await nextTurn();
+    const { population } = this;
+    await Promise.all([
+      population.announce(members),
+      // Threads report new lanes as events. A lane with unread messages must be known here before the places are freed.
+      tellAll(population.threads(), (_, thread) => thread.eventsRead()),
+    ]).catch((error: Error) => this.warn(error.message));
     this.waiting.push(members);
     await this.release();
   }

@@ -123,6 +123,8 @@ export class Residence implements ThreadControl {
     this.wiring.admit(places, this.mailboxes.values());
   }
 
+  readonly echo = (): void => this.outside.post({ kind: 'echo' });
+
   lodge(residents: readonly Resident[]): Promise<readonly Sending[]> {
     return this.loadAll(residents);
   }

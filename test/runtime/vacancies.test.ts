@@ -1,4 +1,5 @@
 /** When the place of an actor that has ended is given to another one. */
+import { once } from 'node:events';
 import { MessageChannel } from 'node:worker_threads';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Member } from '#runtime/system/member.ts';
@@ -15,7 +16,9 @@ test('a lane with unread messages is kept, also if its report is overtaken by th
   const dropped: number[] = [];
   const population = {
     announce: async () => thread.postMessage('linked'),
-    threads: () => [],
+    threads: () => [
+      { alive: () => true, waitedMs: () => 0, eventsRead: () => once(events, 'message') },
+    ],
     links: { isReadOf: () => !isReported, drop: (actors: Set<number>) => dropped.push(...actors) },
     census: { release: () => {} },
   };
