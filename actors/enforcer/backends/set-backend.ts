@@ -242,20 +242,25 @@ const forgetExpired = (site: Site, atMs: number): void => {
 const writeAccepted = async (site: Site) => {
   const { wanted, refused, sets: held } = site;
   const leftOut = new Map<string, Fault>();
-  const leaveOut = (refusals: Refusals): void => {
+  const undos: (() => void)[] = [];
+  const writeWithout = (refusals: Refusals): Outcome => {
     for (const [name, fault] of refusals) {
       for (const id of wanted.idsIn(name)) {
-        forget(site, id);
+        undos.push(wanted.withdraw(id));
         leftOut.set(id, fault);
       }
     }
+    return write(site);
   };
-  leaveOut(await refused.retry(wanted.sets()));
-  const written = await write(site);
-  if (written.ok || written.error.code === 'timed-out') return { written, leftOut };
-  const found = await refused.find(wanted.sets().filter(({ name }) => held?.has(name) !== true));
-  leaveOut(found);
-  return { written: found.size === 0 ? written : await write(site), leftOut };
+  let written = await writeWithout(await refused.retry(wanted.sets()));
+  if (!written.ok && written.error.code !== 'timed-out') {
+    const found = await refused.find(wanted.sets().filter(({ name }) => held?.has(name) !== true));
+    if (found.size > 0) written = await writeWithout(found);
+  }
+  // If the write fails without them too, the cause may be an outage, after which they must still be in force.
+  if (written.ok) for (const id of leftOut.keys()) forget(site, id);
+  else for (const undo of undos) undo();
+  return { written, leftOut };
 };
 
 /**
@@ -355,17 +360,8 @@ export const setBackend = (
 ): Backend => {
   const wanted = withoutPolicies(driver, exempt);
   const site: Site = {
-    ...{
-      driver,
-      now,
-      exempt,
-      wanted,
-      owed: new Map(),
-      refused: refusedSets(driver),
-      effects: policyEffects(),
-      regulars: regulars(),
-      observed: NOTHING_OBSERVED,
-    },
+    ...{ driver, now, exempt, wanted, owed: new Map(), refused: refusedSets(driver) },
+    ...{ effects: policyEffects(), regulars: regulars(), observed: NOTHING_OBSERVED },
     ...{ sets: undefined, structure: '', packets: NO_PACKETS, writingMs: 0, isForgetful: false },
   };
   return {

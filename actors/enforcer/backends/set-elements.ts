@@ -77,9 +77,8 @@ export const desiredElements = (layout: Layout) => {
   const policies = new Map<string, Policy>();
   const tables = new Map<string, Table>();
 
-  const put = (id: string, rules: readonly FirewallRule[], expiresMs: number): void => {
+  const keep = (id: string, { members, expiresMs }: Policy): void => {
     drop(id);
-    const members = rules.flatMap(layout.membersOf);
     policies.set(id, { members, expiresMs });
     for (const member of members) want(tableOf(tables, member.set), member, id, expiresMs);
   };
@@ -93,6 +92,10 @@ export const desiredElements = (layout: Layout) => {
     }
     policies.delete(id);
   };
+
+  /** The sets that some policy needs. */
+  const sets = (): SetSpec[] =>
+    [...tables.values()].filter((table) => !isEmpty(table)).map(({ set }) => set);
 
   /** Returns what has changed since the last call. From then on it counts as written. */
   const changes = (atMs: number): SetChange[] =>
@@ -113,13 +116,18 @@ export const desiredElements = (layout: Layout) => {
   };
 
   return {
-    put,
+    put: (id: string, rules: readonly FirewallRule[], expiresMs: number): void =>
+      keep(id, { members: rules.flatMap(layout.membersOf), expiresMs }),
     drop,
+    /** Drops a known policy, and returns the function that puts it back. */
+    withdraw: (id: string): (() => void) => {
+      const policy = policies.get(id)!;
+      drop(id);
+      return () => keep(id, policy);
+    },
     has: (id: string): boolean => policies.has(id),
     ids: (): IterableIterator<string> => policies.keys(),
-    /** The sets that some policy needs. */
-    sets: (): SetSpec[] =>
-      [...tables.values()].filter((table) => !isEmpty(table)).map(({ set }) => set),
+    sets,
     /** The policies that need the set of this name. */
     idsIn: (name: string): string[] =>
       [...policies]
@@ -127,13 +135,7 @@ export const desiredElements = (layout: Layout) => {
         .map(([id]) => id),
     setNames: (): IterableIterator<string> => tables.keys(),
     /** Sets of exempt addresses are not counted, so that no number of blocks can crowd them out. Nor are empty sets, which a new set replaces. */
-    setCount: (): number =>
-      tables
-        .values()
-        .reduce(
-          (count, table) => count + Number(table.set.effect.action !== 'allow' && !isEmpty(table)),
-          0,
-        ),
+    setCount: (): number => sets().filter(({ effect }) => effect.action !== 'allow').length,
     changes,
     everything,
     /** Finds the policies whose elements are all present, and counts the elements that no policy needs. */

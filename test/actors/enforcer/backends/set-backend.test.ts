@@ -207,3 +207,24 @@ test.each([1, 2, 3, 4])('%i failed calls in a row lift no block', async (failure
   await backend.change([blockOf(NEW)], [], clock.nowMs);
   expect(blocked()).toEqual([OLD, NEW]);
 });
+
+test('an outage that the probe does not notice lifts no block when it is over', async () => {
+  const { clock, until, driver } = slowKernel({ writeMs: 0, readMs: 0 });
+  let isDown = false;
+  const busy = err({ code: 'rejected', reason: 'ip6tables-restore: busy' } as const);
+  const replace: Driver['replace'] = async (...given) => (isDown ? busy : driver.replace(...given));
+  const trySet: Driver['trySet'] = async ({ family }) =>
+    isDown && family === 6 ? busy : ok(undefined);
+  const backend = setBackend({ ...driver, replace, trySet }, () => clock.nowMs);
+  const old = { ...blockOf('2001:db8::7'), appliedAtMs: clock.nowMs };
+  await backend.restore([old], clock.nowMs);
+  isDown = true;
+  await backend.restore([old], clock.nowMs);
+  await backend.change([blockOf(REFUSED)], [], clock.nowMs);
+  isDown = false;
+  await backend.change([blockOf(NEW)], [], clock.nowMs);
+  expect([...until.values()].flatMap((all) => [...all.keys()]).sort()).toEqual([
+    NEW,
+    '2001:db8::7',
+  ]);
+});
