@@ -205,7 +205,7 @@ export const writeWhole = (
   }
 };
 
-/** Reads a file that is given up if it cannot be read. One I/O error says nothing about the file, so only a second one is thrown. */
+/** Reads a file, and tries once more after an I/O error. It is for callers that replace a file which they cannot read. */
 export const readWhole = (file: string): Buffer => {
   try {
     return readFileSync(file);

@@ -147,7 +147,7 @@ const prepareFile = (
     db.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA foreign_keys = ON');
     for (const check of checksOf(db, checked)) {
       const verdictOf = () => confirmed(db, () => db.prepare(check).get()?.quick_check);
-      // A read that has failed once is a finding too, so only a second check can tell that the file is damaged.
+      // The check also reports a single failed read as damage, so a bad result is checked again.
       const verdict = verdictOf() === 'ok' ? 'ok' : verdictOf();
       if (verdict !== 'ok') throw new StoreError('damaged', path, `integrity check: ${verdict}`);
     }

@@ -4,7 +4,7 @@ import type { Server, Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { abandon } from '#native/disk.ts';
 
-/** One more closes the connection that has been silent longest, so that suspended or forgotten commands lock nobody out. */
+/** At this limit, a new connection replaces the one that has been silent longest, so that suspended commands lock nobody out. */
 const CONNECTIONS_MAX = 64;
 
 export type OwnerSocket = { close(): Promise<void> };
@@ -13,7 +13,7 @@ export type OwnerSocket = { close(): Promise<void> };
 export const listenForOwner = async (server: Server, path: string): Promise<OwnerSocket> => {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await rm(path, { force: true });
-  /** The one that was heard last comes last. */
+  /** The connections are in the order in which they last sent data. */
   const sockets = new Set<Socket>();
   server.on('connection', (socket) => {
     const [quietest] = sockets;

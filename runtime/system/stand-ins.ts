@@ -5,8 +5,8 @@ import type { Population } from './population.ts';
 import { isAlive } from './stopping.ts';
 
 /**
- * Whether this is the stand-in of an actor that is supervised on its own node. It dies only with the network thread, for which the
- * stand-ins of the other nodes' programs answer. So no supervisor here decides about it.
+ * Whether this is the stand-in of an actor that is supervised on its own node. It dies only with the network thread, and that counts as
+ * a failure of the group `nodes`. So no supervisor here decides about it.
  */
 export const isRemote = ({ spec: { at }, place }: Member): boolean =>
   at !== undefined && place.path !== programPath(at);

@@ -290,7 +290,7 @@ const take = (
   const before = registry.entries.get(entry.id);
   registry.entries.set(entry.id, entry);
   if (before !== undefined) state.activeTotals = undefined;
-  // A removal, or a newer proof of a policy that is held or has failed, does not undo the harm that it did.
+  // The count of stopped packets stays when a policy is removed or proven again.
   const isSamePolicy = kind === 'remove' || before?.expiresMs === entry.expiresMs;
   if (isSamePolicy && before?.knownPackets !== undefined) entry.knownPackets = before.knownPackets;
   if (kind === 'remove') {

@@ -201,7 +201,7 @@ const trySets = async (tools: Tools): Promise<Result<void, Fault>> => {
   return tried.ok ? gone : tried;
 };
 
-/** The rules are deleted in a second transaction, because iptables-legacy shows the kernel only the result of each. */
+/** Tries the rules of a set. A second transaction deletes them, because iptables-legacy sends only a transaction's result to the kernel. */
 const trySet = async (tools: Tools, set: SetSpec): Promise<Result<void, Fault>> => {
   // The set itself may be in force. Its copy has a `t` in place of the direction, because a name must not get longer.
   const copy = { ...set, name: `${SET_PREFIX}t${set.name.slice(SET_PREFIX.length + 1)}` };

@@ -164,7 +164,7 @@ export const tableScript = (
   ].join('\n');
 };
 
-/** A table of another name that has only this set, for nft to check and not to apply. */
+/** Writes a table with another name and only this set. nft checks the script without applying it. */
 export const trialScript = (set: SetSpec): string =>
   tableScript(
     [{ set, gone: [], fresh: [] }],
