@@ -7,11 +7,11 @@ import { isDone } from './backlog.ts';
 import type { Log } from './following.ts';
 import { isFlow, isTlsHandshake, type TlsHandshake } from './format.ts';
 import type { LogLine } from './lines.ts';
-import type { Order } from './order.ts';
+import { isUnclosed, type Order, type Timed } from './order.ts';
 import { awaitConnection, type TlsHandshakes } from './tls.ts';
 
 /** A flow with the number of its line. */
-export type LoggedFlow = Pick<FlowRecord, 'lastUs' | 'isLogged'> & {
+export type LoggedFlow = Timed & {
   readonly record: FlowRecord;
   readonly log: Log;
   readonly line: number;
@@ -67,7 +67,8 @@ export const read = (entries: Entries, log: Log, { text, end }: LogLine): Entry 
   else if (!isFlow(told)) leaveOut(entries, log, told.fault);
   else {
     backlog.waiting.set(line, { placeAt, offset });
-    return { lastUs: told.lastUs, isLogged: told.isLogged, record: told, log, line };
+    const { lastUs, isLogged } = told;
+    return { lastUs, isLogged, isUnclosed: isUnclosed(told), record: told, log, line };
   }
   return undefined;
 };

@@ -3,11 +3,23 @@
  * until all earlier ones can have been logged, and leave in the order of their last packets. The clock is the log's own, so reading
  * it again gives the same result.
  */
+import { TCP_FLAG } from '#proto/flow-batch.ts';
 import { delayOf } from '#proto/late-flows.ts';
-import type { FlowRecord } from '../exporters/record.ts';
+import { asks, type FlowRecord, isExcerpt } from '../exporters/record.ts';
 
 /** `lastUs` is the end of a flow, in Unix us. A logged flow may arrive minutes late, and is then moved to a later second. */
-type Timed = { readonly lastUs: number; readonly isLogged?: boolean | undefined };
+export type Timed = {
+  readonly lastUs: number;
+  readonly isLogged?: boolean | undefined;
+  readonly isUnclosed?: boolean;
+};
+
+/** Whether a log may have waited minutes for more of this flow. It gives up on an unanswered SYN within a minute. */
+export const isUnclosed = (record: FlowRecord): boolean => {
+  const { forward, backward } = record;
+  if (isExcerpt(record) || (asks(record) && !backward?.packets)) return false;
+  return (((forward.flags ?? 0) | (backward?.flags ?? 0)) & (TCP_FLAG.fin | TCP_FLAG.rst)) === 0;
+};
 
 export type Order<T extends Timed = FlowRecord> = {
   /** Returns `late` if the flows of that second have already left, and this flow cannot be moved to a later second. */
@@ -27,14 +39,17 @@ const BACK_TICKS = 60;
 const secondOf = ({ lastUs }: Timed): number => Math.floor(lastUs / 1e6);
 
 /** Returns a check, for each flow in turn, of whether time has jumped back. `next` is the first second that has not left. */
-const jumpWatch = (): ((second: number, next: number, newest: number) => boolean) => {
+const jumpWatch = (): ((record: Timed, next: number, newest: number) => boolean) => {
   let backRun = 0;
   /** For the current run of late flows: their oldest and newest seconds, and how often the newest has advanced. */
   let [oldest, latest, ticks] = [Number.POSITIVE_INFINITY, 0, 0];
-  return (second, next, newest) => {
+  return (record, next, newest) => {
+    const second = secondOf(record);
     backRun = second < newest - BACK_S ? backRun + 1 : 0;
     if (second >= next) [oldest, ticks] = [Number.POSITIVE_INFINITY, 0];
-    // A run may begin with idle connections from before the jump, which the new time would need minutes to pass.
+    // A quiet log may have nothing but flows that timed out. They are late although its clock is right.
+    else if (record.isUnclosed === true && delayOf(second, next) !== undefined) return false;
+    // A run may begin with late flows from before the jump, which the new time would need minutes to pass.
     else if (second < oldest) [oldest, latest, ticks] = [second, second, 1];
     else if (second > latest) [latest, ticks] = [second, ticks + 1];
     if (backRun < BACK_RUN && ticks <= BACK_TICKS) return false;
@@ -79,7 +94,7 @@ export const orderOf = <T extends Timed = FlowRecord>(
   return {
     put: (record) => {
       const second = secondOf(record);
-      if (isSetBack(second, next, newest)) beginAt(second);
+      if (isSetBack(record, next, newest)) beginAt(second);
       const delayS = second < next && record.isLogged !== true ? undefined : delayOf(second, next);
       if (delayS === undefined) return 'late';
       newest = Math.max(newest, second);

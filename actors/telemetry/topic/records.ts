@@ -23,6 +23,7 @@ import {
   type TlsHandshake,
   type Told,
 } from '../logs/format.ts';
+import { isUnclosed, type Timed } from '../logs/order.ts';
 import { zeekLineOf } from '../logs/zeek.ts';
 import { contentOf } from './envelope.ts';
 
@@ -35,7 +36,7 @@ export type TopicRecord = {
 };
 
 /** One flow. */
-export type TopicRow = RowBatch & { readonly lastUs: number; readonly isLogged?: boolean };
+export type TopicRow = RowBatch & Timed;
 
 type Read = TopicRow | TlsHandshake | 'other' | { readonly fault: string };
 
@@ -100,7 +101,9 @@ const foreign = (fields: Fields): { readonly fault: string } => ({
 export const recordReader = (dates: DateOrder | undefined): ((record: TopicRecord) => Read) => {
   const table = tableReader(dates);
   const logged = (told: Told, record: TopicRecord): Read =>
-    isFlow(told) ? { ...put(rowsOf([told], 1), record), isLogged: true } : told;
+    isFlow(told)
+      ? { ...put(rowsOf([told], 1), record), isLogged: true, isUnclosed: isUnclosed(told) }
+      : told;
   /** Undefined where the fields are those of no known format. */
   const read = (fields: Fields, record: TopicRecord): Read | undefined => {
     if (isEvent(fields)) return logged(eveEventOf(fields), record);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { FlowRecord } from '#actors/telemetry/exporters/record.ts';
 import { orderOf } from '#actors/telemetry/logs/order.ts';
+import { recordReader, type TopicRow } from '#actors/telemetry/topic/records.ts';
 
 const T = 1_700_000_000;
 const flow = (second: number): FlowRecord => ({
@@ -91,3 +92,31 @@ test('idle connections that are told together, far too late, leave the clock whe
   for (let k = 0; k < 200; k++) expect(order.put(flow(T + (k % 10)))).toBe('late');
   expect(order.newestUs()).toBe((T + 2_000) * 1e6);
 });
+
+test.each([
+  ['half-open connections', false, { proto: 'tcp', history: 'Sh' }],
+  ['idle UDP flows', false, { proto: 'udp', history: 'Dd' }],
+  ['closed connections', true, { proto: 'tcp', history: 'ShAFf' }],
+  ['unanswered SYNs', true, { proto: 'tcp', history: 'S', resp_pkts: 0, resp_ip_bytes: 0 }],
+])(
+  'a quiet log with %s that are ten minutes late counts as set back: %s',
+  (_, isSetBack, fields) => {
+    const read = recordReader(undefined);
+    const order = orderOf<TopicRow>(10, 1_000);
+    for (const second of [980, 1_000, ...Array.from({ length: 100 }, (_, k) => 400 + k)]) {
+      const text = JSON.stringify({
+        ...{
+          'id.orig_h': '10.0.0.1',
+          'id.orig_p': 2_000,
+          'id.resp_h': '10.0.0.2',
+          'id.resp_p': 80,
+        },
+        ...{ ts: T + second, orig_pkts: 1, orig_ip_bytes: 60, resp_pkts: 1, resp_ip_bytes: 60 },
+        ...fields,
+      });
+      order.put(read({ text, toldMs: 0, partition: 0, offset: 0 }) as TopicRow);
+      order.take(1_000);
+    }
+    expect(order.newestUs() / 1e6 - T).toBe(isSetBack ? 499 : 1_000);
+  },
+);
