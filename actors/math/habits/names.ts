@@ -147,18 +147,18 @@ export const overhear = (
 
 export type Search = { readonly domains: number; readonly lostShare: number };
 
-/**
- * The lists are bounded, but must hold the domains of an hour of browsing and twice as many lost ones. A host that finds more has an
- * unknown share of lost ones, and one more entry keeps it below LOST_SHARE_MIN.
- */
+/** A host that resolves more existing domains than this in an hour is not accused. Browsing stays below it, and a crawler does not. */
 const FOUND_MAX = 256;
+/** The limit is lower for a server, because a mail server looks up the made-up senders of spam beside its real correspondents. */
+const FOUND_BY_SERVER_MAX = 40;
 
 const note = (domains: string[], domain: string, sizeMax: number): void => {
   if (domains.length < sizeMax && !domains.includes(domain)) domains.push(domain);
 };
 
 /** Detects a host that queries many nonexistent domains, as a DGA does. */
-export const search = ({ sought, answersNames }: Host, contact: Contact): Search | undefined => {
+export const search = (host: Host, contact: Contact): Search | undefined => {
+  const { sought, answersNames, isCalled } = host;
   const { beganS, asks } = contact;
   if (asks === undefined) return undefined;
   const { domain, failed } = asks;
@@ -167,6 +167,7 @@ export const search = ({ sought, answersNames }: Host, contact: Contact): Search
   const { found, lost } = sought;
   if (failed === 0) note(found, domain, FOUND_MAX + 1);
   else if (!found.includes(domain)) note(lost, domain, 2 * FOUND_MAX);
+  if (found.length > (isCalled === true ? FOUND_BY_SERVER_MAX : FOUND_MAX)) return undefined;
   const lostShare = lost.length / (lost.length + found.length);
   const isSearch = lost.length >= LOST_DOMAINS && lostShare >= LOST_SHARE_MIN && !answersNames;
   return isSearch ? { domains: lost.length, lostShare } : undefined;

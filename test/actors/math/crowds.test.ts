@@ -84,3 +84,21 @@ test('browsing does not hide generated domains, and a crawler is not accused for
   expect(foundIn(...lookups(150, 290))).toEqual([]);
   expect(foundIn(...lookups(1_000, 600))).toEqual([]);
 });
+
+test('a mail server is not accused for the made-up senders of spam', () => {
+  const ask = (atS: number, asked: Partial<Flow>): Flow => ({
+    atS,
+    to: '10.0.0.53',
+    port: 53,
+    ...asked,
+  });
+  // Its 100 correspondents write again and again, while each spam has a new domain.
+  const lookups = Array.from({ length: 600 }, (_, i) => [
+    ask(5 * i, { name: { domain: 1 + 100_003 * (i % 100), bytes: 3 } }),
+    ...(i % 2 === 0 ? [ask(5 * i + 1, { lostDomain: 1 + 100_003 * (100 + i) })] : []),
+  ]).flat();
+  const delivery: Flow = { atS: 2, from: '198.51.100.9', to: '10.0.0.20', port: 25 };
+  expect(foundIn(...lookups)).toEqual(['habit.lostDomains']);
+  expect(foundIn(delivery, ...lookups)).toEqual([]);
+  expect(foundIn(delivery, ...lookups.filter(({ name }) => !name))).toEqual(['habit.lostDomains']);
+});
