@@ -34,7 +34,7 @@ const WANTED_MIN = 40;
  */
 const OF_ROUTER_MIN = 200;
 const SEEKERS_MIN = 5;
-/** Over the months any host is asked for by that many. A week outlasts the days on which nobody is at work. */
+/** They must ask within a week, because over the months that many ask for any host. */
 const SOUGHT_US = 7 * 86_400e6;
 const WANTED_KEPT = 4_096;
 const ASKERS_MAX = 256;
@@ -42,7 +42,7 @@ const ASKERS_MAX = 256;
 type Asker = {
   sinceUs: number;
   readonly wanted: Set<number>;
-  /** When the last SEEKERS_MIN hosts asked for this host, the least recent first. */
+  /** The hosts that have asked for this host, up to SEEKERS_MIN, and when each last did. */
   readonly seekers: Map<number, number>;
 };
 /** By address, the least recent first. */
@@ -81,19 +81,25 @@ type Message = {
   readonly timeUs: number;
 };
 
-const isRouter = ({ seekers }: Asker, timeUs: number): boolean =>
-  seekers.size >= SEEKERS_MIN && timeUs - seekers.values().next().value! <= SOUGHT_US;
+/** A router keeps its role, because a host that stays on refreshes its cache by unicast, which the sensor may not see. */
+const noteSeeker = (seekers: Asker['seekers'], { sender, timeUs }: Message): void => {
+  if (seekers.size >= SEEKERS_MIN) return;
+  for (const [one, atUs] of seekers) if (timeUs - atUs > SOUGHT_US) seekers.delete(one);
+  seekers.set(sender, timeUs);
+};
 
 /** Counts the message, and returns whether it is part of a sweep. */
-const isOfSearch = (askers: Askers, { isAsked, sender, other, timeUs }: Message): boolean => {
+const isOfSearch = (askers: Askers, message: Message): boolean => {
+  const { isAsked, sender, other, timeUs } = message;
   // Ignore address probes and gratuitous ARP.
   if (sender === 0 || sender === other) return false;
   const asker = askerAt(askers, isAsked ? sender : other, timeUs);
   if (!isAsked) asker.wanted.delete(sender);
   else if (asker.wanted.size < WANTED_KEPT) asker.wanted.add(other);
   const sought = isAsked ? askers.get(other)?.seekers : undefined;
-  if (sought !== undefined) renew(sought, sender, timeUs, SEEKERS_MIN);
-  return asker.wanted.size >= (isRouter(asker, timeUs) ? OF_ROUTER_MIN : WANTED_MIN);
+  if (sought !== undefined) noteSeeker(sought, message);
+  const isRouter = asker.seekers.size >= SEEKERS_MIN;
+  return asker.wanted.size >= (isRouter ? OF_ROUTER_MIN : WANTED_MIN);
 };
 
 const putPacket = (out: DataView, base: number, source: number, destination: number): void => {

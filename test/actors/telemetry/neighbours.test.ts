@@ -81,3 +81,9 @@ test('a host is no router because five others have asked for it over the months'
   const daily = Array.from({ length: 100 }, (_, day) => 2 + (day % 5));
   expect(sweepAfter(DAY_S, daily)).toEqual([]);
 });
+
+test('a router stays one although its servers, which are never switched off, ask for it no more', () => {
+  const boots = [2, 3, 4, 5, 6].map((last) => ({ from: [192, 168, 1, last], to: ASKER }));
+  const later = sweep(60).map((one) => ({ ...one, atS: 30 * 86_400 }));
+  expect(keptOf([{ to: [192, 168, 1, 2] }, ...boots, ...later])).toEqual([]);
+});
