@@ -103,6 +103,12 @@ const newServer = (atMs: number): Server => ({
   isPublic: false,
 });
 
+/** The server at this address, unless it has not been busy for a long time. */
+const serverAt = (surges: Surges, key: string, atMs: number): Server | undefined => {
+  const known = surges.get(key);
+  return known && Math.abs(atMs - known.minuteBeganMs) <= FORGOTTEN_AFTER_MS ? known : undefined;
+};
+
 /** Windows do not show where a server's many clients are, so its flows are counted. */
 export const noteExternalVisit = (surges: Surges, { target }: Contact): void => {
   const server = surges.get(target);
@@ -118,13 +124,14 @@ const noteClient = (
   hostsMax: number,
 ): void => {
   if (get.authSessions(view, row) + get.slowRequests(view, row) === 0) return;
-  const server = surges.get(digitsAt(view, row * size + offset.topPeer));
+  const atMs = get.lastMs(view, row);
+  const server = serverAt(surges, digitsAt(view, row * size + offset.topPeer), atMs);
   if (server === undefined) return;
   const client = digitsAt(view, row * size + offset.address);
   const isInternal = isHome(home, address.address(view, row));
   for (const { symptom, surpluses } of server.levels) {
     const count = symptom.countOf(view, row) - (isInternal ? 0 : symptom.perClientMax);
-    if (count > 0) touch(surpluses, client, { count, atMs: get.lastMs(view, row) }, hostsMax);
+    if (count > 0) touch(surpluses, client, { count, atMs }, hostsMax);
   }
 };
 
@@ -189,9 +196,7 @@ export const judgeSurge = (
   if (!isBusy) return undefined;
   const key = digitsAt(view, row * size + offset.address);
   const atMs = get.lastMs(view, row);
-  const known = surges.get(key);
-  const goesOn = known !== undefined && Math.abs(atMs - known.minuteBeganMs) <= FORGOTTEN_AFTER_MS;
-  const server = goesOn ? known : newServer(atMs);
+  const server = serverAt(surges, key, atMs) ?? newServer(atMs);
   renew(surges, key, server, SERVERS_MAX);
   return judgeServer(server, view, row);
 };

@@ -4,6 +4,7 @@ import { newHabits } from '#actors/math/habits/habits.ts';
 import { judgeTries, newTries } from '#actors/math/tries/tries.ts';
 import { recordsOf, WINDOW, WINDOW_SIDES } from '#proto/flow-batch.ts';
 import { parseIp } from '#proto/ip.ts';
+import { sizeOf } from '#proto/lru.ts';
 import { BEGAN_S, batchOf, calls } from './contacts.ts';
 
 const settings = config.parse({});
@@ -48,4 +49,15 @@ test.each([100, 300])('the failed logins of %i hosts are a surge only from outsi
     Array.from({ length }, (_, i) => `${net}.${i >> 8}.${i & 255}`);
   expect(isSurge(hosts('81.1'))).toBe(true);
   expect(isSurge(hosts('10.1'))).toBe(false);
+});
+
+test('a server that is no longer busy does not collect its failing clients', () => {
+  const [tries, habits] = [newTries(settings), newHabits(settings)];
+  judgeTries(settings, tries, habits, { ...batchOf([]), windows: 1, aggregates: windowsOf([], 0) });
+  for (let hour = 1; hour < 200; hour += 1) {
+    const aggregates = windowsOf([`10.1.0.${hour}`], hour * 3_600);
+    judgeTries(settings, tries, habits, { ...batchOf([]), windows: 1, aggregates });
+  }
+  const kept = [...tries.surges.values()].flatMap(({ levels }) => levels);
+  expect(kept.map(({ surpluses }) => sizeOf(surpluses))).toEqual([0, 0]);
 });
