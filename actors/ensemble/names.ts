@@ -1,6 +1,6 @@
 /** The addresses at one end of an incident, each with the number of sightings that name it. */
 
-/** Further addresses are not kept. Their sightings count as those without an address, so that the shares of the others stay true. */
+/** Further addresses are counted under '', like sightings without an address, so that the total stays right. */
 export const NAMES_MAX = 16;
 /** The address behind this share of the sightings is the address of the incident. */
 const SOLE_SHARE = 0.9;

@@ -30,7 +30,7 @@ const PAUSE_MAX_S = 86_400;
 const acquaintancesOf = ({ acquaintances, services, lostNames, ownServices }: Known) =>
   [acquaintances, services, lostNames, ownServices] as const;
 
-/** In the order in which they are saved. What an earlier version saved ends before `ownServices`. */
+/** The tables in the order in which they are saved. `ownServices` is last, because older files lack it. */
 const tablesOf = ({
   acquaintances,
   services,

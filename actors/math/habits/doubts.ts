@@ -16,7 +16,7 @@ import type { Contact } from './contact.ts';
 import { type DeadEnds, isSearching, isStillSearching } from './dead-ends.ts';
 import { type Hosts, isRare, MARK_LASTS_S } from './hosts.ts';
 import { isRenewedAt, type Kept, keptAt, newKept, settleAt } from './kept.ts';
-import { isReader, isSubmission, type Readers } from './mailings.ts';
+import { isSubmission, type Readers, readsMail } from './mailings.ts';
 import { type Point, pointsIf, sumOf } from './points.ts';
 import { isMessenger, isService, isTlsPort, WEB } from './services.ts';
 
@@ -232,11 +232,11 @@ const ofPlace = ({ doubts, clues }: Dealing): Point[] => {
 };
 
 /** Spyware looks up its public IP address and mails what it has captured. A person who sends mail also reads some. */
-const isOnlyWriting = ({ doubts, ports, atS, isReader: reads }: Dealing): boolean =>
+const isOnlyWriting = ({ doubts, ports, atS, isReader }: Dealing): boolean =>
   (doubts & DOUBT.knowsItself) !== 0 &&
   atS.length > 1 &&
   ports.every(isSubmission) &&
-  reads !== true;
+  isReader !== true;
 
 const ofDelivery = (dealing: Dealing): Point[] => {
   const { doubts } = dealing;
@@ -361,7 +361,7 @@ export const doubt = (
   }));
   if (dealing.atS.length === 0) dealing.isAfterProgram = isSoonAfter(fetches, source, beganS);
   dealing.isFound ||= isSearching(deadEnds, source, beganS);
-  dealing.isReader = isReader(readers, source, seenS);
+  dealing.isReader = readsMail(readers, source, seenS);
   dealing.isServer = peek(hosts.known, source)?.isCalled === true;
   add(dealing, contact);
   dealing.metS ??= beganS;

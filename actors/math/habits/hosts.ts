@@ -35,8 +35,9 @@ export type Host = {
   readonly administers: Map<string, number>;
   /** For the same hosts, the watched time of the latest contact, s. Habits that an earlier version saved lack it. */
   administeredS?: Map<string, number>;
-  /** When `administers` began to overflow, s, and the watched time of the latest contact with an evicted host, s. */
+  /** When `administers` began to overflow, s. */
   overflowS?: number;
+  /** The watched time of the latest contact with a host that it has evicted, s. */
   evictedS?: number;
   /** When the host was last seen, and when each of its marks was last confirmed, in watched time, s. */
   seenS?: number;

@@ -34,7 +34,7 @@ export const heedReader = (
 };
 
 /** Whether the host has fetched mail lately. Its address may have been another machine's before. */
-export const isReader = (readers: Readers, host: string, nowS: number): boolean =>
+export const readsMail = (readers: Readers, host: string, nowS: number): boolean =>
   nowS - (peek(readers, host) ?? Number.NEGATIVE_INFINITY) <= MARK_LASTS_S;
 
 /** Whether the port is for authenticated mail submission. */

@@ -3,7 +3,7 @@ import { isWithin } from './clock.ts';
 import { MARK_LASTS_S } from './hosts.ts';
 import type { Span } from './reading.ts';
 
-/** No limit that is compared with these times is higher. */
+/** The most signs that any detector needs. */
 const TIMES_MAX = 6;
 
 /** Whether a sign at this time still counts at the time of the flow. */

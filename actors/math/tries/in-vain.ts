@@ -30,7 +30,7 @@ const PORT_MAX = 10_000;
 /** A program that looks for its server on several ports succeeds on some of them. */
 const SERVED_SHARE_MAX = 0.5;
 const SERVED_MAX = 64;
-/** Enough failed ports are kept to outweigh SERVED_MAX. With one more served port the share is unknown, and stays above its limit. */
+/** The list of failed ports can outweigh SERVED_MAX served ones but no more, so a client of more ports is never accused. */
 const KEPT = { served: SERVED_MAX + 1, failed: SERVED_MAX / SERVED_SHARE_MAX } as const;
 
 const TCP = 6;
