@@ -35,7 +35,7 @@ export const rememberChanges = (app: FastifyInstance, now: () => number): void =
   const own = new WeakMap<FastifyRequest, string>();
   const dropOld = (): void => {
     for (const [id, { atMs }] of kept) {
-      if (kept.size < KEPT_MAX && atMs > now() - DAY_MS) return;
+      if (kept.size <= KEPT_MAX && atMs > now() - DAY_MS) return;
       kept.delete(id);
     }
   };

@@ -65,6 +65,7 @@ test('while it is in hand a second one is refused, what failed may be tried agai
   release();
   expect(await first).toEqual([200, '3']);
   for (let k = 0; k < KEPT_MAX; k++) await send(`k${k}`);
+  expect(await send('k0')).toEqual([200, '4']);
   expect(await send('a')).toEqual([200, String(KEPT_MAX + 4)]);
   nowMs += 86_400_001;
   expect(await send('a')).toEqual([200, String(KEPT_MAX + 5)]);
