@@ -191,7 +191,7 @@ export const tellDue = (state: State, fx: Fx, atMs: number): void => {
     }
     const isFull = minute.told >= state.config.perMinuteMax;
     // A count closes no alert at the receiver, so the end of a matter that was sent singly waits for the next minute.
-    if (isFull && matter.isOver && matter.wasLeftOut !== true) continue;
+    if (isFull && matter.isOver && matter.wasLeftOut === false) continue;
     if (isFull) leaveOut(minute, matter);
     else {
       minute.told++;

@@ -76,7 +76,7 @@ export type Matter = {
   toldSeverity: number;
   /** `count` at the last report. Absent before the first one, and if an earlier release stored the matter. */
   toldCount?: number;
-  /** Whether the last report was only counted in a summary. */
+  /** Whether the last report was only counted in a summary. Absent if an earlier release made it. */
   wasLeftOut?: boolean;
 };
 

@@ -247,3 +247,19 @@ test('an agent that fell silent while the node was down is told, though its last
   pass(3 * MINUTE_MS);
   expect(sent).toMatchObject([{ kind: 'agent-silent', facts: { agent: 'edge-1' } }]);
 });
+
+test('agents whose silence an earlier release has counted do not hold up incidents when they are back', () => {
+  const before = notifier({ perMinuteMax: 2 });
+  const agents = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
+  before.hear('policyAcks', ...agents.map((agent) => answerOf(agent, 'p1')));
+  before.pass(1000);
+  before.hear('policyUpdates', policy('p2'));
+  before.pass(5 * MINUTE_MS);
+  for (const matter of before.disk.matters.values()) delete matter.wasLeftOut;
+  const { hear, commit, pass, sent } = notifier({ perMinuteMax: 2 }, before.disk, 10 * MINUTE_MS);
+  hear('policyAcks', ...agents.map((agent) => answerOf(agent, 'p2')));
+  pass(70_000);
+  commit(detection(8));
+  pass(10_000);
+  expect(sent.at(-1)).toMatchObject({ kind: 'incident' });
+});
