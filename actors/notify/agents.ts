@@ -67,6 +67,8 @@ export const acknowledged = (
   // Partitions are read in any order, so this may not be the agent's newest acknowledgement.
   const newestMs = Math.max(busMs, state.kept.agents.get(key)?.busMs ?? 0);
   const agent = { name, heardMs: atMs, busMs: newestMs, isSilent: false };
+  // The agent moves to the end, so that the limit evicts the one that has been unheard for longest.
+  state.kept.agents.delete(key);
   keep(state, 'agents', key, agent);
   bound(state, 'agents', AGENTS_MAX);
   settle(state, `silent/${key}`, `agent ${name} answers again`, atMs);

@@ -64,7 +64,9 @@ const opened = (
   clockMs: number,
 ): void => {
   state.roles = roleBook(genesis);
-  state.kept = kept;
+  // The store has the agents in the order of their first answers, and eviction needs that of their last.
+  const agents = new Map([...kept.agents].sort(([, a], [, b]) => a.heardMs - b.heardMs));
+  state.kept = { ...kept, agents };
   Object.assign(state, kept.times.get('last'));
   state.openedMs = steady(state, clockMs);
   forgetClosed(state, fx);

@@ -1,7 +1,7 @@
 /** What people are told in spite of lies, floods, restarts and clocks that are set. */
 import { expect, test } from 'vitest';
 import { raise } from '#actors/notify/matters.ts';
-import type { State } from '#actors/notify/state.ts';
+import { newKept, type State } from '#actors/notify/state.ts';
 import { decodeAnomaly, encodeAnomaly } from '#proto/wire/anomaly.ts';
 import { admittedBy, answerOf, commitBy, detection, notifier, policy, WEBHOOK } from './world.ts';
 
@@ -263,3 +263,22 @@ test('agents whose silence an earlier release has counted do not hold up inciden
   pass(10_000);
   expect(sent.at(-1)).toMatchObject({ kind: 'incident' });
 });
+
+test.for([false, true])(
+  'of too many agents, the one unheard for longest is forgotten (after a restart: %s)',
+  (isRestarted) => {
+    const disk = newKept();
+    const first = notifier({}, disk);
+    first.hear('policyAcks', answerOf('edge-1', 'p1'));
+    first.pass(1000);
+    const retired = { name: 'retired', heardMs: first.state.latestMs, isSilent: true };
+    for (let k = 1; k < 10_000; k++) disk.agents.set(`retired ${k}`, retired);
+    const second = notifier({}, disk, MINUTE_MS);
+    second.hear('policyAcks', answerOf('edge-1', 'p2'));
+    second.pass(1000);
+    const { hear, state } = isRestarted ? notifier({}, disk, 2 * MINUTE_MS) : second;
+    hear('policyAcks', answerOf('edge-2', 'p2'));
+    const names = new Set(state.kept.agents.values().map(({ name }) => name));
+    expect([state.kept.agents.size, ...names]).toEqual([10_000, 'retired', 'edge-1', 'edge-2']);
+  },
+);
