@@ -82,6 +82,8 @@ const REMEDIES: Remedies = {
   '25006': 'the database is read-only: give the URL of the primary, or let it be written to',
   '53100': 'the disk of the server is full: make room',
   '53300': 'the server has no connection left: raise max_connections, or use fewer',
+  '55P03':
+    'another session uses the table, such as a long query or a backup: wait for it, or end it',
   '57P01': 'the server was stopped: start it',
   '57P03': 'the server is starting or stopping: it will be tried again',
   '57014': 'a statement took too long: look at the load of the server',

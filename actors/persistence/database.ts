@@ -148,12 +148,17 @@ export const transactions = (
 /** Concurrent migrations cause these conflicts on unique names, types and tuples, even with IF NOT EXISTS. */
 const MIGRATION_RACES = new Set(['23505', '42P07', '42710', '40001', '40P01', 'XX000']);
 const MIGRATION_TRIES = 8;
+/** While a statement waits to have a table to itself, all others that use the table wait behind it, including the node that writes. */
+const GIVE_WAY = "SET LOCAL lock_timeout = '2s'";
 
 /**
  * Several nodes may migrate at once. The loser of a race repeats only the failed statement, which then finds
  * the winner's work done. A race therefore costs one retry, however many statements there are.
  */
-export const migrate = async (query: Database['query']): Promise<void> => {
+export const migrate = async ({
+  query,
+  transaction,
+}: Pick<Database, 'query' | 'transaction'>): Promise<void> => {
   const settle: Database['query'] = async (text, values) => {
     for (let attempt = 1; ; attempt++) {
       try {
@@ -169,9 +174,13 @@ export const migrate = async (query: Database['query']): Promise<void> => {
   );
   const { rows } = await settle('SELECT version FROM schema_migrations');
   const applied = new Set(rows.map((row) => Number(row.version)));
-  for (const { version, statements } of MIGRATIONS) {
+  for (const { version, statements, isExclusive = false } of MIGRATIONS) {
     if (applied.has(version)) continue;
-    for (const statement of statements) await settle(statement);
+    for (const statement of statements) {
+      if (!isExclusive) await settle(statement);
+      else
+        await transaction((client) => client.query(GIVE_WAY).then(() => client.query(statement)));
+    }
     await settle(
       'INSERT INTO schema_migrations VALUES ($1, now()) ON CONFLICT (version) DO NOTHING',
       [version],
@@ -245,7 +254,7 @@ export const openDatabase = async (settings: DatabaseSettings): Promise<Database
     await embedded?.close();
   };
   try {
-    await migrate(query);
+    await migrate({ query, transaction });
   } catch (error) {
     await close();
     throw error;

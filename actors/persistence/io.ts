@@ -184,8 +184,7 @@ const failure = (session: Session, error: unknown): Self => {
 const attempt = async (session: Session, work: () => Promise<Self>): Promise<void> => {
   let message: Self;
   try {
-    if (session.lacksTables && session.database !== undefined)
-      await migrate(session.database.query);
+    if (session.lacksTables && session.database !== undefined) await migrate(session.database);
     session.lacksTables = false;
     message = await work();
     if ('height' in message) session.height = Math.max(session.height ?? 0, message.height);

@@ -2,7 +2,12 @@
  * The SQL schema, as numbered migrations in a dialect that PostgreSQL and CockroachDB both take: INT8, BYTEA,
  * TEXT, TIMESTAMPTZ, JSONB, ids from hashes, no SERIAL, no extension. Every statement may run twice.
  */
-export type Migration = { readonly version: number; readonly statements: readonly string[] };
+export type Migration = {
+  readonly version: number;
+  readonly statements: readonly string[];
+  /** Whether it needs a table to itself that other sessions may be using. */
+  readonly isExclusive?: boolean;
+};
 
 const CHAIN = [
   `CREATE TABLE IF NOT EXISTS genesis (
@@ -74,7 +79,7 @@ const INDEXES = [
   'CREATE INDEX IF NOT EXISTS audit_by_height ON audit_log (block_height)',
 ];
 
-/** They are null in the rows that a release without them has written. */
+/** These columns are null in the rows that an earlier release writes. */
 const AGENTS = [
   'ALTER TABLE acks ADD COLUMN IF NOT EXISTS agent TEXT',
   'ALTER TABLE acks ADD COLUMN IF NOT EXISTS producer_id BYTEA',
@@ -88,7 +93,7 @@ const ACK_OFFSETS = [
 export const MIGRATIONS: readonly Migration[] = [
   { version: 1, statements: [...CHAIN, ...STATE] },
   { version: 2, statements: INDEXES },
-  { version: 3, statements: AGENTS },
+  { version: 3, statements: AGENTS, isExclusive: true },
   { version: 4, statements: ACK_OFFSETS },
 ];
 
