@@ -117,6 +117,9 @@ const remedyOf = (code: string, said: string, own: Remedies): string | undefined
   if (/read-only file system/i.test(said)) {
     return "its disk is read-only: look in the kernel's log there for why, then repair or remount it";
   }
+  if (/must be owner of/i.test(said)) {
+    return 'only the owner of the tables can upgrade them: start a node of this release as that user first';
+  }
   return own[code] ?? REMEDIES[code] ?? WORDS.find(([pattern]) => pattern.test(said))?.[1];
 };
 

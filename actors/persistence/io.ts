@@ -200,9 +200,10 @@ const claim = async (session: Session) => {
   const database = opened(session);
   // A database that was empty when it was opened may have got another chain since.
   await checkGenesis(database, session.genesis);
+  // This comes first, or a user without rights on the table would take the lease at each attempt and keep all others from writing.
+  const ackOffsets = await ackOffsetsIn(database);
   const claimed = await claimLease(database, holder, config.leaseMs);
   const standing = { height: await newestHeight(database), hasAcks: await hasAcks(database) };
-  const ackOffsets = claimed.held ? await ackOffsetsIn(database) : undefined;
   // The lease is stored only after the last query that can fail. One unknown to the core would be renewed for ever, unused.
   session.lease = claimed.held ? claimed.lease : undefined;
   if (claimed.held)

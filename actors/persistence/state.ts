@@ -13,8 +13,8 @@ export type Standing = {
   readonly height: number;
   /** Whether SQL holds any acknowledgement. */
   readonly hasAcks: boolean;
-  /** How far SQL has their topic, by partition. Only the holder of the lease is told. */
-  readonly ackOffsets?: readonly number[] | undefined;
+  /** How far SQL has their topic, by partition. */
+  readonly ackOffsets?: readonly number[];
 };
 
 export type Self =

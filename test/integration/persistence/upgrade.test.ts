@@ -24,6 +24,7 @@ const started = async (url = server.url) => {
   await adapter.commands.open(null);
   return { ...adapter, opening: adapter.mailbox.at(-1) };
 };
+const guestUrl = (): string => Object.assign(new URL(server.url), { username: 'guest' }).href;
 const migrateAsOwner = async (): Promise<void> => (await openDatabase(server.settings)).close();
 
 describe.skipIf(!hasPostgres)(`an upgrade of the tables ${NEEDS_POSTGRES}`, () => {
@@ -51,5 +52,17 @@ describe.skipIf(!hasPostgres)(`an upgrade of the tables ${NEEDS_POSTGRES}`, () =
     expect(opening).toEqual({ kind: 'unavailable', reason });
     await commands.open(null);
     expect(mailbox.at(-1)).toMatchObject({ kind: 'opened' });
+  });
+
+  test('tells a user who has all rights that it takes the owner', async () => {
+    const reason = expect.stringMatching(/only the owner of the tables can upgrade them/);
+    expect((await started(guestUrl())).opening).toEqual({ kind: 'unavailable', reason });
+  });
+
+  test('a user without rights on a new table leaves the lease to those who can write', async () => {
+    await migrateAsOwner();
+    const reason = expect.stringContaining('ack_offsets');
+    expect((await started(guestUrl())).opening).toEqual({ kind: 'unavailable', reason });
+    expect((await started()).opening).toMatchObject({ kind: 'opened', holds: true });
   });
 });
