@@ -45,7 +45,8 @@ import {
 import type { Commands, Self } from './state.ts';
 
 const MS_PER_S = 1000;
-const UNDEFINED_TABLE = '42P01';
+/** The SQLSTATE codes of a missing table and a missing column. */
+const UNMIGRATED: ReadonlySet<string> = new Set(['42P01', '42703']);
 /** PostgreSQL allocates this much disk space at once, for one segment of its write-ahead log. */
 const EMBEDDED_ROOM_BYTES = 16 << 20;
 
@@ -114,7 +115,7 @@ type Session = {
   height: number | undefined;
   /** Whether the genesis row has been written. */
   hasGenesis: boolean;
-  /** A statement failed on a missing table. The server may have come back with an empty database. */
+  /** A statement failed on a missing table or column. The server may have come back empty, or from a backup of an earlier release. */
   lacksTables: boolean;
   /** For each validator, the newest row that is not in SQL yet. */
   readonly validators: Map<string, ValidatorRow>;
@@ -177,15 +178,19 @@ const failure = (session: Session, error: unknown): Self => {
     session.hasGenesis = false;
     return { kind: 'setBack', height: error.height };
   }
-  session.lacksTables ||= faultCode(error) === UNDEFINED_TABLE;
+  session.lacksTables ||= UNMIGRATED.has(faultCode(error));
   return { kind: 'unavailable', reason: reasonOf(session, error) };
+};
+
+const restoreTables = async (session: Session): Promise<void> => {
+  if (session.lacksTables && session.database !== undefined) await migrate(session.database);
+  session.lacksTables = false;
 };
 
 const attempt = async (session: Session, work: () => Promise<Self>): Promise<void> => {
   let message: Self;
   try {
-    if (session.lacksTables && session.database !== undefined) await migrate(session.database);
-    session.lacksTables = false;
+    await restoreTables(session);
     message = await work();
     if ('height' in message) session.height = Math.max(session.height ?? 0, message.height);
   } catch (error) {
@@ -246,6 +251,7 @@ const compare = async (session: Session, blocks: Uint8Array): Promise<Self> => {
 /** Renews the lease if it is held, and otherwise tries to take it. */
 const lease = async (session: Session): Promise<void> => {
   try {
+    await restoreTables(session);
     if (session.lease === undefined) {
       return session.deliver({ kind: 'lease', ...(await claim(session)) });
     }
@@ -278,8 +284,10 @@ const saveAcks = async (session: Session, records: Commands['acks']): Promise<vo
   const places = records.map(({ partition, offset }) => ({ partition, offset }));
   let refused: number;
   try {
+    await restoreTables(session);
     refused = await recordAcks(writable(session), records, session.roles);
   } catch (error) {
+    session.lacksTables ||= UNMIGRATED.has(faultCode(error));
     const reason = reasonOf(session, error);
     session.port.log('warn', 'acknowledgements not written: they stay on the bus', { reason });
     return session.deliver({ kind: 'acksFailed' });

@@ -2,7 +2,9 @@
 import pg from 'pg';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { openDatabase } from '#actors/persistence/database.ts';
-import { sqlAdapter } from '#test/kit/chain/sql-chain.ts';
+import { keys } from '#test/kit/chain/chain-genesis.ts';
+import { controlMessage } from '#test/kit/chain/control-messages.ts';
+import { ackRecord, sqlAdapter } from '#test/kit/chain/sql-chain.ts';
 import {
   hasPostgres,
   NEEDS_POSTGRES,
@@ -64,5 +66,14 @@ describe.skipIf(!hasPostgres)(`an upgrade of the tables ${NEEDS_POSTGRES}`, () =
     const reason = expect.stringContaining('ack_offsets');
     expect((await started(guestUrl())).opening).toEqual({ kind: 'unavailable', reason });
     expect((await started()).opening).toMatchObject({ kind: 'opened', holds: true });
+  });
+
+  test('is made again if a backup from before it is restored while the node runs', async () => {
+    const { commands, mailbox } = await started();
+    await server.execute(BACK_TO_VERSION_2);
+    const records = [ackRecord(controlMessage('policy-ack', {}, keys.enforcer))];
+    await commands.acks(records);
+    await commands.acks(records);
+    expect(mailbox.at(-1)).toMatchObject({ kind: 'acksSaved', refused: 0 });
   });
 });
