@@ -7,21 +7,12 @@
  */
 import { unreachable } from '#proto/result.ts';
 import { TOPICS } from '#proto/wire/topics.ts';
-import { type Answered, at, type Core, type Effects } from '#runtime/actor.ts';
-import { BEGINNING, bus } from '#runtime/bus/protocol.ts';
-import {
-  commitMark,
-  done,
-  follow,
-  onFetched,
-  poll,
-  subscription,
-} from '#runtime/bus/subscription.ts';
+import { type Answered, at, type Core } from '#runtime/actor.ts';
+import { subscription } from '#runtime/bus/subscription.ts';
 import { executor } from '../executor/protocol.ts';
+import { acksFailed, acksSaved, askAckEnds, onAckEnds, onAcks, pollAcks } from './acks.ts';
 import type { PersistenceConfig } from './config.ts';
-import type { Commands, Self, Standing, State } from './state.ts';
-
-type Fx = Effects<Self, Commands>;
+import type { Commands, Fx, Self, Standing, State } from './state.ts';
 
 const READ_WAIT_MS = 2000;
 /** SQL may lag the chain by this time, so that the blocks committed meanwhile are written in one transaction. */
@@ -31,7 +22,6 @@ const READ_BYTES_MAX = 8 << 20;
 const RETRY_FIRST_MS = 100;
 const RETRY_LAST_MS = 10_000;
 const STATE_DEADLINE_MS = 2000;
-const ACKS_RETRY_MS = 1000;
 /** How long a projector without the lease waits for more blocks to appear in SQL. */
 const COMPARE_MS = 1000;
 /** The number of renewals in each lease period. */
@@ -161,35 +151,6 @@ const compared = (state: State, message: Extract<Self, { kind: 'compared' }>, fx
   fx.after(COMPARE_MS, { kind: 'retry' }, 'retry');
 };
 
-const askAckEnds = (state: State, fx: Fx): void => {
-  const { topic, group } = state.acks;
-  fx.ask(bus, { kind: 'ends', topic, group }, { kind: 'ackEnds' }, STATE_DEADLINE_MS);
-};
-
-const seeksAcks = (state: State): boolean => state.lacksAcks || state.ackOffsets !== undefined;
-
-const pollAcks = (state: State, fx: Fx): void => {
-  if (state.acks.polling) return;
-  if (seeksAcks(state)) askAckEnds(state, fx);
-  else poll(state.acks, fx, { kind: 'acks' });
-};
-
-/**
- * The writers of other databases move the group's offsets too, so those of SQL count unless the group's are lower, as they are for a
- * recreated topic. A database that has lost acknowledgements gets the topic from its start.
- */
-const onAckEnds = (state: State, result: Answered<typeof bus, 'ends'>, fx: Fx): void => {
-  if (!seeksAcks(state) || state.acks.polling) return;
-  if (!result.ok) return fx.after(ACKS_RETRY_MS, { kind: 'askAckEnds' }, 'acks');
-  const { ends, committed } = result.value;
-  state.acks.positions = ends.map((_, part) =>
-    state.lacksAcks ? 0 : Math.min(state.ackOffsets?.[part] ?? BEGINNING, committed[part] ?? 0),
-  );
-  state.lacksAcks = false;
-  state.ackOffsets = undefined;
-  poll(state.acks, fx, { kind: 'acks' });
-};
-
 /** Updates the validator rows from the newest state. A failed query is repeated with the next block. */
 const followValidators = (state: State, fx: Fx): void => {
   for (const id of state.validators) {
@@ -240,33 +201,6 @@ const rewound = (state: State, fx: Fx): void => {
   fx.log('warn', 'SQL is back at an earlier state: what it lacks is written again');
   state.isDoubted = true;
   state.lacksAcks = true;
-};
-
-const onAcks = (state: State, result: Answered<typeof bus, 'fetch'>, fx: Fx): void => {
-  const { records, retryMs } = onFetched(state.acks, result);
-  if (retryMs > 0) return fx.after(retryMs, { kind: 'pollAcks' }, 'acks');
-  if (records.length > 0) state.unsavedAcks = records;
-  // A projector that has lost the lease keeps the records until it has the lease again.
-  if (!state.holds) return;
-  if (records.length > 0) follow(records, fx, () => fx.io('acks', records));
-  else pollAcks(state, fx);
-};
-
-const acksSaved = (
-  state: State,
-  { places, refused }: Extract<Self, { kind: 'acksSaved' }>,
-  fx: Fx,
-): void => {
-  if (refused > 0) {
-    fx.emit('acks_refused', refused);
-    fx.log('warn', 'acknowledgements from agents that are not in the genesis are skipped', {
-      refused,
-    });
-  }
-  for (const { partition, offset } of places) done(state.acks, partition, offset);
-  state.unsavedAcks = [];
-  commitMark(state.acks, fx);
-  fx.after(GATHER_MS, { kind: 'pollAcks' }, 'acks');
 };
 
 /** A projector without the lease has nothing to write, so it counts as drained. */
@@ -354,7 +288,7 @@ const step = (state: State, message: Self, fx: Fx): void => {
     case 'acksSaved':
       return acksSaved(state, message, fx);
     case 'acksFailed':
-      return fx.after(ACKS_RETRY_MS, { kind: 'acksAgain' }, 'acks');
+      return acksFailed(state, fx);
     case 'acksAgain':
       if (state.holds) fx.io('acks', state.unsavedAcks);
       return;
@@ -376,6 +310,7 @@ export const core: Core<PersistenceConfig, State, Self, Commands> = {
     acks: subscription({ topic: TOPICS.policyAcks, group: 'persistence' }),
     validators: [],
     unsavedAcks: [],
+    ackFailures: 0,
     lacksAcks: false,
     ackOffsets: undefined,
     height: -1,

@@ -1,5 +1,5 @@
 /** The types of the projector's state, messages and commands. */
-import type { Answered, at, MessagesTo } from '#runtime/actor.ts';
+import type { Answered, at, Effects, MessagesTo } from '#runtime/actor.ts';
 import type { bus } from '#runtime/bus/protocol.ts';
 import type { BusPosition, BusRecord } from '#runtime/bus/record.ts';
 import type { Subscription } from '#runtime/bus/subscription.ts';
@@ -77,6 +77,8 @@ export type State = {
   validators: readonly string[];
   /** Acknowledgements that SQL has not taken yet. */
   unsavedAcks: readonly BusRecord[];
+  /** How often in a row they could not be written. */
+  ackFailures: number;
   /** SQL lacks acknowledgements below the committed offsets, so the next fetch begins at the start of the topic. */
   lacksAcks: boolean;
   /** How far SQL had the topic when the lease was taken, until the next fetch has been set to begin there. */
@@ -99,3 +101,5 @@ export type State = {
   /** The operation or the batch of blocks to retry after a pause. */
   pending: 'open' | 'read' | Uint8Array;
 };
+
+export type Fx = Effects<Self, Commands>;

@@ -198,6 +198,15 @@ test('acknowledgements are finished on the bus only after SQL has them', () => {
   ]);
 });
 
+test('acknowledgements that SQL does not take are tried again with growing pauses', () => {
+  const one = projector();
+  one.tell(opened(1));
+  const pause = () => laterIn(one.tell({ kind: 'acksFailed' }))[0];
+  expect(Array.from({ length: 6 }, pause)).toEqual([1000, 2000, 4000, 8000, 10_000, 10_000]);
+  one.tell({ kind: 'acksSaved', places: [], refused: 0 });
+  expect(pause()).toBe(1000);
+});
+
 test('a bus that does not answer is asked again', () => {
   const one = projector();
   one.tell(opened(1));
