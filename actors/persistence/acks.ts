@@ -64,7 +64,8 @@ export const acksSaved = (
   state.unsavedAcks = [];
   state.ackFailures = 0;
   commitMark(state.acks, fx);
-  fx.after(GATHER_MS, { kind: 'pollAcks' }, 'acks');
+  // A full fetch shows that more records wait.
+  fx.after(places.length < state.acks.maxRecords ? GATHER_MS : 0, { kind: 'pollAcks' }, 'acks');
 };
 
 export const acksFailed = (state: State, fx: Fx): void => {

@@ -207,6 +207,16 @@ test('acknowledgements that SQL does not take are tried again with growing pause
   expect(pause()).toBe(1000);
 });
 
+test('a backlog of acknowledgements is read without pauses', () => {
+  const one = projector();
+  one.tell(opened(1));
+  const pauseAfter = (length: number) => {
+    const places = Array.from({ length }, (_, offset) => ({ partition: 0, offset }));
+    return laterIn(one.tell({ kind: 'acksSaved', places, refused: 0 }));
+  };
+  expect([one.state.acks.maxRecords, 3].flatMap(pauseAfter)).toEqual([0, 500]);
+});
+
 test('a bus that does not answer is asked again', () => {
   const one = projector();
   one.tell(opened(1));
