@@ -36,10 +36,15 @@ const dueOf = (matter: Matter, state: State, atMs: number): number => {
 const isDone = ({ kind, dueMs }: Matter): boolean =>
   dueMs === 0 && kind !== 'agent-silent' && kind !== 'no-quorum';
 
+const isToldSilence = ({ kind, dueMs }: Matter): boolean => kind === 'agent-silent' && dueMs === 0;
+
 /** The oldest reported silence, if they are too many. One that was only counted goes first, because no receiver waits for its end. */
 const spareSilence = (matters: Kept['matters']): [string, Matter] | undefined => {
-  const silent = [...matters].filter(([, one]) => one.kind === 'agent-silent' && one.dueMs === 0);
-  if (silent.length <= SILENT_MAX) return undefined;
+  // This runs for each incident of a flood, so it counts without copying.
+  let count = 0;
+  for (const matter of matters.values()) if (isToldSilence(matter)) count++;
+  if (count <= SILENT_MAX) return undefined;
+  const silent = [...matters].filter(([, one]) => isToldSilence(one));
   return silent.find(([, one]) => one.wasLeftOut === true) ?? silent[0];
 };
 
