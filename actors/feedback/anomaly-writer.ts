@@ -45,7 +45,7 @@ export const anomalyWriter = (
   };
   return (changes, atMs) => {
     const anomalies = [...changes.anomalies.values()];
-    // Memory forgets the older anomalies that have ended, and takes one that is read again for new. Only its commits may be news.
+    // The core treats an old anomaly that is read again as new. Its stored history is kept, and only its commits are added.
     const again = new Set(anomalies.filter(({ id }) => ended.get(id) !== undefined));
     for (const anomaly of anomalies) {
       if (again.has(anomaly)) early.save(commitsOf(anomaly));

@@ -73,7 +73,7 @@ export const acknowledged = (
   bound(state, 'agents', AGENTS_MAX);
   settle(state, `silent/${key}`, `agent ${name} answers again`, atMs);
   const policy = awaitedOf(state, event.policyId);
-  // Usually the times show that the agent has answered, and a large fleet is not saved with every policy.
+  // The agent is listed only if its times do not show the answer, so that a large fleet is not saved with every policy.
   const isEvident = policy.heardMs > 0 && hasSpokenSince(agent, policy);
   if (!isEvident && !policy.isChecked && !policy.answeredBy.includes(key)) {
     policy.answeredBy.push(key);

@@ -30,7 +30,7 @@ const MIGRATIONS = [
      key TEXT NOT NULL, body TEXT NOT NULL, UNIQUE (shelf, key));`,
   READ_MARKS_TABLE,
   LAST_READ_TABLE,
-  // No table changes for the shelf `awaited`. The step makes a release that cannot load it refuse the store by its version.
+  // This step only raises the version, so that a release that cannot load the shelf `awaited` refuses the store.
   'SELECT 1',
 ];
 

@@ -54,7 +54,7 @@ export type Bookmark = {
   readonly lastRead: readonly StampedPosition[];
 };
 
-/** A finished record. One that was skipped without being read has no time, nor has the place before a partition that is read anew. */
+/** A finished record. It has no time if it was skipped, or if it only marks where a partition is read anew. */
 export type Passed = BusPosition & { readonly timestampMs?: number };
 
 /** Read marks together with their last records. The store needs both tables. */

@@ -64,7 +64,7 @@ declare module 'fastify' {
 
 /** `app` must have the rate limit plugin registered. */
 export const checkPasswords = (app: FastifyInstance): PasswordCheck => {
-  // A browser's secret proves whose it is. From a table of secrets, a script that logs in often would evict those of the browsers.
+  // Secrets are sealed instead of stored, because a script that logs in often would push the browsers out of a bounded table.
   const sealKey = randomBytes(SEAL_KEY_BYTES);
   const sealed = (id: string, user: string): string =>
     `${id}.${createHmac('sha256', sealKey).update(`${id}.${user}`).digest('base64url')}`;
