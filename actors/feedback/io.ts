@@ -170,8 +170,8 @@ const finder = (store: Store, judgements: Judgements, calibrator: Calibrator) =>
 type List = Commands['list'];
 const lister =
   (listing: Listing, judgements: Judgements) =>
-  ({ state, severityMin, before, limit }: List) => {
-    const selection = { severityMin, before, limit: Math.min(limit, LIST_MAX) };
+  ({ state, severityMin, before, beforeId = '', limit }: List) => {
+    const selection = { severityMin, before, beforeId, limit: Math.min(limit, LIST_MAX) };
     const { found, total } = listing.newest({ ...selection, states: state === '' ? [] : [state] });
     const views = parsed<Anomaly>(found).map((anomaly) => judged(anomaly, judgements));
     return { anomalies: encoder.encode(JSON.stringify(views)), total };

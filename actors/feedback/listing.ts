@@ -20,7 +20,7 @@ export const TALLIES_TABLE = `
   END;`;
 
 /** An empty list of states selects all of them. */
-export type Selection = Pick<ListQuestion, 'severityMin' | 'before' | 'limit'> & {
+export type Selection = Pick<ListQuestion, 'severityMin' | 'before' | 'beforeId' | 'limit'> & {
   readonly states: readonly string[];
 };
 
@@ -36,25 +36,31 @@ export type Listing = {
 
 export const openListing = (store: Pick<Store, 'statement'>): Listing => {
   const tallies = store.statement<[], Tally>('SELECT state, severity, n FROM tallies WHERE n > 0');
-  const older = store.statement<[string, number, number, number], IndexEntry>(
-    `SELECT rowid AS row, at_ms AS atMs FROM anomalies WHERE state = ? AND severity = ? AND at_ms < ?
-     ORDER BY at_ms DESC, rowid DESC LIMIT ?`,
+  const older = store.statement<[string, number, number, number, number], IndexEntry>(
+    `SELECT rowid AS row, at_ms AS atMs FROM anomalies WHERE state = ?1 AND severity = ?2
+       AND at_ms <= ?3 AND (at_ms < ?3 OR rowid < ?4)
+     ORDER BY at_ms DESC, rowid DESC LIMIT ?5`,
   );
-  const newer = store.statement<[string, number, number], Pick<Tally, 'n'>>(
-    'SELECT count(*) AS n FROM anomalies WHERE state = ? AND severity = ? AND at_ms >= ?',
+  const newer = store.statement<[string, number, number, number], Pick<Tally, 'n'>>(
+    `SELECT count(*) AS n FROM anomalies WHERE state = ?1 AND severity = ?2
+       AND at_ms >= ?3 AND (at_ms > ?3 OR rowid >= ?4)`,
+  );
+  const placeOf = store.statement<[string], Pick<IndexEntry, 'row'>>(
+    'SELECT rowid AS row FROM anomalies WHERE id = ?',
   );
   const read = store.statement<[number], Found>(
     'SELECT state, body FROM anomalies WHERE rowid = ?',
   );
   return {
-    newest: ({ states, severityMin, before, limit }) => {
+    newest: ({ states, severityMin, before, beforeId = '', limit }) => {
       const beforeMs = before === 0 ? Number.MAX_SAFE_INTEGER : before;
+      const cursor = [beforeMs, placeOf.get(beforeId)?.row ?? 0] as const;
       const entries: IndexEntry[] = [];
       let total = 0;
       for (const { state, severity, n } of tallies.all()) {
         if (severity < severityMin || (states.length > 0 && !states.includes(state))) continue;
-        for (const entry of older.each(state, severity, beforeMs, limit)) entries.push(entry);
-        total += n - newer.get(state, severity, beforeMs)!.n;
+        for (const entry of older.each(state, severity, ...cursor, limit)) entries.push(entry);
+        total += n - newer.get(state, severity, ...cursor)!.n;
       }
       entries.sort((a, b) => b.atMs - a.atMs || b.row - a.row);
       return { found: entries.slice(0, limit).map(({ row }) => read.get(row)!), total };

@@ -8,6 +8,7 @@ import {
   bytes,
   f64,
   oneOf,
+  optional,
   question,
   service,
   str,
@@ -48,10 +49,11 @@ export const feedback = address('feedback', {
   drained: { published: u32 },
   /**
    * Lists anomalies, newest first. `state` is a state's name, or '' for all. `before` (Unix ms, 0 = now) is the paging cursor.
+   * With `beforeId`, the list begins with those that follow that anomaly within the millisecond `before`.
    * `anomalies` is a JSON list of AnomalyView (lifecycle.ts).
    */
   list: question(
-    { state: str, severityMin: u32, limit: u32, before: f64 },
+    { state: str, severityMin: u32, limit: u32, before: f64, beforeId: optional(str) },
     { anomalies: blob, total: u32 },
   ),
   one: question({ id: str }, { found: bool, anomaly: blob }),

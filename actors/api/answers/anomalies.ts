@@ -1,7 +1,6 @@
 /** Anomalies and their states, as the feedback actor tracks them. */
 import { anomalyKey, decodeState } from '#proto/state.ts';
 import { shortText } from '../../feedback/protocol.ts';
-import { SKIPPED_MAX } from '../requests/parameters.ts';
 import type { RequestOf } from '../requests/request.ts';
 import type { AnomalyOnChain, AnomalyView } from '../views.ts';
 import { onChain } from './anomaly-on-chain.ts';
@@ -18,18 +17,16 @@ import {
 } from './composer.ts';
 
 /**
- * Detections of one batch share a millisecond, and a page may end among them. The next page therefore begins with that
- * millisecond again and skips what was shown of it. `listed` includes what this page has skipped.
+ * Detections of one batch share a millisecond, and a page may end among them. The cursor names the last one shown, because a count of
+ * those shown would be wrong once one of them has changed its state.
  */
-const nextPage = (request: RequestOf<'anomalies'>, listed: readonly AnomalyView[]): string => {
+const nextPage = (request: RequestOf<'anomalies'>, { id, detectedAtMs }: AnomalyView): string => {
   const { state, severityMin, limit } = request;
-  const oldestMs = listed.at(-1)!.detectedAtMs;
-  const shown = listed.filter(({ detectedAtMs }) => detectedAtMs === oldestMs).length;
   const words = [
     ...(state === '' ? [] : [`state=${state}`]),
     ...(severityMin === 0 ? [] : [`severity=${severityMin}`]),
     `limit=${limit}`,
-    shown > SKIPPED_MAX ? `before=${oldestMs}` : `before=${oldestMs + 1}&skip=${shown}`,
+    `before=${detectedAtMs}&beforeId=${encodeURIComponent(id)}`,
   ];
   return `/api/v1/anomalies?${words.join('&')}`;
 };
@@ -45,10 +42,11 @@ export const composeAnomalies = (
   const listed = jsonOf<AnomalyView[]>(list.value.anomalies);
   const anomalies = listed.slice(skip);
   const { total } = list.value;
+  const last = anomalies.at(-1);
   return give({
     anomalies,
     total: Math.max(0, total - skip),
-    next: anomalies.length > 0 && listed.length < total ? nextPage(request, listed) : null,
+    next: last !== undefined && listed.length < total ? nextPage(request, last) : null,
   });
 };
 

@@ -44,6 +44,7 @@ export type Want =
       readonly severityMin: number;
       readonly limit: number;
       readonly before: number;
+      readonly beforeId?: string;
     }
   | { readonly part: 'anomaly'; readonly id: string }
   | ({ readonly part: 'judge' } & Omit<RequestOf<'judge'>, 'kind'>)

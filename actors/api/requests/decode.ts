@@ -95,6 +95,7 @@ export const RESOURCES: readonly Resource[] = [
     severityMin: query.severity ?? 0,
     limit: query.limit,
     before: query.before ?? 0,
+    ...(query.beforeId !== undefined && { beforeId: query.beforeId }),
     ...(query.skip !== undefined && { skip: query.skip }),
   })),
   resource('/anomalies/:id', ({ id }) => ({ kind: 'anomaly', id })),

@@ -6,7 +6,7 @@ import { STATES, WORDS } from '../../feedback/protocol.ts';
 export const BLOCKS_MAX = 100;
 export const ANOMALIES_MAX = 500;
 /** Feedback lists 1,000 anomalies at most: the skipped ones and a whole page fit into that. */
-export const SKIPPED_MAX = 500;
+const SKIPPED_MAX = 500;
 export const POLICIES_MAX = 200;
 const EVIDENCE_MAX = 500;
 const TRACES_MAX = 200;
@@ -89,9 +89,10 @@ export const PARAMETERS = {
     before: integer(1, Number.MAX_SAFE_INTEGER)
       .optional()
       .describe('Only those detected before this time, in Unix milliseconds'),
-    skip: integer(0, SKIPPED_MAX)
+    beforeId: text(ID_BYTES_MAX)
       .optional()
-      .describe('How many of the newest to skip; `next` sets it to those of the previous page'),
+      .describe('Also those that follow this anomaly in the millisecond `before`; `next` sets it'),
+    skip: integer(0, SKIPPED_MAX).optional().describe('How many of the newest to skip'),
     format,
   }),
   '/anomalies/:id': byId,

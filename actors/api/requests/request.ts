@@ -35,7 +35,9 @@ export type Request =
       readonly limit: number;
       /** Detected before, Unix milliseconds; 0 is now. */
       readonly before: number;
-      /** How many of the newest are left out, because the page before has shown them. */
+      /** The last anomaly of the previous page. Those that follow it within the millisecond `before` are listed, too. */
+      readonly beforeId?: string;
+      /** How many of the newest are left out. */
       readonly skip?: number;
     }
   | { readonly kind: 'anomaly'; readonly id: string }

@@ -275,7 +275,7 @@ test('anomalies are filtered by feedback, and a full page leads to the next', ()
   const page = host.view<AnomalyList>({ kind: 'anomalies', ...filter });
   expect(host.asked()[0]).toMatchObject({ to: 'feedback', message: { kind: 'list', ...filter } });
   expect(page.total).toBe(7);
-  expect(page.next).toBe('/api/v1/anomalies?state=COMMITTED&severity=5&limit=3&before=999&skip=1');
+  expect(page.next).toMatch('/anomalies?state=COMMITTED&severity=5&limit=3&before=998&beforeId=a2');
 });
 
 test('the last page of anomalies has no next', () => {

@@ -58,6 +58,7 @@ test('a page of anomalies and their total are found without reading the others',
   const before = readBytes();
   expect(await list({})).toBe('8000 7999 7998 of 8000');
   expect(await list({ before: 3000 })).toBe('5998 5997 5996 of 5998');
+  expect(await list({ before: 3000, beforeId: '6000' })).toBe('5999 5998 5997 of 5999');
   expect(await list({ state: 'REJECTED', before: 3001 })).toBe('5001 4001 3001 of 6');
   expect(await list({ state: 'TIMEOUT' })).toBe(' of 0');
   expect(await list({ severityMin: 6, before: 5 })).toBe('8 7 5 of 4');
