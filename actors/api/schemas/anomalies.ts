@@ -57,7 +57,7 @@ export const anomaly = z.strictObject({ ...anomalyFields, validators }).meta({ i
 export const anomalyList = z
   .strictObject({
     anomalies: z.array(anomaly).describe('Newest first'),
-    total: count.describe('The number of matches on all pages'),
+    total: count.describe('The number of matches on this page and the following ones'),
     next,
   })
   .meta({ id: 'AnomalyList' });
