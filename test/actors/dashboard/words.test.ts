@@ -345,6 +345,18 @@ test('on a node without an agent, policies are asked for again after a new block
   expect(newsOf(first, frame(3)).policies).not.toBe(first.policies);
 });
 
+test('reports are asked for again when feedback has stored one that no counter of this node tells of', () => {
+  const frame = (afterS: number, PUBLISHED: number) => ({
+    atMs: NOW + afterS * 1000,
+    stages: { detections: 0, committed: 3, policies: 2 },
+    enforcement: null,
+    feedback: { counts: { COMMITTED: 3, PUBLISHED } },
+  });
+  const first = newsOf(newsOf(undefined, frame(0, 0)), frame(6, 0));
+  expect(newsOf(first, frame(12, 0))).toBe(first);
+  expect(newsOf(first, frame(12, 1)).reports).not.toBe(first.reports);
+});
+
 test.each([
   ['panic', 'node.yaml --for 1h', 'Pull the brake'],
   ['panic', 'node.yaml --end', 'Release the brake'],

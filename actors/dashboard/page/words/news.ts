@@ -17,6 +17,8 @@ type Frame = {
   readonly stages: { readonly [S in 'detections' | 'committed' | 'policies']: number };
   /** How many policies the agent holds back, has put into force, and so on. */
   readonly enforcement: { readonly byStatus: { readonly [status: string]: number } } | null;
+  /** How many reports are stored, by state. */
+  readonly feedback?: { readonly counts: { readonly [state: string]: number } } | null;
 };
 
 const PACE_MS = 5000;
@@ -26,8 +28,9 @@ const PACE_MS = 5000;
  * a later frame triggers one more fetch.
  */
 export const newsOf = (before: News | undefined, frame: Frame): News => {
-  const { atMs, stages, enforcement } = frame;
-  const reports = `${stages.detections} ${stages.committed}`;
+  const { atMs, stages, enforcement, feedback } = frame;
+  // The stages count a report before it is stored, and one from another node only if it is committed here.
+  const reports = `${stages.detections} ${stages.committed} ${JSON.stringify(feedback?.counts)}`;
   // Without an agent nothing counts removals, so any new block may hold one.
   const policies = `${stages.policies} ${JSON.stringify(enforcement?.byStatus ?? frame.height)}`;
   const news = { reports, policies, atMs };
