@@ -52,6 +52,24 @@ test.for(['/', '/incidents', '/incidents/anomaly-450'])(
   },
 );
 
+test(
+  'an incident notices that its policy has expired on a quiet chain (needs chromium)',
+  WITH_BROWSER,
+  async () => {
+    const page = await newPage();
+    const policy = { ...policyAt(0, Date.now()), enforcement: null };
+    await answer(page, '/policies?*', { policies: [policy], activeInState: 1, next: null });
+    const anomalies = [reportAt(0, Date.now())];
+    await answer(page, '/anomalies?*', { anomalies, total: 1, next: null });
+    await gotoLive(page, `${host().url}/incidents`);
+    await page.getByText('agreed, not in force yet').waitFor();
+    await page.route('**/api/v1/{live,dashboard/overview}', (route) => route.abort());
+    await page.clock.fastForward(2 * policy.ttlS * 1000);
+    await page.getByText('Nothing is under attack.').waitFor();
+    expect(await page.locator('td .chip').textContent()).toBe('no policy in force');
+  },
+);
+
 test.for([
   [48, 168, 72],
   [160, 168, 168],

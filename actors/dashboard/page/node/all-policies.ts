@@ -45,7 +45,7 @@ export const useFurtherPages = (
 };
 
 /** Each policy once, newest first. `first` is preferred, because it is loaded more often. */
-export const merged = (
+const merged = (
   first: PolicyPage | undefined,
   pages: readonly PolicyPage[] = [],
 ): readonly Policy[] => {
@@ -56,19 +56,33 @@ export const merged = (
   return [...byId.values()].sort((a, b) => b.committedMs - a.committedMs);
 };
 
-/** `nowMs` is the node's time, by which policies expire even if no counter tells of it. */
+/** The loaded policies as they stand at `nowMs`, the node's time, by which they expire even if no counter tells of it. */
+export const useMerged = (
+  first: PolicyPage | undefined,
+  pages: readonly PolicyPage[] | undefined,
+  nowMs: number,
+): readonly Policy[] => {
+  const loaded = useMemo(() => merged(first, pages), [first, pages]);
+  // The list is made anew when a policy expires, and not at every tick of the clock.
+  const endedMs = loaded.reduce(
+    (latest, { expiresMs }) => (expiresMs <= nowMs ? Math.max(latest, expiresMs) : latest),
+    0,
+  );
+  return useMemo(
+    () =>
+      loaded.map((one) =>
+        one.active && one.expiresMs <= endedMs ? { ...one, active: false } : one,
+      ),
+    [loaded, endedMs],
+  );
+};
+
 export const useAllPolicies = (nowMs: number) => {
   const { data: first, isPending } = usePolicies();
   const pages = usePolicyPages(FIRST, !isPending);
   useFurtherPages(pages, true);
   const { data, hasNextPage, error } = pages;
-  const policies = useMemo(
-    () =>
-      merged(first, data?.pages).map((one) =>
-        one.active && one.expiresMs <= nowMs ? { ...one, active: false } : one,
-      ),
-    [data, first, nowMs],
-  );
+  const policies = useMerged(first, data?.pages, nowMs);
   const isKnown = data !== undefined;
   const isWhole = isKnown && !hasNextPage;
   // The state counts an expired policy until the next block, which a quiet chain does not make.

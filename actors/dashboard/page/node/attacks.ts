@@ -1,26 +1,28 @@
 /** Attacks with the policies against them. Older policies are loaded only while an attack is not answered by the newer ones. */
 import { useMemo } from 'react';
 import { type Attack, attacksOf, type Reported } from '../words/attacks.ts';
-import { merged, useFurtherPages, usePolicyPages } from './all-policies.ts';
+import { useFurtherPages, useMerged, usePolicyPages } from './all-policies.ts';
 import { usePolicies } from './queries.ts';
 
 const ACTIVE = '/policies?active=true&limit=200';
 
 export const useAttacks = (
   reported: readonly Reported[] | undefined,
+  nowMs: number,
 ): readonly Attack[] | undefined => {
   const first = usePolicies().data;
   const hasOlder = first !== undefined && first.next !== null;
   const older = usePolicyPages(ACTIVE, hasOlder);
   const pages = hasOlder ? older.data?.pages : undefined;
+  const policies = useMerged(first, pages, nowMs);
   const attacks = useMemo(() => {
-    const all = reported && attacksOf(reported, first && merged(first, pages));
+    const all = reported && attacksOf(reported, first && policies);
     // After a burst of new policies, some lie between the newest and the pages until those are loaded again.
     const lastId = first?.policies.at(-1)?.id;
     const isJoined = pages?.some(({ policies }) => policies.some(({ id }) => id === lastId));
     if (!hasOlder || (isJoined && pages?.at(-1)?.next === null)) return all;
     return all?.map((one): Attack => (one.answers.length > 0 ? one : { ...one, state: 'unknown' }));
-  }, [reported, first, hasOlder, pages]);
+  }, [reported, first, hasOlder, pages, policies]);
   useFurtherPages(older, hasOlder && (attacks ?? []).some(({ state }) => state !== 'enforced'));
   return attacks;
 };

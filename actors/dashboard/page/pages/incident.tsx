@@ -80,7 +80,11 @@ const isForgotten = (fault: Error | null): boolean =>
   fault instanceof Refusal && fault.status === 404;
 
 /** The attack that a report belongs to. The report may be missing from the list of the newest. */
-const useAttackOf = (anomaly: Anomaly, listed: readonly Anomaly[] | undefined): Attack => {
+const useAttackOf = (
+  anomaly: Anomaly,
+  listed: readonly Anomaly[] | undefined,
+  nowMs: number,
+): Attack => {
   const related = useMemo(() => {
     const alike = (listed ?? []).filter(
       ({ type, srcIp, dstIp }) =>
@@ -89,13 +93,14 @@ const useAttackOf = (anomaly: Anomaly, listed: readonly Anomaly[] | undefined): 
     return [anomaly, ...alike.filter(({ id }) => id !== anomaly.id)];
   }, [anomaly, listed]);
   const atMs = anomaly.detectedAtMs;
-  return useAttacks(related)!.find(({ firstMs, lastMs }) => firstMs <= atMs && atMs <= lastMs)!;
+  const attacks = useAttacks(related, nowMs)!;
+  return attacks.find(({ firstMs, lastMs }) => firstMs <= atMs && atMs <= lastMs)!;
 };
 
 const Shown = ({ anomaly }: { anomaly: WholeAnomaly }) => {
   const nowMs = useNow(5000);
   const { data: reported, isPending } = useAnomalies();
-  const attack = useAttackOf(anomaly, reported?.anomalies);
+  const attack = useAttackOf(anomaly, reported?.anomalies, nowMs);
   // The displayed policy stays on the page even after it is removed or expires.
   const [answer, setAnswer] = useState(anomaly.chain?.policy?.id);
   const id = answer ?? attack.answers[0]?.id;

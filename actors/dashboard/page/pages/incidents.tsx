@@ -75,8 +75,8 @@ const Table = ({ attacks, nowMs }: { attacks: readonly Attack[]; nowMs: number }
 
 export const Incidents = () => {
   const anomalies = useAnomalies();
-  const all = useAttacks(anomalies.data?.anomalies) ?? [];
   const nowMs = useNow(5000);
+  const all = useAttacks(anomalies.data?.anomalies, nowMs) ?? [];
   const [search, setSearch] = useSearchParams();
   const words = search.get('find') ?? '';
   return (

@@ -132,8 +132,8 @@ export const Now = () => {
   const { overview, minute } = useLive();
   const anomalies = useAnomalies();
   const policies = usePolicies();
-  const matched = useAttacks(anomalies.data?.anomalies);
   const nowMs = useNow();
+  const matched = useAttacks(anomalies.data?.anomalies, nowMs);
   if (overview === undefined) return <h1>Asking the node …</h1>;
   // Wait for the policies, or attacks would be shown as having none.
   const attacks = policies.isPending ? undefined : matched;
