@@ -17,8 +17,8 @@ import type { View } from '../views.ts';
 const SKIPPED_MAX = 30;
 
 /**
- * Emits a frame every `periodMs` while there are subscribers, and does no work otherwise. A new subscriber gets the latest frame at
- * once. Only one overview is requested at a time, and a failed one is skipped.
+ * Emits a frame every `periodMs` while there are subscribers, and does no work otherwise. Only one overview is requested at a time,
+ * and a failed one is skipped. A new subscriber gets the latest frame at once, unless it is so old that it would hide such failures.
  */
 export const liveFrames = (
   take: () => Promise<View>,
@@ -35,7 +35,10 @@ export const liveFrames = (
       ),
     ),
     map((view) => Buffer.from(`event: overview\ndata: ${JSON.stringify(view)}\n\n`)),
-    share({ connector: () => new ReplaySubject<Uint8Array>(1), resetOnRefCountZero: true }),
+    share({
+      connector: () => new ReplaySubject<Uint8Array>(1, 2 * periodMs),
+      resetOnRefCountZero: true,
+    }),
   );
 
 /** Writes frames until the client disconnects. A client that stops reading misses frames, and is eventually disconnected. */

@@ -1,5 +1,6 @@
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Answer } from '#actors/api/core.ts';
+import { liveFrames } from '#actors/api/http/live.ts';
 import { type Given, type HttpHost, openHttp } from '../http-host.ts';
 
 const open: HttpHost[] = [];
@@ -139,4 +140,17 @@ test('closing the server ends every stream', async () => {
   await one.close();
   open.splice(0);
   await expect(ended).rejects.toThrow();
+});
+
+test('a new listener gets no old overview while new ones fail', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const take = vi.fn().mockResolvedValueOnce({}).mockRejectedValue(new Error('no figures'));
+  const frames = liveFrames(take, 2000, () => {});
+  const [early, late] = [vi.fn(), vi.fn()];
+  const listening = frames.subscribe(early);
+  await vi.advanceTimersByTimeAsync(60_000);
+  frames.subscribe(late).unsubscribe();
+  listening.unsubscribe();
+  expect([early.mock.calls.length, late.mock.calls.length]).toEqual([1, 0]);
 });
