@@ -27,7 +27,7 @@ type Kept = {
 
 /** Whether the response is the same for every authorised caller. */
 const isShared = ({ method, routeOptions: { config } }: FastifyRequest): boolean =>
-  method === 'GET' && config.access === 'viewer' && config.isStream !== true;
+  READING.has(method) && config.access === 'viewer' && config.isStream !== true;
 
 /** An ETag (RFC 9110, section 8.8.3). It is weak, since it promises only the same meaning. */
 const tagOf = (text: string): string =>
@@ -102,6 +102,7 @@ export const shareAnswers = (app: FastifyInstance, nowMs: () => number): void =>
     const { 'if-none-match': has = '' } = request.headers;
     if (!has.split(/\s*,\s*/).includes(tag)) return payload;
     reply.code(304).removeHeader('content-type');
-    return null;
+    // Fastify measures the body of a HEAD response before it drops it, and fails on null.
+    return request.method === 'HEAD' ? payload : null;
   });
 };

@@ -64,3 +64,11 @@ test('a client that has the answer already is told so', async () => {
   const changed = await again(tag);
   expect([changed.status, await changed.json()]).toEqual([200, { head: 2 }]);
 });
+
+test('HEAD tells the ETag that GET would, and whether the answer has changed', async () => {
+  const one = await host({ respond: () => viewOf({ head: 1 }) });
+  const tag = (await one.get('/blocks')).headers.get('etag')!;
+  expect((await one.get('/blocks', { method: 'HEAD' })).headers.get('etag')).toBe(tag);
+  const same = await one.get('/blocks', { method: 'HEAD', headers: { 'if-none-match': tag } });
+  expect(same.status).toBe(304);
+});
