@@ -10,6 +10,8 @@ metadata:
 data:
   # noop shows what would happen; nftables does it.
   CYBERMESH_ENFORCER__CONFIG__BACKEND: noop
+  # Before you change that, list the control plane and the nodes: a policy can otherwise cut a node off from them (docs/kubernetes.md).
+  # CYBERMESH_ENFORCER__CONFIG__NEVERBLOCK: "[10.0.0.0/24]"
 ---
 apiVersion: apps/v1
 kind: DaemonSet
