@@ -14,9 +14,9 @@ async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
   }
 }
 
-/** Whether the file is read only once: it was rotated, compressed or re-encoded by an editor, or `follow` is off. */
-export const isEnded = ({ file, isCurrent }: Piece, follow: boolean): boolean =>
-  !isCurrent ||
+/** Whether the file is read only once: it was rotated and has a successor, was compressed or re-encoded by an editor, or `follow` is off. */
+export const isEnded = ({ file, isCurrent, mayGrow }: Piece, follow: boolean): boolean =>
+  !(isCurrent || mayGrow === true) ||
   !follow ||
   (file.bytes > 0 &&
     (isPacked(file) || encodingOf(firstBytes(file) ?? new Uint8Array(0)) !== 'utf-8'));

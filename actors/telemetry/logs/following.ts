@@ -93,7 +93,7 @@ async function* written(
   before: LogPlace | undefined,
   how: Following,
 ): AsyncGenerator<News, void, void> {
-  const [file, lines] = [growing(piece, how.everyMs, how.signal), logLines(piece.offset)];
+  const [file, lines] = [growing(log.path, piece, how.everyMs, how.signal), logLines(piece.offset)];
   log.placeAt = (offset) => file.place(offset, false) ?? before;
   for await (const chunk of file.chunks()) {
     yield chunk === 'quiet' ? { kind: 'quiet' } : { kind: 'lines', lines: lines.push(chunk) };

@@ -26,7 +26,12 @@ const isReplaced = (descriptor: number, log: string): boolean => {
   return now !== undefined && now.size > 0 && (now.ino !== own.ino || now.dev !== own.dev);
 };
 
-export const growing = (piece: Piece, everyMs: number, signal: AbortSignal): Growing => {
+export const growing = (
+  log: string,
+  piece: Piece,
+  everyMs: number,
+  signal: AbortSignal,
+): Growing => {
   const { file, offset } = piece;
   let head: Uint8Array = new Uint8Array(0);
   let isEmptied = false;
@@ -34,7 +39,7 @@ export const growing = (piece: Piece, everyMs: number, signal: AbortSignal): Gro
   async function* follow(descriptor: number): AsyncGenerator<Uint8Array | 'quiet', void, void> {
     let at = offset;
     while (!signal.aborted) {
-      const isLast = isReplaced(descriptor, file.path);
+      const isLast = isReplaced(descriptor, log);
       const beginning = readAt(descriptor, 0, HEAD_BYTES);
       const stat = fstatSync(descriptor);
       isEmptied = stat.size < at || !isPlaceIn(placeOf(head, 0), beginning);

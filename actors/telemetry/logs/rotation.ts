@@ -73,6 +73,8 @@ export type Piece = {
   readonly offset: number;
   /** Whether this is the live log, which may grow, and not a rotated file. */
   readonly isCurrent: boolean;
+  /** Whether this is the newest rotated file while the log is missing or empty. Its writer may not have let go of it yet. */
+  readonly mayGrow?: boolean;
 };
 
 /** More than the header lines of a Zeek log. */
@@ -184,7 +186,12 @@ export const pieceAfter = async (log: string, place: LogPlace | undefined): Prom
   const denied: string[] = [];
   // If there are several copies, use the newest. After an older copy, the next file would repeat the same content.
   for (const one of rotatedOf(log)) {
-    const piece = { file: one, offset: 0, isCurrent: false };
+    const piece = {
+      file: one,
+      offset: 0,
+      isCurrent: false,
+      mayGrow: next === current && !file?.bytes,
+    };
     const head = await headIfAllowed(one);
     if (head === undefined && mayFollow(one, place)) denied.push(one.path);
     // An empty file has no first bytes that could identify it.

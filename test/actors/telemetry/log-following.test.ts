@@ -1,6 +1,13 @@
 /** What logrotate leaves in a folder, also while it is still at work: each line of the log is read once. */
 import { execFileSync } from 'node:child_process';
-import fs, { chmodSync, rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
+import fs, {
+  appendFileSync,
+  chmodSync,
+  rmSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -232,4 +239,17 @@ test('a file whose beginning must be streamed is not taken for empty if it does 
   const log = written({ 'eve.json.2': 'a\n', 'eve.json.1.gz': damaged, 'eve.json': 'd\n' });
   failing('open', 'EMFILE', 1);
   expect((await readOn(log, placeOf(Buffer.from('a\n'), 2, true))).lines).toEqual(['c', 'd']);
+});
+
+test.each<[string, Files]>([
+  ['missing', {}],
+  ['empty', { 'eve.json': '' }],
+])('a renamed file is followed while the log is %s, since its writer goes on', async (_, rest) => {
+  const folder = path.dirname(written({ 'eve.json.1': 'a\nb\nhal', ...rest }));
+  const log = path.join(folder, 'eve.json');
+  const first = await readOn(log, BEHIND_A);
+  appendFileSync(`${log}.1`, 'f\nc\n');
+  writeFileSync(log, 'd\n');
+  const second = await readOn(log, first.place);
+  expect([...first.lines, ...second.lines]).toEqual(['b', 'half', 'c', 'd']);
 });
