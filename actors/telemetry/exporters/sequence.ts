@@ -8,14 +8,21 @@ export type Sequence = {
   last: { readonly number: number; readonly count: number } | undefined;
   /** Whether sequence numbers include the records of their own packet, as softflowd's do, contrary to RFC 7011. */
   isInclusive: boolean;
+  /** The most that one packet has added to the sequence number. */
+  countMax: number;
   /** Gaps that may still be filled, oldest first. */
   readonly gaps: Gap[];
 };
-export const newSequence = (): Sequence => ({ last: undefined, isInclusive: false, gaps: [] });
+export const newSequence = (): Sequence => ({
+  last: undefined,
+  isInclusive: false,
+  countMax: 1,
+  gaps: [],
+});
 
 /** A larger jump does not count as loss: the exporter has restarted or was cut off. */
 const JUMP_MAX = 1_000_000;
-/** A reordered packet is at most this far behind. */
+/** A reordered or doubled packet is at most this many packets behind. */
 const OVERTAKEN_MAX = 64;
 /** How long a missing packet is waited for, and how many gaps are tracked at once. */
 const OVERTAKEN_US = 1e6;
@@ -32,6 +39,7 @@ export const follow = (
 ): number | 'restarted' => {
   const { last } = sequence;
   const next = count === undefined ? undefined : { number, count };
+  sequence.countMax = Math.max(sequence.countMax, count ?? 0);
   if (last === undefined || count === undefined) {
     sequence.last = next;
     return 0;
@@ -42,7 +50,7 @@ export const follow = (
   else if (step === count) sequence.isInclusive = true;
   const ahead = step - (sequence.isInclusive ? count : last.count);
   // A packet with templates alone has the same number as the next one.
-  if (step <= 0 && step >= -OVERTAKEN_MAX && step !== last.count) return 0;
+  if (step <= 0 && step >= -OVERTAKEN_MAX * sequence.countMax && step !== last.count) return 0;
   sequence.last = next;
   if (step < 0) return 'restarted';
   // The step may be too small, because softflowd does not count its options records.

@@ -51,3 +51,18 @@ test.each([
   expect(counters.exporter_records_lost).toBe(lost);
   expect(said).toHaveLength(lost === undefined ? 0 : 1);
 });
+
+/** Sends packets of NetFlow v5, each given by its sequence number, its number of records and its second. */
+const afterPackets = (packets: readonly (readonly [number, number, number])[]) => {
+  const { read, counters, said } = reader();
+  for (const [sequence, count, second] of packets) {
+    const head = { seconds: SECONDS + second, uptimeMs: 100_000 + second * 1e3, sequence };
+    read(packet5(head, Array(count).fill(FLOW5)), undefined, head.seconds);
+  }
+  return { lost: counters.exporter_records_lost, said };
+};
+
+test('a packet that comes again after three others is neither a reset nor a loss', () => {
+  const burst = [0, 30, 60, 90, 120, 30, 150].map((sequence) => [sequence, 30, 0] as const);
+  expect(afterPackets([...burst, [180, 30, 1]])).toEqual({ lost: undefined, said: [] });
+});
