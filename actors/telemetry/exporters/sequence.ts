@@ -6,8 +6,11 @@ type Gap = { readonly from: number; readonly to: number; missing: number; readon
 export type Sequence = {
   /** The sequence number and count of the last packet; undefined if the next packet cannot be checked against it. */
   last: { readonly number: number; readonly count: number } | undefined;
-  /** Whether sequence numbers include the records of their own packet, as softflowd's do, contrary to RFC 7011. */
-  isInclusive: boolean;
+  /**
+   * Positive if sequence numbers include the records of their own packet, as softflowd's do, contrary to RFC 7011. Recent packets
+   * vote on it, because a single loss can look like the other way of numbering.
+   */
+  inclusiveVotes: number;
   /** The most that one packet has added to the sequence number. */
   countMax: number;
   /** Gaps that may still be filled, oldest first. */
@@ -15,7 +18,7 @@ export type Sequence = {
 };
 export const newSequence = (): Sequence => ({
   last: undefined,
-  isInclusive: false,
+  inclusiveVotes: 0,
   countMax: 1,
   gaps: [],
 });
@@ -27,6 +30,7 @@ const OVERTAKEN_MAX = 64;
 /** How long a missing packet is waited for, and how many gaps are tracked at once. */
 const OVERTAKEN_US = 1e6;
 const GAPS_MAX = 16;
+const VOTES_MAX = 4;
 
 /**
  * Returns how many packets or records are missing before sequence number `number`, or `restarted` if that number is far behind.
@@ -46,9 +50,9 @@ export const follow = (
   }
   // Sequence numbers wrap around at 2^32.
   const step = (number - last.number) | 0;
-  if (step === last.count) sequence.isInclusive = false;
-  else if (step === count) sequence.isInclusive = true;
-  const ahead = step - (sequence.isInclusive ? count : last.count);
+  const votes = sequence.inclusiveVotes + Number(step === count) - Number(step === last.count);
+  if (Math.abs(votes) <= VOTES_MAX) sequence.inclusiveVotes = votes;
+  const ahead = step - (votes > 0 ? count : last.count);
   // A packet with templates alone has the same number as the next one.
   if (step <= 0 && step >= -OVERTAKEN_MAX * sequence.countMax && step !== last.count) return 0;
   sequence.last = next;

@@ -66,3 +66,14 @@ test('a packet that comes again after three others is neither a reset nor a loss
   const burst = [0, 30, 60, 90, 120, 30, 150].map((sequence) => [sequence, 30, 0] as const);
   expect(afterPackets([...burst, [180, 30, 1]])).toEqual({ lost: undefined, said: [] });
 });
+
+test('a loss is counted although the numbers look for once as if they included their own packet', () => {
+  const { lost } = afterPackets([
+    [0, 30, 0],
+    [30, 5, 0],
+    // The 25 missing records and the 5 before them are as many as this packet has.
+    [60, 30, 0],
+    [90, 30, 1],
+  ]);
+  expect(lost).toBe(25);
+});
