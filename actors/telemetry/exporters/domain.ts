@@ -48,6 +48,10 @@ export type Domain = {
   readonly sequence: Sequence;
   /** Sampling rates (one packet in N) by sampler id. The key 0 stands for a sampler without an id. */
   readonly samplings: Map<number, number>;
+  /** The sampler that was announced last, the time of that, and whether it seems to be the only one in use. */
+  announced:
+    | { readonly sampler: number; readonly atUs: number; readonly isOnly: boolean }
+    | undefined;
   readonly scale: Scale;
   unread: Unread[];
   /** The clock of the domain's last packet. */
@@ -144,7 +148,7 @@ export const domainOf = (
     ...{ exporter, name, sender, protocol, id, templates: newTemplates(), sequence: newSequence() },
     ...{ samplings: new Map<number, number>(), scale: newScale(), unread: [], clock: undefined },
     ...{ bootUs: undefined, isClockTold: false, isSamplingTold: false, flagless: 0 },
-    ...{ empty: 0, isOfUlogd: false },
+    ...{ empty: 0, isOfUlogd: false, announced: undefined },
   }));
   forgetDomain(domains, gone);
   forgetDomain(domains, renewed(domains.byName, name, DOMAINS_MAX, () => entry).gone);
@@ -185,8 +189,20 @@ export const takeUnread = (
   return taken.map((set) => ({ ...set, template: byId.get(set.id)! }));
 };
 
+/** An exporter announces all its samplers within this time. */
+const ROUND_US = 5e6;
+
+/** A sampler has replaced the others if a round of announcements has only it, and it is new or was the last one before, too. */
+const isOnly = ({ announced, samplings }: Domain, sampler: number, atUs: number): boolean => {
+  if (announced === undefined) return true;
+  const isSame = announced.sampler === sampler;
+  if (Math.abs(atUs - announced.atUs) < ROUND_US) return isSame && announced.isOnly;
+  return isSame || !samplings.has(sampler);
+};
+
 /** Exporters repeat the rates that are in use, so at the limit the one that was announced longest ago is forgotten. */
-export const setSampling = (domain: Domain, sampler: number, every: number): void => {
+export const setSampling = (domain: Domain, sampler: number, every: number, atUs: number): void => {
+  domain.announced = { sampler, atUs, isOnly: isOnly(domain, sampler, atUs) };
   for (const { samplings } of sampler === 0 ? [domain] : [domain, domain.exporter]) {
     renew(samplings, sampler, every, SAMPLERS_MAX);
   }
@@ -194,10 +210,10 @@ export const setSampling = (domain: Domain, sampler: number, every: number): voi
 
 /** Returns a sampler's rate. A record that names no sampler gets the domain's rate, or that of the domain's only sampler. */
 export const samplingOf = (
-  { samplings, exporter }: Domain,
+  { samplings, announced, exporter }: Domain,
   sampler: number | undefined,
 ): number => {
-  const only = samplings.size === 1 ? samplings.values().next().value : undefined;
+  const only = announced?.isOnly === true ? samplings.get(announced.sampler) : undefined;
   return (
     samplings.get(sampler ?? 0) ??
     (sampler === undefined ? only : exporter.samplings.get(sampler)) ??

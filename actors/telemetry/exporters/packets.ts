@@ -70,9 +70,9 @@ const wayOf = (packets: number, bytes: number, flags: number): Way | undefined =
   return { packets, bytes, flags: Number.isNaN(flags) ? undefined : flags & 0xff };
 };
 
-const optionsFrom = ({ domain, cells: { numbers } }: Message): void => {
+const optionsFrom = ({ domain, clock, cells: { numbers } }: Message): void => {
   const every = samplingIn(numbers);
-  if (every !== undefined) setSampling(domain, said(numbers[N.sampler]) ?? 0, every);
+  if (every !== undefined) setSampling(domain, said(numbers[N.sampler]) ?? 0, every, clock.sentUs);
   domain.bootUs = said(numbers[N.bootUs]) ?? domain.bootUs;
 };
 
@@ -269,6 +269,7 @@ const noteStart = (domains: Domains, domain: Domain, clock: Clock, told: Told): 
   domain.sequence.last = undefined;
   domain.templates = newTemplates();
   domain.samplings.clear();
+  domain.announced = undefined;
   forgetUnread(domains, domain);
   told.say('an exporter started anew', domain.name);
 };

@@ -1,0 +1,53 @@
+/** Over the months a router is restarted and configured anew, while its address and port stay the same. */
+import { expect, test } from 'vitest';
+import {
+  data,
+  type Field,
+  optionsIpfix,
+  packetIpfix,
+  set,
+  template,
+} from '#test/kit/traffic/exporter-packets.ts';
+import { reader, SECONDS } from '#test/kit/traffic/exporter-reader.ts';
+
+/** Addresses, packets, bytes, protocol, and the uptimes of the first and the last packet. */
+const FIELDS: readonly Field[] = [8, 12, 2, 1, 4, 22, 21].map((id) => [id, id === 4 ? 1 : 4]);
+const TEMPLATE = set(2, template(256, FIELDS));
+const FLOW = data(256, FIELDS, ['198.18.1.12', '10.5.12.254', 12, 3_000, 17, 90_000, 95_000]);
+
+/** An options record with its template. */
+const option = (scope: number, field: Field, values: readonly number[]): readonly Uint8Array[] => [
+  optionsIpfix(300, [[scope, 4]], [field]),
+  data(300, [[scope, 4], field], values),
+];
+const sampler = (id: number, rate: number) => option(302, [34, 4], [id, rate]);
+
+const router = () => {
+  const { read, ...told } = reader();
+  const send = (second: number, sequence: number, ...sets: readonly Uint8Array[]): void => {
+    const seconds = SECONDS + second;
+    read(packetIpfix({ seconds, sequence }, ...sets), undefined, seconds);
+  };
+  return { ...told, send, rates: () => told.flows.map(({ sampling }) => sampling) };
+};
+
+test('records that name no sampler get the rate of the one that has replaced the only one', () => {
+  const { send, rates } = router();
+  send(0, 0, TEMPLATE, ...sampler(1, 100), FLOW);
+  send(60, 2, ...sampler(2, 500), FLOW);
+  send(120, 4, ...sampler(2, 500), FLOW);
+  send(180, 6, ...sampler(1, 100), ...sampler(2, 500), FLOW);
+  expect(rates()).toEqual([100, 500, 500, 1]);
+});
+
+test.each([0, 30])(
+  'of two samplers that are announced %i s apart, none is the only one',
+  (apartS) => {
+    const { send, rates } = router();
+    send(0, 0, TEMPLATE, ...sampler(1, 100));
+    send(apartS, 1, ...sampler(2, 500));
+    send(60, 2, ...sampler(1, 100), FLOW);
+    send(60 + apartS, 4, ...sampler(2, 500), FLOW);
+    expect(rates()).toEqual([1, 1]);
+  },
+);
