@@ -7,7 +7,6 @@ import {
   type Domain,
   type Domains,
   domainOf,
-  forgetUnread,
   keepUnread,
   newDomains,
   type Sender,
@@ -18,13 +17,14 @@ import {
 import { type Cells, chooseFamily, hasBothEnds, N, newCells, translate } from './elements.ts';
 import { completeEvent, isMereEvent } from './firewall-events.ts';
 import { ALL_EMPTY, CUT_OFF, NO_ADDRESS, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
-import { clockOf, hasRestarted, timesOf, untilOf } from './moments.ts';
+import { clockOf, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Said, type Way } from './record.ts';
+import { noteStart } from './restart.ts';
 import { samplingIn } from './sampling.ts';
 import { unscaled } from './scaled-counts.ts';
 import { noteNumber, takeLost } from './sequence.ts';
 import { datagramOf, type SampleReader, sampleReader } from './sflow.ts';
-import { learnTemplates, newTemplates, readRecord, type Template } from './templates.ts';
+import { learnTemplates, readRecord, type Template } from './templates.ts';
 import { sinceLast } from './total-counts.ts';
 import { ULOGD, withoutAnswer } from './ulogd.ts';
 import { version5 } from './version5.ts';
@@ -263,17 +263,6 @@ const readSets = (
   return isSound && records;
 };
 
-/** The templates of an exporter that has restarted are obsolete. */
-const noteStart = (domains: Domains, domain: Domain, clock: Clock, told: Told): void => {
-  if (domain.clock === undefined || !hasRestarted(domain.clock, clock)) return;
-  domain.sequence.last = undefined;
-  domain.templates = newTemplates();
-  domain.samplings.clear();
-  domain.announced = undefined;
-  forgetUnread(domains, domain);
-  told.say('an exporter started anew', domain.name);
-};
-
 const lostIn = (
   domain: Domain,
   number: number,
@@ -326,7 +315,7 @@ const readFlows = (
     domain.isClockTold = true;
     told.say(`the clock of an exporter is off by ${-clock.offUs / 1e6} s`, domain.name);
   }
-  noteStart(domains, domain, clock, told);
+  if (noteStart(domains, domain, clock, view)) told.say('an exporter started anew', domain.name);
   domain.clock = clock;
   if (version === 5) {
     const count = version5(view, clock, (flow) => {

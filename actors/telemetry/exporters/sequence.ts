@@ -61,6 +61,10 @@ export const follow = (
   return ahead > JUMP_MAX ? 0 : Math.max(0, ahead);
 };
 
+/** Whether `number` is lower than the last one, and has not just wrapped around. */
+export const isRenumbered = ({ last }: Sequence, number: number): boolean =>
+  last !== undefined && number < last.number && (number - last.number) >>> 0 > JUMP_MAX;
+
 /** Whether the packet is one that was missing. */
 const fillsGap = ({ gaps }: Sequence, number: number, count: number): boolean => {
   const gap = gaps.find(({ from, to }) => ((number - from) | 0) >= 0 && ((to - number) | 0) > 0);

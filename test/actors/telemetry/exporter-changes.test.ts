@@ -51,3 +51,31 @@ test.each([0, 30])(
     expect(rates()).toEqual([1, 1]);
   },
 );
+
+test.each([900, 3e9])(
+  'IPFIX that restarts after %i records without sampling is no longer sampled',
+  (sequence) => {
+    const { send, rates, said } = router();
+    send(0, sequence, TEMPLATE, ...sampler(1, 100), FLOW);
+    send(120, 0, TEMPLATE, FLOW);
+    expect([rates(), said.at(-1)]).toEqual([[100, 1], 'an exporter started anew']);
+  },
+);
+
+test('the flows of IPFIX that has restarted are not dated by its former boot time', () => {
+  const { send, flows } = router();
+  send(0, 900, TEMPLATE, ...option(149, [160, 8], [0, (SECONDS - 86_400) * 1e3]));
+  send(120, 0, TEMPLATE, FLOW);
+  expect(flows).toMatchObject([{ lastUs: (SECONDS + 120) * 1e6, isTimeUnknown: true }]);
+});
+
+test.each([
+  ['are reset without a pause', 900_000, 1, [TEMPLATE, FLOW]],
+  ['are reset without new templates', 900_000, 120, [FLOW]],
+  ['wrap around', 2 ** 32 - 2, 120, [TEMPLATE, FLOW]],
+])('IPFIX whose sequence numbers %s keeps its sampling rate', (_, sequence, second, sets) => {
+  const { send, rates } = router();
+  send(0, sequence, TEMPLATE, ...sampler(1, 100), FLOW);
+  send(second, 0, ...sets);
+  expect(rates()).toEqual([100, 100]);
+});

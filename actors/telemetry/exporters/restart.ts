@@ -1,0 +1,44 @@
+/** Recognises an exporter that has restarted and sends from the same port, and forgets what it had announced before. */
+import { type Clock, type Domain, type Domains, forgetUnread } from './domain.ts';
+import { hasRestarted, untilOf } from './moments.ts';
+import { isRenumbered } from './sequence.ts';
+import { newTemplates } from './templates.ts';
+
+/** No router boots faster, and no packet is overtaken by this much. */
+const BOOT_US = 10e6;
+const IPFIX_HEAD_BYTES = 16;
+const TEMPLATE_SETS: readonly number[] = [2, 3];
+
+/**
+ * IPFIX has no uptime. A restart shows as a pause, after which numbering begins again with templates. Lower numbers alone do not
+ * prove it, and a rate that is forgotten in error would let samples pass for complete flows.
+ */
+const beginsAnew = ({ sequence }: Domain, pauseUs: number, packet: DataView): boolean =>
+  pauseUs >= BOOT_US &&
+  isRenumbered(sequence, packet.getUint32(8, false)) &&
+  packet.byteLength >= IPFIX_HEAD_BYTES + 2 &&
+  TEMPLATE_SETS.includes(packet.getUint16(IPFIX_HEAD_BYTES, false));
+
+/** Returns whether the exporter has restarted since its last packet. `clock` is that of `packet`. */
+export const noteStart = (
+  domains: Domains,
+  domain: Domain,
+  clock: Clock,
+  packet: DataView,
+): boolean => {
+  const before = domain.clock;
+  if (before === undefined) return false;
+  if (clock.uptimeMs === undefined) {
+    // The templates are kept, because the signs are less certain than an uptime, and new ones replace them anyway.
+    if (!beginsAnew(domain, untilOf(clock) - untilOf(before), packet)) return false;
+  } else {
+    if (!hasRestarted(before, clock)) return false;
+    domain.templates = newTemplates();
+  }
+  domain.sequence.last = undefined;
+  domain.samplings.clear();
+  domain.announced = undefined;
+  domain.bootUs = undefined;
+  forgetUnread(domains, domain);
+  return true;
+};
