@@ -58,8 +58,8 @@ export type Domain = {
   clock: Clock | undefined;
   /** The exporter's boot time, if an options record gave it. */
   bootUs: number | undefined;
-  isClockTold: boolean;
-  isSamplingTold: boolean;
+  /** For each sampling rate, the end of a recent flow that had it. */
+  readonly ratesSeen: Map<number, number>;
   /** The number of consecutive recent TCP flows without any flag. */
   flagless: number;
   /** Records that count zero packets; undefined once one has counted more. */
@@ -147,7 +147,7 @@ export const domainOf = (
   const { entry, gone } = renewed(exporter.domains, name, OWN_DOMAINS_MAX, () => ({
     ...{ exporter, name, sender, protocol, id, templates: newTemplates(), sequence: newSequence() },
     ...{ samplings: new Map<number, number>(), scale: newScale(), unread: [], clock: undefined },
-    ...{ bootUs: undefined, isClockTold: false, isSamplingTold: false, flagless: 0 },
+    ...{ bootUs: undefined, ratesSeen: new Map<number, number>(), flagless: 0 },
     ...{ empty: 0, isOfUlogd: false, announced: undefined },
   }));
   forgetDomain(domains, gone);
@@ -219,4 +219,14 @@ export const samplingOf = (
     (sampler === undefined ? only : exporter.samplings.get(sampler)) ??
     1
   );
+};
+
+const HOUR_US = 3_600e6;
+
+/** Notes that a flow had this rate, and returns whether none has had it for an hour. */
+export const noteRate = ({ ratesSeen }: Domain, every: number, atUs: number): boolean => {
+  const sinceUs = atUs - (ratesSeen.get(every) ?? Number.NEGATIVE_INFINITY);
+  // Renewing the entry for every flow would cost time and tell no more.
+  if (sinceUs > HOUR_US / 60) renew(ratesSeen, every, atUs, SAMPLERS_MAX);
+  return sinceUs > HOUR_US;
 };

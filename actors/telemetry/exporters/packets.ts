@@ -9,6 +9,7 @@ import {
   domainOf,
   keepUnread,
   newDomains,
+  noteRate,
   type Sender,
   samplingOf,
   setSampling,
@@ -175,8 +176,7 @@ const tell = (record: FlowRecord, domain: Domain, told: Told): void => {
     domain.flagless = record.forward.flags ? 0 : domain.flagless + 1;
     if (domain.flagless === FLAGLESS_RUN) told.say(FLAGLESS, domain.name);
   }
-  if (record.sampling > 1 && !domain.isSamplingTold) {
-    domain.isSamplingTold = true;
+  if (record.sampling > 1 && noteRate(domain, record.sampling, record.lastUs)) {
     const share = `one packet of ${Math.round(record.sampling)}`;
     told.say(`an exporter samples ${share}: only those are counted`, domain.name);
   }
@@ -311,8 +311,7 @@ const readFlows = (
   const id = version === 5 ? view.getUint16(20, false) : view.getUint32(headBytes - 4, false);
   const domain = domainOf(domains, sender, name, id);
   const clock = clockOf(view, version, nowUs, domain.clock);
-  if (clock.offUs !== 0 && !domain.isClockTold) {
-    domain.isClockTold = true;
+  if (clock.offUs !== 0 && clock.offUs !== domain.clock?.offUs) {
     told.say(`the clock of an exporter is off by ${-clock.offUs / 1e6} s`, domain.name);
   }
   if (noteStart(domains, domain, clock, view)) told.say('an exporter started anew', domain.name);

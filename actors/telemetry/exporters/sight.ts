@@ -25,6 +25,7 @@ export const learnSight = (sight: Sight, record: FlowRecord): void => {
   if (record.sampling > 1 || !has(record, TCP_FLAG.syn) || !wasAnswered(record)) return;
   if (record.backward === undefined) sight.one += 1;
   else sight.both += 1;
+  if (seesBoth(sight)) sight.isOneWayTold = false;
   if (sight.both + sight.one < SIGHT_MAX) return;
   sight.both /= 2;
   sight.one /= 2;

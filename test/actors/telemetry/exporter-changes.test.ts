@@ -4,6 +4,7 @@ import {
   data,
   type Field,
   optionsIpfix,
+  packet5,
   packetIpfix,
   set,
   template,
@@ -78,4 +79,28 @@ test.each([
   send(0, sequence, TEMPLATE, ...sampler(1, 100), FLOW);
   send(second, 0, ...sets);
   expect(rates()).toEqual([100, 100]);
+});
+
+test('a clock that goes wrong again is named again', () => {
+  const { read, said } = reader();
+  for (const [day, offS] of [600, 600, 0, 3_600, 3_600].entries()) {
+    const seconds = SECONDS + day * 86_400;
+    read(packetIpfix({ seconds: seconds + offS }), undefined, seconds);
+  }
+  expect(said).toEqual([600, 3_600].map((s) => `the clock of an exporter is off by ${s} s`));
+});
+
+test('sampling is named again when its rate changes, or when it returns', () => {
+  const { read, said } = reader();
+  const ends = { from: '198.18.1.12', to: '10.5.12.254', ports: [50_001, 443] } as const;
+  const flow = { ...ends, packets: 1, bytes: 60 };
+  for (const [sequence, rate] of [100, 100, 100, 500, 0, 0, 500, 500].entries()) {
+    const head = { seconds: SECONDS + 2_400 * sequence, uptimeMs: 2_400_000 * sequence, sequence };
+    read(
+      packet5(head, [{ ...flow, uptimes: [head.uptimeMs, head.uptimeMs] }], rate),
+      undefined,
+      head.seconds,
+    );
+  }
+  expect(said.map((text) => /\d+/.exec(text)?.[0])).toEqual(['100', '500', '500']);
 });

@@ -71,26 +71,36 @@ test('flows that are told late are counted, and the log says that all wait longe
   expect(reader.counters.exporter_flows_delayed).toBe(30);
 });
 
-test('an exporter that tells one direction only is named, once', async () => {
+test.each([
+  ['once', 'oooo', 1],
+  ['again if it told both in between', 'oobbbbbboo', 2],
+])('an exporter that tells one direction only is named %s', async (_, rounds, times) => {
   const log: string[] = [];
   const report = { emit: () => undefined, log: (_: string, text: string) => void log.push(text) };
   const source = config.parse({ source: { kind: 'netflow' } }).source as ExporterConfig;
   const { inbox, waiting } = collectorOf(source, report, Date.now);
   const sender = { address: '192.0.2.1', port: 2_055 };
-  for (let round = 0; round < 4; round += 1) {
+  let sequence = 0;
+  for (const [round, directions] of [...rounds].entries()) {
     const seconds = 1_700_000_000 + 60 * round;
-    for (let k = 0; k < 10; k += 1) {
+    for (let k = 0; k < (directions === 'b' ? 20 : 10); k += 1) {
       const flows = Array.from({ length: 30 }, (_, i) => ({
         ...FLOW5,
         ports: [2_000 + 30 * k + i, 443] as const,
       }));
-      const head = { seconds, uptimeMs: 100_000, sequence: 300 * round + 30 * k };
-      inbox.put({ bytes: packet5(head, flows), sender }, 1, seconds * 1e3);
+      const answers = flows.map(({ from, to, ports, ...rest }) => ({
+        ...{ ...rest, from: to, to: from, ports: [ports[1], ports[0]] as const },
+      }));
+      for (const some of directions === 'b' ? [flows, answers] : [flows]) {
+        const head = { seconds, uptimeMs: 100_000, sequence };
+        inbox.put({ bytes: packet5(head, some), sender }, 1, seconds * 1e3);
+        sequence += some.length;
+      }
     }
-    await expect.poll(inbox.oldestMs).toBeUndefined();
+    await expect.poll(inbox.oldestMs, { interval: 1 }).toBeUndefined();
     waiting.take((seconds + 30) * 1e6, 1_000, () => undefined);
   }
-  expect(log).toEqual([expect.stringContaining('in one direction only')]);
+  expect(log).toEqual(Array(times).fill(expect.stringContaining('in one direction only')));
 });
 
 test('senders that the settings do not name are refused, and the log says so', async () => {
