@@ -111,6 +111,7 @@ const accountFor = ({ entries, log }: Work, fault: string | undefined): Account 
   report.log('info', 'log of flows read', { log: log.path, ...counts });
   Object.assign(counts, { lines: 0, other: 0, malformed: 0 });
   reasons.clear();
+  entries.logged.reasons.clear();
   return account;
 };
 
@@ -213,7 +214,8 @@ export const logReading = (
   const how: Following = { source, report, signal: closed.signal, everyMs: batchDelayMs, now };
   const positions = parsePositions(mark.after);
   const entries: Entries = {
-    ...{ source, report, handshakes: newLru(), reasons: new Map(), flows: 0, newestUs: 0 },
+    ...{ source, report, now, handshakes: newLru(), reasons: new Map(), flows: 0, newestUs: 0 },
+    logged: { reasons: new Map(), sinceMs: 0 },
     order: orderOf(source.waitS, source.flowsMax),
     counts: { lines: 0, other: 0, malformed: 0 },
   };

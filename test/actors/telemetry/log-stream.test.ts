@@ -213,3 +213,29 @@ test('a slow scan is found although the log is rotated in its middle', async () 
   expect(reader.log.filter((line) => line.startsWith('info reading'))).toHaveLength(2);
   expect(chain.told.map(({ payload }) => payload.type)).toEqual(['port_scan']);
 });
+
+test('a cause of malformed lines is logged again after an hour, although the log is never rotated', async () => {
+  const log = path.join(logFolder(), 'conn.log');
+  const settings = config.parse({ source: { kind: 'zeek', path: log } });
+  const said: string[] = [];
+  const report = { emit: () => undefined, log: (_: string, text: string) => void said.push(text) };
+  let nowMs = T * 1e3;
+  writeFileSync(log, jsonLines([refused(1, 0)]));
+  const reading = logReading(
+    settings.source as LogConfig,
+    { rows: 0 },
+    settings,
+    report,
+    () => nowMs,
+  );
+  const warnings: number[] = [];
+  for (const at of [100, 200, 4_000]) {
+    nowMs = (T + at) * 1e3;
+    // Each flow lets the one before it leave.
+    appendFileSync(log, `{"ts":\n${jsonLines([refused(at, at)])}`);
+    await reading.next();
+    warnings.push(said.filter((text) => text === 'lines of the log are left out').length);
+  }
+  reading.close();
+  expect(warnings).toEqual([1, 1, 2]);
+});
