@@ -11,6 +11,7 @@ export default defineActor({
   io,
   counters: [
     'exporter_flows_abandoned',
+    'exporter_flows_delayed',
     'exporter_flows_full',
     'exporter_flows_late',
     'exporter_packets_dropped',

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import actor from '#actors/telemetry/actor.ts';
 import { config, type ExporterConfig } from '#actors/telemetry/config.ts';
 import { collectorOf } from '#actors/telemetry/exporters/listening.ts';
 import type { Reporter } from '#actors/telemetry/step.ts';
@@ -69,6 +70,7 @@ test('flows that are told late are counted, and the log says that all wait longe
   send(flows);
   await expect.poll(() => reader.log.join('\n')).toMatch(/exporters send flows late.*"waitS":\d\d/);
   expect(reader.counters.exporter_flows_delayed).toBe(30);
+  expect(actor.counters).toContain('exporter_flows_delayed');
 });
 
 test.each([
