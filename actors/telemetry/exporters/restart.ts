@@ -1,11 +1,9 @@
 /** Recognises an exporter that has restarted and sends from the same port, and forgets what it had announced before. */
 import { type Clock, type Domain, type Domains, forgetUnread } from './domain.ts';
 import { hasRestarted, untilOf } from './moments.ts';
-import { isRenumbered } from './sequence.ts';
+import { BOOT_US, isRenumbered } from './sequence.ts';
 import { newTemplates } from './templates.ts';
 
-/** No router boots faster, and no packet is overtaken by this much. */
-const BOOT_US = 10e6;
 const IPFIX_HEAD_BYTES = 16;
 const TEMPLATE_SETS: readonly number[] = [2, 3];
 

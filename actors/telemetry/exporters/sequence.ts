@@ -13,6 +13,8 @@ export type Sequence = {
   inclusiveVotes: number;
   /** The most that one packet has added to the sequence number. */
   countMax: number;
+  /** When the last packet arrived. */
+  heardUs: number;
   /** Gaps that may still be filled, oldest first. */
   readonly gaps: Gap[];
 };
@@ -20,6 +22,7 @@ export const newSequence = (): Sequence => ({
   last: undefined,
   inclusiveVotes: 0,
   countMax: 1,
+  heardUs: 0,
   gaps: [],
 });
 
@@ -31,6 +34,8 @@ const OVERTAKEN_MAX = 64;
 const OVERTAKEN_US = 1e6;
 const GAPS_MAX = 16;
 const VOTES_MAX = 4;
+/** No router boots faster, and no packet is overtaken by this much. */
+export const BOOT_US = 10e6;
 
 /**
  * Returns how many packets or records are missing before sequence number `number`, or `restarted` if that number is far behind.
@@ -79,7 +84,12 @@ export const noteNumber = (
   count: number | undefined,
   nowUs: number,
 ): 'restarted' | undefined => {
-  const { last, gaps } = sequence;
+  const { last, gaps, heardUs } = sequence;
+  sequence.heardUs = nowUs;
+  if (nowUs - heardUs >= BOOT_US && isRenumbered(sequence, number)) {
+    sequence.last = count === undefined ? undefined : { number, count };
+    return 'restarted';
+  }
   if (gaps.length > 0 && fillsGap(sequence, number, count ?? 0)) return undefined;
   const missing = follow(sequence, number, count);
   if (missing === 'restarted') return missing;

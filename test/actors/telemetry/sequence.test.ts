@@ -77,3 +77,14 @@ test('a loss is counted although the numbers look for once as if they included t
   ]);
   expect(lost).toBe(25);
 });
+
+test('numbers that begin again after a pause are a reset, however few there were', () => {
+  const { lost, said } = afterPackets([
+    [0, 20, 0],
+    [20, 5, 0],
+    [0, 30, 60],
+    [30, 30, 60],
+    [60, 30, 61],
+  ]);
+  expect([lost, said]).toEqual([undefined, ['an exporter has reset its sequence numbers']]);
+});
