@@ -14,7 +14,15 @@ import { commitMark, poll } from '#runtime/bus/subscription.ts';
 import { askKnown, batchKnown, batchVerified, fetched, forwarded, retryHeld } from './batches.ts';
 import type { IngestConfig } from './config.ts';
 import { catchingUp } from './lateness.ts';
-import { housekeep, included, rechecked, refused, take, tellOthers } from './lifecycle.ts';
+import {
+  housekeep,
+  included,
+  nonceRead,
+  rechecked,
+  refused,
+  take,
+  tellOthers,
+} from './lifecycle.ts';
 import { again, published } from './posting.ts';
 import { postReports, signReports } from './reports.ts';
 import { type Commands, chainOf, type Fx, initialState, type Self, type State } from './state.ts';
@@ -81,6 +89,8 @@ const handle = (state: State, message: Self, fx: Fx, atMs: number): void => {
       return refused(state, message, fx, atMs);
     case 'rechecked':
       return rechecked(state, message);
+    case 'nonceRead':
+      return nonceRead(state, message);
     case 'tick':
       fx.after(TICK_MS, { kind: 'tick' }, 'tick');
       return housekeep(state, fx, atMs);

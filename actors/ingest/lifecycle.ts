@@ -10,11 +10,12 @@ import { fromHex, hex } from '#proto/bytes.ts';
 import { BLOCK_TX_MAX, encodeTransactions } from '#proto/consensus/transaction.ts';
 import { unpublishedCount } from '#runtime/bus/publisher.ts';
 import { bury, type Fault, finish, finishKnown } from './admission.ts';
+import { askForOrders, isCommitted } from './committed-orders.ts';
 import { look, oldestOf } from './lateness.ts';
 import { best, type Entry, expire, remove } from './mempool.ts';
 import { forgetContent, forgetNonces } from './nonces.ts';
 import { reportUncommitted } from './reports.ts';
-import type { Fx, Self, State } from './state.ts';
+import type { Chain, Fx, Self, State } from './state.ts';
 
 type Of<K extends Self['kind']> = Extract<Self, { kind: K }>;
 
@@ -152,7 +153,7 @@ export const housekeep = (state: State, fx: Fx, atMs: number): void => {
   const fault = { code: 'timestamp', detail: 'grew too old while it waited for a block' };
   for (const entry of gone) giveUp(state, entry, fault, fx, atMs);
   if (gone.length > 0) fx.emit('expired', gone.length);
-  recheck(state, fx, atMs);
+  recheck(state, chain, fx, atMs);
   forwardWaiting(state, fx, atMs);
   // The count is sent again each time, because a replica that has restarted does not know it.
   if (state.pool.byTx.size > 0) state.told.count = -1;
@@ -165,10 +166,13 @@ export const housekeep = (state: State, fx: Fx, atMs: number): void => {
  * Asks the chain for the content of old transactions. It may have been committed by another
  * transaction, or `included` was lost in a restart.
  */
-const recheck = (state: State, fx: Fx, atMs: number): void => {
-  const old = [...state.pool.byTx.values()]
-    .filter((entry) => entry.admittedMs + RECHECK_AFTER_MS < atMs)
-    .slice(0, RECHECK_MAX);
+const recheck = (state: State, chain: Chain, fx: Fx, atMs: number): void => {
+  const waiting = [...state.pool.byTx.values()].filter(
+    (entry) => entry.admittedMs + RECHECK_AFTER_MS < atMs,
+  );
+  const orders = waiting.filter(({ tx }) => tx.kind === 'policy');
+  askForOrders(chain, orders, fx);
+  const old = waiting.filter(({ tx }) => tx.kind !== 'policy').slice(0, RECHECK_MAX);
   if (old.length === 0) return;
   fx.ask(
     executor,
@@ -186,4 +190,11 @@ export const rechecked = (state: State, message: Of<'rechecked'>): void => {
     const entry = remove(state.pool, txId);
     if (entry !== undefined) settle(state, entry);
   }
+};
+
+export const nonceRead = (state: State, message: Of<'nonceRead'>): void => {
+  const entry = state.pool.byTx.get(message.txId);
+  if (entry === undefined || !isCommitted(entry, message)) return;
+  remove(state.pool, entry.txId);
+  settle(state, entry);
 };

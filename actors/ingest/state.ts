@@ -75,6 +75,11 @@ export type Self =
   | { readonly kind: 'retry' }
   | { readonly kind: 'tick' }
   | {
+      readonly kind: 'nonceRead';
+      readonly txId: string;
+      readonly result: Answered<typeof executor, 'state'>;
+    }
+  | {
       readonly kind: 'rechecked';
       readonly txIds: readonly string[];
       readonly result: Answered<typeof executor, 'known'>;

@@ -14,7 +14,7 @@ import {
 import { testGenesis } from '#test/kit/chain/chain-genesis.ts';
 import { type ExecutorHost, executorHost, freshFolder } from '#test/kit/chain/executor-host.ts';
 import { type IngestHost, ingestHost, letters } from '#test/kit/chain/ingest-host.ts';
-import { anomalyOf, anomalyTx, evidenceTx } from '#test/kit/chain/messages.ts';
+import { anomalyOf, anomalyTx, evidenceTx, policyTx } from '#test/kit/chain/messages.ts';
 import { appendTo, recordsIn } from '#test/kit/chain/test-bus.ts';
 
 const MINUTE_MS = 60_000;
@@ -154,4 +154,34 @@ test('a validator that returns writes no dead letters for what the others have c
   }
   expect(letters(ingest)).toEqual([]);
   others.executor.close();
+});
+
+test('orders that are read again after their commit are finished, and do not stop the clock of the chain', async () => {
+  const before = await start();
+  const orders = [policyTx(), policyTx({ action: 'remove' }, { counter: 2 })];
+  // The orders are in blocks of different minutes.
+  for (const tx of orders) {
+    before.ingest.message(tx);
+    expect(agree(before)).toBe(1);
+    before.ingest.advance(MINUTE_MS);
+  }
+  const ingest = ingestHost({}, genesis, undefined, undefined, before.executor);
+  const node = { ...before, ingest };
+  for (const tx of orders) ingest.message(tx);
+  ingest.advance(11 * MINUTE_MS);
+  ingest.message(message(node, 1));
+  expect([agree(node), ingest.mark(TOPICS.policy), letters(ingest)]).toEqual([1, 2, []]);
+  node.executor.close();
+});
+
+test('an order that waits for a quorum is not taken for committed because its nonce is', async () => {
+  const before = await start();
+  before.ingest.message(policyTx());
+  agree(before);
+  const ingest = ingestHost({}, genesis, undefined, undefined, before.executor);
+  const other = policyTx({ policy_id: 'other' });
+  ingest.message(other);
+  ingest.advance(5000);
+  expect(ingest.take()).toEqual([other]);
+  before.executor.close();
 });

@@ -15,6 +15,7 @@ import { openLayoutCopy } from '#runtime/mailbox/layout-copy.ts';
 import type { Recorded } from '#runtime/recorder.ts';
 import { type Asked, coreDriver, type Driver, type Hands } from '../actors/core-driver.ts';
 import { GENESIS_TIME_MS, keys, testGenesis } from './chain-genesis.ts';
+import type { ExecutorHost } from './executor-host.ts';
 import { appendTo, type Desk, deskAt, recordsIn, type TestBus, testBus } from './test-bus.ts';
 
 export type IngestHost = {
@@ -55,12 +56,15 @@ type World = Pick<IngestHost, 'known' | 'seen' | 'logged' | 'counters' | 'transc
   readonly driver: () => Driver<Self>;
   readonly answers: Map<unknown, { readonly transactions: Uint8Array }>;
   readonly nonces: Map<string, SeenNonce> | undefined;
+  readonly chain: ExecutorHost | undefined;
 };
 
 const layout = openLayoutCopy();
 
 const question = (world: World, message: Asked, resume: Asked): void => {
   if (world.desk.ask(message, resume)) return;
+  if (world.chain !== undefined) return world.driver().answer(resume, world.chain.ask(message));
+  if (message.kind === 'state') return world.driver().answer(resume, { found: false });
   if (message.kind === 'context') {
     return world.driver().answer(resume, { bytes: contextOf(world.genesis) });
   }
@@ -122,6 +126,8 @@ export const ingestHost = (
   verify?: Verify,
   /** What several hosts of one validator share, if they do. */
   nonces?: Map<string, SeenNonce>,
+  /** A real executor that answers the questions about the chain, instead of `known`. */
+  chain?: ExecutorHost,
 ): IngestHost => {
   const core = ingestCore(crypto, verify);
   const state = core.init(config.parse({ name: 'v1', key: 'v1.pem', ...settings }));
@@ -138,6 +144,7 @@ export const ingestHost = (
     transcript: [],
     answers: new Map(),
     nonces,
+    chain,
   };
   const driver: Driver<Self> = coreDriver(core, state, handsOf(world), GENESIS_TIME_MS + 1000);
   driver.settle();
