@@ -24,6 +24,7 @@ import { type Entry, entryOf, init, type State } from './state.ts';
 type Fx = Effects<Self, Commands>;
 const HOUR_MS = 3_600_000;
 const COUNTERS = 2 ** 32;
+const TURN_MS = 10_000;
 
 const isFresh = (state: State, release: Release, atMs: number): boolean =>
   release.tsMs > 0 && Math.abs(atMs - release.tsMs) < state.config.resignAfterMs;
@@ -45,6 +46,17 @@ const untilReleaseMs = (state: State, atMs: number): number => {
   const isWhole = draining || ended || entries.size - busy.size >= config.inFlightMax;
   return isWhole ? 0 : untilRound(state.rounds, atMs);
 };
+
+const beginTurn = ({ published }: State, entry: Entry, atMs: number): void => {
+  entry.turn = { beganMs: atMs, published };
+};
+
+/**
+ * While the bus takes other detections, one that it keeps refusing has to give up its place among those that are retried. Otherwise
+ * the detections for a partition without a leader would keep all places from those that have failed only once.
+ */
+const isTurnOver = (state: State, { turn }: Entry, atMs: number): boolean =>
+  state.published > turn.published && atMs - turn.beganMs >= TURN_MS;
 
 /** Releases as many detections as the limiter, the entities and `inFlightMax` allow. */
 const pump = (state: State, fx: Fx, atMs: number): void => {
@@ -70,6 +82,7 @@ const pump = (state: State, fx: Fx, atMs: number): void => {
     joinRound(state.rounds, atMs);
     state.busy.add(entry.entity);
     underway.add(entry.row);
+    if (entry.hasFailed) beginTurn(state, entry, atMs);
     entry.stage = 'sending';
     if (entry.hasFailed && !isFresh(state, entry.release, atMs)) fx.emit('signed_afresh', 1);
     entry.release = releaseOf(state, entry, atMs);
@@ -121,6 +134,7 @@ const failed = (state: State, entry: Entry, fx: Fx, atMs: number): void => {
   if (state.repeating.size >= state.config.inFlightMax) return;
   state.trying.delete(entry.row);
   state.repeating.add(entry.row);
+  beginTurn(state, entry, atMs);
   pump(state, fx, atMs);
 };
 
@@ -160,7 +174,12 @@ const onPublishAgain = (
   const from = state.publishers[partOf(state, message.topic)];
   const entry = state.entries.get(pausing(from, message)!.row)!;
   const isRepeated = state.repeating.has(entry.row) && isFresh(state, entry.release, atMs);
-  if (isRepeated) return publishAgain(from, message, fx);
+  if (isRepeated) {
+    if (!isTurnOver(state, entry, atMs)) return publishAgain(from, message, fx);
+    // Later detections of its entity cannot overtake it, because the entity stays busy.
+    state.entries.delete(entry.row);
+    state.entries.set(entry.row, entry);
+  }
   withdraw(from, message, fx);
   landed(state, entry, fx, atMs);
 };

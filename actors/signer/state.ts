@@ -21,6 +21,8 @@ export type Entry = {
   bytes: { readonly evidence: Uint8Array; readonly anomaly: Uint8Array } | undefined;
   /** An attempt to publish it has failed. It keeps its entity busy even while it is queued again. */
   hasFailed: boolean;
+  /** When it last got a place among those that are retried, and how many detections had been published by then. */
+  turn: { readonly beganMs: number; readonly published: number };
   /** The parts that the bus does not have yet, and how many of them are in flight. */
   left: readonly Part[];
   underway: number;
@@ -38,7 +40,7 @@ export type State = {
   loaded: boolean;
   instance: number;
   counter: number;
-  /** Oldest first. */
+  /** Oldest first, except that a detection goes to the end when its turn of retries is over. */
   readonly entries: Map<number, Entry>;
   /** Entities that have a detection on its way. */
   readonly busy: Set<string>;
@@ -93,6 +95,7 @@ export const entryOf = ({ row, id, entity, epoch, seq, release }: Waiting): Entr
   stage: 'queued',
   isDue: false,
   hasFailed: false,
+  turn: { beganMs: 0, published: 0 },
   bytes: undefined,
   left: ['anomaly', 'evidence'],
   underway: 0,

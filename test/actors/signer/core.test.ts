@@ -139,6 +139,24 @@ test('detections for a partition without a leader hold up no others, and follow 
   for (let n = 0; n < 6; n += 1) expect(order.indexOf(n)).toBeLessThan(order.indexOf(n + 6));
 });
 
+test('after an outage, detections for a partition that is back do not wait for one that is not', () => {
+  const isAway = (key: string, atMs: number): boolean =>
+    atMs < START_MS + (key.startsWith('10.9.') ? 120_000 : 2000);
+  const one = world({
+    file: storeFile(),
+    settings: { inFlightMax: 2 },
+    mood: (_, atMs, __, key) => (isAway(key, atMs) ? 'unavailable' : 'ok'),
+  });
+  const entities = ['10.9.9.1', '10.1.1.1', '10.9.9.2', '10.1.1.2', '10.1.1.2', '10.9.9.1'];
+  for (const [n, entity] of entities.entries()) one.tell(messageOf(detection(n, entity), n));
+  one.run(START_MS + 60_000);
+  expect(repliesOf(one.told).map(({ seq }) => seq)).toEqual([1, 3, 4]);
+  one.run(START_MS + 130_000);
+  const order = repliesOf(one.told).map(({ seq }) => seq);
+  expect([order.length, one.bus.length]).toEqual([6, 12]);
+  expect(order.indexOf(0)).toBeLessThan(order.indexOf(5));
+});
+
 test('while the bus is away each detection is tried once, and only the oldest again and again', () => {
   const tries = new Map<string, number>();
   const one = world({
