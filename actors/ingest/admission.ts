@@ -223,7 +223,11 @@ export const receive = (
   if (place === null) throw new Error('a forwarded message on the way of the records');
   let judged = verdict(state, chain, looked, atMs);
   if (!judged.ok && judged.error.code === 'redelivered') {
-    if (isSettled(state, item, place, known)) return undefined;
+    if (isSettled(state, item, place, known)) {
+      // Each reading of a record is open by itself, so an earlier one that still waits goes on holding the mark.
+      finish(state, place);
+      return undefined;
+    }
     judged = verdict(state, chain, looked, atMs, false);
   }
   if (!judged.ok) {
@@ -251,9 +255,7 @@ const isSettled = (state: State, item: Item, place: TopicPosition, known: boolea
   if (entry?.place === null) return false; // It came from a peer, and `enter` makes it our own.
   if (entry !== undefined || isBuried(state, place)) return true;
   const seen = findNonce(state.nonces, state.nonces.contents.get(content) ?? '');
-  if (!known || seen?.place === null) return false;
-  finish(state, place);
-  return true;
+  return known && seen?.place !== null;
 };
 
 /**

@@ -128,7 +128,7 @@ test('the same record again is silent; the same message elsewhere is replayed an
   expect(host.take()).toHaveLength(1);
   host.message(tx);
   expect(letters(host)).toEqual(['replayed@1']);
-  expect(reports(host)).toHaveLength(1);
+  expect([reports(host).length, host.mark(ANOMALIES)]).toEqual([1, 0]);
   commit(host, [tx]);
   expect(host.mark(ANOMALIES)).toBe(2);
 });

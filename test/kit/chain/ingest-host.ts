@@ -35,7 +35,7 @@ export type IngestHost = {
   /** Appends to a topic and lets ingest work; the offset. */
   readonly append: (topic: string, value: Uint8Array) => number;
   readonly message: (tx: Transaction) => number;
-  /** The records from `offset` on come again, as after a restart of the consumer. */
+  /** The records from `offset` on come again, as after the topic was recreated. */
   readonly redeliver: (topic: string, offset: number) => void;
   readonly send: (message: Self) => void;
   /** `timeMs`: of the block that they are for. */
@@ -167,7 +167,6 @@ export const ingestHost = (
       return append(AI_TOPICS[tx.kind], tx.bytes);
     },
     redeliver: (topic, offset) => {
-      state.lanes.get(topic)?.sub.open[0]?.splice(0);
       desk.rewind(topic, offset);
       driver.settle();
     },
