@@ -38,6 +38,8 @@ const READ_BLOCKS_MAX = 64;
 const READ_BYTES_MAX = 4 << 20;
 /** A large block can have this many policies, and all of them should take effect at the same time. */
 const IN_FLIGHT_MAX = 1024;
+/** Policies that were published behind an unpublished one are stored with the progress, so reading pauses at this many. */
+const DONE_MAX = 32_768;
 
 const inform = (fx: Fx): void =>
   fx.ask(executor, { kind: 'context' }, { kind: 'informed' }, INFORM_DEADLINE_MS);
@@ -76,9 +78,11 @@ const read = (kind: 'blocks' | 'readAgain', above: number, room: number, fx: Fx)
 
 /** Reads new blocks, and rereads the blocks whose commit events did not fit into the queue the first time. */
 const readOn = (state: State, fx: Fx): void => {
-  const { commits, open, readHeight } = state;
+  const { commits, done, open, readHeight } = state;
   const { blocksOpenMax } = state.config;
-  if (!state.reading && open.size < blocksOpenMax) {
+  // After a restart the unpublished policy has to be read again first, however many have overtaken it.
+  const isTooFarAhead = open.size > 0 && done.size >= DONE_MAX;
+  if (!state.reading && open.size < blocksOpenMax && !isTooFarAhead) {
     state.reading = true;
     read('blocks', readHeight, blocksOpenMax - open.size, fx);
   }

@@ -87,7 +87,6 @@ export const openBlock = (state: State, committed: CommittedBlock, fx: Fx): read
   state.readHeight = height;
   openCommit(state, committed, block, fx);
   const open = new Set<string>();
-  state.open.set(height, open);
   const delayMs = proposerId === state.ownId ? 0 : state.config.othersAfterMs;
   const due: string[] = [];
   const seen: string[] = [];
@@ -109,6 +108,7 @@ export const openBlock = (state: State, committed: CommittedBlock, fx: Fx): read
     else if (delayMs === 0) due.push(job.id);
     else fx.after(delayMs, { kind: 'due', job: job.id }, job.id);
   }
+  if (open.size > 0) state.open.set(height, open);
   // Finished only after all jobs of the height have been added, because the height counts as done
   // when no job is left.
   for (const id of seen) finish(state, id, fx);
@@ -124,7 +124,9 @@ export const finish = (state: State, id: string, fx: Fx): void => {
   if (job.topic === 'commits') state.commits.open.delete(job.height);
   else {
     fx.cancel(id);
-    state.open.get(job.height)?.delete(id);
+    const open = state.open.get(job.height)!;
+    open.delete(id);
+    if (open.size === 0) state.open.delete(job.height);
     state.done.add(id);
   }
   state.dirty = true;
@@ -144,14 +146,14 @@ export const progressOf = (state: State): Progress => {
 
 /** Moves the cursor up to the first height that has an unpublished policy. */
 const settle = (state: State, fx: Fx): void => {
-  for (const [height, open] of state.open) {
-    if (open.size > 0) break;
-    state.open.delete(height);
-    state.cursor = height;
+  const [oldest] = state.open.keys();
+  const cursor = oldest === undefined ? state.readHeight : oldest - 1;
+  if (cursor > state.cursor) {
+    state.cursor = cursor;
     state.dirty = true;
+    for (const id of state.done) if (heightOf(id) <= cursor) state.done.delete(id);
+    for (const id of state.seen) if (heightOf(id) <= cursor) state.seen.delete(id);
   }
-  for (const id of state.done) if (heightOf(id) <= state.cursor) state.done.delete(id);
-  for (const id of state.seen) if (heightOf(id) <= state.cursor) state.seen.delete(id);
   fx.gauge('cursor', Math.min(state.cursor, commitsCursor(state)));
 };
 

@@ -115,7 +115,7 @@ export type State = {
     /** Blocks above `height` are being read again. */
     reading: boolean;
   };
-  /** Unfinished jobs of policies by height, ascending. */
+  /** Unfinished jobs of policies by height, ascending. A height without any has no entry. */
   readonly open: Map<number, Set<string>>;
   /** By height. */
   readonly gatherings: Map<number, Gathering>;

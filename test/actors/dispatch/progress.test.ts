@@ -61,6 +61,22 @@ test('policies go out while the bus takes no commit events, and those follow onc
   expect([policiesOn(bus), heightsOn(bus)]).toEqual([[], [1, 2, 3, 4, 5]]);
 });
 
+test('a policy for a partition without a leader does not hold up the blocks behind it, and follows after a restart', async () => {
+  const ids = ['a', 'b', 'c', 'd', 'e'];
+  const txs = ids.map((policy_id, counter) => policyTx({ policy_id }, { counter }));
+  const { bus, start } = await worldWith(txs);
+  bus.awayKey = 'b';
+  const before = await start();
+  before.advance(1000);
+  expect([policiesOn(bus), before.state.cursor]).toEqual([['a', 'c', 'd', 'e'], 1]);
+  before.close();
+  bus.awayKey = undefined;
+  recordsIn(bus, TOPICS.policyUpdates).splice(0);
+  const after = await start();
+  after.advance(1000);
+  expect([policiesOn(bus), after.state.cursor, after.state.done.size]).toEqual([['b'], 5, 0]);
+});
+
 test('old blocks whose policies are all gone do not hold up the blocks behind them', async () => {
   const ids = Array.from({ length: 10 }, (_, n) => `p-${n}`);
   const txs = [

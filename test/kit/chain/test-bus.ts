@@ -8,6 +8,8 @@ export type TestBus = {
   outcome: 'ok' | 'unavailable' | 'too-large';
   /** A topic that is unavailable whatever `outcome` says. */
   away?: string | undefined;
+  /** A key whose records are unavailable, as if their partition had no leader. */
+  awayKey?: string | undefined;
 };
 
 export const testBus = (): TestBus => ({ topics: new Map(), outcome: 'ok' });
@@ -58,7 +60,8 @@ export const deskAt = (
     }
   };
   const publish = (message: Asked, resume: Asked): void => {
-    const outcome = message.topic === bus.away ? 'unavailable' : bus.outcome;
+    const isAway = message.topic === bus.away || message.key === bus.awayKey;
+    const outcome = isAway ? 'unavailable' : bus.outcome;
     const offset =
       outcome === 'ok'
         ? appendTo(bus, String(message.topic), {
