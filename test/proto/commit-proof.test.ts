@@ -44,6 +44,12 @@ test('a proof of another committee is refused', () => {
   expect(result).toEqual({ ok: false, error: 'anchor-quorum' });
 });
 
+test('a proof of another epoch is refused', () => {
+  const committee = { ...trust.committee, epoch: trust.committee.epoch + 1 };
+  const result = verifyCommitProof(honest.bytes, { ...trust, committee }, honest.claim);
+  expect(result).toEqual({ ok: false, error: 'chain' });
+});
+
 test('the encoding gives back what went in', () => {
   expect(decodeCommitProof(encodeCommitProof(proof))).toEqual({ ok: true, value: proof });
 });

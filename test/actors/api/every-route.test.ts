@@ -9,6 +9,7 @@ import { type AccountsHost, openAccounts } from './accounts/host.ts';
 import { fakePort } from './http-host.ts';
 
 const HOUR_MS = 3_600_000;
+const READING = ['GET', 'HEAD'];
 const { routes } = await buildServer(config.parse({}), fakePort, () => Promise.reject());
 const calls = routes.filter(({ url }) => url.startsWith('/api/v1/'));
 
@@ -52,6 +53,17 @@ test('there are routes for each role, and open ones', () => {
   expect(new Set(calls.map((one) => one.access))).toContain('open');
 });
 
+// The test after this one takes each route at its word, so it cannot notice a role that is too low.
+test('only logging in is open, a change needs an operator, and control of the node an admin', () => {
+  const expected = (method: string, url: string): string => {
+    if (/^\/api\/v1\/(?:session|login|logout)\b/.test(url)) return 'open';
+    if (READING.includes(method))
+      return /\/(?:audit|runtime\/trace)$/.test(url) ? 'operator' : 'viewer';
+    return /\/(?:control|runtime\/actors)\//.test(url) ? 'admin' : 'operator';
+  };
+  expect(calls.filter(({ method, url, access }) => access !== expected(method, url))).toEqual([]);
+});
+
 test.for(calls)('$method $url is for $access', async ({ method, url, access }) => {
   for (const [caller, headers] of callers) {
     if (url.endsWith('/logout')) continue; // it would end the sessions of the others here
@@ -67,7 +79,6 @@ test.for(calls)('$method $url is for $access', async ({ method, url, access }) =
   }
 });
 
-const READING = ['GET', 'HEAD'];
 test.for(calls.filter(({ method }) => !READING.includes(method)))(
   'a page of another origin cannot call $method $url, whoever looks at it',
   async ({ method, url }) => {

@@ -62,6 +62,17 @@ test('a head of another node that the disk refuses does not end the actor, whose
   expect(mailbox).toMatchObject([{ kind: 'unheld', lines }]);
 });
 
+test('an entry is acknowledged only if the disk has taken it', async () => {
+  const mailbox: Self[] = [];
+  const adapter = await adapterOf(mailbox);
+  const write = () => adapter.commands.write({ entries: [entryOf(deed(), 1, 'n1')] });
+  await shortOfFiles('.jsonl', write);
+  await write();
+  expect(readFileSync(path.join(folder, '000000000001.jsonl'), 'utf8')).toContain('"seq":1');
+  await adapter.close?.();
+  expect(mailbox).toMatchObject([{ kind: 'refused' }, { kind: 'written' }]);
+});
+
 const begun = () => newIntervention({ who: 'ada', action: 'panic', target: '' }, Date.now());
 
 test('a command is given once, though the next look comes while the log is still being searched', async () => {

@@ -3,7 +3,7 @@ import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import path from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { entryOf, opened, sealed } from '#actors/audit/entry.ts';
+import { entryOf, hashOf, opened, sealed } from '#actors/audit/entry.ts';
 import { crypto } from '#native/crypto.ts';
 import { encodeGenesis } from '#proto/genesis.ts';
 import { keys, testGenesis } from '#test/kit/chain/chain-genesis.ts';
@@ -88,6 +88,23 @@ test('a full file is followed by another, and the chain goes over both', async (
   rmSync(file);
   expect((await verify()).err).toContain('entry 1 is missing: the log begins with entry');
 });
+
+test.for([
+  { name: 'covers them', who: 'audit', seq: 2, hashed: 2, code: 0 },
+  { name: 'covers only the first', who: 'audit', seq: 1, hashed: 1, code: 1 },
+  { name: 'has the hash of another entry', who: 'audit', seq: 2, hashed: 1, code: 1 },
+  { name: 'is not by the log itself', who: 'eve', seq: 2, hashed: 2, code: 1 },
+])(
+  'without the first two entries verify exits with $code if the record of a deletion $name',
+  async ({ who, seq, hashed, code }) => {
+    const target = `1-${seq} ${hashOf(lines()[hashed - 1]!, crypto)}`;
+    const log = await openLog(folder);
+    await log.append([entryOf(deed({ who, action: 'audit.forget', target }), COUNT + 1, 'n1')]);
+    await log.close();
+    write(lines().slice(2));
+    expect((await verify()).code).toBe(code);
+  },
+);
 
 test('an entry without its newline at the end of an older file is no trace of a crash', async () => {
   const log = await openLog(folder, { fileBytesMax: 4096 });

@@ -116,6 +116,16 @@ test('approval lifts a cap and nothing else: what may not be blocked stays so', 
   expect(agent.acks()).toEqual(['failed approval-required', 'failed admin-session']);
 });
 
+test('an approval that comes before its policy lifts no protection either', async () => {
+  const agent = await begin();
+  const admins = [hostCidr(parseIp('203.0.113.9')!)];
+  await agent.tell({ kind: 'surveyed', host: { ...NO_HOST, admins } });
+  letThrough('policy-1');
+  await agent.tell({ kind: 'tick' });
+  await agent.receive(updateOf(asking));
+  expect(agent.acks()).toEqual(['failed admin-session']);
+});
+
 test('a held policy ends with its time, approved or not', async () => {
   const agent = await begin();
   await agent.receive(updateOf(asking));

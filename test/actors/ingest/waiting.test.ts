@@ -111,3 +111,13 @@ test('a validator that was away writes no dead letters for what the others have 
   readLate(host, anomalyTx(), sentMs);
   expect([letters(host), host.mark(TOPICS.anomalies)]).toEqual([[], 1]);
 });
+
+test('a topic is not read on while openRecordsMax of its records are unfinished', () => {
+  const host = ingestHost({ openRecordsMax: 16, batchRecords: 1 });
+  const txs = Array.from({ length: 20 }, (_, n) => numbered(n + 1));
+  for (const tx of txs) host.message(tx);
+  expect(host.counters.stage_admitted).toBe(16);
+  commit(host, txs.slice(0, 16));
+  host.advance(1000);
+  expect(host.counters.stage_admitted).toBe(20);
+});

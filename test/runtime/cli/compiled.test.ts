@@ -1,6 +1,16 @@
-import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { ownFolder } from '#native/user-cache.ts';
+import { isRoot } from '#test/kit/machine/namespaces.ts';
 import { cybermesh, temporaryFolder } from '#test/kit/node/processes.ts';
 
 const made = temporaryFolder();
@@ -36,6 +46,23 @@ test('a folder that others can write to is not used', async () => {
   chmodSync(kept, 0o777);
   await command(caches);
   expect(filesOf(kept)).toEqual([]);
+});
+
+test('neither is one that only its group, or only the rest, can write to', () => {
+  const folder = path.join(made.path, 'shared');
+  mkdirSync(folder);
+  const usedWith = (mode: number): string | undefined => {
+    chmodSync(folder, mode);
+    return ownFolder(folder);
+  };
+  expect([0o755, 0o775, 0o757].map(usedWith)).toEqual([folder, undefined, undefined]);
+});
+
+test.skipIf(!isRoot)('a folder of another user is not used (needs root)', () => {
+  const folder = path.join(made.path, 'foreign');
+  mkdirSync(folder, { mode: 0o700 });
+  chownSync(folder, 61_001, 61_001);
+  expect(ownFolder(folder)).toBeUndefined();
 });
 
 test('where there can be no such folder, commands run all the same', async () => {

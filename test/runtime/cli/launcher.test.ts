@@ -1,6 +1,8 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '#test/kit/machine/ports.ts';
 import { hasPrograms, olderNode } from '#test/kit/machine/programs.ts';
 import { LAUNCHER, launch, NODE, ROOT, temporaryFolder } from '#test/kit/node/processes.ts';
@@ -126,6 +128,20 @@ withOlder('a signal to the launcher alone is forwarded (needs an older Node)', a
   const done = await run.done;
   expect(done.stdout).toContain('drain SIGTERM');
   expect(done.code).toBe(5);
+});
+
+// The test after this one has a `main.ts` of its own, so it shows only the launcher's half.
+test('the entry point ends as soon as the channel to its launcher closes', async () => {
+  const staying = 'data:text/javascript,process.exit = () => setInterval(() => {}, 1000)';
+  const main = path.join(ROOT, 'runtime', 'main.ts');
+  const child = spawn(NODE, ['--import', staying, main, 'version'], {
+    stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
+    env: { ...process.env, PINNED_NODE: NODE },
+  });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  await once(child.stdout!, 'data');
+  child.disconnect();
+  await expect.poll(() => child.signalCode).toBe('SIGKILL');
 });
 
 withOlder('a killed launcher takes its child along (needs an older Node)', async () => {

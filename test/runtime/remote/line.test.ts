@@ -151,6 +151,20 @@ test('who does not keep to that loses the connection', async () => {
   );
 });
 
+test.for(['records', 'ask', 'deliver'] as const)(
+  'an item of the kind %s counts against the same grant',
+  async (what) => {
+    const nodes = pair({ score: row }, { score: row });
+    await settle(nodes);
+    const [home] = nodes;
+    const body = new Uint8Array(MIB);
+    home.line.send(plainItem('tell', SENDER, { to: SCORER, body }));
+    await settle(nodes);
+    home.line.send(plainItem(what, SENDER, { to: SCORER, body }));
+    await expect(settle(nodes)).rejects.toThrow('bytes wait for one actor');
+  },
+);
+
 test('a message that cannot be read ends the session, and the next frame the connection', async () => {
   const nodes = pair({ score: row }, { score: row });
   await settle(nodes);

@@ -159,6 +159,12 @@ test('every error is reported at once, in the order of the file', async () => {
   ]);
 });
 
+test('an unknown key beside the settings of an actor is refused, too', async () => {
+  expect(await messages('    - { name: a, actor: worker, confg: {} }')).toEqual([
+    't.yaml:4:33 a.confg: unknown key; did you mean config?',
+  ]);
+});
+
 test('a key with the wrong unit leads to the right one', async () => {
   expect(await messages('    - { name: a, actor: worker, config: { timeoutS: 1 } }')).toEqual([
     't.yaml:4:43 a.config.timeoutS: unknown key; did you mean timeoutMs (milliseconds)?',

@@ -1,4 +1,5 @@
 /** `users` and `tokens`, as somebody types them. */
+import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { PassThrough } from 'node:stream';
@@ -6,7 +7,6 @@ import { afterAll, expect, test } from 'vitest';
 import { changeAccounts, readAccounts, standingAccounts } from '#actors/api/accounts/file.ts';
 import { isPassword } from '#actors/api/accounts/passwords.ts';
 import { readSecret } from '#actors/api/accounts/secret-input.ts';
-import { hashOf } from '#actors/api/accounts/tokens.ts';
 import { shortOfFiles } from '#test/kit/machine/shortage.ts';
 import { commandLine } from '#test/kit/node/command-line.ts';
 import { launchCybermesh, temporaryFolder } from '#test/kit/node/processes.ts';
@@ -39,7 +39,8 @@ test('a token is printed once and kept as a hash, with its end and its scope', a
   const { out, code } = await commandLine('tokens', 'add', 'prometheus', ...TOPOLOGY, ...scope);
   expect([code, out]).toEqual([0, expect.stringMatching(/^cybermesh_[\w-]{43}\n$/)]);
   const [token] = readAccounts(file).tokens;
-  expect(token).toMatchObject({ role: 'viewer', only: ['/metrics'], hash: hashOf(out.trim()) });
+  const hash = createHash('sha256').update(out.trim()).digest('hex');
+  expect(token).toMatchObject({ role: 'viewer', only: ['/metrics'], hash });
   expect(token!.untilMs - token!.madeAtMs).toBe(2 * 86_400_000);
   expect(readFileSync(file, 'utf8')).not.toContain(out.trim());
   const listed = await commandLine('tokens', 'list', ...TOPOLOGY, '-o', 'json');

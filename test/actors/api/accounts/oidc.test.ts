@@ -69,7 +69,7 @@ test('a login at the provider is in the audit log, as one with a password is', a
 });
 
 test('without a group that has a role, nobody gets in', async () => {
-  for (const groups of [undefined, [], ['other'], ['constructor'], { staff: true }]) {
+  for (const groups of [undefined, [], ['other'], ['admin'], ['constructor'], { staff: true }]) {
     claims = { preferred_username: 'bob', groups };
     const response = await logIn();
     expect([groups, response.status]).toEqual([groups, 403]);

@@ -25,6 +25,24 @@ test('the emergency brake is reached while readers have taken all their places',
   await Promise.all(readers);
 });
 
+test('changes get eight places beyond requestsMax, and no more', async () => {
+  const places = 1 + 8;
+  let seen = 0;
+  const one = await openAccounts({
+    respond: () => (++seen > places ? DONE : undefined),
+    settings: { requestsMax: 1 },
+  });
+  host = one;
+  const cookie = await one.as('admin');
+  const release = () => one.send('/control/kill-switch', { method: 'DELETE', cookie });
+  const waiting = Array.from({ length: places }, release);
+  await one.arrived(places);
+  const { status } = await release();
+  for (const { id } of one.requests.slice(0, places)) one.answer(id, DONE);
+  await Promise.all(waiting);
+  expect(status).toBe(503);
+});
+
 /** Resolves when the server has the head of a request, whose body never comes. */
 const beginPost = async (
   { base, port }: AccountsHost,

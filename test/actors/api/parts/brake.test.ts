@@ -1,7 +1,9 @@
 /** The brake over HTTP: who may use it, which requests are valid, and what the agent is told. */
+import crypto from 'node:crypto';
 import { chmodSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
-import { afterAll, afterEach, expect, test } from 'vitest';
+import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import {
   authorityOf,
   FAILURES_MAX,
@@ -149,6 +151,18 @@ test('wrong tokens beyond a bound are 429, and whoever holds the right one is no
   expect(right()).toBe(429);
   nowMs += 60_000;
   expect([wrong(), right()]).toEqual([401, undefined]);
+});
+
+test('the comparison in constant time decides whether a token is right', () => {
+  const authority = authorityOf(file, Date.now, () => undefined);
+  const compare = vi.spyOn(crypto, 'timingSafeEqual').mockReturnValueOnce(false);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    compare.mockRestore();
+    syncBuiltinESMExports();
+  });
+  expect(authority(`Bearer ${TOKEN}`)).toMatchObject({ status: 401 });
+  expect(authority(`Bearer ${TOKEN}`)).toBeUndefined();
 });
 
 test('a token file that is absent, open to others or holds no token ends the start by name', async () => {

@@ -134,6 +134,20 @@ test('what was approved counts like any other, a removal and a newer proof do no
   ]);
 });
 
+test('what was held and then approved still counts after a restart', async () => {
+  const agent = await begin();
+  const asking = ordered({ limits: { approval_required: true } });
+  await saysOf(agent, asking);
+  letThrough(asking.added.policyId);
+  await agent.tell({ kind: 'tick' });
+  expect(agent.acks()).toEqual(['applied']);
+  const again = await restart();
+  again.acks();
+  expect(await saysOf(again, ordered({ limits: twoIn90S }), ordered({ limits: twoIn90S }))).toEqual(
+    [...['applied', 'failed too-many-in-window']],
+  );
+});
+
 test('a policy that failed at first counts once, however often it is proven', async () => {
   const agent = await begin({ killSwitch: true });
   const again = committedPolicy();
