@@ -16,7 +16,7 @@ import type { Core, Effects } from '#runtime/actor.ts';
 import { answered, pausing, publish, publishAgain, withdraw } from '#runtime/bus/publisher.ts';
 import type { SignerConfig } from './config.ts';
 import type { Release } from './envelope.ts';
-import { exhaust, take } from './limiter.ts';
+import { exhaust, take, untilFree } from './limiter.ts';
 import type { Accepted, Commands, Part, Self } from './messages.ts';
 import { joinRound, untilRound } from './rounds.ts';
 import { type Entry, entryOf, init, type State } from './state.ts';
@@ -53,10 +53,13 @@ const beginTurn = ({ published }: State, entry: Entry, atMs: number): void => {
 
 /**
  * While the bus takes other detections, one that it keeps refusing has to give up its place among those that are retried. Otherwise
- * the detections for a partition without a leader would keep all places from those that have failed only once.
+ * the detections for a partition without a leader would keep all places from those that have failed only once. The next turn costs
+ * a release, so a turn ends only when the limiter has one to spare.
  */
 const isTurnOver = (state: State, { turn }: Entry, atMs: number): boolean =>
-  state.published > turn.published && atMs - turn.beganMs >= TURN_MS;
+  state.published > turn.published &&
+  atMs - turn.beganMs >= TURN_MS &&
+  untilFree(state.limiter, atMs) === 0;
 
 /** Releases as many detections as the limiter, the entities and `inFlightMax` allow. */
 const pump = (state: State, fx: Fx, atMs: number): void => {

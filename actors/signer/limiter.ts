@@ -26,12 +26,15 @@ export const exhaust = (state: Limiter, atMs: number): void => {
   state.latestMs = atMs;
 };
 
+/** How many ms the next release has to wait. */
+export const untilFree = ({ times, next }: Limiter, atMs: number): number =>
+  Math.max(0, times[next]! + SECOND_MS - atMs);
+
 /** Takes one release and returns 0, or returns how many ms to wait. */
 export const take = (state: Limiter, atMs: number): number => {
   // If the clock was set back, nothing would be released until it has caught up.
   if (atMs < state.latestMs) exhaust(state, atMs);
-  const oldestMs = state.times[state.next] ?? Number.NEGATIVE_INFINITY;
-  const waitMs = oldestMs + SECOND_MS - atMs;
+  const waitMs = untilFree(state, atMs);
   if (waitMs > 0) return waitMs;
   state.times[state.next] = atMs;
   state.latestMs = atMs;

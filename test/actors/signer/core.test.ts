@@ -157,6 +157,21 @@ test('after an outage, detections for a partition that is back do not wait for o
   expect(order.indexOf(0)).toBeLessThan(order.indexOf(5));
 });
 
+test('retries that take turns do not use up a low rate limit', () => {
+  const one = world({
+    file: storeFile(),
+    settings: { inFlightMax: 12, perSecondMax: 1 },
+    mood: (_, __, ___, key) => (key.startsWith('10.9.') ? 'unavailable' : 'ok'),
+  });
+  for (let n = 0; n < 12; n += 1) one.tell(messageOf(detection(n, `10.9.9.${n}`), n));
+  for (let n = 0; n < 20; n += 1) {
+    one.run(START_MS + 20_000 + n * 2000);
+    one.tell(messageOf(detection(12 + n, `10.1.1.${n}`), 12 + n));
+  }
+  one.run(START_MS + 61_000);
+  expect(anomalies(one.bus)).toHaveLength(20);
+});
+
 test('while the bus is away each detection is tried once, and only the oldest again and again', () => {
   const tries = new Map<string, number>();
   const one = world({
