@@ -25,7 +25,7 @@ import {
 } from '#runtime/bus/publisher.ts';
 import { subscription } from '#runtime/bus/subscription.ts';
 import type { DispatchConfig } from './config.ts';
-import { finish, openBlock, openCommit, progressOf } from './jobs.ts';
+import { finish, openBlock, openCommit, progressOf, settle } from './jobs.ts';
 import { newest, prove, proven } from './proving.ts';
 import type { Commands, Fx, Self, Signed, State } from './state.ts';
 import { watch, watched } from './watching.ts';
@@ -107,6 +107,8 @@ const blocks = (state: State, message: Extract<Self, { kind: 'blocks' }>, fx: Fx
   for (const committed of decodeCommittedList(message.result.value.blocks)) {
     for (const job of openBlock(state, committed, fx)) prove(state, job, fx);
   }
+  // Moving the cursor goes through all of `done`, which is too slow to do for each block.
+  settle(state, fx);
   readOn(state, fx);
 };
 

@@ -102,7 +102,7 @@ export const openBlock = (state: State, committed: CommittedBlock, fx: Fx): read
     if (state.done.has(job.id)) continue;
     state.jobs.set(job.id, job);
     open.add(job.id);
-    if (state.seen.has(job.id)) seen.push(job.id);
+    if (state.seen.delete(job.id)) seen.push(job.id);
     // Returned instead of given a timer of 0 ms. A timer fires only when the thread has nothing
     // else to do, and a validator's thread is busy right after a commit.
     else if (delayMs === 0) due.push(job.id);
@@ -112,7 +112,6 @@ export const openBlock = (state: State, committed: CommittedBlock, fx: Fx): read
   // Finished only after all jobs of the height have been added, because the height counts as done
   // when no job is left.
   for (const id of seen) finish(state, id, fx);
-  settle(state, fx);
   return due;
 };
 
@@ -145,7 +144,7 @@ export const progressOf = (state: State): Progress => {
 };
 
 /** Moves the cursor up to the first height that has an unpublished policy. */
-const settle = (state: State, fx: Fx): void => {
+export const settle = (state: State, fx: Fx): void => {
   const [oldest] = state.open.keys();
   const cursor = oldest === undefined ? state.readHeight : oldest - 1;
   if (cursor > state.cursor) {

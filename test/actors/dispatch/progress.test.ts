@@ -77,6 +77,24 @@ test('a policy for a partition without a leader does not hold up the blocks behi
   expect([policiesOn(bus), after.state.cursor, after.state.done.size]).toEqual([['b'], 5, 0]);
 });
 
+test('reading pauses when 32,768 policies have overtaken an unpublished one, and goes on after a restart', async () => {
+  const ids = ['a', 'b', 'c', 'd'];
+  const txs = ids.map((policy_id, counter) => policyTx({ policy_id }, { counter }));
+  const { bus, start } = await worldWith(txs);
+  bus.away = TOPICS.policyUpdates;
+  const before = await start();
+  for (let n = 0; n < 32_767; n += 1) before.state.done.add(`other-${n}@4`);
+  bus.away = undefined;
+  bus.awayKey = 'b';
+  before.advance(1000);
+  expect([policiesOn(bus), before.state.done.size]).toEqual([['a', 'c'], 32_768]);
+  before.close();
+  bus.awayKey = undefined;
+  const after = await start();
+  after.advance(1000);
+  expect([policiesOn(bus), after.state.done.size]).toEqual([['a', 'c', 'b', 'd'], 0]);
+});
+
 test('old blocks whose policies are all gone do not hold up the blocks behind them', async () => {
   const ids = Array.from({ length: 10 }, (_, n) => `p-${n}`);
   const txs = [
@@ -87,6 +105,19 @@ test('old blocks whose policies are all gone do not hold up the blocks behind th
   const host = await start();
   host.advance(2000);
   expect(host.state.cursor).toBe(txs.length);
+});
+
+test('policies that were seen before their block are forgotten with it, even behind an unpublished one', async () => {
+  const ids = ['a', 'b', 'c', 'd'];
+  const txs = ids.map((policy_id, counter) => policyTx({ policy_id }, { counter }));
+  const { bus, start } = await worldWith(txs);
+  bus.away = TOPICS.policyUpdates;
+  const host = await start();
+  host.state.seen.add('c@3');
+  bus.away = undefined;
+  bus.awayKey = 'b';
+  host.advance(1000);
+  expect([policiesOn(bus), host.state.seen.size]).toEqual([['a', 'd'], 0]);
 });
 
 test('a policy may be named `commit`', async () => {
