@@ -80,7 +80,7 @@ const read = (kind: 'blocks' | 'readAgain', above: number, room: number, fx: Fx)
 const readOn = (state: State, fx: Fx): void => {
   const { commits, done, open, readHeight } = state;
   const { blocksOpenMax } = state.config;
-  // After a restart the unpublished policy has to be read again first, however many have overtaken it.
+  // After a restart `done` may be full while nothing is open. Reading must go on then, to find the unpublished policy again.
   const isTooFarAhead = open.size > 0 && done.size >= DONE_MAX;
   if (!state.reading && open.size < blocksOpenMax && !isTooFarAhead) {
     state.reading = true;

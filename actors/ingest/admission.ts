@@ -224,7 +224,7 @@ export const receive = (
   let judged = verdict(state, chain, looked, atMs);
   if (!judged.ok && judged.error.code === 'redelivered') {
     if (isSettled(state, item, place, known)) {
-      // Each reading of a record is open by itself, so an earlier one that still waits goes on holding the mark.
+      // A record that is read twice is open twice. This finishes only one of them, so the mark still waits for the other.
       finish(state, place);
       return undefined;
     }

@@ -13,7 +13,7 @@ import type { Chain, Fx, Self } from './state.ts';
 /** After this many questions in one tick, the remaining orders wait until the older ones have left the mempool. */
 const QUESTIONS_MAX = 256;
 
-/** The chain keeps a nonce under the minute of its block, so each minute in which a block could have carried the order is asked for. */
+/** The key of a nonce contains the minute of its block, so this asks about every minute in which a block could have carried the order. */
 export const askForOrders = (chain: Chain, orders: readonly Entry[], fx: Fx): void => {
   const skewMs = chain.context.parameters.blockTimeSkewMs;
   let asked = 0;
@@ -29,7 +29,7 @@ export const askForOrders = (chain: Chain, orders: readonly Entry[], fx: Fx): vo
   }
 };
 
-/** Whether the chain has used the nonce for this very order. If the question failed, the next tick asks again. */
+/** Whether the chain has used the nonce for this order and not for another one. If the question failed, the next tick asks again. */
 export const isCommitted = (
   { contentHash }: Entry,
   { result }: Extract<Self, { kind: 'nonceRead' }>,

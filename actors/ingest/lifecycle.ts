@@ -164,7 +164,7 @@ export const housekeep = (state: State, fx: Fx, atMs: number): void => {
 
 /**
  * Asks the chain for the content of old transactions. It may have been committed by another
- * transaction, or `included` was lost in a restart.
+ * transaction, or `included` was lost in a restart. Orders are looked up by their nonces.
  */
 const recheck = (state: State, chain: Chain, fx: Fx, atMs: number): void => {
   const waiting = [...state.pool.byTx.values()].filter(
