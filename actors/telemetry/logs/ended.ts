@@ -14,12 +14,16 @@ async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
   }
 }
 
-/** Whether the file is read only once: it was rotated and has a successor, was compressed or re-encoded by an editor, or `follow` is off. */
-export const isEnded = ({ file, isCurrent, mayGrow }: Piece, follow: boolean): boolean =>
-  !(isCurrent || mayGrow === true) ||
+/** A file that is shorter than what has been read of it is a copy from before a truncation, and nothing writes to that. */
+const isWritten = ({ file, offset, isCurrent, mayGrow }: Piece): boolean =>
+  isCurrent || (mayGrow === true && offset <= file.bytes);
+
+/** Whether the file is read only once: nothing writes to it, it was compressed or re-encoded by an editor, or `follow` is off. */
+export const isEnded = (piece: Piece, follow: boolean): boolean =>
+  !isWritten(piece) ||
   !follow ||
-  (file.bytes > 0 &&
-    (isPacked(file) || encodingOf(firstBytes(file) ?? new Uint8Array(0)) !== 'utf-8'));
+  (piece.file.bytes > 0 &&
+    (isPacked(piece.file) || encodingOf(firstBytes(piece.file) ?? new Uint8Array(0)) !== 'utf-8'));
 
 export type Ended = {
   /** From the beginning of the piece to the end of the file. */

@@ -44,7 +44,9 @@ const readOn = async (file: string, from: LogPlace | undefined, warnings: string
   const log = logOf(how, file, from);
   const lines: unknown[] = [];
   let files = 0;
+  let last = '';
   for await (const news of follow(log, how)) {
+    last = news.kind;
     if (news.kind === 'stalled') continue;
     if (news.kind !== 'lines' && (news.kind !== 'fileEnd' || ++files > FILES_MAX)) break;
     for (const { text, end } of news.kind === 'lines' ? news.lines : []) {
@@ -52,7 +54,7 @@ const readOn = async (file: string, from: LogPlace | undefined, warnings: string
       log.end = end;
     }
   }
-  return { lines, warnings, place: log.placeAt(log.end) };
+  return { lines, warnings, files, last, place: log.placeAt(log.end) };
 };
 
 const BEHIND_A = placeOf(Buffer.from('a\n'), 2);
@@ -252,4 +254,9 @@ test.each<[string, Files]>([
   writeFileSync(log, 'd\n');
   const second = await readOn(log, first.place);
   expect([...first.lines, ...second.lines]).toEqual(['b', 'half', 'c', 'd']);
+});
+
+test('a copy that lacks the last lines read before the truncation is left at once, although the log is still empty', async () => {
+  const log = written({ 'eve.json.1': 'a\n', 'eve.json': '' });
+  expect(await readOn(log, { ...BEHIND_A, offset: 4 })).toMatchObject({ files: 1, last: 'quiet' });
 });
