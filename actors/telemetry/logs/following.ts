@@ -1,4 +1,5 @@
 /** The lines of one log over all its rotations, and how far they have been read. */
+import { existsSync } from 'node:fs';
 import { pause } from '#native/pause.ts';
 import { isShortage } from '#native/shortage.ts';
 import type { LogConfig } from '../config.ts';
@@ -96,7 +97,8 @@ async function* written(
   const [file, lines] = [growing(log.path, piece, how.everyMs, how.signal), logLines(piece.offset)];
   log.placeAt = (offset) => file.place(offset, false) ?? before;
   for await (const chunk of file.chunks()) {
-    yield chunk === 'quiet' ? { kind: 'quiet' } : { kind: 'lines', lines: lines.push(chunk) };
+    if (chunk !== 'quiet') yield { kind: 'lines', lines: lines.push(chunk) };
+    else yield { kind: piece.isCurrent || existsSync(log.path) ? 'quiet' : 'missing' };
   }
   if (how.signal.aborted) return;
   // If the log was truncated, its unfinished last line is complete in the rotated copy.

@@ -260,3 +260,11 @@ test('a copy that lacks the last lines read before the truncation is left at onc
   const log = written({ 'eve.json.1': 'a\n', 'eve.json': '' });
   expect(await readOn(log, { ...BEHIND_A, offset: 4 })).toMatchObject({ files: 1, last: 'quiet' });
 });
+
+test.each<[string, Files]>([
+  ['missing', {}],
+  ['quiet', { 'eve.json': '' }],
+])('while a renamed file is followed, a log that is %s is reported so', async (last, rest) => {
+  const folder = path.dirname(written({ 'eve.json.1': 'a\n', ...rest }));
+  expect(await readOn(path.join(folder, 'eve.json'), BEHIND_A)).toMatchObject({ last });
+});
