@@ -31,6 +31,12 @@ export const clockOf = (
   return { sentUs, uptimeMs, offUs: Math.abs(off) > OFF_MAX_US ? off : 0 };
 };
 
+/** Whether the clock was right before, or its offset has more than doubled or changed its sign. Drift does neither. */
+export const hasGoneWrong = (before: Clock | undefined, now: Clock): boolean => {
+  const knownUs = before?.offUs ?? 0;
+  return Math.abs(now.offUs - knownUs) > Math.abs(knownUs);
+};
+
 /** The latest time, by our clock, at which a flow in this packet can have ended. */
 export const untilOf = ({ sentUs, offUs }: Clock): number => sentUs + offUs + OFF_MAX_US;
 

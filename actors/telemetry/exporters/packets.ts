@@ -18,7 +18,7 @@ import {
 import { type Cells, chooseFamily, hasBothEnds, N, newCells, translate } from './elements.ts';
 import { completeEvent, isMereEvent } from './firewall-events.ts';
 import { ALL_EMPTY, CUT_OFF, NO_ADDRESS, NO_TEMPLATE, UNCOUNTED, whyRefused } from './left-out.ts';
-import { clockOf, timesOf, untilOf } from './moments.ts';
+import { clockOf, hasGoneWrong, timesOf, untilOf } from './moments.ts';
 import { type FlowRecord, recordOf, type Said, type Way } from './record.ts';
 import { noteStart } from './restart.ts';
 import { samplingIn } from './sampling.ts';
@@ -311,7 +311,7 @@ const readFlows = (
   const id = version === 5 ? view.getUint16(20, false) : view.getUint32(headBytes - 4, false);
   const domain = domainOf(domains, sender, name, id);
   const clock = clockOf(view, version, nowUs, domain.clock);
-  if (clock.offUs !== 0 && clock.offUs !== domain.clock?.offUs) {
+  if (hasGoneWrong(domain.clock, clock)) {
     told.say(`the clock of an exporter is off by ${-clock.offUs / 1e6} s`, domain.name);
   }
   if (noteStart(domains, domain, clock, view)) told.say('an exporter started anew', domain.name);

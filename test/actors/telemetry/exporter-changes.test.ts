@@ -104,3 +104,14 @@ test('sampling is named again when its rate changes, or when it returns', () => 
   }
   expect(said.map((text) => /\d+/.exec(text)?.[0])).toEqual(['100', '500', '500']);
 });
+
+test.each([
+  ['drifts', 3_600, 3_601],
+  ['stands still', 60, 0],
+])('a wrong clock that %s is named once', (_, stepS, ownStepS) => {
+  const { read, said } = reader();
+  for (let k = 0; k < 48; k += 1) {
+    read(packetIpfix({ seconds: SECONDS - 600 + k * ownStepS }), undefined, SECONDS + k * stepS);
+  }
+  expect(said).toEqual(['the clock of an exporter is off by -600 s']);
+});
