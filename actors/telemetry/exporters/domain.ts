@@ -58,7 +58,7 @@ export type Domain = {
   clock: Clock | undefined;
   /** The exporter's boot time, if an options record gave it. */
   bootUs: number | undefined;
-  /** For each sampling rate, the end of a recent flow that had it. */
+  /** The end of a recent flow for each sampling rate, by the rate's rounded binary logarithm. */
   readonly ratesSeen: Map<number, number>;
   /** The number of consecutive recent TCP flows without any flag. */
   flagless: number;
@@ -223,10 +223,14 @@ export const samplingOf = (
 
 const HOUR_US = 3_600e6;
 
-/** Notes that a flow had this rate, and returns whether none has had it for an hour. */
+/**
+ * Notes that a flow had this rate, and returns whether none has had a similar one for an hour. A rate that is measured or adapts to
+ * the load differs from flow to flow.
+ */
 export const noteRate = ({ ratesSeen }: Domain, every: number, atUs: number): boolean => {
-  const sinceUs = atUs - (ratesSeen.get(every) ?? Number.NEGATIVE_INFINITY);
-  // Renewing the entry for every flow would cost time and tell no more.
-  if (sinceUs > HOUR_US / 60) renew(ratesSeen, every, atUs, SAMPLERS_MAX);
+  const magnitude = Math.round(Math.log2(every));
+  const sinceUs = atUs - (ratesSeen.get(magnitude) ?? Number.NEGATIVE_INFINITY);
+  // The entry is renewed only once a minute, because this runs for every flow.
+  if (sinceUs > HOUR_US / 60) renew(ratesSeen, magnitude, atUs, SAMPLERS_MAX);
   return sinceUs > HOUR_US;
 };

@@ -115,3 +115,9 @@ test.each([
   }
   expect(said).toEqual(['the clock of an exporter is off by -600 s']);
 });
+
+test('a rate that differs from flow to flow is not named for each', () => {
+  const { send, said } = router();
+  for (let k = 0; k < 300; k += 1) send(0, 2 * k, TEMPLATE, ...sampler(1, 900 + (k % 100)), FLOW);
+  expect(said).toHaveLength(1);
+});
